@@ -70,130 +70,146 @@ export interface AdminApiDeps extends ServerStatusDeps {
   /** The addresses that may become its own by an operator's list. */
   ownAddresses(): readonly string[]
   /** Ends this process, so that the next one works with another address. */
-  restart(why: string): void
+  restart(reason: string): void
   renewSentinel(master: string, epoch: number): Promise<void>
   /** How the servers are as a whole. */
   check(): ClusterHealth
 }
 
 /** What `netq config ts ...` asks of cts-auth, on its unix socket. */
-export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
+export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   const server = fastify({ ...FASTIFY_NO_SCHEMA_OPTIONS, bodyLimit: 64 * 1024, forceCloseConnections: true })
-  const decline = (reply: FastifyReply, error: unknown) => {
+  const replyWithError = (reply: FastifyReply, error: unknown) => {
     const problem = errorToOperatorProblem(error)
-    const exit = problemToExitStatus(problem)
-    if (exit !== undefined) reply.header(EXIT_HEADER, exit)
+    const exitStatus = problemToExitStatus(problem)
+    if (exitStatus !== undefined) reply.header(EXIT_HEADER, exitStatus)
     return reply.code(problem.status).type(PROBLEM_CONTENT_TYPE).send(problem)
   }
-  server.setReplySerializer((answer) => toSafeJson(answer))
-  server.setErrorHandler(async (error, _call, reply) => decline(reply, error))
+  server.setReplySerializer((payload) => toSafeJson(payload))
+  server.setErrorHandler(async (error, _request, reply) => replyWithError(reply, error))
   server.setNotFoundHandler(async ({ method, url }, reply) =>
-    decline(reply, new ApiError(apiErrors.create('no-question', { method, path: url }))),
+    replyWithError(reply, new ApiError(apiErrors.create('no-question', { method, path: url }))),
   )
   // The others may take seconds to be asked: who asked is to know that this is at work (cli/core/http-client.ts).
-  server.addHook('preHandler', async (_call, reply) => reply.raw.writeProcessing())
-  server.post<{ Body: AddServersRequest }>('/v1/servers', async (call, reply) => {
-    await waitForPendingLeave(parts)
-    const taken = configure(parts, call.body)
-    if (taken.kind === 'formation' && taken.self !== parts.address) {
-      const why = `this server is switching to the address ${taken.self}`
-      reply.raw.once('close', () => parts.restart(why))
-      throw new ApiError(apiErrors.create('starting-anew', { why }))
+  server.addHook('preHandler', async (_request, reply) => reply.raw.writeProcessing())
+  server.post<{ Body: AddServersRequest }>('/v1/servers', async (request, reply) => {
+    await waitForPendingLeave(deps)
+    const change = acceptServerList(deps, request.body)
+    if (change.kind === 'formation' && change.self !== deps.address) {
+      const reason = `this server is switching to the address ${change.self}`
+      reply.raw.once('close', () => deps.restart(reason))
+      throw new ApiError(apiErrors.create('starting-anew', { why: reason }))
     }
-    return streamed(reply, (say, stays) => applyServerList(parts, taken, say, stays), call.body)
+    return streamSteps(
+      reply,
+      (emit, isClientConnected) => applyServerList(deps, change, emit, isClientConnected),
+      request.body,
+    )
   })
-  server.post<{ Body: TrustRequest }>('/v1/servers/trust', async (call, reply) => {
-    const asked = parseTrustRequest(parts, call.body)
-    return streamed(reply, (say) => trustServer(parts, asked, say), call.body)
+  server.post<{ Body: TrustRequest }>('/v1/servers/trust', async (request, reply) => {
+    const command = parseTrustRequest(deps, request.body)
+    return streamSteps(reply, (emit) => trustServer(deps, command, emit), request.body)
   })
-  server.post<{ Body: DecommissionRequest }>('/v1/decommission', async (call, reply) => {
-    const { hostname, yes } = call.body ?? {}
+  server.post<{ Body: DecommissionRequest }>('/v1/decommission', async (request, reply) => {
+    const { hostname, yes } = request.body ?? {}
     if (typeof hostname !== 'string' || hostname === '') throw new ApiError(apiErrors.create('host-missing'))
-    return streamed(reply, (say) => decommissionHosts(parts, { hostname, yes: yes === true }, say), call.body)
+    return streamSteps(
+      reply,
+      (emit) => decommissionHosts(deps, { hostname, yes: yes === true }, emit),
+      request.body,
+    )
   })
-  server.post<{ Body: AcceptAgentRequest }>('/v1/enrolment/accept', async (call, reply) => {
-    const asked = parseAcceptRequest(call.body ?? {})
-    return streamed(reply, (say) => acceptAgents(parts, asked, say), call.body)
+  server.post<{ Body: AcceptAgentRequest }>('/v1/enrolment/accept', async (request, reply) => {
+    const command = parseAcceptRequest(request.body ?? {})
+    return streamSteps(reply, (emit) => acceptAgents(deps, command, emit), request.body)
   })
-  server.post<{ Body: ConfirmRequest }>('/v1/servers/delete', async (call, reply) => {
-    return streamed(reply, (say, stays) => disableHa(parts, call.body?.yes === true, say, stays), call.body)
+  server.post<{ Body: ConfirmRequest }>('/v1/servers/delete', async (request, reply) => {
+    return streamSteps(
+      reply,
+      (emit, isClientConnected) => disableHa(deps, request.body?.yes === true, emit, isClientConnected),
+      request.body,
+    )
   })
-  server.post<{ Body: JsonRequest }>('/v1/cancel', async (call, reply) => {
-    return streamed(reply, (say) => cancelPendingChanges(parts, say), call.body)
+  server.post<{ Body: JsonRequest }>('/v1/cancel', async (request, reply) => {
+    return streamSteps(reply, (emit) => cancelPendingChanges(deps, emit), request.body)
   })
-  server.post<{ Body: ConfirmRequest }>('/v1/reset', async (call, reply) => {
-    return streamed(reply, (say) => resetCluster(parts, call.body?.yes === true, say), call.body)
+  server.post<{ Body: ConfirmRequest }>('/v1/reset', async (request, reply) => {
+    return streamSteps(reply, (emit) => resetCluster(deps, request.body?.yes === true, emit), request.body)
   })
-  server.post<{ Body: JsonRequest }>('/v1/step-down', async (call, reply) => {
-    return streamed(reply, (say) => stepDown(parts, say), call.body)
+  server.post<{ Body: JsonRequest }>('/v1/step-down', async (request, reply) => {
+    return streamSteps(reply, (emit) => stepDown(deps, emit), request.body)
   })
-  server.post<{ Body: JsonRequest }>('/v1/backup', async (call, reply) => {
-    return streamed(reply, (say) => createBackupNow(parts, say), call.body)
+  server.post<{ Body: JsonRequest }>('/v1/backup', async (request, reply) => {
+    return streamSteps(reply, (emit) => createBackupNow(deps, emit), request.body)
   })
-  server.post<{ Body: RestoreRequest }>('/v1/restore', async (call, reply) => {
-    const { file, yes } = call.body ?? {}
+  server.post<{ Body: RestoreRequest }>('/v1/restore', async (request, reply) => {
+    const { file, yes } = request.body ?? {}
     if (typeof file !== 'string' || file === '') throw new ApiError(apiErrors.create('file-missing'))
     // The console has no files, and this is root.
-    if (call.headers.authorization !== undefined && !isListedBackup(parts.paths, file))
+    if (request.headers.authorization !== undefined && !isListedBackup(deps.paths, file))
       throw new ApiError(apiErrors.create('not-listed'))
-    const asked = { file, yes: yes === true }
-    return streamed(reply, (say, stays) => restoreBackup(parts, asked, say, stays), call.body)
+    const command = { file, yes: yes === true }
+    return streamSteps(
+      reply,
+      (emit, isClientConnected) => restoreBackup(deps, command, emit, isClientConnected),
+      request.body,
+    )
   })
-  server.post<{ Body: JsonRequest }>('/v1/backups/show', async (call, reply) => {
-    const restored = (await parts.controller.report()).redis?.restored
-    const history = findNewestHistoryBackup(parts.paths.historyBackups)
-    const shown = { made: listBackups(parts.paths), aside: listSafetyCopies(parts.paths), history, restored }
-    return call.body?.json
-      ? toBackupListingJson(shown)
-      : reply.type('text/plain').send(formatBackupListing(shown, Date.now()))
+  server.post<{ Body: JsonRequest }>('/v1/backups/show', async (request, reply) => {
+    const restored = (await deps.controller.report()).redis?.restored
+    const history = findNewestHistoryBackup(deps.paths.historyBackups)
+    const view = { made: listBackups(deps.paths), aside: listSafetyCopies(deps.paths), history, restored }
+    return request.body?.json
+      ? toBackupListingJson(view)
+      : reply.type('text/plain').send(formatBackupListing(view, Date.now()))
   })
-  server.post<{ Body: JsonRequest }>('/v1/history', async (call, reply) => {
-    const changes = await readMasterChanges(await parts.local.redis(), parts.controller.secrets.prefix)
-    const shown = { json: () => toFailoverHistoryJson(changes), text: () => formatFailoverHistory(changes) }
-    return replyFromLocalStore(parts, reply, call.body, shown)
+  server.post<{ Body: JsonRequest }>('/v1/history', async (request, reply) => {
+    const changes = await readMasterChanges(await deps.local.redis(), deps.controller.secrets.prefix)
+    const view = { json: () => toFailoverHistoryJson(changes), text: () => formatFailoverHistory(changes) }
+    return replyFromLocalStore(deps, reply, request.body, view)
   })
-  server.post<{ Body: JsonRequest }>('/v1/servers/config', async (call, reply) => {
-    const { mine, peers, reports } = await pollCluster(parts)
-    const [lines, pending] = [buildServerConfigRows(mine, peers), listPendingChanges(reports)]
-    if (call.body?.json) return { servers: lines, pending: toPendingChangesJson(pending) }
+  server.post<{ Body: JsonRequest }>('/v1/servers/config', async (request, reply) => {
+    const { mine: localReport, peers, reports } = await pollCluster(deps)
+    const [rows, pending] = [buildServerConfigRows(localReport, peers), listPendingChanges(reports)]
+    if (request.body?.json) return { servers: rows, pending: toPendingChangesJson(pending) }
     return reply
       .type('text/plain')
-      .send(formatServerConfigTable(lines) + formatPendingChanges(pending, Date.now()))
+      .send(formatServerConfigTable(rows) + formatPendingChanges(pending, Date.now()))
   })
-  server.post<{ Body: JsonRequest }>('/v1/check', async (call, reply) => {
-    const checked = parts.check()
-    const output = formatClusterHealth(checked, call.body?.json === true)
-    return reply.type('text/plain').send(`${output}${EXIT_LINE_PREFIX}${checked.exit}\n`)
+  server.post<{ Body: JsonRequest }>('/v1/check', async (request, reply) => {
+    const health = deps.check()
+    const output = formatClusterHealth(health, request.body?.json === true)
+    return reply.type('text/plain').send(`${output}${EXIT_LINE_PREFIX}${health.exit}\n`)
   })
   server.post('/v1/names', async (): Promise<CompletionNames> => {
-    const { desired } = parts.state
-    const enrolment = await readEnrollmentStatus(parts, Date.now()).catch(() => undefined)
+    const { desired } = deps.state
+    const enrollment = await readEnrollmentStatus(deps, Date.now()).catch(() => undefined)
     return {
-      servers: desired?.order ?? [parts.self],
-      backups: listBackups(parts.paths).map(({ name }) => name),
-      enrolmentTokens: (enrolment?.tokens ?? []).map(({ name }) => name),
-      asking: (enrolment?.pending ?? []).map(({ hostname }) => hostname),
-      tokens: (await listApiTokens(parts).catch(() => [])).map(({ name }) => name),
-      suppressions: (await listSuppressions(parts).catch(() => [])).map(({ name }) => name),
-      validations: (await listValidations(parts).catch(() => [])).map(({ name }) => name),
+      servers: desired?.order ?? [deps.self],
+      backups: listBackups(deps.paths).map(({ name }) => name),
+      enrolmentTokens: (enrollment?.tokens ?? []).map(({ name }) => name),
+      asking: (enrollment?.pending ?? []).map(({ hostname }) => hostname),
+      tokens: (await listApiTokens(deps).catch(() => [])).map(({ name }) => name),
+      suppressions: (await listSuppressions(deps).catch(() => [])).map(({ name }) => name),
+      validations: (await listValidations(deps).catch(() => [])).map(({ name }) => name),
     }
   })
-  server.post('/v1/console', async () => fetchConsoleOverview(parts))
-  server.post('/v1/view', async () => serializeClusterView(await fetchClusterView(parts)))
-  server.post('/v1/others', async () => ({ servers: othersOf(parts) }))
-  server.post<{ Body: Relayed }>('/v1/stats/ask', async (call) => {
-    const question = validateRequest(peerRequestSchemas.stats, call.body, 'invalid statistics query')
-    const { peers, ip } = otherNamed(parts, call.body)
-    return peers.stats(ip, question)
+  server.post('/v1/console', async () => fetchConsoleOverview(deps))
+  server.post('/v1/view', async () => serializeClusterView(await fetchClusterView(deps)))
+  server.post('/v1/others', async () => ({ servers: listPeers(deps) }))
+  server.post<{ Body: RelayRequest }>('/v1/stats/ask', async (request) => {
+    const query = validateRequest(peerRequestSchemas.stats, request.body, 'invalid statistics query')
+    const { peers, ip } = requirePeer(deps, request.body)
+    return peers.stats(ip, query)
   })
-  server.post<{ Body: Relayed }>('/v1/past/ask', async (call) => {
-    const question = validateRequest(peerRequestSchemas.past, call.body, 'invalid history query')
-    const { peers, ip } = otherNamed(parts, call.body)
-    return peers.past(ip, question)
+  server.post<{ Body: RelayRequest }>('/v1/past/ask', async (request) => {
+    const query = validateRequest(peerRequestSchemas.past, request.body, 'invalid history query')
+    const { peers, ip } = requirePeer(deps, request.body)
+    return peers.past(ip, query)
   })
-  server.post<{ Body: ShowServersRequest }>('/v1/servers/show', async (call, reply) => {
-    const answer = await renderServerStatus(parts, call.body ?? {})
-    return 'json' in answer ? answer.json : reply.type('text/plain').send(answer.text)
+  server.post<{ Body: ShowServersRequest }>('/v1/servers/show', async (request, reply) => {
+    const payload = await renderServerStatus(deps, request.body ?? {})
+    return 'json' in payload ? payload.json : reply.type('text/plain').send(payload.text)
   })
   return server
 }
@@ -202,88 +218,88 @@ export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
  * Sends the steps of an operation as it goes on, a line each, and its exit status at the end: as sentences,
  * or as JSON. What broke off by a fault may have changed something before.
  */
-function streamed(
+function streamSteps(
   reply: FastifyReply,
-  run: (say: EmitProgress, stays: ClientConnectedCheck) => Promise<number>,
-  asked: JsonRequest | undefined,
+  run: (emit: EmitProgress, isClientConnected: ClientConnectedCheck) => Promise<number>,
+  body: JsonRequest | undefined,
 ): FastifyReply {
-  const json = asked?.json === true
+  const json = body?.json === true
   const stream = new PassThrough()
-  const line = (text: string) => stream.writable && stream.write(`${text}\n`)
-  const say: EmitProgress = (step) =>
-    line(json ? toSafeJson(progressSteps.toMessage(step)) : progressSteps.format(step))
-  run(say, () => !reply.raw.destroyed)
+  const writeLine = (text: string) => stream.writable && stream.write(`${text}\n`)
+  const emit: EmitProgress = (step) =>
+    writeLine(json ? toSafeJson(progressSteps.toMessage(step)) : progressSteps.format(step))
+  run(emit, () => !reply.raw.destroyed)
     .catch((error: unknown) => {
       if (error instanceof ApiError) {
-        say(progressSteps.create('declined', { why: error.reason }))
+        emit(progressSteps.create('declined', { why: error.reason }))
         return EXIT.negative
       }
       const problem = errorMessage(error)
-      const why = explainWriteRejection(problem)
-      say(
+      const reason = explainWriteRejection(problem)
+      emit(
         progressSteps.create('failed', {
-          problem: why === undefined ? problem : `The master is rejecting writes: ${why}`,
+          problem: reason === undefined ? problem : `The master is rejecting writes: ${reason}`,
         }),
       )
-      say(progressSteps.create('not-known'))
+      emit(progressSteps.create('not-known'))
       return EXIT.indeterminate
     })
-    .then((exit) => {
+    .then((exitStatus) => {
       // A plan that waits for a `yes` has not ended: whoever asks for that does.
-      if (json && exit !== EXIT_NEEDS_CONFIRMATION) line(formatExitLine(exit))
-      stream.end(`${EXIT_LINE_PREFIX}${exit}\n`)
+      if (json && exitStatus !== EXIT_NEEDS_CONFIRMATION) writeLine(formatExitLine(exitStatus))
+      stream.end(`${EXIT_LINE_PREFIX}${exitStatus}\n`)
     })
   return reply.type('text/plain').send(stream)
 }
 
 /** Takes the operator's list. Throws Declined if it cannot be; then nothing has changed. */
-function configure(
+function acceptServerList(
   { address, ownAddresses, state, controller }: AdminApiDeps,
   request: AddServersRequest,
 ): ServerListChange {
-  const words: unknown = request?.addresses
-  if (!Array.isArray(words) || !words.every((word) => typeof word === 'string')) {
+  const addresses: unknown = request?.addresses
+  if (!Array.isArray(addresses) || !addresses.every((entry) => typeof entry === 'string')) {
     throw new ApiError(apiErrors.create('addresses-missing'))
   }
-  const valid = validateServers(words)
+  const valid = validateServers(addresses)
   if ('problem' in valid) throw new ApiError(apiErrors.create('bad-addresses', valid))
   const order = valid.addresses
-  const known = state.desired
-  const own = known?.formed && address !== undefined ? [address] : ownAddresses()
-  const mine = order.find((ip) => own.includes(ip))
-  if (mine === undefined) {
-    throw new ApiError(apiErrors.create('not-this-server', { order, own }))
+  const desired = state.desired
+  const localAddresses = desired?.formed && address !== undefined ? [address] : ownAddresses()
+  const localAddress = order.find((ip) => localAddresses.includes(ip))
+  if (localAddress === undefined) {
+    throw new ApiError(apiErrors.create('not-this-server', { order, own: localAddresses }))
   }
-  if (!known?.formed) {
+  if (!desired?.formed) {
     if (request.dryRun) return { kind: 'plan', order }
     state.setDesired({ order, clusterId: '', generation: 0, formed: false })
     controller.wakeUp()
-    return { kind: 'formation', order, self: mine }
+    return { kind: 'formation', order, self: localAddress }
   }
-  if (known.order.join(' ') === order.join(' ')) return { kind: 'same', order }
-  const added = order.filter((ip) => !known.order.includes(ip))
+  if (desired.order.join(' ') === order.join(' ')) return { kind: 'same', order }
+  const added = order.filter((ip) => !desired.order.includes(ip))
   if (added.length > 1) {
-    throw new ApiError(apiErrors.create('several-new', { added, order: known.order }))
+    throw new ApiError(apiErrors.create('several-new', { added, order: desired.order }))
   }
   if (added[0] !== undefined && order[0] === added[0])
     throw new ApiError(apiErrors.create('new-first', { server: added[0] }))
   if (request.dryRun) return { kind: 'plan', order }
-  return { kind: 'change', request: { order, base: known.generation }, from: known.order }
+  return { kind: 'change', request: { order, base: desired.generation }, from: desired.order }
 }
 
 /** A question of a service of this server to another one, which is handed on. */
-interface Relayed {
+interface RelayRequest {
   readonly server?: unknown
 }
 
-function otherNamed(parts: AdminApiDeps, { server }: Relayed) {
+function requirePeer(deps: AdminApiDeps, { server }: RelayRequest) {
   const ip = String(server)
-  if (!parts.peers || !othersOf(parts).includes(ip))
+  if (!deps.peers || !listPeers(deps).includes(ip))
     throw new ApiError(apiErrors.create('no-other-server', { server: ip }))
-  return { peers: parts.peers, ip }
+  return { peers: deps.peers, ip }
 }
 
 /** The other members of the cluster that this server belongs to. */
-function othersOf({ state, self }: AdminApiDeps): string[] {
+function listPeers({ state, self }: AdminApiDeps): string[] {
   return state.desired?.formed ? state.desired.order.filter((ip) => ip !== self) : []
 }

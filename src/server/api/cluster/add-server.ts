@@ -17,35 +17,35 @@ import { dryRunServerList } from './dry-run.ts'
 import { type ProposalRequest, proposeChange } from './propose.ts'
 
 /** How long this server may take to leave, in milliseconds: its Redis and its Sentinel have to end. */
-const PATIENCE_MS = 10_000
+const LEAVE_TIMEOUT_MS = 10_000
 
 /**
  * Waits while this server has still to leave a cluster that has ended, or goes on without it, by the word of
  * another server. A list that is typed meanwhile is for the time after that: it was taken for the list that
  * is there already, and forgotten with it. Throws Declined where it takes too long.
  */
-export async function waitForPendingLeave(parts: CommandDeps): Promise<void> {
-  const { self, controller, state } = parts
+export async function waitForPendingLeave(deps: CommandDeps): Promise<void> {
+  const { self, controller, state } = deps
   if (!state.desired?.formed) return
-  for await (const { peers } of pollClusterWhile(parts, createDeadlineCheck(PATIENCE_MS))) {
-    const isOut = [...peers.values()].some(
+  for await (const { peers } of pollClusterWhile(deps, createDeadlineCheck(LEAVE_TIMEOUT_MS))) {
+    const isRemoved = [...peers.values()].some(
       ({ newer }) => newer !== undefined && (newer.order.length === 1 || !newer.order.includes(self)),
     )
-    if (!isOut || !state.desired?.formed) return
+    if (!isRemoved || !state.desired?.formed) return
     controller.wakeUp()
   }
   throw new ApiError(apiErrors.create('still-leaving'))
 }
 
 /** How long nothing new may be told until the command ends; the servers go on by themselves. Milliseconds. */
-const FOLLOW_MS = 60_000
+const IDLE_TIMEOUT_MS = 60_000
 /** How long a server that cannot be reached is waited for, in milliseconds. */
-const ABSENT_MS = 5000
+const ABSENT_GRACE_MS = 5000
 /**
  * How long nobody must have seen that a new server was told, in milliseconds: the master may have looked just
  * before.
  */
-const UNTOLD_MS = 1500
+const UNCONFIGURED_GRACE_MS = 1500
 
 /** What became of an operator's list. */
 export type ServerListChange =
@@ -60,39 +60,39 @@ export type ServerListChange =
  * do on this server. @returns the exit status of the command
  */
 export async function applyServerList(
-  parts: CommandDeps,
-  taken: ServerListChange,
-  tell: EmitProgress,
-  stays: ClientConnectedCheck,
+  deps: CommandDeps,
+  change: ServerListChange,
+  output: EmitProgress,
+  isClientConnected: ClientConnectedCheck,
 ): Promise<number> {
-  const telling = new ProgressReporter(tell)
-  const { emit } = telling
-  if (taken.kind === 'formation') return followFormation(parts, taken.order, telling)
-  const { reports, peers } = await pollCluster(parts)
+  const progress = new ProgressReporter(output)
+  const { emit } = progress
+  if (change.kind === 'formation') return trackFormation(deps, change.order, progress)
+  const { reports, peers } = await pollCluster(deps)
   const master = findMasterReport(reports)?.ip
-  if (taken.kind === 'same') {
+  if (change.kind === 'same') {
     emit(
-      progressSteps.create('list-kept', { order: taken.order, ...(master === undefined ? {} : { master }) }),
+      progressSteps.create('list-kept', { order: change.order, ...(master === undefined ? {} : { master }) }),
     )
-    return sayNotBelieved(peers, emit) ? EXIT.negative : EXIT.success
+    return reportUntrustedPeers(peers, emit) ? EXIT.negative : EXIT.success
   }
-  if (taken.kind === 'plan') {
-    for (const step of planOf(parts.state.desired?.order, taken.order, reports)) emit(step)
-    const able = await dryRunServerList(parts, taken.order, emit)
+  if (change.kind === 'plan') {
+    for (const step of buildPlan(deps.state.desired?.order, change.order, reports)) emit(step)
+    const canStart = await dryRunServerList(deps, change.order, emit)
     emit(progressSteps.create('dry-run'))
-    return able ? EXIT.success : EXIT.negative
+    return canStart ? EXIT.success : EXIT.negative
   }
-  const proposed = await proposeChange(parts, taken.request, stays)
+  const proposed = await proposeChange(deps, change.request, isClientConnected)
   if ('blocker' in proposed) {
     emit(progressSteps.create('refused', { why: proposed.blocker }))
     return EXIT.negative
   }
-  for (const step of planOf(taken.from, taken.request.order, proposed.reports)) emit(step)
-  return followChange(parts, proposed.proposal, telling)
+  for (const step of buildPlan(change.from, change.request.order, proposed.reports)) emit(step)
+  return trackChange(deps, proposed.proposal, progress)
 }
 
 /** What a list would change. */
-function planOf(
+function buildPlan(
   from: readonly string[] | undefined,
   to: readonly string[],
   reports: readonly ServerReport[],
@@ -115,153 +115,164 @@ function planOf(
   }
   if (added !== undefined && removed !== undefined)
     plan.push(progressSteps.create('takes-place', { server: added, of: removed }))
-  const holds = reports.find((r) => r.ip === added)?.redis?.applied ?? 0
-  if (added !== undefined && holds > 0) plan.push(progressSteps.create('keeps-data', { server: added }))
+  const appliedBatches = reports.find((r) => r.ip === added)?.redis?.applied ?? 0
+  if (added !== undefined && appliedBatches > 0)
+    plan.push(progressSteps.create('keeps-data', { server: added }))
   return plan.length > 0 ? plan : [progressSteps.create('order-only', { master: first })]
 }
 
-async function followChange(
-  parts: CommandDeps,
+async function trackChange(
+  deps: CommandDeps,
   proposal: Proposal,
-  telling: ProgressReporter,
+  progress: ProgressReporter,
 ): Promise<number> {
-  const { controller, state } = parts
+  const { controller, state } = deps
   const { order } = proposal
-  const { emit } = telling
-  const newcomer = order.find((ip) => !state.desired?.order.includes(ip))
+  const { emit } = progress
+  const joiningServer = order.find((ip) => !state.desired?.order.includes(ip))
   let absentSince = new Map<string, number>()
-  let lack: ControllerReason | undefined
-  let untold: number | undefined
-  const exit = await awaitChangeOutcome({
+  let gap: ControllerReason | undefined
+  let unconfiguredSince: number | undefined
+  const exitStatus = await awaitChangeOutcome({
     controller,
     proposalId: proposal.id,
-    progress: telling,
-    shouldContinue: () => telling.msSinceLastStep < FOLLOW_MS,
-    onPoll(looked, made) {
-      const { reports } = looked
+    progress: progress,
+    shouldContinue: () => progress.msSinceLastStep < IDLE_TIMEOUT_MS,
+    onPoll(poll, isApplied) {
+      const { reports } = poll
       const now = performance.now()
       if (!state.desired?.formed) {
         emit(progressSteps.create('change-lost'))
         return EXIT.negative
       }
-      if (made) {
+      if (isApplied) {
         const absent = listAbsentServers(order, reports)
         // One report that is late makes no server absent, however long ago the change was made.
         absentSince = new Map(absent.map((ip) => [ip, absentSince.get(ip) ?? now]))
-        lack = findConvergenceGap(reports, order, absent)
-        if ([...absentSince.values()].every((since) => now - since > ABSENT_MS) && !lack) {
+        gap = findConvergenceGap(reports, order, absent)
+        if ([...absentSince.values()].every((since) => now - since > ABSENT_GRACE_MS) && !gap) {
           emit(buildConvergedStep(reports, order, absent))
           return EXIT.success
         }
       }
-      const missing = lack
-      if (missing)
-        telling.remindIfQuiet((so) =>
-          progressSteps.create('doing', { server: parts.self, reason: missing, ...so }),
+      const reason = gap
+      if (reason)
+        progress.remindIfQuiet((elapsed) =>
+          progressSteps.create('doing', { server: deps.self, reason: reason, ...elapsed }),
         )
-      const waits = !made && newcomer !== undefined && isAwaitingServerList(newcomer, order, looked)
-      untold = waits ? (untold ?? now) : undefined
-      if (untold !== undefined && newcomer !== undefined && now - untold > UNTOLD_MS) {
-        emit(progressSteps.create('run-there', { server: newcomer, order }))
+      const isWaitingForList =
+        !isApplied && joiningServer !== undefined && isAwaitingServerList(joiningServer, order, poll)
+      unconfiguredSince = isWaitingForList ? (unconfiguredSince ?? now) : undefined
+      if (
+        unconfiguredSince !== undefined &&
+        joiningServer !== undefined &&
+        now - unconfiguredSince > UNCONFIGURED_GRACE_MS
+      ) {
+        emit(progressSteps.create('run-there', { server: joiningServer, order }))
         emit(progressSteps.create('made-later'))
         return EXIT.success
       }
-      if (!made && !waits) telling.reportMasterActivity(reports)
+      if (!isApplied && !isWaitingForList) progress.reportMasterActivity(reports)
       return undefined
     },
   })
-  if (exit !== undefined) return exit
-  emit(progressSteps.create('incomplete', { reason: lack ?? controller.activity }))
+  if (exitStatus !== undefined) return exitStatus
+  emit(progressSteps.create('incomplete', { reason: gap ?? controller.activity }))
   emit(progressSteps.create('goes-on-or-back'))
   return EXIT.indeterminate
 }
 
-async function followFormation(
-  parts: CommandDeps,
+async function trackFormation(
+  deps: CommandDeps,
   order: readonly string[],
-  telling: ProgressReporter,
+  progress: ProgressReporter,
 ): Promise<number> {
-  const { self, controller } = parts
-  const { emit } = telling
-  const isEarly = createDeadlineCheck(ABSENT_MS)
-  const exit = await awaitChangeOutcome({
+  const { self, controller } = deps
+  const { emit } = progress
+  const isInGracePeriod = createDeadlineCheck(ABSENT_GRACE_MS)
+  const exitStatus = await awaitChangeOutcome({
     controller,
-    progress: telling,
-    shouldContinue: () => telling.msSinceLastStep < FOLLOW_MS,
-    onPoll(looked) {
+    progress: progress,
+    shouldContinue: () => progress.msSinceLastStep < IDLE_TIMEOUT_MS,
+    onPoll(poll) {
       // A server that is late may well have the list: the operator would be sent there for nothing.
-      const ended = isEarly() && isOneLate(looked) ? undefined : tellFormation(parts, order, looked, emit)
-      if (ended === undefined)
-        telling.remindIfQuiet((so) =>
-          progressSteps.create('doing', { server: self, reason: controller.activity, ...so }),
+      const finalStatus =
+        isInGracePeriod() && hasSlowPeer(poll) ? undefined : reportFormation(deps, order, poll, emit)
+      if (finalStatus === undefined)
+        progress.remindIfQuiet((elapsed) =>
+          progressSteps.create('doing', { server: self, reason: controller.activity, ...elapsed }),
         )
-      return ended
+      return finalStatus
     },
   })
-  if (exit !== undefined) return exit
-  const { reports } = await pollCluster(parts)
-  const lack = parts.state.desired?.formed ? findConvergenceGap(reports, order) : undefined
-  emit(progressSteps.create('cluster-incomplete', { reason: lack ?? controller.activity }))
+  if (exitStatus !== undefined) return exitStatus
+  const { reports } = await pollCluster(deps)
+  const gap = deps.state.desired?.formed ? findConvergenceGap(reports, order) : undefined
+  emit(progressSteps.create('cluster-incomplete', { reason: gap ?? controller.activity }))
   emit(progressSteps.create('goes-on'))
   return EXIT.indeterminate
 }
 
-const isOneLate = ({ peers }: ClusterPoll) =>
-  [...peers.values()].some((seen) => 'unreachable' in seen && seen.unreachable.code === 'no-answer')
+const hasSlowPeer = ({ peers }: ClusterPoll) =>
+  [...peers.values()].some((probe) => 'unreachable' in probe && probe.unreachable.code === 'no-answer')
 
 /** @returns the exit status of the command, if it ends here */
-function tellFormation(
+function reportFormation(
   { self, state }: CommandDeps,
   order: readonly string[],
-  looked: ClusterPoll,
-  say: EmitProgress,
+  poll: ClusterPoll,
+  emit: EmitProgress,
 ): number | undefined {
-  const { mine, reports } = looked
+  const { mine: localReport, reports } = poll
   const missing = order.filter(
     (ip) =>
       ip !== self &&
       !reports.some((r) => r.ip === ip && getPendingServerList(r, state.left)?.join() === order.join()),
   )
   const replacing = reports.some((r) => r.desired?.formed && r.proposal?.order.join() === order.join())
-  if (replacing && !state.desired?.formed) say(progressSteps.create('cluster-told'))
-  else if (missing.length > 0 && !state.desired?.formed) return tellMissing(order, missing, looked, say)
-  if (!findConvergenceGap(reports, order) && mine.desired?.formed) {
+  if (replacing && !state.desired?.formed) emit(progressSteps.create('cluster-told'))
+  else if (missing.length > 0 && !state.desired?.formed)
+    return reportUnconfiguredServers(order, missing, poll, emit)
+  if (!findConvergenceGap(reports, order) && localReport.desired?.formed) {
     const master = findMasterReport(reports)?.ip ?? ''
-    say(progressSteps.create('ha-on', { master, replicas: order.filter((ip) => ip !== master) }))
+    emit(progressSteps.create('ha-on', { master, replicas: order.filter((ip) => ip !== master) }))
     return EXIT.success
   }
   const first = reports.find((r) => r.ip === order[0])?.doing
   if (first?.code === 'data-elsewhere') {
-    say(progressSteps.create('unformable', { reason: first }))
+    emit(progressSteps.create('unformable', { reason: first }))
     return EXIT.negative
   }
-  if (!replacing) say(progressSteps.create('forming', { servers: order.length }))
+  if (!replacing) emit(progressSteps.create('forming', { servers: order.length }))
   for (const { ip, redis, desired } of reports) {
     if (desired?.formed && redis?.linkUp && redis.follows !== undefined)
-      say(progressSteps.create('follows', { server: ip, master: redis.follows }))
-    if (redis?.syncing !== undefined) say(progressSteps.create('copies', { server: ip }))
+      emit(progressSteps.create('follows', { server: ip, master: redis.follows }))
+    if (redis?.syncing !== undefined) emit(progressSteps.create('copies', { server: ip }))
   }
   return undefined
 }
 
 /** What is left to do where not all servers were told of the list. @returns the exit status of the command */
-function tellMissing(
+function reportUnconfiguredServers(
   order: readonly string[],
   missing: readonly string[],
   { peers, reports }: ClusterPoll,
-  say: EmitProgress,
+  emit: EmitProgress,
 ): number {
-  say(progressSteps.create('configured', { told: order.length - missing.length, servers: order.length }))
+  emit(progressSteps.create('configured', { told: order.length - missing.length, servers: order.length }))
   const other = reports.find((r) => r.desired && r.desired.order.join() !== order.join())
   if (other) {
-    const { formed, order: theirs } = other.desired!
-    say(
-      progressSteps.create(formed ? 'in-another-cluster' : 'other-list', { server: other.ip, order: theirs }),
+    const { formed, order: otherOrder } = other.desired!
+    emit(
+      progressSteps.create(formed ? 'in-another-cluster' : 'other-list', {
+        server: other.ip,
+        order: otherOrder,
+      }),
     )
     return formed ? EXIT.success : EXIT.negative
   }
-  if (sayNotBelieved(peers, say)) return EXIT.negative
-  say(progressSteps.create('run-on-others', { servers: missing }))
+  if (reportUntrustedPeers(peers, emit)) return EXIT.negative
+  emit(progressSteps.create('run-on-others', { servers: missing }))
   return EXIT.success
 }
 
@@ -269,12 +280,12 @@ function tellMissing(
  * Says what servers do not believe each other by their certificates: this server one of them, or one of them
  * this server. @returns whether there are any
  */
-function sayNotBelieved(peers: ClusterPoll['peers'], say: EmitProgress): boolean {
-  let any = false
-  for (const [server, seen] of peers) {
-    if (!('unreachable' in seen) || seen.unreachable.code !== 'other-certificate') continue
-    say(progressSteps.create('not-believed', { server, why: seen.unreachable }))
-    any = true
+function reportUntrustedPeers(peers: ClusterPoll['peers'], emit: EmitProgress): boolean {
+  let found = false
+  for (const [server, probe] of peers) {
+    if (!('unreachable' in probe) || probe.unreachable.code !== 'other-certificate') continue
+    emit(progressSteps.create('not-believed', { server, why: probe.unreachable }))
+    found = true
   }
-  return any
+  return found
 }

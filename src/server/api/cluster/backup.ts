@@ -7,37 +7,37 @@ import { triggerBackup } from '../../backup/service.ts'
 import { ProgressReporter } from '../core/progress.ts'
 
 /** How often it is looked whether it has to be said that it goes on, in milliseconds. */
-const LOOK_MS = 1000
+const PROGRESS_INTERVAL_MS = 1000
 
 /** One more backup of the store of this server. @returns the exit status of the command */
 export async function createBackupNow(
   { paths }: { readonly paths: Paths },
-  say: EmitProgress,
+  emit: EmitProgress,
 ): Promise<number> {
-  const before = listBackups(paths)[0]?.name
+  const previousName = listBackups(paths)[0]?.name
   const startedMs = Date.now()
-  const telling = new ProgressReporter(say)
-  telling.reportWaiting((so) => progressSteps.create('backing-up', so))
-  const looking = setInterval(
-    () => telling.remindIfQuiet((so) => progressSteps.create('backing-up', so)),
-    LOOK_MS,
+  const progress = new ProgressReporter(emit)
+  progress.reportWaiting((elapsed) => progressSteps.create('backing-up', elapsed))
+  const timer = setInterval(
+    () => progress.remindIfQuiet((elapsed) => progressSteps.create('backing-up', elapsed)),
+    PROGRESS_INTERVAL_MS,
   )
-  const isWell = await triggerBackup(paths).finally(() => clearInterval(looking))
-  const [made] = listBackups(paths)
-  if (!made || made.name === before) {
-    say(progressSteps.create('no-backup', { log: paths.backupLog }))
+  const succeeded = await triggerBackup(paths).finally(() => clearInterval(timer))
+  const [newest] = listBackups(paths)
+  if (!newest || newest.name === previousName) {
+    emit(progressSteps.create('no-backup', { log: paths.backupLog }))
     return EXIT.negative
   }
   const history = findNewestHistoryBackup(paths.historyBackups)
   if (history && history.manifest.createdMs >= startedMs)
-    say(
+    emit(
       progressSteps.create('history-backed-up', {
         path: history.directory,
         bytes: sumFileSizes(history.manifest.files),
       }),
     )
-  say(progressSteps.create('backed-up', { path: made.path, bytes: made.bytes }))
-  if (isWell) return EXIT.success
-  say(progressSteps.create('history-not-backed-up', { log: paths.backupLog }))
+  emit(progressSteps.create('backed-up', { path: newest.path, bytes: newest.bytes }))
+  if (succeeded) return EXIT.success
+  emit(progressSteps.create('history-not-backed-up', { log: paths.backupLog }))
   return EXIT.negative
 }

@@ -10,7 +10,7 @@ import { createDeadlineCheck, pollCluster, pollClusterWhile } from '../core/poll
 import { ProgressReporter } from '../core/progress.ts'
 
 /** How long the command stays for the master to agree; it goes on without it. Milliseconds. */
-const FOLLOW_MS = 20_000
+const CONFIRM_TIMEOUT_MS = 20_000
 
 /**
  * `netq config ts cancel`: takes back every change that is not made yet, wherever it was asked for. The
@@ -18,35 +18,36 @@ const FOLLOW_MS = 20_000
  * written it down already.
  * @returns the exit status of the command
  */
-export async function cancelPendingChanges(parts: CommandDeps, tell: EmitProgress): Promise<number> {
-  const telling = new ProgressReporter(tell)
-  const { emit } = telling
-  const { mine, peers, reports } = await pollCluster(parts)
+export async function cancelPendingChanges(deps: CommandDeps, output: EmitProgress): Promise<number> {
+  const progress = new ProgressReporter(output)
+  const { emit } = progress
+  const { mine: localReport, peers, reports } = await pollCluster(deps)
   // A server of no list may still be asked for a moment: nothing waits on it.
-  const silent = (mine.desired?.order ?? []).filter((ip) => {
-    const seen = peers.get(ip)
-    return seen && 'unreachable' in seen
+  const unreachableServers = (localReport.desired?.order ?? []).filter((ip) => {
+    const probe = peers.get(ip)
+    return probe && 'unreachable' in probe
   })
   const pending = listPendingChanges(reports)
   if (pending.length === 0) {
-    const { desired } = mine
+    const { desired } = localReport
     if (desired && !desired.formed) emit(progressSteps.create('waiting-for-others'))
     else emit(progressSteps.create('nothing-waits'))
-    if (silent.length > 0) emit(progressSteps.create('asked-there-unknown', { servers: silent }))
-    return silent.length > 0 ? EXIT.indeterminate : EXIT.success
+    if (unreachableServers.length > 0)
+      emit(progressSteps.create('asked-there-unknown', { servers: unreachableServers }))
+    return unreachableServers.length > 0 ? EXIT.indeterminate : EXIT.success
   }
   const results: number[] = []
-  for (const one of pending) results.push(await cancel(parts, one, telling))
+  for (const change of pending) results.push(await cancelChange(deps, change, progress))
   return Math.max(...results)
 }
 
-async function cancel(
-  parts: CommandDeps,
+async function cancelChange(
+  deps: CommandDeps,
   { proposal, origin }: PendingChange,
-  telling: ProgressReporter,
+  progress: ProgressReporter,
 ): Promise<number> {
-  const { self, controller, peers } = parts
-  const { emit } = telling
+  const { self, controller, peers } = deps
+  const { emit } = progress
   try {
     if (origin === self) controller.cancel(proposal.id, self)
     else await peers!.cancel(origin, proposal.id)
@@ -60,27 +61,31 @@ async function cancel(
     emit(progressSteps.create('taking-back-unconfirmed', { server: origin, problem }))
     return EXIT.indeterminate
   }
-  for await (const { mine, reports } of pollClusterWhile(parts, createDeadlineCheck(FOLLOW_MS))) {
-    const there = reports.find((r) => r.ip === origin)
-    const list = (findMasterReport(reports) ?? mine).desired?.order.join()
-    if (there && there.proposal?.id !== proposal.id) {
-      const made = proposal.restore
-        ? isRestored(proposal.id, reports, there.desired?.formed === true)
-        : list === proposal.order.join() || (proposal.order.length === 1 && !there.desired?.formed)
-      if (made) {
+  for await (const { mine: localReport, reports } of pollClusterWhile(
+    deps,
+    createDeadlineCheck(CONFIRM_TIMEOUT_MS),
+  )) {
+    const originReport = reports.find((r) => r.ip === origin)
+    const currentList = (findMasterReport(reports) ?? localReport).desired?.order.join()
+    if (originReport && originReport.proposal?.id !== proposal.id) {
+      const isApplied = proposal.restore
+        ? isRestored(proposal.id, reports, originReport.desired?.formed === true)
+        : currentList === proposal.order.join() ||
+          (proposal.order.length === 1 && !originReport.desired?.formed)
+      if (isApplied) {
         emit(progressSteps.create('made-already', { change: formatProposalCommand(proposal) }))
         return EXIT.negative
       }
       emit(progressSteps.create('taken-back', { change: formatProposalCommand(proposal) }))
       const master = findMasterReport(reports)
-      if (master && handedOver(master, proposal))
+      if (master && hasSwitchedOver(master, proposal))
         emit(progressSteps.create('master-changed', { server: master.ip }))
       return EXIT.success
     }
-    telling.remindIfQuiet((so) =>
-      there
-        ? progressSteps.create('waiting-for-refusal', so)
-        : progressSteps.create('waiting-for-origin', { server: origin, ...so }),
+    progress.remindIfQuiet((elapsed) =>
+      originReport
+        ? progressSteps.create('waiting-for-refusal', elapsed)
+        : progressSteps.create('waiting-for-origin', { server: origin, ...elapsed }),
     )
   }
   emit(progressSteps.create('taken-back-unconfirmed'))
@@ -88,5 +93,5 @@ async function cancel(
 }
 
 /** Whether the master was changed for it, which is the first half of a change, and undone by nobody. */
-const handedOver = ({ ip, desired }: ServerReport, { order, restore }: Proposal) =>
+const hasSwitchedOver = ({ ip, desired }: ServerReport, { order, restore }: Proposal) =>
   restore === undefined && order.length > 1 && order[0] === ip && desired?.order[0] !== ip

@@ -9,29 +9,29 @@ import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
 import { proposeChange } from './propose.ts'
 
 /** How long nothing new may be told until the command ends; the servers go on by themselves. Milliseconds. */
-const FOLLOW_MS = 60_000
+const IDLE_TIMEOUT_MS = 60_000
 
 /**
  * `del server`: HA off. The master goes on as a single server with all data; the others become empty single
  * servers.
  */
 export async function disableHa(
-  parts: CommandDeps,
-  really: boolean,
-  tell: EmitProgress,
-  stays: ClientConnectedCheck,
+  deps: CommandDeps,
+  confirmed: boolean,
+  output: EmitProgress,
+  isClientConnected: ClientConnectedCheck,
 ): Promise<number> {
-  const { controller, state } = parts
-  const telling = new ProgressReporter(tell)
-  const { emit } = telling
+  const { controller, state } = deps
+  const progress = new ProgressReporter(output)
+  const { emit } = progress
   const { desired } = state
   if (!desired?.formed) {
-    const waited = desired !== undefined && really
+    const waited = desired !== undefined && confirmed
     if (waited) state.leave()
     emit(progressSteps.create('ha-off-before', { waited }))
     return EXIT.success
   }
-  const { reports } = await pollCluster(parts)
+  const { reports } = await pollCluster(deps)
   const master = findMasterReport(reports)?.ip
   if (master === undefined) {
     emit(progressSteps.create('none-to-go-on'))
@@ -44,31 +44,31 @@ export async function disableHa(
       progressSteps.create('learns-later', { server }),
     ),
   ]
-  if (!really) {
+  if (!confirmed) {
     for (const step of plan) emit(step)
     return EXIT_NEEDS_CONFIRMATION
   }
-  const proposed = await proposeChange(parts, { order: [master], base: desired.generation }, stays)
+  const proposed = await proposeChange(deps, { order: [master], base: desired.generation }, isClientConnected)
   if ('blocker' in proposed) {
     emit(progressSteps.create('refused', { why: proposed.blocker }))
     return EXIT.negative
   }
   for (const step of plan) emit(step)
-  const exit = await awaitChangeOutcome({
+  const exitStatus = await awaitChangeOutcome({
     controller,
     proposalId: proposed.proposal.id,
-    progress: telling,
-    shouldContinue: () => telling.msSinceLastStep < FOLLOW_MS,
-    onPoll(looked) {
+    progress: progress,
+    shouldContinue: () => progress.msSinceLastStep < IDLE_TIMEOUT_MS,
+    onPoll(poll) {
       if (!state.desired?.formed) {
         emit(progressSteps.create('ha-off'))
         return EXIT.success
       }
-      telling.reportMasterActivity(looked.reports)
+      progress.reportMasterActivity(poll.reports)
       return undefined
     },
   })
-  if (exit !== undefined) return exit
+  if (exitStatus !== undefined) return exitStatus
   emit(progressSteps.create('not-done-yet', { reason: controller.activity }))
   emit(progressSteps.create('goes-on-or-back'))
   return EXIT.indeterminate

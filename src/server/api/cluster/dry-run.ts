@@ -6,49 +6,50 @@ import { findChangeBlocker, findConflictingChange } from './propose.ts'
 
 /** Says what would keep a list from coming true now. @returns whether it could begin at once */
 export async function dryRunServerList(
-  parts: CommandDeps,
+  deps: CommandDeps,
   order: readonly string[],
-  say: EmitProgress,
+  emit: EmitProgress,
 ): Promise<boolean> {
-  const looked = await pollCluster(parts)
-  const { desired } = parts.state
-  const obstacle = desired?.formed
-    ? (findConflictingChange(order, looked.reports) ?? findChangeBlocker(order, looked))
+  const poll = await pollCluster(deps)
+  const { desired } = deps.state
+  const blocker = desired?.formed
+    ? (findConflictingChange(order, poll.reports) ?? findChangeBlocker(order, poll))
     : undefined
-  if (obstacle !== undefined) say(progressSteps.create('obstacle', { why: obstacle }))
-  const members = desired?.formed ? desired.order : [parts.self]
-  const others = order.filter((ip) => ip !== parts.self)
-  const seen = await Promise.all(
-    others.map(async (ip) => (members.includes(ip) ? looked.peers.get(ip) : parts.peers?.probe(ip))),
+  if (blocker !== undefined) emit(progressSteps.create('obstacle', { why: blocker }))
+  const members = desired?.formed ? desired.order : [deps.self]
+  const others = order.filter((ip) => ip !== deps.self)
+  const probes = await Promise.all(
+    others.map(async (ip) => (members.includes(ip) ? poll.peers.get(ip) : deps.peers?.probe(ip))),
   )
-  let missing = 0
+  let notReadyCount = 0
   for (const [i, ip] of others.entries()) {
-    const { step, ready } = isReady(ip, seen[i], { order, member: members.includes(ip) })
-    say(step)
-    if (!ready) missing++
+    const { step, ready } = checkServerReadiness(ip, probes[i], { order, member: members.includes(ip) })
+    emit(step)
+    if (!ready) notReadyCount++
   }
-  return obstacle === undefined && missing === 0
+  return blocker === undefined && notReadyCount === 0
 }
 
 /** Whether a server is there, and was told of the list where that is needed. */
-function isReady(
+function checkServerReadiness(
   server: string,
-  seen: PeerObservation | undefined,
+  probe: PeerObservation | undefined,
   { order, member }: { order: readonly string[]; member: boolean },
 ): { step: ProgressStep; ready: boolean } {
-  if (!seen) return { step: progressSteps.create('not-askable', { server }), ready: false }
-  if ('unreachable' in seen) {
-    const untold = seen.stranger === true && !member
-    if (untold) return { step: progressSteps.create('reachable-stranger', { server, order }), ready: false }
+  if (!probe) return { step: progressSteps.create('not-askable', { server }), ready: false }
+  if ('unreachable' in probe) {
+    const isUnconfigured = probe.stranger === true && !member
+    if (isUnconfigured)
+      return { step: progressSteps.create('reachable-stranger', { server, order }), ready: false }
     // Of the members only the next master is needed.
-    const needed = !member || server === order[0]
-    const step = progressSteps.create(needed ? 'unreachable' : 'member-away', {
+    const isRequired = !member || server === order[0]
+    const step = progressSteps.create(isRequired ? 'unreachable' : 'member-away', {
       server,
-      why: seen.unreachable,
+      why: probe.unreachable,
     })
-    return { step, ready: !needed }
+    return { step, ready: !isRequired }
   }
-  const { version, desired } = seen.report
+  const { version, desired } = probe.report
   if (member) return { step: progressSteps.create('reachable', { server, version }), ready: true }
   if (desired?.order.join() === order.join())
     return { step: progressSteps.create('reachable-told', { server, version }), ready: true }

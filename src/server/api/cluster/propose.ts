@@ -10,13 +10,13 @@ import { type ClusterPoll, createDeadlineCheck, pollClusterWhile } from '../core
  * How long a change that cannot begin is tried again before it is refused, in milliseconds: a server may be
  * starting.
  */
-const PATIENCE_MS = 5000
+const BLOCKER_TIMEOUT_MS = 5000
 
 /** A list for a formed cluster, and the generation that its operator saw. */
 export type ProposalRequest = Pick<Proposal, 'order' | 'base'>
 
 /** A change that is carried out from now on, and how the servers were when it was asked for. */
-interface Proposed {
+interface AcceptedProposal {
   readonly proposal: Proposal
   readonly reports: ClusterPoll['reports']
 }
@@ -27,27 +27,32 @@ interface Proposed {
  * @returns the proposal, or why there is none; nothing was changed then
  */
 export async function proposeChange(
-  parts: CommandDeps,
-  asked: ProposalRequest,
-  stays: ClientConnectedCheck,
-): Promise<Proposed | { readonly blocker: ChangeBlocker }> {
-  const { self, controller, state } = parts
+  deps: CommandDeps,
+  request: ProposalRequest,
+  isClientConnected: ClientConnectedCheck,
+): Promise<AcceptedProposal | { readonly blocker: ChangeBlocker }> {
+  const { self, controller, state } = deps
   let reports: ClusterPoll['reports'] = []
-  let obstacle: ChangeBlocker | undefined
-  for await (const looked of pollClusterWhile(parts, createDeadlineCheck(PATIENCE_MS))) {
-    reports = looked.reports
-    const before = findConflictingChange(asked.order, reports)
+  let blocker: ChangeBlocker | undefined
+  for await (const poll of pollClusterWhile(deps, createDeadlineCheck(BLOCKER_TIMEOUT_MS))) {
+    reports = poll.reports
+    const before = findConflictingChange(request.order, reports)
     if (before !== undefined) return { blocker: before }
-    obstacle = findChangeBlocker(asked.order, looked)
-    if (obstacle === undefined) break
+    blocker = findChangeBlocker(request.order, poll)
+    if (blocker === undefined) break
   }
-  if (obstacle !== undefined) return { blocker: obstacle }
-  if (!stays()) return { blocker: changeBlockers.create('asker-left') }
+  if (blocker !== undefined) return { blocker: blocker }
+  if (!isClientConnected()) return { blocker: changeBlockers.create('asker-left') }
   const { proposal: before } = state
   // The command was typed again: it follows what it asked for the first time.
-  if (before && before.base === asked.base && before.order.join() === asked.order.join() && !before.cancelled)
+  if (
+    before &&
+    before.base === request.base &&
+    before.order.join() === request.order.join() &&
+    !before.cancelled
+  )
     return { proposal: before, reports }
-  const proposal = { id: `${self}-${randomUUID()}`, ...asked, at: Date.now() }
+  const proposal = { id: `${self}-${randomUUID()}`, ...request, at: Date.now() }
   state.propose(proposal)
   controller.wakeUp()
   return { proposal, reports }
@@ -77,7 +82,7 @@ export function findChangeBlocker(
   const [first = ''] = order
   if (master?.redis?.role !== 'master') return changeBlockers.create('no-master')
   if (master.ip === first || order.length === 1) return undefined
-  if (!reports.some((r) => r.ip === first)) return whyNot(first, peers.get(first))
+  if (!reports.some((r) => r.ip === first)) return explainMissingReport(first, peers.get(first))
   if (!master.redis.replicas.some(({ ip }) => ip === first))
     return changeBlockers.create('not-online', { server: first })
   if (reports.filter((r) => r.sentinel && !lacksQuorum(r.sentinel)).length < 2)
@@ -85,7 +90,7 @@ export function findChangeBlocker(
   return undefined
 }
 
-const whyNot = (server: string, seen: PeerObservation | undefined) =>
-  seen && 'unreachable' in seen
-    ? changeBlockers.create('no-report', { server, why: seen.unreachable })
+const explainMissingReport = (server: string, probe: PeerObservation | undefined) =>
+  probe && 'unreachable' in probe
+    ? changeBlockers.create('no-report', { server, why: probe.unreachable })
     : changeBlockers.create('never-asked', { server })

@@ -1,17 +1,17 @@
 import type { StagePeerRequest } from '../../../model/protocol/peer.ts'
-import type { RestoreStage, StageStep, StageWrite } from '../../../model/protocol/stage.ts'
+import type { RestoreStage, StageStep, StageWrite } from '../../../model/protocol/restore-stage.ts'
 import { LocalStagingArea, STAGING_REPLICA_TIMEOUT_MS } from '../../backup/stage.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { AdminConnections } from '../../redis/admin-connections.ts'
 
 /** How much is asked of the master's cts-auth at once, in bytes; a single write may be larger. */
-const AT_ONCE_BYTES = 1 << 20
+const MAX_REQUEST_BYTES = 1 << 20
 /** How long its answer may take, in milliseconds. */
-const ANSWER_MS = STAGING_REPLICA_TIMEOUT_MS + 5000
+const REQUEST_TIMEOUT_MS = STAGING_REPLICA_TIMEOUT_MS + 5000
 
-type Wire = [name: StageWrite[0], key: string, ...args: string[]]
+type EncodedWrite = [name: StageWrite[0], key: string, ...args: string[]]
 
-interface Waiting {
+interface QueuedWrite {
   readonly write: StageWrite
   readonly bytes: number
   done(error?: unknown): void
@@ -24,8 +24,8 @@ interface Waiting {
 export class RemoteRestoreStage implements RestoreStage {
   private readonly peers: PeerClient
   private readonly ip: string
-  private readonly waiting: Waiting[] = []
-  private sending = false
+  private readonly queue: QueuedWrite[] = []
+  private isSending = false
 
   constructor(peers: PeerClient, ip: string) {
     this.peers = peers
@@ -33,7 +33,7 @@ export class RemoteRestoreStage implements RestoreStage {
   }
 
   step(step: StageStep, id: string): Promise<void> {
-    return this.ask({ step, id })
+    return this.request({ step, id })
   }
 
   async write(commands: readonly StageWrite[]): Promise<void> {
@@ -42,50 +42,50 @@ export class RemoteRestoreStage implements RestoreStage {
         new Promise<void>((resolve, reject) => {
           const bytes = write.reduce((sum, part) => sum + part.length, 0)
           const done = (error?: unknown) => (error === undefined ? resolve() : reject(error))
-          this.waiting.push({ write, bytes, done })
+          this.queue.push({ write, bytes, done })
         }),
     )
-    void this.send()
+    void this.flush()
     await Promise.all(written)
   }
 
-  private async send(): Promise<void> {
-    if (this.sending) return
-    this.sending = true
-    while (this.waiting.length > 0) {
-      const some = [this.waiting.shift()!]
-      for (let bytes = some[0]!.bytes; this.waiting.length > 0; ) {
-        bytes += this.waiting[0]!.bytes
-        if (bytes > AT_ONCE_BYTES) break
-        some.push(this.waiting.shift()!)
+  private async flush(): Promise<void> {
+    if (this.isSending) return
+    this.isSending = true
+    while (this.queue.length > 0) {
+      const batch = [this.queue.shift()!]
+      for (let bytes = batch[0]!.bytes; this.queue.length > 0; ) {
+        bytes += this.queue[0]!.bytes
+        if (bytes > MAX_REQUEST_BYTES) break
+        batch.push(this.queue.shift()!)
       }
-      const writes = some.map(
-        ({ write: [name, key, ...args] }): Wire => [name, key, ...args.map(charactersOf)],
+      const writes = batch.map(
+        ({ write: [name, key, ...args] }): EncodedWrite => [name, key, ...args.map(toLatin1)],
       )
-      const error = await this.ask({ writes }).then(
+      const error = await this.request({ writes }).then(
         () => undefined,
         (reason: unknown) => reason,
       )
-      for (const { done } of some) done(error)
+      for (const { done } of batch) done(error)
     }
-    this.sending = false
+    this.isSending = false
   }
 
-  private ask(question: StagePeerRequest): Promise<void> {
-    return this.peers.stage(this.ip, question, ANSWER_MS)
+  private request(body: StagePeerRequest): Promise<void> {
+    return this.peers.stage(this.ip, body, REQUEST_TIMEOUT_MS)
   }
 }
 
 /** The part of the master: does what another member's PeerStage asks. Rejects with a sentence. */
 export async function handleStageRequest(
-  question: StagePeerRequest,
+  body: StagePeerRequest,
   local: AdminConnections,
   prefix: string,
 ): Promise<void> {
   const stage = new LocalStagingArea(await local.redisWithLongTimeout(), prefix, true)
-  if ('step' in question) return stage.step(question.step, question.id)
+  if ('step' in body) return stage.step(body.step, body.id)
   await stage.write(
-    question.writes.map(([name, key, ...args]) => [
+    body.writes.map(([name, key, ...args]) => [
       name,
       key,
       ...args.map((text) => Buffer.from(text, 'latin1')),
@@ -93,6 +93,6 @@ export async function handleStageRequest(
   )
 }
 
-function charactersOf(part: string | Buffer): string {
+function toLatin1(part: string | Buffer): string {
   return (typeof part === 'string' ? Buffer.from(part) : part).toString('latin1')
 }

@@ -20,27 +20,27 @@ const IMPORT_POLL_MS = 100
 export class HistoryRestore {
   private readonly paths: Paths
   private readonly restoreId: string
-  private readonly say: EmitProgress
+  private readonly emit: EmitProgress
   private backups: readonly HistoryBackup[] = []
 
-  constructor(paths: Paths, restoreId: string, say: EmitProgress) {
+  constructor(paths: Paths, restoreId: string, emit: EmitProgress) {
     this.paths = paths
     this.restoreId = restoreId
-    this.say = say
+    this.emit = emit
   }
 
   /** Finds the history that belongs to a store backup, and reports the result. */
   async plan(backupPath: string, keyPrefix: string): Promise<void> {
     const { backups, problems } = findHistoryBackups(this.paths, backupPath, keyPrefix)
-    for (const problem of problems) this.say(progressSteps.create('history-skipped', { problem }))
+    for (const problem of problems) this.emit(progressSteps.create('history-skipped', { problem }))
     if (backups.length === 0)
-      this.say(progressSteps.create('history-not-found', { path: this.paths.historyBackups }))
-    const local = await this.fetchFigures()
+      this.emit(progressSteps.create('history-not-found', { path: this.paths.historyBackups }))
+    const local = await this.fetchHistoryStats()
     this.backups = backups.filter((backup) => !isBackupInLocalHistory(local, backup))
-    if (backups.length > 0 && this.backups.length === 0) this.say(progressSteps.create('history-present'))
+    if (backups.length > 0 && this.backups.length === 0) this.emit(progressSteps.create('history-present'))
     for (const { directory, manifest } of this.backups) {
       const [from, until] = [manifest.beginMs / 1000, manifest.untilMs / 1000]
-      this.say(progressSteps.create('history-found', { path: directory, from, until }))
+      this.emit(progressSteps.create('history-found', { path: directory, from, until }))
     }
   }
 
@@ -61,18 +61,18 @@ export class HistoryRestore {
       isImportPending(dirname(this.paths.history), this.restoreId);
     ) {
       if (performance.now() > deadlineMs) {
-        this.say(progressSteps.create('history-importing', { server }))
+        this.emit(progressSteps.create('history-importing', { server }))
         return EXIT.success
       }
       await delay(IMPORT_POLL_MS)
     }
-    const isImported = ((await this.fetchFigures())?.restoredUntil ?? 0) >= newest.manifest.untilMs
-    this.say(progressSteps.create(isImported ? 'history-imported' : 'history-not-imported', { server }))
+    const isImported = ((await this.fetchHistoryStats())?.restoredUntil ?? 0) >= newest.manifest.untilMs
+    this.emit(progressSteps.create(isImported ? 'history-imported' : 'history-not-imported', { server }))
     return isImported ? EXIT.success : EXIT.negative
   }
 
   /** Resolves to undefined if netq-history is not running or has no history yet. */
-  private fetchFigures(): Promise<HistoryStats | undefined> {
+  private fetchHistoryStats(): Promise<HistoryStats | undefined> {
     return callDaemon(this.paths.historySocket, HISTORY_STATS_PATH, {}, undefined, {
       schema: historyStatsSchema,
     }).catch(() => undefined)

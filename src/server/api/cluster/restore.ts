@@ -8,7 +8,7 @@ import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { EXIT } from '../../../model/messages/exit.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { EXIT_NEEDS_CONFIRMATION, type RestoreRequest } from '../../../model/protocol/local-api.ts'
-import type { RestoreStage } from '../../../model/protocol/stage.ts'
+import type { RestoreStage } from '../../../model/protocol/restore-stage.ts'
 import { PROTOCOL } from '../../../model/protocol/version.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { RedisInfo } from '../../../store/client/info.ts'
@@ -26,17 +26,17 @@ import { RemoteRestoreStage } from './remote-staging.ts'
 import { HistoryRestore } from './restore-history.ts'
 
 /** How long the command stays to tell how it goes on; the servers go on by themselves. Milliseconds. */
-const FOLLOW_MS = 10 * 60_000
+const RESTORE_TIMEOUT_MS = 10 * 60_000
 /** How long servers may take to have what the master has, once it has it; milliseconds. */
-const ARRIVE_MS = 10_000
+const REPLICATION_TIMEOUT_MS = 10_000
 /** Whoever reads a backup says so this often, with room to spare; milliseconds. */
-const READING_MS = 3000
+const STAGING_ACTIVE_MS = 3000
 /** What a backup may take in memory, as a multiple of its size unpacked: short rows take most. */
-const UNPACKED_TO_MEMORY = 3
+const MEMORY_PER_UNPACKED_BYTE = 3
 /** The share of maxmemory up to which the store is filled with what is staged. */
-const FULL = 0.95
+const MAX_MEMORY_FRACTION = 0.95
 
-interface RestoreParts extends CommandDeps {
+interface RestoreDeps extends CommandDeps {
   readonly paths: Paths
 }
 
@@ -47,80 +47,80 @@ interface RestoreParts extends CommandDeps {
  * @returns the exit status of the command
  */
 export async function restoreBackup(
-  parts: RestoreParts,
+  deps: RestoreDeps,
   request: RestoreRequest,
-  say: EmitProgress,
-  stays: ClientConnectedCheck,
+  emit: EmitProgress,
+  isClientConnected: ClientConnectedCheck,
 ): Promise<number> {
-  const path = resolveBackupPath(parts.paths, request.file)
+  const path = resolveBackupPath(deps.paths, request.file)
   if (path === undefined) throw new ApiError(apiErrors.create('no-backup', { file: request.file }))
   const name = basename(path)
-  say(progressSteps.create('reading', { path }))
-  const master = await masterNow(parts)
-  const scratch = TempRedis.create(parts.paths)
-  const id = `${parts.self}-${randomUUID()}`
-  const history = new HistoryRestore(parts.paths, id, say)
+  emit(progressSteps.create('reading', { path }))
+  const master = await requireIdleMaster(deps)
+  const tempRedis = TempRedis.create(deps.paths)
+  const id = `${deps.self}-${randomUUID()}`
+  const history = new HistoryRestore(deps.paths, id, emit)
   try {
-    const backup = await readBackup(scratch, path)
+    const backup = await loadBackup(tempRedis, path)
     const contents = await readBackupSummary(backup, path)
-    for (const step of planOf(parts, contents, master)) say(step)
+    for (const step of buildPlan(deps, contents, master)) emit(step)
     await history.plan(path, contents.prefix)
     if (!request.yes) return EXIT_NEEDS_CONFIRMATION
     await history.stage()
-    await bring(parts, { backup, contents, master, id, name }, say, stays)
+    await stageAndPropose(deps, { backup, contents, master, id, name }, emit, isClientConnected)
   } catch (error) {
     history.discard()
     const problem = error instanceof Error ? error.message : String(error)
     throw new ApiError(apiErrors.create('not-restored', { problem }))
   } finally {
-    await scratch.close()
+    await tempRedis.close()
   }
-  return followRestore(parts, id, name, history, say)
+  return trackRestore(deps, id, name, history, emit)
 }
 
 /** The server that takes writes now. */
-async function masterNow(parts: RestoreParts): Promise<ServerReport> {
-  const looked = await pollCluster(parts)
-  if (parts.state.proposal) throw new ApiError(apiErrors.create('change-under-way'))
-  const master = findWritableServer(looked)
+async function requireIdleMaster(deps: RestoreDeps): Promise<ServerReport> {
+  const poll = await pollCluster(deps)
+  if (deps.state.proposal) throw new ApiError(apiErrors.create('change-under-way'))
+  const master = findWritableServer(poll)
   if (master?.redis?.role !== 'master') {
     throw new ApiError(apiErrors.create('no-master'))
   }
   const { staged } = master.redis
-  const asked = looked.reports.some(({ proposal }) => proposal !== undefined && proposal.id === staged?.id)
-  if (staged && (asked || getHeartbeatClock(master, master, Date.now()) - staged.at < READING_MS))
+  const isProposed = poll.reports.some(({ proposal }) => proposal !== undefined && proposal.id === staged?.id)
+  if (staged && (isProposed || getHeartbeatClock(master, master, Date.now()) - staged.at < STAGING_ACTIVE_MS))
     throw new ApiError(apiErrors.create('restore-under-way'))
   return master
 }
 
-async function readBackup(scratch: TempRedis, path: string): Promise<Redis> {
-  const bytes = await scratch.unpack(path)
-  const needed = UNPACKED_TO_MEMORY * bytes
+async function loadBackup(tempRedis: TempRedis, path: string): Promise<Redis> {
+  const bytes = await tempRedis.unpack(path)
+  const needed = MEMORY_PER_UNPACKED_BYTE * bytes
   const available = readAvailableMemory()
   if (available < needed) {
     throw new Error(
       `This server has ${formatSiUnits(available, 'B')} of memory available, but loading ${path} to verify it may need ${formatSiUnits(needed, 'B')}`,
     )
   }
-  return scratch.load(path)
+  return tempRedis.load(path)
 }
 
 /** What a restore would do, a line each. */
-function planOf(
-  { state }: RestoreParts,
+function buildPlan(
+  { state }: RestoreDeps,
   { clusterId, appliedByHost, markerTime, applied }: StoreSummary,
   { ip, redis }: ServerReport,
 ): ProgressStep[] {
   const { desired } = state
-  const ours = desired?.formed ? desired.clusterId : redis!.clusterId
+  const localClusterId = desired?.formed ? desired.clusterId : redis!.clusterId
   const servers = desired?.formed ? desired.order : [ip]
-  const of = clusterId === '' ? 'a single server' : 'another cluster'
+  const origin = clusterId === '' ? 'a single server' : 'another cluster'
   return [
     progressSteps.create('whole', {
       ageSeconds: Math.floor((Date.now() - markerTime) / 1000),
       agents: appliedByHost.size,
       batches: applied,
-      ...(clusterId === ours ? {} : { of }),
+      ...(clusterId === localClusterId ? {} : { of: origin }),
     }),
     progressSteps.create('replaces', { batches: redis!.applied, servers }),
     progressSteps.create('agents-wait'),
@@ -128,7 +128,7 @@ function planOf(
   ]
 }
 
-interface Bringing {
+interface StagingJob {
   readonly backup: Redis
   readonly contents: StoreSummary
   readonly master: ServerReport
@@ -137,33 +137,33 @@ interface Bringing {
 }
 
 /** Stages the backup on the master, and asks for its restore. */
-async function bring(
-  parts: RestoreParts,
-  bringing: Bringing,
-  say: EmitProgress,
-  stays: ClientConnectedCheck,
+async function stageAndPropose(
+  deps: RestoreDeps,
+  job: StagingJob,
+  emit: EmitProgress,
+  isClientConnected: ClientConnectedCheck,
 ): Promise<void> {
-  const { backup, contents, master, id, name } = bringing
-  const { controller, state } = parts
-  expectMemory(await memoryUsedBy(backup), master)
+  const { backup, contents, master, id, name } = job
+  const { controller, state } = deps
+  requireMemory(await fetchMemoryUsed(backup), master)
   const keys = await stageBackup({
     from: backup,
     prefix: contents.prefix,
-    to: await stageOf(parts, master),
+    to: await openStage(deps, master),
     id,
   })
-  say(progressSteps.create('brought', { keys, server: master.ip }))
+  emit(progressSteps.create('brought', { keys, server: master.ip }))
   // Reading and bringing took 25 s on a busy machine: the data of an operator who had given up were replaced
   // later.
-  if (!stays()) throw new Error(changeBlockers.format(changeBlockers.create('asker-left')))
+  if (!isClientConnected()) throw new Error(changeBlockers.format(changeBlockers.create('asker-left')))
   const { order, generation } = state.desired?.formed ? state.desired : { order: [master.ip], generation: 0 }
   state.propose({ id, order, base: generation, at: Date.now(), restore: name })
   controller.wakeUp()
 }
 
 /** Where the master takes what is staged: here, or of its cts-auth. */
-async function stageOf(
-  { self, local, peers, state, controller }: RestoreParts,
+async function openStage(
+  { self, local, peers, state, controller }: RestoreDeps,
   { ip, protocol }: ServerReport,
 ): Promise<RestoreStage> {
   if (ip === self) {
@@ -176,63 +176,68 @@ async function stageOf(
 }
 
 /** What is in memory of a Redis, in bytes. */
-async function memoryUsedBy(redis: Redis): Promise<number> {
+async function fetchMemoryUsed(redis: Redis): Promise<number> {
   return new RedisInfo(await redis.info('memory')).requireNumber('used_memory')
 }
 
 /** Both states are in memory for a moment, so that there is never none. */
-function expectMemory(backup: number, { ip, redis }: ServerReport): void {
+function requireMemory(backupBytes: number, { ip, redis }: ServerReport): void {
   const { memoryUsed, memoryMax } = redis!.load!
-  const needed = memoryUsed + backup
-  if (memoryMax === 0 || needed < FULL * memoryMax) return
+  const needed = memoryUsed + backupBytes
+  if (memoryMax === 0 || needed < MAX_MEMORY_FRACTION * memoryMax) return
   throw new Error(
     `The store on ${ip} is limited to ${formatSiUnits(memoryMax, 'B')} of memory, but its current data and the backup need ${formatSiUnits(needed, 'B')} together`,
   )
 }
 
-async function followRestore(
-  parts: RestoreParts,
+async function trackRestore(
+  deps: RestoreDeps,
   id: string,
   name: string,
   history: HistoryRestore,
-  say: EmitProgress,
+  emit: EmitProgress,
 ): Promise<number> {
-  const { controller } = parts
-  const telling = new ProgressReporter(say)
-  const exit = await awaitChangeOutcome({
+  const { controller } = deps
+  const progress = new ProgressReporter(emit)
+  const exitStatus = await awaitChangeOutcome({
     controller,
     proposalId: id,
-    progress: telling,
-    shouldContinue: createDeadlineCheck(FOLLOW_MS),
-    onPoll({ reports }, made) {
-      if (made) return EXIT.success
+    progress: progress,
+    shouldContinue: createDeadlineCheck(RESTORE_TIMEOUT_MS),
+    onPoll({ reports }, isApplied) {
+      if (isApplied) return EXIT.success
       const master = reports.find(({ redis }) => redis?.role === 'master')
       if (master && RESTORE_REASON_CODES.has(master.doing.code))
-        telling.emit(progressSteps.create('doing', { server: master.ip, reason: master.doing }))
+        progress.emit(progressSteps.create('doing', { server: master.ip, reason: master.doing }))
       return undefined
     },
   })
-  if (exit === EXIT.success) {
-    const importExit = await history.awaitImport(parts.self)
-    await arrived(parts, id, name, say)
+  if (exitStatus === EXIT.success) {
+    const importExit = await history.awaitImport(deps.self)
+    await awaitReplication(deps, id, name, emit)
     return importExit
   }
-  if (exit === EXIT.negative) history.discard()
-  if (exit !== undefined) return exit
-  say(progressSteps.create('not-done-yet', { reason: controller.activity }))
-  say(progressSteps.create('look-at-backups'))
+  if (exitStatus === EXIT.negative) history.discard()
+  if (exitStatus !== undefined) return exitStatus
+  emit(progressSteps.create('not-done-yet', { reason: controller.activity }))
+  emit(progressSteps.create('look-at-backups'))
   return EXIT.indeterminate
 }
 
 /** Waits until every server that answers has it, and says who has not. */
-async function arrived(parts: RestoreParts, id: string, name: string, say: EmitProgress): Promise<void> {
-  const order = parts.state.desired?.formed ? parts.state.desired.order : [parts.self]
+async function awaitReplication(
+  deps: RestoreDeps,
+  id: string,
+  name: string,
+  emit: EmitProgress,
+): Promise<void> {
+  const order = deps.state.desired?.formed ? deps.state.desired.order : [deps.self]
   let missing: readonly string[] = order
-  for await (const { reports } of pollClusterWhile(parts, createDeadlineCheck(ARRIVE_MS))) {
+  for await (const { reports } of pollClusterWhile(deps, createDeadlineCheck(REPLICATION_TIMEOUT_MS))) {
     missing = order.filter((ip) => reports.find((r) => r.ip === ip)?.redis?.restored?.id !== id)
     if (missing.length === 0) break
   }
-  const have = order.filter((ip) => !missing.includes(ip))
-  if (have.length > 0) say(progressSteps.create('restored', { name, servers: have }))
-  if (missing.length > 0) say(progressSteps.create('restored-later', { servers: missing }))
+  const restored = order.filter((ip) => !missing.includes(ip))
+  if (restored.length > 0) emit(progressSteps.create('restored', { name, servers: restored }))
+  if (missing.length > 0) emit(progressSteps.create('restored-later', { servers: missing }))
 }

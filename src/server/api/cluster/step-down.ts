@@ -12,12 +12,12 @@ import { pollCluster, pollClusterWhile } from '../core/poll.ts'
  * server waits (systemd for 20 s). On two cores with four clusters under test 8 s were once not enough until
  * all agreed.
  */
-const HAND_OVER_MS = 12_000
+const SWITCHOVER_TIMEOUT_MS = 12_000
 /**
  * For how long after it was asked others are preferred to this server, in milliseconds: it is about to be
  * stopped.
  */
-const AVOIDED_MS = 30_000
+const AVOID_AS_MASTER_MS = 30_000
 
 /**
  * Hands the master's role over to the next server of the list that is in step, as a change of master does,
@@ -25,71 +25,74 @@ const AVOIDED_MS = 30_000
  * HAND_OVER_MS, whatever the others do.
  * @returns the exit status of the command: `EXIT.done` if this server is not the master (any more)
  */
-export async function stepDown(parts: CommandDeps, say: EmitProgress): Promise<number> {
-  const { self, controller, state, peers } = parts
+export async function stepDown(deps: CommandDeps, emit: EmitProgress): Promise<number> {
+  const { self, controller, state, peers } = deps
   if (!state.desired?.formed) {
-    say(progressSteps.create('nobody-to-hand-over-to'))
+    emit(progressSteps.create('nobody-to-hand-over-to'))
     return EXIT.negative
   }
   const { order } = state.desired
-  controller.stepsDown = { until: performance.now() + AVOIDED_MS }
-  const { mine, reports } = await pollCluster(parts)
-  if (mine.redis?.role !== 'master') {
-    say(progressSteps.create('not-the-master', { server: self }))
+  controller.stepsDown = { until: performance.now() + AVOID_AS_MASTER_MS }
+  const { mine: localReport, reports } = await pollCluster(deps)
+  if (localReport.redis?.role !== 'master') {
+    emit(progressSteps.create('not-the-master', { server: self }))
     return EXIT.success
   }
-  const able = order.filter((ip) => ip !== self && isInStep(ip, mine, reports))
+  const candidates = order.filter((ip) => ip !== self && isInSync(ip, localReport, reports))
   // Where several servers are stopped at once, rather one that stays; but better any than none.
-  const to = able.find((ip) => !reports.some((r) => r.ip === ip && r.stepsDown)) ?? able[0]
+  const to = candidates.find((ip) => !reports.some((r) => r.ip === ip && r.stepsDown)) ?? candidates[0]
   if (to === undefined) {
-    say(progressSteps.create('none-in-step'))
+    emit(progressSteps.create('none-in-step'))
     return EXIT.negative
   }
-  if (!mine.sentinel || lacksQuorum(mine.sentinel)) {
-    say(progressSteps.create('no-quorum'))
+  if (!localReport.sentinel || lacksQuorum(localReport.sentinel)) {
+    emit(progressSteps.create('no-quorum'))
     return EXIT.negative
   }
-  say(progressSteps.create('hands-over', { server: self, to }))
-  const end = performance.now() + HAND_OVER_MS
-  controller.stepsDown = { to, until: end }
+  emit(progressSteps.create('hands-over', { server: self, to }))
+  const deadlineMs = performance.now() + SWITCHOVER_TIMEOUT_MS
+  controller.stepsDown = { to, until: deadlineMs }
   controller.wakeUp()
   await peers?.wakeUp(to).catch(() => {})
   try {
-    return await followHandOver(parts, to, end, say)
+    return await trackSwitchover(deps, to, deadlineMs, emit)
   } finally {
-    controller.stepsDown = { until: performance.now() + AVOIDED_MS }
+    controller.stepsDown = { until: performance.now() + AVOID_AS_MASTER_MS }
   }
 }
 
-async function followHandOver(
-  parts: CommandDeps,
+async function trackSwitchover(
+  deps: CommandDeps,
   to: string,
-  end: number,
-  say: EmitProgress,
+  deadlineMs: number,
+  emit: EmitProgress,
 ): Promise<number> {
-  const { self, controller, state } = parts
-  let gave = false
-  for await (const { mine, reports } of pollClusterWhile(parts, () => performance.now() <= end)) {
+  const { self, controller, state } = deps
+  let isDemoted = false
+  for await (const { mine: localReport, reports } of pollClusterWhile(
+    deps,
+    () => performance.now() <= deadlineMs,
+  )) {
     const order = state.desired?.order ?? []
-    const successor = reports.find((r) => r.ip === to)?.redis?.role === 'master'
-    gave = successor && mine.redis?.role !== 'master'
+    const isPromoted = reports.find((r) => r.ip === to)?.redis?.role === 'master'
+    isDemoted = isPromoted && localReport.redis?.role !== 'master'
     const absent = listAbsentServers(order, reports)
-    if (gave && !findConvergenceGap(reports, order, absent)) {
-      say(progressSteps.create('handed-over', { server: self, to }))
+    if (isDemoted && !findConvergenceGap(reports, order, absent)) {
+      emit(progressSteps.create('handed-over', { server: self, to }))
       return EXIT.success
     }
     controller.wakeUp()
   }
-  const late = { to, seconds: HAND_OVER_MS / 1000 }
-  if (gave) say(progressSteps.create('not-all-agree', late))
-  else say(progressSteps.create('not-taken-over', { ...late, reason: controller.activity }))
-  return gave ? EXIT.success : EXIT.indeterminate
+  const timeout = { to, seconds: SWITCHOVER_TIMEOUT_MS / 1000 }
+  if (isDemoted) emit(progressSteps.create('not-all-agree', timeout))
+  else emit(progressSteps.create('not-taken-over', { ...timeout, reason: controller.activity }))
+  return isDemoted ? EXIT.success : EXIT.indeterminate
 }
 
 /** Whether a server could take over at once. */
-function isInStep(ip: string, mine: ServerReport, reports: readonly ServerReport[]): boolean {
+function isInSync(ip: string, localReport: ServerReport, reports: readonly ServerReport[]): boolean {
   const report = reports.find((r) => r.ip === ip)
-  const online = mine.redis?.replicas.some(
+  const online = localReport.redis?.replicas.some(
     (replica) => replica.ip === ip && replica.lag <= MAX_SWITCHOVER_LAG_SECONDS,
   )
   const redis = report?.redis

@@ -9,10 +9,10 @@ import type { PeerClient } from '../../peers/client.ts'
 import { PeerUnreachableError } from '../../peers/pinning.ts'
 import type { CommandDeps } from '../core/deps.ts'
 
-interface Asked {
+interface TrustTarget {
   readonly server: string
   /** In capitals: its first pairs at least. */
-  readonly typed: string
+  readonly fingerprintPrefix: string
   readonly peers: PeerClient
 }
 
@@ -20,15 +20,15 @@ interface Asked {
 export function parseTrustRequest(
   { self, controller, state, peers }: CommandDeps,
   request: TrustRequest,
-): Asked {
+): TrustTarget {
   const { server, fingerprint } = { ...request }
-  const told = [...(state.desired?.order ?? []), ...controller.candidates()]
-  if (!peers || server === self || !told.includes(server))
+  const knownServers = [...(state.desired?.order ?? []), ...controller.candidates()]
+  if (!peers || server === self || !knownServers.includes(server))
     throw new ApiError(apiErrors.create('not-to-be-trusted', { server: String(server) }))
-  const typed = parseFingerprintPrefix(String(fingerprint))
-  if (typed === undefined)
+  const fingerprintPrefix = parseFingerprintPrefix(String(fingerprint))
+  if (fingerprintPrefix === undefined)
     throw new ApiError(apiErrors.create('bad-fingerprint', { fingerprint: String(fingerprint) }))
-  return { server, typed, peers }
+  return { server, fingerprintPrefix, peers }
 }
 
 /**
@@ -36,15 +36,19 @@ export function parseTrustRequest(
  * operator names, and has the other members believe it.
  * @returns the exit status of the command
  */
-export async function trustServer(parts: CommandDeps, asked: Asked, say: EmitProgress): Promise<number> {
-  const { self, controller, state } = parts
-  const { server, typed, peers } = asked
-  let shown: string
+export async function trustServer(
+  deps: CommandDeps,
+  target: TrustTarget,
+  emit: EmitProgress,
+): Promise<number> {
+  const { self, controller, state } = deps
+  const { server, fingerprintPrefix, peers } = target
+  let presented: string
   try {
-    shown = await peers.fingerprint(server)
+    presented = await peers.fingerprint(server)
   } catch (error) {
     const problem = unreachableReasons.create('failed', { problem: errorMessage(error) })
-    say(
+    emit(
       progressSteps.create('certificate-unseen', {
         server,
         why: error instanceof PeerUnreachableError ? error.reason : problem,
@@ -52,29 +56,29 @@ export async function trustServer(parts: CommandDeps, asked: Asked, say: EmitPro
     )
     return EXIT.negative
   }
-  if (!shown.startsWith(typed)) {
-    say(progressSteps.create('certificate-differs', { server, shown, typed }))
+  if (!presented.startsWith(fingerprintPrefix)) {
+    emit(progressSteps.create('certificate-differs', { server, shown: presented, typed: fingerprintPrefix }))
     return EXIT.negative
   }
-  if (state.pin(server) === shown) say(progressSteps.create('certificate-known', { server }))
+  if (state.pin(server) === presented) emit(progressSteps.create('certificate-known', { server }))
   else {
-    state.setPin(server, shown)
+    state.setPin(server, presented)
     controller.wakeUp()
-    say(progressSteps.create('certificate-believed', { server }))
+    emit(progressSteps.create('certificate-believed', { server }))
   }
   // Also where it was known here: the last time one of them may have been down.
   const others = (state.desired?.formed ? state.desired.order : []).filter(
     (ip) => ip !== self && ip !== server,
   )
-  const told: string[] = []
-  for (const on of others) {
+  const updated: string[] = []
+  for (const member of others) {
     try {
-      await peers.trust(on, server, shown)
-      told.push(on)
+      await peers.trust(member, server, presented)
+      updated.push(member)
     } catch (error) {
-      say(progressSteps.create('untold-there', { on, problem: errorMessage(error) }))
+      emit(progressSteps.create('untold-there', { on: member, problem: errorMessage(error) }))
     }
   }
-  if (told.length > 0) say(progressSteps.create('believed-there', { server, on: told }))
-  return told.length === others.length ? EXIT.success : EXIT.indeterminate
+  if (updated.length > 0) emit(progressSteps.create('believed-there', { server, on: updated }))
+  return updated.length === others.length ? EXIT.success : EXIT.indeterminate
 }

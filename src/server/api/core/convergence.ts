@@ -23,13 +23,13 @@ export function findConvergenceGap(
   if (!master) return controllerReasons.create('no-master-yet')
   if (master.redis?.minReplicas !== 1) return controllerReasons.create('not-settled', { server: master.ip })
   for (const report of members) {
-    const lack = lackOf(report, master.ip, order, absent)
-    if (lack) return lack
+    const gap = findServerGap(report, master.ip, order, absent)
+    if (gap) return gap
   }
   return undefined
 }
 
-function lackOf(
+function findServerGap(
   { ip: server, desired, redis, sentinel }: ServerReport,
   master: string,
   order: readonly string[],
@@ -42,9 +42,18 @@ function lackOf(
   if (!sentinel) return controllerReasons.create('no-sentinel', { server })
   const { master: watches, others: sentinels, replicas } = sentinel
   if (watches !== master) return controllerReasons.create('sentinel-elsewhere', { server, watches })
-  const strangers = sentinel.knows.filter((ip) => !order.includes(ip))
-  if (strangers.length > 0 || sentinels !== order.length - 1 || replicas < order.length - 1 - absent.length)
-    return controllerReasons.create('sentinel-knows', { server, sentinels, replicas, strangers })
+  const unknownPeers = sentinel.knows.filter((ip) => !order.includes(ip))
+  if (
+    unknownPeers.length > 0 ||
+    sentinels !== order.length - 1 ||
+    replicas < order.length - 1 - absent.length
+  )
+    return controllerReasons.create('sentinel-knows', {
+      server,
+      sentinels,
+      replicas,
+      strangers: unknownPeers,
+    })
   return sentinel.quorum ? undefined : controllerReasons.create('sentinel-quorum', { server })
 }
 
@@ -69,11 +78,11 @@ export function buildConvergedStep(
  * that it was not told of. A member whom it believes may say otherwise; what cannot be reached may have it.
  */
 export function isAwaitingServerList(
-  newcomer: string,
+  joiningServer: string,
   order: readonly string[],
   { peers, reports }: { peers: ReadonlyMap<string, PeerObservation>; reports: readonly ServerReport[] },
 ): boolean {
-  const seen = peers.get(newcomer)
-  if (!seen || reports.some((r) => r.greets.includes(newcomer))) return false
-  return 'report' in seen ? seen.report.desired?.order.join() !== order.join() : seen.stranger === true
+  const probe = peers.get(joiningServer)
+  if (!probe || reports.some((r) => r.greets.includes(joiningServer))) return false
+  return 'report' in probe ? probe.report.desired?.order.join() !== order.join() : probe.stranger === true
 }

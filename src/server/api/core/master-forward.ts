@@ -24,22 +24,22 @@ export interface MasterForwardDeps extends LocalStoreDeps, Pick<CommandDeps, 'se
 export function runOnServer<T>(
   { self, peers }: Pick<MasterForwardDeps, 'self' | 'peers'>,
   master: string,
-  here: () => Promise<T>,
-  there: (peers: PeerClient, master: string) => Promise<T>,
+  runLocally: () => Promise<T>,
+  runRemotely: (peers: PeerClient, master: string) => Promise<T>,
 ): Promise<T> {
-  return master === self || !peers ? here() : there(peers, master)
+  return master === self || !peers ? runLocally() : runRemotely(peers, master)
 }
 
 /** The same of the master that there is now. Throws Declined if there is none. */
 export async function runOnMaster<T>(
-  parts: MasterForwardDeps,
-  here: () => Promise<T>,
-  there: (peers: PeerClient, master: string) => Promise<T>,
+  deps: MasterForwardDeps,
+  runLocally: () => Promise<T>,
+  runRemotely: (peers: PeerClient, master: string) => Promise<T>,
 ): Promise<T> {
-  const { self, formed, servers } = await parts.view()
+  const { self, formed, servers } = await deps.view()
   const master = formed ? servers.find(({ role }) => role === 'master')?.server : self
   if (master === undefined) throw new ApiError(apiErrors.create('nobody-to-keep-it'))
-  return runOnServer(parts, master, here, there)
+  return runOnServer(deps, master, runLocally, runRemotely)
 }
 
 /** How many servers are to have what the master keeps: one of the others has to confirm it. */
@@ -57,12 +57,15 @@ export async function openLocalStore({ local, controller }: LocalStoreDeps): Pro
 export async function replyFromLocalStore(
   { controller }: Pick<LocalStoreDeps, 'controller'>,
   reply: FastifyReply,
-  asked: JsonRequest | undefined,
-  shown: { readonly json: () => object; readonly text: () => string },
+  request: JsonRequest | undefined,
+  view: { readonly json: () => object; readonly text: () => string },
 ): Promise<object> {
   const { redis } = await controller.report()
-  const known = redis ? buildReplicaWarnings({ ...redis, isMaster: redis.role === 'master' }, Date.now()) : []
-  if (asked?.json) return { ...shown.json(), notes: known.map(queryWarnings.toMessage) }
-  if (known.length > 0) reply.header(WARNING_HEADER, encodeURIComponent(formatWarnings(known)))
-  return reply.type('text/plain').send(shown.text())
+  const replicaWarnings = redis
+    ? buildReplicaWarnings({ ...redis, isMaster: redis.role === 'master' }, Date.now())
+    : []
+  if (request?.json) return { ...view.json(), notes: replicaWarnings.map(queryWarnings.toMessage) }
+  if (replicaWarnings.length > 0)
+    reply.header(WARNING_HEADER, encodeURIComponent(formatWarnings(replicaWarnings)))
+  return reply.type('text/plain').send(view.text())
 }

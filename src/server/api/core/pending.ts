@@ -1,5 +1,5 @@
 import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
-import { type WaitReason, waitReasons } from '../../../model/messages/wait-reasons.ts'
+import { type WaitReason, waitReasons } from '../../../model/messages/blockers.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { toPrintable } from '../../../text/format/table.ts'
 import { findMasterReport } from '../../control/decide/cluster-facts.ts'
@@ -19,24 +19,26 @@ export interface PendingChange {
  * them.
  */
 export function listPendingChanges(reports: readonly ServerReport[]): PendingChange[] {
-  const refused = new Set(reports.flatMap((r) => (r.refusal ? [r.refusal.id] : [])))
-  const asked = reports
+  const rejectedIds = new Set(reports.flatMap((r) => (r.refusal ? [r.refusal.id] : [])))
+  const changes = reports
     .flatMap(({ ip, clock, proposal, desired }) =>
-      proposal && !refused.has(proposal.id) && (proposal.restore || !isList(desired?.order, proposal))
+      proposal &&
+      !rejectedIds.has(proposal.id) &&
+      (proposal.restore || !isCurrentList(desired?.order, proposal))
         ? [{ proposal, origin: ip, clock }]
         : [],
     )
     .sort((a, b) => a.proposal.at - b.proposal.at || (a.proposal.id < b.proposal.id ? -1 : 1))
-  return asked.map((one, i) => ({
-    ...one,
-    waitsFor: i === 0 ? doneNow(reports) : waitReasons.create('change-before'),
+  return changes.map((change, i) => ({
+    ...change,
+    waitsFor: i === 0 ? describeCurrentWait(reports) : waitReasons.create('change-before'),
   }))
 }
 
-const isList = (order: readonly string[] | undefined, proposal: Proposal) =>
+const isCurrentList = (order: readonly string[] | undefined, proposal: Proposal) =>
   order?.join() === proposal.order.join()
 
-function doneNow(reports: readonly ServerReport[]): WaitReason {
+function describeCurrentWait(reports: readonly ServerReport[]): WaitReason {
   const master =
     findMasterReport(reports) ?? reports.find(({ proposal, desired }) => proposal && !desired?.formed)
   if (!master) return waitReasons.create('no-master')
@@ -57,8 +59,8 @@ export function formatPendingChanges(pending: readonly PendingChange[], now: num
   if (pending.length === 0) return ''
   const lines = pending.map(({ proposal, origin, clock, waitsFor }) => {
     const age = formatAge(Math.max(0, (clock ?? now) - proposal.at))
-    const what = proposal.cancelled === undefined ? 'Pending change' : `Canceled on ${proposal.cancelled}`
-    return `${what}: ${formatProposalCommand(proposal)} (on ${origin}, ${age} ago). ${waitReasons.format(waitsFor)}.\n`
+    const label = proposal.cancelled === undefined ? 'Pending change' : `Canceled on ${proposal.cancelled}`
+    return `${label}: ${formatProposalCommand(proposal)} (on ${origin}, ${age} ago). ${waitReasons.format(waitsFor)}.\n`
   })
   return `\n${lines.join('')}To cancel, run: netq config ts cancel\n`
 }

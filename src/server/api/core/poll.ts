@@ -12,7 +12,7 @@ export interface ClusterPoll {
 }
 
 /** How long it takes until they are looked at again, in milliseconds. */
-const AGAIN_MS = 150
+const POLL_INTERVAL_MS = 150
 
 /** What all the servers say now. */
 export async function pollCluster({
@@ -20,27 +20,27 @@ export async function pollCluster({
 }: {
   readonly controller: ClusterController
 }): Promise<ClusterPoll> {
-  const [mine, peers] = await Promise.all([controller.report(), controller.pollPeers()])
-  return { mine, peers, reports: [...collectReports({ mine, peers }).values()] }
+  const [localReport, peers] = await Promise.all([controller.report(), controller.pollPeers()])
+  return { mine: localReport, peers, reports: [...collectReports({ mine: localReport, peers }).values()] }
 }
 
 /** What all the servers say, again and again: once at least, and as long as `goesOn`. */
 export async function* pollClusterWhile(
-  parts: { readonly controller: ClusterController },
-  goesOn: () => boolean,
+  deps: { readonly controller: ClusterController },
+  shouldContinue: () => boolean,
 ): AsyncGenerator<ClusterPoll, void> {
   do {
-    yield await pollCluster(parts)
-    await new Promise((resolve) => setTimeout(resolve, AGAIN_MS))
-  } while (goesOn())
+    yield await pollCluster(deps)
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS))
+  } while (shouldContinue())
 }
 
 /** Goes on for so many milliseconds from now. */
 export function createDeadlineCheck(ms: number): () => boolean {
-  const end = performance.now() + ms
-  return () => performance.now() < end
+  const deadlineMs = performance.now() + ms
+  return () => performance.now() < deadlineMs
 }
 
 /** The server that takes what is stored, as all of them see it: the master, or this one where HA is off. */
-export const findWritableServer = ({ mine, reports }: ClusterPoll): ServerReport | undefined =>
-  mine.desired?.formed ? findMasterReport(reports) : mine
+export const findWritableServer = ({ mine: localReport, reports }: ClusterPoll): ServerReport | undefined =>
+  localReport.desired?.formed ? findMasterReport(reports) : localReport

@@ -14,10 +14,10 @@ interface AwaitOutcomeOptions {
   shouldContinue(): boolean
   /**
    * What is told of a look at the servers.
-   * @param made whether the change is made
+   * @param isApplied whether the change is made
    * @returns the exit status of the command, if it ends here
    */
-  onPoll(looked: ClusterPoll, made: boolean): number | undefined
+  onPoll(poll: ClusterPoll, isApplied: boolean): number | undefined
 }
 
 /**
@@ -32,46 +32,46 @@ export async function awaitChangeOutcome({
   shouldContinue,
   onPoll,
 }: AwaitOutcomeOptions): Promise<number | undefined> {
-  for await (const looked of pollClusterWhile({ controller }, shouldContinue)) {
+  for await (const poll of pollClusterWhile({ controller }, shouldContinue)) {
     const outcome = proposalId === undefined ? undefined : controller.outcome(proposalId)
     if (outcome !== undefined && outcome !== 'made') {
       progress.emit(progressSteps.create('not-made', { reason: outcome }))
       return EXIT.negative
     }
-    const exit = onPoll(looked, outcome === 'made')
-    if (exit !== undefined) return exit
+    const exitStatus = onPoll(poll, outcome === 'made')
+    if (exitStatus !== undefined) return exitStatus
   }
   return undefined
 }
 
 /** How long a command that waits may be silent, in milliseconds. */
-const SILENT_MS = 10_000
+const REMINDER_INTERVAL_MS = 10_000
 
 /** A step of waiting: the seconds that it has lasted are left out where it begins. */
-type Waiting = (so: { readonly seconds?: number }) => ProgressStep
+type WaitingStepBuilder = (elapsed: { readonly seconds?: number }) => ProgressStep
 
 /**
  * What a command that follows a change says: each step once, and where it waits, every 10 s that it still
  * does.
  */
 export class ProgressReporter {
-  private readonly tell: EmitProgress
-  private readonly told = new Set<string>()
-  private readonly began = performance.now()
-  private spoke = this.began
-  private news = this.began
+  private readonly output: EmitProgress
+  private readonly emitted = new Set<string>()
+  private readonly startedMs = performance.now()
+  private lastOutputMs = this.startedMs
+  private lastStepMs = this.startedMs
 
-  constructor(tell: EmitProgress) {
-    this.tell = tell
+  constructor(output: EmitProgress) {
+    this.output = output
   }
 
   readonly emit: EmitProgress = (step) => {
-    const sentence = progressSteps.format(step)
-    if (this.told.has(sentence)) return
-    this.told.add(sentence)
-    this.spoke = performance.now()
-    this.news = this.spoke
-    this.tell(step)
+    const text = progressSteps.format(step)
+    if (this.emitted.has(text)) return
+    this.emitted.add(text)
+    this.lastOutputMs = performance.now()
+    this.lastStepMs = this.lastOutputMs
+    this.output(step)
   }
 
   /**
@@ -79,30 +79,30 @@ export class ProgressReporter {
    * work.
    */
   get msSinceLastStep(): number {
-    return performance.now() - this.news
+    return performance.now() - this.lastStepMs
   }
 
   /** What is waited for, or done, now. */
-  reportWaiting(what: Waiting): void {
-    this.emit(what({}))
-    this.remindIfQuiet(what)
+  reportWaiting(buildStep: WaitingStepBuilder): void {
+    this.emit(buildStep({}))
+    this.remindIfQuiet(buildStep)
   }
 
   /** The same, said only where nothing else was for a while. */
-  remindIfQuiet(what: Waiting): void {
+  remindIfQuiet(buildStep: WaitingStepBuilder): void {
     const now = performance.now()
-    if (now - this.spoke < SILENT_MS) return
-    this.spoke = now
-    this.tell(what({ seconds: Math.round((now - this.began) / 1000) }))
+    if (now - this.lastOutputMs < REMINDER_INTERVAL_MS) return
+    this.lastOutputMs = now
+    this.output(buildStep({ seconds: Math.round((now - this.startedMs) / 1000) }))
   }
 
   /** What the master, which makes the changes, says that it does or waits for. */
   reportMasterActivity(reports: readonly ServerReport[]): void {
     const master = findMasterReport(reports)
-    if (!master) this.reportWaiting((so) => progressSteps.create('waiting-for-master', so))
+    if (!master) this.reportWaiting((elapsed) => progressSteps.create('waiting-for-master', elapsed))
     else if (master.doing.code !== 'idle')
-      this.reportWaiting((so) =>
-        progressSteps.create('doing', { server: master.ip, reason: master.doing, ...so }),
+      this.reportWaiting((elapsed) =>
+        progressSteps.create('doing', { server: master.ip, reason: master.doing, ...elapsed }),
       )
   }
 }

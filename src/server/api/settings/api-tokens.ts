@@ -29,7 +29,7 @@ import {
 
 export interface SettingsDeps extends MasterForwardDeps {
   /** The name of the account that asks. */
-  userOf(call: IncomingMessage): string
+  userOf(request: IncomingMessage): string
 }
 
 /** A call about a token, or about what else has a name. */
@@ -38,28 +38,28 @@ export interface NamedSettingRoute {
 }
 
 /** `netq config ts add|show|del api-token`. */
-export function registerApiTokenRoutes(server: FastifyInstance, parts: SettingsDeps): void {
-  server.post<NamedSettingRoute>('/v1/tokens/add', async (call, reply) => {
-    const token = parseTokenRequest(parts, call)
+export function registerApiTokenRoutes(server: FastifyInstance, deps: SettingsDeps): void {
+  server.post<NamedSettingRoute>('/v1/tokens/add', async (request, reply) => {
+    const token = parseTokenRequest(deps, request)
     const { name } = token
     const text = generateApiToken()
-    const outcome = await writeSetting(parts, { do: 'add', digest: hashApiToken(text), token })
+    const outcome = await writeSetting(deps, { do: 'add', digest: hashApiToken(text), token })
     if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('token-taken', { name }))
     if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-tokens'))
-    return replyWithToken(reply, call.body, 'api-token-made', { name, token: text })
+    return replyWithToken(reply, request.body, 'api-token-made', { name, token: text })
   })
-  registerDeleteRoute(server, parts, '/v1/tokens/delete', ['del', 'no-token', 'api-token-deleted'])
-  server.post<{ Body: JsonRequest }>('/v1/tokens/show', async (call, reply) => {
-    const tokens = await listApiTokens(parts)
-    const shown = { json: () => toTokensJson(tokens), text: () => tokensText(tokens, Date.now()) }
-    return replyFromLocalStore(parts, reply, call.body, shown)
+  registerDeleteRoute(server, deps, '/v1/tokens/delete', ['del', 'no-token', 'api-token-deleted'])
+  server.post<{ Body: JsonRequest }>('/v1/tokens/show', async (request, reply) => {
+    const tokens = await listApiTokens(deps)
+    const view = { json: () => toTokensJson(tokens), text: () => tokensText(tokens, Date.now()) }
+    return replyFromLocalStore(deps, reply, request.body, view)
   })
 }
 
 /** A call that deletes what is kept under a name: what it asks for, and what it says. */
 export function registerDeleteRoute(
   server: FastifyInstance,
-  parts: SettingsDeps,
+  deps: SettingsDeps,
   path: string,
   [step, unknown, deleted]:
     | readonly ['del', 'no-token', 'api-token-deleted']
@@ -67,60 +67,62 @@ export function registerDeleteRoute(
     | readonly ['del-suppression', 'no-suppression', 'suppression-deleted']
     | readonly ['del-validation', 'no-validation', 'validation-deleted'],
 ): void {
-  server.post<NamedSettingRoute>(path, async (call, reply) => {
-    const name = requireSettingName(call.body)
-    const outcome = await writeSetting(parts, { do: step, name })
+  server.post<NamedSettingRoute>(path, async (request, reply) => {
+    const name = requireSettingName(request.body)
+    const outcome = await writeSetting(deps, { do: step, name })
     if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create(unknown, { name }))
     return reply
       .type('text/plain')
-      .send(formatCommandResults(call.body, [commandResults.create(deleted, { name })]))
+      .send(formatCommandResults(request.body, [commandResults.create(deleted, { name })]))
   })
 }
 
 /** Shows a new token, this once: alone, so that a program can take it, and what it is for beside it. */
 export function replyWithToken(
   reply: FastifyReply,
-  asked: JsonRequest,
+  command: JsonRequest,
   code: 'api-token-made' | 'enrolment-token-made',
   made: { readonly name: string; readonly token: string },
 ): FastifyReply {
-  const said = commandResults.create(code, made)
+  const result = commandResults.create(code, made)
   reply.type('text/plain')
-  if (asked.json) return reply.send(formatCommandResults(asked, [said]))
-  return reply.header(WARNING_HEADER, encodeURIComponent(commandResults.format(said))).send(`${made.token}\n`)
+  if (command.json) return reply.send(formatCommandResults(command, [result]))
+  return reply
+    .header(WARNING_HEADER, encodeURIComponent(commandResults.format(result)))
+    .send(`${made.token}\n`)
 }
 
 /** Those that this server's copy has. Rejects if its Redis does not answer. */
-export async function listApiTokens(parts: LocalStoreDeps) {
-  const tokens = await readApiTokens(await openLocalStore(parts))
+export async function listApiTokens(deps: LocalStoreDeps) {
+  const tokens = await readApiTokens(await openLocalStore(deps))
   return tokens.sort((a, b) => naturalCompare(a.name, b.name))
 }
 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
-export async function applySettingEditLocally(parts: LocalStoreDeps, edit: TokenEdit): Promise<TokenOutcome> {
-  return applySettingEdit(await parts.local.redisWithLongTimeout(), await fetchClusterSize(parts), edit)
+export async function applySettingEditLocally(deps: LocalStoreDeps, edit: TokenEdit): Promise<TokenOutcome> {
+  return applySettingEdit(await deps.local.redisWithLongTimeout(), await fetchClusterSize(deps), edit)
 }
 
 /** `alice on 10.0.0.5`: who asks, and where. */
-export const describeRequester = ({ userOf, self }: SettingsDeps, call: IncomingMessage) =>
-  `${userOf(call)} on ${self}`
+export const describeRequester = ({ userOf, self }: SettingsDeps, request: IncomingMessage) =>
+  `${userOf(request)} on ${self}`
 
 /** Has the master carry it out, whichever server that is. */
-export const writeSetting = (parts: MasterForwardDeps, edit: TokenEdit) =>
+export const writeSetting = (deps: MasterForwardDeps, edit: TokenEdit) =>
   runOnMaster(
-    parts,
-    () => applySettingEditLocally(parts, edit),
+    deps,
+    () => applySettingEditLocally(deps, edit),
     (peers, master) => peers.token(master, edit),
   )
 
 /** What is kept of a token that is asked for now. Throws Declined if its name is none. */
 export function parseTokenRequest(
-  parts: SettingsDeps,
+  deps: SettingsDeps,
   { body, raw }: FastifyRequest<NamedSettingRoute>,
 ): ApiToken {
   const name = requireSettingName(body)
   if (!TOKEN_NAME_PATTERN.test(name)) throw new ApiError(apiErrors.create('bad-token-name'))
-  return { name, created: Date.now(), by: describeRequester(parts, raw) }
+  return { name, created: Date.now(), by: describeRequester(deps, raw) }
 }
 
 export function requireSettingName(body: { name?: unknown } | undefined): string {

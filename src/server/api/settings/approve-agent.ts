@@ -15,7 +15,7 @@ import { truncateHostList } from './decommission.ts'
 import { applyEnrollmentEditLocally, readEnrollmentStatus } from './enrollment.ts'
 
 /** Who is to be let in. */
-interface Asked {
+interface ApprovalRequest {
   /** A name, or a glob over names. */
   readonly hostname: string
   /** The beginning of the digest of its secret, where an operator named it. */
@@ -24,7 +24,7 @@ interface Asked {
 }
 
 /** What an operator asks for. Throws Declined if it makes no sense; then nothing has changed. */
-export function parseAcceptRequest({ hostname, fingerprint, yes }: AcceptAgentRequest): Asked {
+export function parseAcceptRequest({ hostname, fingerprint, yes }: AcceptAgentRequest): ApprovalRequest {
   if (typeof hostname !== 'string' || hostname === '') throw new ApiError(apiErrors.create('host-missing'))
   if (fingerprint === undefined) return { hostname, yes: yes === true }
   const digest = parseAgentFingerprint(String(fingerprint))
@@ -38,74 +38,78 @@ export function parseAcceptRequest({ hostname, fingerprint, yes }: AcceptAgentRe
  * `netq config ts accept agent`: gives host names to the agents that ask for them.
  * @returns the exit status of the command
  */
-export async function acceptAgents(parts: CommandDeps, asked: Asked, say: EmitProgress): Promise<number> {
-  const { hostname, digest, yes } = asked
-  const master = findWritableServer(await pollCluster(parts))?.ip
+export async function acceptAgents(
+  deps: CommandDeps,
+  command: ApprovalRequest,
+  emit: EmitProgress,
+): Promise<number> {
+  const { hostname, digest, yes } = command
+  const master = findWritableServer(await pollCluster(deps))?.ip
   if (master === undefined) {
-    say(progressSteps.create('none-to-accept-at'))
+    emit(progressSteps.create('none-to-accept-at'))
     return EXIT.indeterminate
   }
-  const { pending } = await readEnrollmentStatus(parts, Date.now())
-  const fits = createHostMatcher(hostname)
-  const fitting = pending.filter(
-    (one) => fits(one.hostname) && (digest === undefined || one.digest?.startsWith(digest)),
+  const { pending } = await readEnrollmentStatus(deps, Date.now())
+  const matches = createHostMatcher(hostname)
+  const matching = pending.filter(
+    (agent) => matches(agent.hostname) && (digest === undefined || agent.digest?.startsWith(digest)),
   )
-  const agents = fitting.map((one) => ({ host: one.hostname, digest: one.digest ?? '-' }))
+  const agents = matching.map((agent) => ({ host: agent.hostname, digest: agent.digest ?? '-' }))
   // Who is named by its fingerprint need not be listed: another may have asked first, or it is still to come.
-  const named = digest !== undefined && agents.length === 0 ? digest : undefined
-  if (named !== undefined) agents.push({ host: hostname, digest: named })
+  const unlistedDigest = digest !== undefined && agents.length === 0 ? digest : undefined
+  if (unlistedDigest !== undefined) agents.push({ host: hostname, digest: unlistedDigest })
   if (agents.length === 0) {
-    say(progressSteps.create('nobody-asks', { hostname }))
+    emit(progressSteps.create('nobody-asks', { hostname }))
     return EXIT.negative
   }
   if (!yes) {
-    for (const one of fitting.filter(({ known }) => known).slice(0, SHOWN))
-      say(
+    for (const agent of matching.filter(({ known }) => known).slice(0, MAX_PLAN_LINES))
+      emit(
         progressSteps.create('name-to-go', {
-          hostname: one.hostname,
-          ...(one.digest === undefined ? {} : { fingerprint: formatAgentFingerprint(one.digest) }),
-          ...(one.address === undefined ? {} : { address: one.address }),
+          hostname: agent.hostname,
+          ...(agent.digest === undefined ? {} : { fingerprint: formatAgentFingerprint(agent.digest) }),
+          ...(agent.address === undefined ? {} : { address: agent.address }),
         }),
       )
-    if (named !== undefined) {
-      const facts = { hostname, fingerprint: formatAgentFingerprint(named) }
-      say(
-        (await isKnown(parts, hostname))
-          ? progressSteps.create('name-to-go', facts)
-          : progressSteps.create('host-to-come', facts),
+    if (unlistedDigest !== undefined) {
+      const details = { hostname, fingerprint: formatAgentFingerprint(unlistedDigest) }
+      emit(
+        (await isKnownHost(deps, hostname))
+          ? progressSteps.create('name-to-go', details)
+          : progressSteps.create('host-to-come', details),
       )
     }
-    const fresh = fitting.filter(({ known }) => !known).map((one) => one.hostname)
-    if (fresh.length > 0) say(progressSteps.create('hosts-to-come', truncateHostList(fresh)))
+    const newHosts = matching.filter(({ known }) => !known).map((agent) => agent.hostname)
+    if (newHosts.length > 0) emit(progressSteps.create('hosts-to-come', truncateHostList(newHosts)))
     return EXIT_NEEDS_CONFIRMATION
   }
   const changed: string[] = []
   for (let i = 0; i < agents.length; i += MAX_HOSTS_PER_REQUEST)
-    changed.push(...(await acceptAt(parts, master, agents.slice(i, i + MAX_HOSTS_PER_REQUEST))).changed)
+    changed.push(...(await approveOnMaster(deps, master, agents.slice(i, i + MAX_HOSTS_PER_REQUEST))).changed)
   const accepted = agents.map(({ host }) => host).filter((host) => !changed.includes(host))
-  if (changed.length > 0) say(progressSteps.create('asker-changed', truncateHostList(changed)))
-  if (accepted.length > 0) say(progressSteps.create('agents-accepted', truncateHostList(accepted)))
+  if (changed.length > 0) emit(progressSteps.create('asker-changed', truncateHostList(changed)))
+  if (accepted.length > 0) emit(progressSteps.create('agents-accepted', truncateHostList(accepted)))
   return changed.length > 0 ? EXIT.negative : EXIT.success
 }
 
 /** Of so many a plan says what becomes of their names. */
-const SHOWN = 20
+const MAX_PLAN_LINES = 20
 
-function acceptAt(
-  parts: CommandDeps,
+function approveOnMaster(
+  deps: CommandDeps,
   master: string,
   agents: readonly { readonly host: string; readonly digest: string }[],
 ): Promise<EnrollmentOutcome> {
   const edit = { do: 'accept', agents } as const
   return runOnServer(
-    parts,
+    deps,
     master,
-    () => applyEnrollmentEditLocally(parts, edit),
+    () => applyEnrollmentEditLocally(deps, edit),
     (peers) => peers.enrolment(master, edit),
   )
 }
 
-async function isKnown({ local, controller }: CommandDeps, hostname: string): Promise<boolean> {
+async function isKnownHost({ local, controller }: CommandDeps, hostname: string): Promise<boolean> {
   const { hosts } = buildStoreKeys(controller.secrets.prefix)
   return (await (await local.redis()).sismember(hosts, hostname)) === 1
 }

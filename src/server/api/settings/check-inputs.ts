@@ -19,83 +19,86 @@ import { type MasterForwardDeps, openLocalStore, replyFromLocalStore } from '../
 import { writeSetting } from './api-tokens.ts'
 
 /** How often the folder of checks is looked at, in milliseconds. */
-const LOOK_MS = 5000
+const POLL_INTERVAL_MS = 5000
 
 /** What operators have checks judge by: `netq config ts add|show|del blueprint`, and `show checks`. */
 export function registerCheckInputRoutes(
   server: FastifyInstance,
-  parts: MasterForwardDeps,
-  own: CustomCheckPublisher,
+  deps: MasterForwardDeps,
+  publisher: CustomCheckPublisher,
 ): void {
   server.post<{ Body: BlueprintRequest }>(
     '/v1/blueprint/add',
     { bodyLimit: 2 * MAX_CHECK_INPUT_CHARS },
-    async (call, reply) => {
-      const cables = await cablesOf(call.body)
+    async (request, reply) => {
+      const cables = await parseBlueprintRequest(request.body)
       const text = JSON.stringify(cables)
       if (text.length > MAX_CHECK_INPUT_CHARS) throw new ApiError(apiErrors.create('large-blueprint'))
-      await writeSetting(parts, { do: 'set-basis', name: BLUEPRINT_FIELD, text })
-      const said = commandResults.create('blueprint-added', { cables: cables.length })
-      return reply.type('text/plain').send(formatCommandResults(call.body, [said]))
+      await writeSetting(deps, { do: 'set-basis', name: BLUEPRINT_FIELD, text })
+      const result = commandResults.create('blueprint-added', { cables: cables.length })
+      return reply.type('text/plain').send(formatCommandResults(request.body, [result]))
     },
   )
-  server.post<{ Body: JsonRequest }>('/v1/blueprint/delete', async (call, reply) => {
-    await writeSetting(parts, { do: 'set-basis', name: BLUEPRINT_FIELD, text: '' })
+  server.post<{ Body: JsonRequest }>('/v1/blueprint/delete', async (request, reply) => {
+    await writeSetting(deps, { do: 'set-basis', name: BLUEPRINT_FIELD, text: '' })
     return reply
       .type('text/plain')
-      .send(formatCommandResults(call.body, [commandResults.create('blueprint-deleted')]))
+      .send(formatCommandResults(request.body, [commandResults.create('blueprint-deleted')]))
   })
-  server.post<{ Body: JsonRequest }>('/v1/blueprint/show', async (call, reply) => {
-    const cables = (await readBlueprint(await openLocalStore(parts))) ?? []
-    return replyFromLocalStore(parts, reply, call.body, {
+  server.post<{ Body: JsonRequest }>('/v1/blueprint/show', async (request, reply) => {
+    const cables = (await readBlueprint(await openLocalStore(deps))) ?? []
+    return replyFromLocalStore(deps, reply, request.body, {
       json: () => ({
-        links: cables.map(([node, port, peer, peerPort]) => [end(node, port), end(peer, peerPort)]),
+        links: cables.map(([node, port, peer, peerPort]) => [
+          toEndpoint(node, port),
+          toEndpoint(peer, peerPort),
+        ]),
       }),
-      text: () => blueprintText(cables),
+      text: () => formatBlueprint(cables),
     })
   })
-  server.post<{ Body: JsonRequest }>('/v1/checks/show', async (call, reply) => {
-    const checks = await readCustomChecks(await openLocalStore(parts))
-    const { mistakes } = own
-    return replyFromLocalStore(parts, reply, call.body, {
+  server.post<{ Body: JsonRequest }>('/v1/checks/show', async (request, reply) => {
+    const checks = await readCustomChecks(await openLocalStore(deps))
+    const { mistakes } = publisher
+    return replyFromLocalStore(deps, reply, request.body, {
       json: () => ({ checks, mistakes }),
-      text: () => [...mistakes.map((one) => `${one}\n`), checksText(checks)].join(''),
+      text: () => [...mistakes.map((item) => `${item}\n`), formatCustomChecks(checks)].join(''),
     })
   })
 }
 
 /** Keeps the checks in this server's folder in the store, from where all servers have them. */
 export class CustomCheckPublisher {
-  private readonly parts: MasterForwardDeps
-  private readonly read: () => Promise<readonly CustomCheck[]>
+  private readonly deps: MasterForwardDeps
+  private readonly loadChecks: () => Promise<readonly CustomCheck[]>
   private readonly log: Log
   /** What is wrong in the folder, a line each: what was there before stays in force. */
   mistakes: readonly string[] = []
 
-  /** @param read rejects with ConfigMistakes if they make no sense */
-  constructor(parts: MasterForwardDeps, read: () => Promise<readonly CustomCheck[]>, log: Log) {
-    this.parts = parts
-    this.read = read
+  /** @param loadChecks rejects with ConfigMistakes if they make no sense */
+  constructor(deps: MasterForwardDeps, loadChecks: () => Promise<readonly CustomCheck[]>, log: Log) {
+    this.deps = deps
+    this.loadChecks = loadChecks
     this.log = log
   }
 
   /** @returns the milliseconds until the next look */
   async poll(): Promise<number> {
-    const checks = await this.right()
-    const opened = await openLocalStore(this.parts).catch(() => undefined)
-    if (!checks || !opened) return LOOK_MS
-    const name = formatCustomChecksField(this.parts.self)
+    const checks = await this.loadValidChecks()
+    const store = await openLocalStore(this.deps).catch(() => undefined)
+    if (!checks || !store) return POLL_INTERVAL_MS
+    const name = formatCustomChecksField(this.deps.self)
     const text = checks.length === 0 ? '' : JSON.stringify(checks)
-    if (((await opened.redis.hget(opened.keys.checks, name)) ?? '') === text) return LOOK_MS
-    await writeSetting(this.parts, { do: 'set-basis', name, text })
+    if (((await store.redis.hget(store.keys.checks, name)) ?? '') === text) return POLL_INTERVAL_MS
+    await writeSetting(this.deps, { do: 'set-basis', name, text })
     this.log.info(`published this server's custom checks to all servers (${checks.length} in total)`)
-    return LOOK_MS
+    return POLL_INTERVAL_MS
   }
 
-  private async right(): Promise<readonly CustomCheck[] | undefined> {
+  private async loadValidChecks(): Promise<readonly CustomCheck[] | undefined> {
     let mistakes: readonly string[] = []
     try {
-      return await this.read()
+      return await this.loadChecks()
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error
       mistakes = error.lines
@@ -107,7 +110,7 @@ export class CustomCheckPublisher {
   }
 }
 
-async function cablesOf({ file, text }: BlueprintRequest): Promise<ExpectedCable[]> {
+async function parseBlueprintRequest({ file, text }: BlueprintRequest): Promise<ExpectedCable[]> {
   if (typeof text !== 'string') throw new ApiError(apiErrors.create('file-missing'))
   try {
     return await parseBlueprint(typeof file === 'string' ? file : 'the blueprint', text)
@@ -117,9 +120,9 @@ async function cablesOf({ file, text }: BlueprintRequest): Promise<ExpectedCable
   }
 }
 
-const end = (node: string, port: string) => ({ node, interface: port })
+const toEndpoint = (node: string, port: string) => ({ node, interface: port })
 
-function blueprintText(cables: readonly ExpectedCable[]): string {
+function formatBlueprint(cables: readonly ExpectedCable[]): string {
   if (cables.length === 0)
     return 'No blueprint is configured. To add one, run: netq config ts add blueprint <file>\n'
   return formatTable(
@@ -128,15 +131,15 @@ function blueprintText(cables: readonly ExpectedCable[]): string {
   )
 }
 
-function checksText(checks: readonly CustomCheck[]): string {
+function formatCustomChecks(checks: readonly CustomCheck[]): string {
   if (checks.length === 0)
     return 'No custom checks are defined. To add one, create a file in /etc/netq/checks.d.\n'
   return formatTable(
     ['Name', 'Table', 'Hosts', 'Message'],
-    checks.map((one) => [
-      one.name,
-      ...('query' in one ? ['(SQL)', '*'] : [one.table, one.hosts]),
-      one.message,
+    checks.map((check) => [
+      check.name,
+      ...('query' in check ? ['(SQL)', '*'] : [check.table, check.hosts]),
+      check.message,
     ]),
   )
 }

@@ -20,9 +20,9 @@ import { runOnServer } from '../core/master-forward.ts'
 import { findWritableServer, pollCluster } from '../core/poll.ts'
 
 /** So many are named of many. */
-const NAMED = 20
+const MAX_LISTED_HOSTS = 20
 
-type Known = Pick<AgentRecord, 'hostname' | 'seen'> & { readonly info: Pick<AgentInfo, 'heartbeatMs'> }
+type KnownHost = Pick<AgentRecord, 'hostname' | 'seen'> & { readonly info: Pick<AgentInfo, 'heartbeatMs'> }
 
 /**
  * `netq decommission`: hosts that are gone are so on every screen. Only those whose agents are silent: a host
@@ -31,47 +31,47 @@ type Known = Pick<AgentRecord, 'hostname' | 'seen'> & { readonly info: Pick<Agen
  * @returns the exit status of the command
  */
 export async function decommissionHosts(
-  parts: CommandDeps,
-  asked: DecommissionRequest,
-  say: EmitProgress,
+  deps: CommandDeps,
+  request: DecommissionRequest,
+  emit: EmitProgress,
 ): Promise<number> {
-  const { hostname, yes } = asked
-  const { ip: master, redis } = findWritableServer(await pollCluster(parts)) ?? {}
+  const { hostname, yes } = request
+  const { ip: master, redis } = findWritableServer(await pollCluster(deps)) ?? {}
   if (master === undefined) {
-    say(progressSteps.create('none-to-remove-at'))
+    emit(progressSteps.create('none-to-remove-at'))
     return EXIT.indeterminate
   }
-  const known = await knownHosts(parts, hostname)
+  const known = await findKnownHosts(deps, hostname)
   if (known.length === 0) {
-    say(progressSteps.create('no-such-host', { hostname }))
+    emit(progressSteps.create('no-such-host', { hostname }))
     return EXIT.negative
   }
   const now = Date.now()
-  const isHeard = ({ seen, info }: Known) => now - seen < computeHeartbeatTimeoutMs(info.heartbeatMs)
-  const thoughHeard = redis?.memoryFull === true && !isGlobPattern(hostname) && known.some(isHeard)
-  if (thoughHeard) say(progressSteps.create('heard-and-full', { hostname }))
-  const silent = known.filter((one) => thoughHeard || !isHeard(one))
-  const heard = known.filter((one) => !silent.includes(one)).map((one) => one.hostname)
-  if (heard.length > 0) say(progressSteps.create('hosts-heard', truncateHostList(heard)))
+  const isAlive = ({ seen, info }: KnownHost) => now - seen < computeHeartbeatTimeoutMs(info.heartbeatMs)
+  const thoughHeard = redis?.memoryFull === true && !isGlobPattern(hostname) && known.some(isAlive)
+  if (thoughHeard) emit(progressSteps.create('heard-and-full', { hostname }))
+  const silent = known.filter((host) => thoughHeard || !isAlive(host))
+  const alive = known.filter((host) => !silent.includes(host)).map((host) => host.hostname)
+  if (alive.length > 0) emit(progressSteps.create('hosts-heard', truncateHostList(alive)))
   if (silent.length === 0) return EXIT.negative
-  const hosts = silent.map((one) => one.hostname)
+  const hosts = silent.map((host) => host.hostname)
   if (!yes) {
-    say(progressSteps.create('hosts-to-go', truncateHostList(hosts)))
+    emit(progressSteps.create('hosts-to-go', truncateHostList(hosts)))
     return EXIT_NEEDS_CONFIRMATION
   }
-  const gone: string[] = []
-  const late: string[] = []
+  const removedHosts: string[] = []
+  const revived: string[] = []
   for (let i = 0; i < hosts.length; i += MAX_HOSTS_PER_REQUEST) {
-    const removed = await removeAt(parts, master, {
+    const result = await removeOnMaster(deps, master, {
       hosts: hosts.slice(i, i + MAX_HOSTS_PER_REQUEST),
       ...(thoughHeard && { thoughHeard }),
     })
-    gone.push(...removed.gone)
-    late.push(...removed.heard)
+    removedHosts.push(...result.gone)
+    revived.push(...result.heard)
   }
-  if (late.length > 0) say(progressSteps.create('hosts-heard', truncateHostList(late)))
-  if (gone.length > 0) say(progressSteps.create('hosts-gone', truncateHostList(gone)))
-  return late.length > 0 || heard.length > 0 ? EXIT.negative : EXIT.success
+  if (revived.length > 0) emit(progressSteps.create('hosts-heard', truncateHostList(revived)))
+  if (removedHosts.length > 0) emit(progressSteps.create('hosts-gone', truncateHostList(removedHosts)))
+  return revived.length > 0 || alive.length > 0 ? EXIT.negative : EXIT.success
 }
 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
@@ -80,46 +80,46 @@ export async function removeHostsLocally(
   { hosts, thoughHeard = false }: DecommissionPeerRequest,
 ): Promise<DecommissionPeerResponse> {
   const { desired } = await controller.report()
-  const servers = desired?.formed ? desired.order.length : 1
-  return removeHosts(await local.redisWithLongTimeout(), controller.secrets.prefix, servers, hosts, {
+  const clusterSize = desired?.formed ? desired.order.length : 1
+  return removeHosts(await local.redisWithLongTimeout(), controller.secrets.prefix, clusterSize, hosts, {
     thoughHeard,
   })
 }
 
-function removeAt(
-  parts: CommandDeps,
+function removeOnMaster(
+  deps: CommandDeps,
   master: string,
   removal: DecommissionPeerRequest,
 ): Promise<DecommissionPeerResponse> {
   return runOnServer(
-    parts,
+    deps,
     master,
-    () => removeHostsLocally(parts, removal),
+    () => removeHostsLocally(deps, removal),
     (peers) => peers.decommission(master, removal),
   )
 }
 
 /** What a copy of the store knows of the agents whose names fit. */
-export function readAgentRecords(redis: Redis, prefix: string, fits?: (hostname: string) => boolean) {
-  return new LocalStoreReader({ get: async () => ({ redis, keys: buildStoreKeys(prefix) }) }).agents(fits)
+export function readAgentRecords(redis: Redis, prefix: string, matches?: (hostname: string) => boolean) {
+  return new LocalStoreReader({ get: async () => ({ redis, keys: buildStoreKeys(prefix) }) }).agents(matches)
 }
 
 /** Those of this server's copy whose names fit; also who was accepted and never came. */
-async function knownHosts({ local, controller }: CommandDeps, hostname: string): Promise<Known[]> {
+async function findKnownHosts({ local, controller }: CommandDeps, hostname: string): Promise<KnownHost[]> {
   const keys = buildStoreKeys(controller.secrets.prefix)
   const redis = await local.redis()
-  const fits = createHostMatcher(hostname)
-  const agents = await readAgentRecords(redis, controller.secrets.prefix, fits)
-  const there = new Set(agents.map((one) => one.hostname))
+  const matches = createHostMatcher(hostname)
+  const agents = await readAgentRecords(redis, controller.secrets.prefix, matches)
+  const registered = new Set(agents.map((host) => host.hostname))
   const owners = await redis.hkeys(keys.owners)
   const expected = owners
-    .filter((host) => fits(host) && !there.has(host))
+    .filter((host) => matches(host) && !registered.has(host))
     .map((host) => ({ hostname: host, seen: 0, info: { heartbeatMs: 0 } }))
   return [...agents, ...expected].sort((a, b) => naturalCompare(a.hostname, b.hostname))
 }
 
 /** The first of many, and how many more there are. */
 export const truncateHostList = (hosts: readonly string[]) => ({
-  hosts: hosts.slice(0, NAMED),
-  more: Math.max(0, hosts.length - NAMED),
+  hosts: hosts.slice(0, MAX_LISTED_HOSTS),
+  more: Math.max(0, hosts.length - MAX_LISTED_HOSTS),
 })

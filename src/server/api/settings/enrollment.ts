@@ -40,7 +40,7 @@ import {
 } from './api-tokens.ts'
 
 /** Of a SHA-1 in hex. */
-const DIGEST_LENGTH = 40
+const SHA1_HEX_LENGTH = 40
 
 /** What this server's copy has of who is let in, and who asks. */
 export interface EnrollmentStatus extends Awaited<ReturnType<typeof readEnrollmentSettings>> {
@@ -50,35 +50,35 @@ export interface EnrollmentStatus extends Awaited<ReturnType<typeof readEnrollme
 }
 
 /** `netq config ts set|show enrolment`, `netq config ts add|del enrolment-token`. */
-export function registerEnrollmentRoutes(server: FastifyInstance, parts: SettingsDeps): void {
-  server.post<{ Body: JsonRequest & { choice?: unknown } }>('/v1/enrolment/set', async (call, reply) => {
-    const choice = ENROLLMENT_MODES.find((one) => one === call.body?.choice)
+export function registerEnrollmentRoutes(server: FastifyInstance, deps: SettingsDeps): void {
+  server.post<{ Body: JsonRequest & { choice?: unknown } }>('/v1/enrolment/set', async (request, reply) => {
+    const choice = ENROLLMENT_MODES.find((item) => item === request.body?.choice)
     if (choice === undefined) throw new ApiError(apiErrors.create('bad-choice'))
-    await keep(parts, { do: 'choose', choice })
-    const said = commandResults.create('enrolment-set', { enrolment: choice })
-    return reply.type('text/plain').send(formatCommandResults(call.body, [said]))
+    await writeEnrollment(deps, { do: 'choose', choice })
+    const result = commandResults.create('enrolment-set', { enrolment: choice })
+    return reply.type('text/plain').send(formatCommandResults(request.body, [result]))
   })
-  server.post<NamedSettingRoute>('/v1/enrolment/tokens/add', async (call, reply) => {
-    const token = parseTokenRequest(parts, call)
+  server.post<NamedSettingRoute>('/v1/enrolment/tokens/add', async (request, reply) => {
+    const token = parseTokenRequest(deps, request)
     const { name } = token
     const text = generateEnrollmentToken()
-    const { outcome } = await keep(parts, { do: 'add', digest: hashEnrollmentToken(text), token })
+    const { outcome } = await writeEnrollment(deps, { do: 'add', digest: hashEnrollmentToken(text), token })
     if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('enrolment-token-taken', { name }))
     if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-enrolment-tokens'))
-    return replyWithToken(reply, call.body, 'enrolment-token-made', { name, token: text })
+    return replyWithToken(reply, request.body, 'enrolment-token-made', { name, token: text })
   })
-  server.post<NamedSettingRoute>('/v1/enrolment/tokens/delete', async (call, reply) => {
-    const name = requireSettingName(call.body)
-    const { outcome } = await keep(parts, { do: 'del', name })
+  server.post<NamedSettingRoute>('/v1/enrolment/tokens/delete', async (request, reply) => {
+    const name = requireSettingName(request.body)
+    const { outcome } = await writeEnrollment(deps, { do: 'del', name })
     if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-enrolment-token', { name }))
-    const said = commandResults.create('enrolment-token-deleted', { name })
-    return reply.type('text/plain').send(formatCommandResults(call.body, [said]))
+    const result = commandResults.create('enrolment-token-deleted', { name })
+    return reply.type('text/plain').send(formatCommandResults(request.body, [result]))
   })
-  server.post<{ Body: JsonRequest }>('/v1/enrolment/show', async (call, reply) => {
+  server.post<{ Body: JsonRequest }>('/v1/enrolment/show', async (request, reply) => {
     const now = Date.now()
-    const enrolment = await readEnrollmentStatus(parts, now)
-    const shown = { json: () => enrolmentJson(enrolment), text: () => enrolmentText(enrolment, now) }
-    return replyFromLocalStore(parts, reply, call.body, shown)
+    const enrollment = await readEnrollmentStatus(deps, now)
+    const view = { json: () => toEnrollmentJson(enrollment), text: () => formatEnrollment(enrollment, now) }
+    return replyFromLocalStore(deps, reply, request.body, view)
   })
 }
 
@@ -86,52 +86,54 @@ export function registerEnrollmentRoutes(server: FastifyInstance, parts: Setting
  * As this server's copy has it; who has not asked for ten minutes is left out. Rejects if Redis does not
  * answer.
  */
-export async function readEnrollmentStatus(parts: LocalStoreDeps, now: number): Promise<EnrollmentStatus> {
-  const opened = await openLocalStore(parts)
-  const { redis, keys } = opened
-  const [{ choice, tokens }, list, owners, agents] = await Promise.all([
-    readEnrollmentSettings(opened),
+export async function readEnrollmentStatus(deps: LocalStoreDeps, now: number): Promise<EnrollmentStatus> {
+  const store = await openLocalStore(deps)
+  const { redis, keys } = store
+  const [{ choice, tokens }, pendingHash, owners, agents] = await Promise.all([
+    readEnrollmentSettings(store),
     redis.hgetall(keys.asking),
     redis.hgetall(keys.owners),
     redis.smembers(keys.hosts),
   ])
   const known = new Set(agents)
-  const asking = parsePendingAgents(list).filter(({ asked }) => now - asked < PENDING_AGENT_TTL_MS)
+  const pending = parsePendingAgents(pendingHash).filter(
+    ({ asked: lastAttempt }) => now - lastAttempt < PENDING_AGENT_TTL_MS,
+  )
   const expected = Object.entries(owners)
-    .filter(([hostname, digest]) => digest.length < DIGEST_LENGTH || !known.has(hostname))
+    .filter(([hostname, digest]) => digest.length < SHA1_HEX_LENGTH || !known.has(hostname))
     .map(([hostname, digest]) => ({ hostname, digest }))
   return {
     choice,
     tokens: tokens.sort((a, b) => naturalCompare(a.name, b.name)),
-    pending: asking.map((one) => ({ ...one, known: known.has(one.hostname) })),
+    pending: pending.map((agent) => ({ ...agent, known: known.has(agent.hostname) })),
     expected: expected.sort((a, b) => naturalCompare(a.hostname, b.hostname)),
   }
 }
 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
 export async function applyEnrollmentEditLocally(
-  parts: LocalStoreDeps,
+  deps: LocalStoreDeps,
   edit: EnrollmentEdit,
 ): Promise<EnrollmentOutcome> {
-  return applyEnrollmentEdit(await parts.local.redisWithLongTimeout(), await fetchClusterSize(parts), edit)
+  return applyEnrollmentEdit(await deps.local.redisWithLongTimeout(), await fetchClusterSize(deps), edit)
 }
 
-const keep = (parts: MasterForwardDeps, edit: EnrollmentEdit) =>
+const writeEnrollment = (deps: MasterForwardDeps, edit: EnrollmentEdit) =>
   runOnMaster(
-    parts,
-    () => applyEnrollmentEditLocally(parts, edit),
+    deps,
+    () => applyEnrollmentEditLocally(deps, edit),
     (peers, master) => peers.enrolment(master, edit),
   )
 
-function enrolmentJson({ choice, tokens, pending, expected }: EnrollmentStatus) {
+function toEnrollmentJson({ choice, tokens, pending, expected }: EnrollmentStatus) {
   return {
     enrolment: choice,
     ...toTokensJson(tokens),
-    asking: pending.map(({ hostname, known, since, asked, digest, address }) => ({
+    asking: pending.map(({ hostname, known, since, asked: lastAttempt, digest, address }) => ({
       hostname,
       known,
       since: since / 1000,
-      lastAsked: asked / 1000,
+      lastAsked: lastAttempt / 1000,
       address: address ?? null,
       fingerprint: digest === undefined ? null : formatAgentFingerprint(digest),
     })),
@@ -142,31 +144,33 @@ function enrolmentJson({ choice, tokens, pending, expected }: EnrollmentStatus) 
   }
 }
 
-function enrolmentText({ choice, tokens, pending, expected }: EnrollmentStatus, now: number): string {
-  const said = [`${ENROLLMENT_MODE_DESCRIPTIONS[choice]} (${choice})\n`]
+function formatEnrollment({ choice, tokens, pending, expected }: EnrollmentStatus, now: number): string {
+  const sections = [`${ENROLLMENT_MODE_DESCRIPTIONS[choice]} (${choice})\n`]
   if (tokens.length > 0) {
     const rows = tokens.map(({ name, created, by }) => [name, `${formatAge(now - created)} ago`, by])
-    said.push(`\n${formatTable(['Token', 'Made', 'By'], rows)}`)
+    sections.push(`\n${formatTable(['Token', 'Made', 'By'], rows)}`)
   }
   if (expected.length > 0) {
     const rows = expected.map(({ hostname, digest }) => [hostname, formatAgentFingerprint(digest)])
-    said.push(`\n${formatTable(['Accepted, Not Here Yet', 'Fingerprint'], rows)}`)
+    sections.push(`\n${formatTable(['Accepted, Not Here Yet', 'Fingerprint'], rows)}`)
   }
-  if (pending.length === 0) return `${said.join('')}\nNo agents are pending approval.\n`
-  const rows = pending.map(({ hostname, known, since, asked, digest, address }) => [
+  if (pending.length === 0) return `${sections.join('')}\nNo agents are pending approval.\n`
+  const rows = pending.map(({ hostname, known, since, asked: lastAttempt, digest, address }) => [
     ...[hostname, known ? 'a hostname already in use' : 'enrollment', formatAge(now - since)],
     ...[
-      `${formatAge(now - asked)} ago`,
+      `${formatAge(now - lastAttempt)} ago`,
       address ?? '-',
       digest === undefined ? '-' : formatAgentFingerprint(digest),
     ],
   ])
-  const heads = ['Hostname', 'Asks For', 'Since', 'Last Asked', 'Says It Is At', 'Fingerprint']
-  said.push(`\n${formatTable(heads, rows)}To approve an agent, run: netq config ts accept agent <hostname>\n`)
+  const headers = ['Hostname', 'Asks For', 'Since', 'Last Asked', 'Says It Is At', 'Fingerprint']
+  sections.push(
+    `\n${formatTable(headers, rows)}To approve an agent, run: netq config ts accept agent <hostname>\n`,
+  )
   if (pending.length >= MAX_PENDING_AGENTS)
-    said.push(
+    sections.push(
       `The list is full, so further pending agents are not shown. To approve one, run: netq config ts accept agent <hostname> ` +
         `fingerprint <fingerprint>\n`,
     )
-  return said.join('')
+  return sections.join('')
 }

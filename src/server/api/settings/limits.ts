@@ -27,68 +27,68 @@ import {
 } from '../core/master-forward.ts'
 
 /** `netq config ts set limit`, `netq config ts show limits`. */
-export function registerLimitRoutes(server: FastifyInstance, parts: MasterForwardDeps): void {
+export function registerLimitRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
   server.post<{ Body: JsonRequest & { name?: unknown; amount?: unknown; table?: unknown } }>(
     '/v1/limits/set',
-    async (call, reply) => {
-      const { name: asked, amount, table } = call.body ?? {}
-      const name = limitNames.find((one) => one === asked)
+    async (request, reply) => {
+      const { name: requested, amount, table } = request.body ?? {}
+      const name = limitNames.find((item) => item === requested)
       if (name === undefined) throw new ApiError(apiErrors.create('no-limit', { known: [...limitNames] }))
-      if (amount !== undefined && !isAmount(amount)) throw new ApiError(apiErrors.create('bad-limit'))
-      const ofTable = table === undefined ? {} : { table: tableNamed(name, table) }
-      const edit = { name, ...(amount === undefined ? {} : { amount }), ...ofTable }
+      if (amount !== undefined && !isValidAmount(amount)) throw new ApiError(apiErrors.create('bad-limit'))
+      const tableScope = table === undefined ? {} : { table: requireLimitTable(name, table) }
+      const edit = { name, ...(amount === undefined ? {} : { amount }), ...tableScope }
       await runOnMaster(
-        parts,
-        () => writeLimitLocally(parts, edit),
+        deps,
+        () => writeLimitLocally(deps, edit),
         (peers, master) => peers.limit(master, edit),
       )
       const set =
-        ofTable.table === undefined || amount !== undefined
+        tableScope.table === undefined || amount !== undefined
           ? commandResults.create('limit-set', {
               limit: name,
               amount: amount ?? LIMITS[name].amount,
-              ...ofTable,
+              ...tableScope,
             })
-          : commandResults.create('limit-of-all', { limit: name, table: ofTable.table })
-      return reply.type('text/plain').send(formatCommandResults(call.body, [set]))
+          : commandResults.create('limit-of-all', { limit: name, table: tableScope.table })
+      return reply.type('text/plain').send(formatCommandResults(request.body, [set]))
     },
   )
-  server.post<{ Body: JsonRequest }>('/v1/limits/show', async (call, reply) => {
-    const { redis, keys } = await openLocalStore(parts)
+  server.post<{ Body: JsonRequest }>('/v1/limits/show', async (request, reply) => {
+    const { redis, keys } = await openLocalStore(deps)
     const set = await redis.hgetall(keys.limits)
-    const shown = { json: () => ({ limits: limitsJson(set) }), text: () => limitsText(set) }
-    return replyFromLocalStore(parts, reply, call.body, shown)
+    const view = { json: () => ({ limits: toLimitsJson(set) }), text: () => formatLimits(set) }
+    return replyFromLocalStore(deps, reply, request.body, view)
   })
 }
 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
-export async function writeLimitLocally(parts: LocalStoreDeps, edit: LimitEdit): Promise<void> {
-  await writeLimit(await parts.local.redisWithLongTimeout(), await fetchClusterSize(parts), edit)
+export async function writeLimitLocally(deps: LocalStoreDeps, edit: LimitEdit): Promise<void> {
+  await writeLimit(await deps.local.redisWithLongTimeout(), await fetchClusterSize(deps), edit)
 }
 
 /** Throws Declined if this limit is none of single tables, or there is no such table. */
-function tableNamed(limit: LimitName, asked: unknown): string {
-  const table = historyTableNames.find((one) => one === asked)
-  if (table === undefined || !PER_TABLE_LIMITS.some((one) => one === limit))
+function requireLimitTable(limit: LimitName, requested: unknown): string {
+  const table = historyTableNames.find((item) => item === requested)
+  if (table === undefined || !PER_TABLE_LIMITS.some((item) => item === limit))
     throw new ApiError(apiErrors.create('no-limit-of-table', { known: [...PER_TABLE_LIMITS] }))
   return table
 }
 
-const isAmount = (amount: unknown): amount is number =>
+const isValidAmount = (amount: unknown): amount is number =>
   Number.isInteger(amount) && Number(amount) >= 1 && Number(amount) <= MAX_LIMIT_VALUE
 
-function limitsJson(set: LimitOverrides) {
-  const limits = resolveLimits(set)
-  const all = limitNames.map((name) => ({ name, amount: limits[name], of: LIMITS[name].of }))
-  const ofTables = parseTableLimits(set).map(({ table, ...limit }) => ({ ...limit, of: table }))
-  return [...all, ...ofTables].map((one) => ({
-    ...{ ...one, unit: LIMITS[one.name].unit || null, default: LIMITS[one.name].amount },
+function toLimitsJson(overrides: LimitOverrides) {
+  const limits = resolveLimits(overrides)
+  const globalLimits = limitNames.map((name) => ({ name, amount: limits[name], of: LIMITS[name].of }))
+  const tableLimits = parseTableLimits(overrides).map(({ table, ...limit }) => ({ ...limit, of: table }))
+  return [...globalLimits, ...tableLimits].map((item) => ({
+    ...{ ...item, unit: LIMITS[item.name].unit || null, default: LIMITS[item.name].amount },
   }))
 }
 
-function limitsText(set: LimitOverrides): string {
-  const rows = limitsJson(set).map(({ name, amount, of, default: usual }) => [
-    ...[name, `${amount}${formatLimitUnit(name)}`, of, `${usual}${formatLimitUnit(name)}`],
+function formatLimits(overrides: LimitOverrides): string {
+  const rows = toLimitsJson(overrides).map(({ name, amount, of, default: defaultAmount }) => [
+    ...[name, `${amount}${formatLimitUnit(name)}`, of, `${defaultAmount}${formatLimitUnit(name)}`],
   ])
   return formatTable(['Limit', 'Amount', 'Of', 'Default'], rows)
 }

@@ -18,40 +18,40 @@ import {
 } from './api-tokens.ts'
 
 /** `netq config ts add|show|del moment`. */
-export function registerSnapshotRoutes(server: FastifyInstance, parts: SettingsDeps): void {
+export function registerSnapshotRoutes(server: FastifyInstance, deps: SettingsDeps): void {
   server.post<{ Body: NamedSettingRoute['Body'] & { time?: unknown } }>(
     '/v1/moments/add',
-    async (call, reply) => {
-      const name = requireSettingName(call.body)
+    async (request, reply) => {
+      const name = requireSettingName(request.body)
       const created = Date.now()
-      const { time = created } = call.body
+      const { time = created } = request.body
       if (!isSnapshotName(name)) throw new ApiError(apiErrors.create('bad-moment-name'))
       if (!Number.isInteger(time) || Number(time) > created)
         throw new ApiError(apiErrors.create('bad-moment'))
       const moment: NamedSnapshot = {
         name,
         created,
-        by: describeRequester(parts, call.raw),
+        by: describeRequester(deps, request.raw),
         time: Number(time),
       }
-      const outcome = await writeSetting(parts, { do: 'add-moment', moment })
+      const outcome = await writeSetting(deps, { do: 'add-moment', moment })
       if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('moment-taken', { name }))
       if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-moments'))
-      const said = commandResults.create('moment-named', { name, time: moment.time })
-      return reply.type('text/plain').send(formatCommandResults(call.body, [said]))
+      const result = commandResults.create('moment-named', { name, time: moment.time })
+      return reply.type('text/plain').send(formatCommandResults(request.body, [result]))
     },
   )
-  registerDeleteRoute(server, parts, '/v1/moments/delete', ['del-moment', 'no-moment', 'moment-deleted'])
-  server.post<{ Body: JsonRequest }>('/v1/moments/show', async (call, reply) => {
-    const moments = await momentsHere(parts)
-    const shown = { json: () => momentsJson(moments), text: () => momentsText(moments, Date.now()) }
-    return replyFromLocalStore(parts, reply, call.body, shown)
+  registerDeleteRoute(server, deps, '/v1/moments/delete', ['del-moment', 'no-moment', 'moment-deleted'])
+  server.post<{ Body: JsonRequest }>('/v1/moments/show', async (request, reply) => {
+    const moments = await momentsHere(deps)
+    const view = { json: () => momentsJson(moments), text: () => momentsText(moments, Date.now()) }
+    return replyFromLocalStore(deps, reply, request.body, view)
   })
 }
 
 /** Those that this server's copy has. Rejects if its Redis does not answer. */
-async function momentsHere(parts: LocalStoreDeps): Promise<NamedSnapshot[]> {
-  return readNamedSnapshots(await openLocalStore(parts))
+async function momentsHere(deps: LocalStoreDeps): Promise<NamedSnapshot[]> {
+  return readNamedSnapshots(await openLocalStore(deps))
 }
 
 function momentsJson(moments: readonly NamedSnapshot[]) {
@@ -65,11 +65,11 @@ function momentsJson(moments: readonly NamedSnapshot[]) {
 function momentsText(moments: readonly NamedSnapshot[], now: number): string {
   if (moments.length === 0)
     return 'No snapshots exist. To save the current time as one, run: netq config ts add snapshot <name>\n'
-  const rows = moments.map((one) => [
-    one.name,
-    formatIsoSeconds(one.time),
-    `${formatAge(now - one.time)} ago`,
-    one.by,
+  const rows = moments.map((item) => [
+    item.name,
+    formatIsoSeconds(item.time),
+    `${formatAge(now - item.time)} ago`,
+    item.by,
   ])
   return formatTable(['Name', 'Time', 'That Is', 'By'], rows)
 }

@@ -23,44 +23,44 @@ import {
 const LONGEST = 253
 
 /** `netq config ts add|show|del suppression`. */
-export function registerSuppressionRoutes(server: FastifyInstance, parts: SettingsDeps): void {
-  server.post<{ Body: SuppressionRequest }>('/v1/suppressions/add', async (call, reply) => {
-    const suppression = suppressionIn(call.body, describeRequester(parts, call.raw), Date.now())
+export function registerSuppressionRoutes(server: FastifyInstance, deps: SettingsDeps): void {
+  server.post<{ Body: SuppressionRequest }>('/v1/suppressions/add', async (request, reply) => {
+    const suppression = suppressionIn(request.body, describeRequester(deps, request.raw), Date.now())
     const { name } = suppression
-    const outcome = await writeSetting(parts, { do: 'add-suppression', suppression })
+    const outcome = await writeSetting(deps, { do: 'add-suppression', suppression })
     if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('suppression-taken', { name }))
     if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-suppressions'))
     const facts = { name, check: suppression.check, end: endOf(suppression) }
     return reply
       .type('text/plain')
-      .send(formatCommandResults(call.body, [commandResults.create('suppression-added', facts)]))
+      .send(formatCommandResults(request.body, [commandResults.create('suppression-added', facts)]))
   })
-  registerDeleteRoute(server, parts, '/v1/suppressions/delete', [
+  registerDeleteRoute(server, deps, '/v1/suppressions/delete', [
     'del-suppression',
     'no-suppression',
     'suppression-deleted',
   ])
-  server.post<{ Body: JsonRequest }>('/v1/suppressions/show', async (call, reply) => {
-    const all = await listSuppressions(parts)
-    const shown = { json: () => suppressionsJson(all), text: () => suppressionsText(all, Date.now()) }
-    return replyFromLocalStore(parts, reply, call.body, shown)
+  server.post<{ Body: JsonRequest }>('/v1/suppressions/show', async (request, reply) => {
+    const all = await listSuppressions(deps)
+    const view = { json: () => suppressionsJson(all), text: () => suppressionsText(all, Date.now()) }
+    return replyFromLocalStore(deps, reply, request.body, view)
   })
 }
 
 /** Those that this server's copy has. Rejects if its Redis does not answer. */
-export async function listSuppressions(parts: LocalStoreDeps): Promise<Suppression[]> {
-  return readSuppressions(await openLocalStore(parts))
+export async function listSuppressions(deps: LocalStoreDeps): Promise<Suppression[]> {
+  return readSuppressions(await openLocalStore(deps))
 }
 
 function suppressionIn(body: SuppressionRequest, by: string, created: number): Suppression {
   const name = requireSettingName(body)
   const { check, tests, hostname, about, forMs } = body
-  const patterns = [tests, hostname, about].filter((one) => one !== undefined)
-  if (!checkNames.some((one) => one === check))
+  const patterns = [tests, hostname, about].filter((item) => item !== undefined)
+  if (!checkNames.some((item) => item === check))
     throw new ApiError(apiErrors.create('no-check', { check: String(check), known: checkNames }))
   const isRight =
     TOKEN_NAME_PATTERN.test(name) &&
-    patterns.every((one) => typeof one === 'string' && one.length <= LONGEST) &&
+    patterns.every((item) => typeof item === 'string' && item.length <= LONGEST) &&
     (forMs === undefined || (Number.isSafeInteger(forMs) && forMs > 0))
   if (!isRight) throw new ApiError(apiErrors.create('bad-suppression'))
   try {
@@ -97,10 +97,10 @@ function suppressionsJson(all: readonly Suppression[]) {
 
 function suppressionsText(all: readonly Suppression[], now: number): string {
   if (all.length === 0) return 'No suppressions exist: checks report all failures.\n'
-  const rows = all.map((one) => [
-    ...[one.name, one.check, one.tests ?? '*', one.hostname ?? '*', one.about ?? '*'],
-    one.until !== undefined && one.until <= now ? 'expired' : endOf(one),
-    ...[`${formatAge(now - one.created)} ago`, one.by],
+  const rows = all.map((item) => [
+    ...[item.name, item.check, item.tests ?? '*', item.hostname ?? '*', item.about ?? '*'],
+    item.until !== undefined && item.until <= now ? 'expired' : endOf(item),
+    ...[`${formatAge(now - item.created)} ago`, item.by],
   ])
   return formatTable(['Name', 'Check', 'Tests', 'Hostname', 'About', 'Until', 'Made', 'By'], rows)
 }

@@ -17,57 +17,62 @@ import {
 import { pollCluster } from '../core/poll.ts'
 
 /** How many addresses are named that speak clear text. */
-const NAMED = 10
+const MAX_LISTED_CLIENTS = 10
 
 /** `netq config ts set|show clear-text`. */
-export function registerClearTextRoutes(server: FastifyInstance, parts: MasterForwardDeps): void {
-  server.post<{ Body: JsonRequest & { refused?: unknown } }>('/v1/clear-text/set', async (call, reply) => {
-    const refused = call.body?.refused
+export function registerClearTextRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
+  server.post<{ Body: JsonRequest & { refused?: unknown } }>('/v1/clear-text/set', async (request, reply) => {
+    const refused = request.body?.refused
     if (typeof refused !== 'boolean') throw new ApiError(apiErrors.create('bad-clear-text'))
-    if (refused) await mustBeReady(parts)
+    if (refused) await requireTlsReady(deps)
     await runOnMaster(
-      parts,
-      () => writeClearTextModeLocally(parts, refused),
+      deps,
+      () => writeClearTextModeLocally(deps, refused),
       (peers, master) => peers.clearText(master, refused),
     )
-    parts.controller.wakeUp()
-    const said = commandResults.create(refused ? 'clear-text-refused' : 'clear-text-allowed')
+    deps.controller.wakeUp()
+    const result = commandResults.create(refused ? 'clear-text-refused' : 'clear-text-allowed')
     return reply
       .type('text/plain')
-      .send(formatCommandResults(call.body, [said, commandResults.create('look-at-clear-text')]))
+      .send(formatCommandResults(request.body, [result, commandResults.create('look-at-clear-text')]))
   })
-  server.post<{ Body: JsonRequest }>('/v1/clear-text/show', async (call, reply) => {
-    const now = await lookOf(parts)
-    return replyFromLocalStore(parts, reply, call.body, { json: () => now, text: () => screenOf(now) })
+  server.post<{ Body: JsonRequest }>('/v1/clear-text/show', async (request, reply) => {
+    const tlsStatus = await fetchClearTextStatus(deps)
+    return replyFromLocalStore(deps, reply, request.body, {
+      json: () => tlsStatus,
+      text: () => formatClearTextStatus(tlsStatus),
+    })
   })
 }
 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
-export async function writeClearTextModeLocally(parts: LocalStoreDeps, refused: boolean): Promise<void> {
-  const redis = await parts.local.redisWithLongTimeout()
+export async function writeClearTextModeLocally(deps: LocalStoreDeps, refused: boolean): Promise<void> {
+  const redis = await deps.local.redisWithLongTimeout()
   await redis.call('FCALL', 'netq_clear_text', 0, refused ? 'refused' : 'allowed')
-  if (!(await waitForReplicaAck(redis, await fetchClusterSize(parts))))
+  if (!(await waitForReplicaAck(redis, await fetchClusterSize(deps))))
     throw new Error(
       'no replica acknowledged the change within 1 s, so it may not have been saved. To check, run: netq config ts show clear-text',
     )
-  parts.controller.wakeUp()
+  deps.controller.wakeUp()
 }
 
 /** Throws Declined if a server is not in order, or is of before TLS: it would be shut out. */
-async function mustBeReady(parts: MasterForwardDeps): Promise<void> {
-  const { servers } = await parts.view()
-  const { reports } = await pollCluster(parts)
-  const offers = (server: string) =>
+async function requireTlsReady(deps: MasterForwardDeps): Promise<void> {
+  const { servers } = await deps.view()
+  const { reports } = await pollCluster(deps)
+  const supportsTls = (server: string) =>
     reports.some(
       ({ ip, redis, certificate, outdated }) =>
         ip === server && redis?.tls === true && certificate !== undefined && !outdated?.length,
     )
-  const missing = servers.filter(({ server, status }) => status.code !== 'ok' || !offers(server))
-  if (missing.length > 0)
-    throw new ApiError(apiErrors.create('clear-text-needs', { servers: missing.map(({ server }) => server) }))
+  const notReady = servers.filter(({ server, status }) => status.code !== 'ok' || !supportsTls(server))
+  if (notReady.length > 0)
+    throw new ApiError(
+      apiErrors.create('clear-text-needs', { servers: notReady.map(({ server }) => server) }),
+    )
 }
 
-interface Look {
+interface ClearTextStatus {
   /** As this server's copy has it. */
   readonly clearText: 'allowed' | 'refused'
   /** What each server does now; null where it does not say. */
@@ -76,42 +81,45 @@ interface Look {
   readonly speakers: readonly string[]
 }
 
-async function lookOf(parts: MasterForwardDeps): Promise<Look> {
-  const { mine, reports } = await pollCluster(parts)
-  const order = mine.desired?.order ?? [parts.self]
-  const list = String(await (await parts.local.redis()).call('CLIENT', 'LIST'))
-  const clear = list.split('\n').filter((line) => line.includes(`:${REDIS_PORT} `) && onPage(line))
-  const speakers = mine.redis?.onlyTls
+async function fetchClearTextStatus(deps: MasterForwardDeps): Promise<ClearTextStatus> {
+  const { mine: localReport, reports } = await pollCluster(deps)
+  const order = localReport.desired?.order ?? [deps.self]
+  const clientList = String(await (await deps.local.redis()).call('CLIENT', 'LIST'))
+  const clearTextClients = clientList
+    .split('\n')
+    .filter((line) => line.includes(`:${REDIS_PORT} `) && isOnClearTextPort(line))
+  const addresses = localReport.redis?.onlyTls
     ? []
-    : parseAnonymousClients(clear.join('\n'))
+    : parseAnonymousClients(clearTextClients.join('\n'))
         .map(({ ip }) => ip)
-        .filter((ip) => ip !== parts.self && !order.includes(ip))
-  const waysOf = ({ redis, sentinel }: ServerReport) => {
+        .filter((ip) => ip !== deps.self && !order.includes(ip))
+  const getClearTextMode = ({ redis, sentinel }: ServerReport) => {
     if (!redis) return null
     const refuses = redis.onlyTls === true && (!sentinel || sentinel.onlyTls === true)
     return refuses ? 'refused' : 'allowed'
   }
   return {
-    clearText: mine.redis?.clearText ?? 'allowed',
+    clearText: localReport.redis?.clearText ?? 'allowed',
     servers: order.map((server) => {
       const report = reports.find(({ ip }) => ip === server)
-      return { server, clearText: report ? waysOf(report) : null }
+      return { server, clearText: report ? getClearTextMode(report) : null }
     }),
-    speakers: [...new Set(speakers)].sort(),
+    speakers: [...new Set(addresses)].sort(),
   }
 }
 
 /** Of CLIENT LIST: whether the connection came to the port of clear text. */
-const onPage = (line: string) => new RegExp(` laddr=\\S+:${REDIS_PORT} `).test(line)
+const isOnClearTextPort = (line: string) => new RegExp(` laddr=\\S+:${REDIS_PORT} `).test(line)
 
-function screenOf({ clearText, servers, speakers }: Look): string {
-  const rows = servers.map((one) => [one.server, one.clearText ?? 'unknown'])
-  const more = speakers.length > NAMED ? ` and ${speakers.length - NAMED} more` : ''
-  const who =
+function formatClearTextStatus({ clearText, servers, speakers: addresses }: ClearTextStatus): string {
+  const rows = servers.map((item) => [item.server, item.clearText ?? 'unknown'])
+  const more =
+    addresses.length > MAX_LISTED_CLIENTS ? ` and ${addresses.length - MAX_LISTED_CLIENTS} more` : ''
+  const clients =
     clearText === 'refused'
       ? ''
-      : speakers.length === 0
+      : addresses.length === 0
         ? 'No clients are connected to this server in clear text (other servers are not counted).\n'
-        : `Clients connected to this server in clear text: ${speakers.slice(0, NAMED).join(', ')}${more}\n`
-  return `Clear text is ${clearText}.\n\n${formatTable(['Server', 'Clear Text'], rows)}${who}`
+        : `Clients connected to this server in clear text: ${addresses.slice(0, MAX_LISTED_CLIENTS).join(', ')}${more}\n`
+  return `Clear text is ${clearText}.\n\n${formatTable(['Server', 'Clear Text'], rows)}${clients}`
 }

@@ -26,24 +26,24 @@ const ARGUMENTS = ['include', 'exclude', 'tests', 'hostnames']
 const LONGEST = 1000
 
 /** `netq config ts add|show|del validation`. */
-export function registerValidationRoutes(server: FastifyInstance, parts: SettingsDeps): void {
-  server.post<{ Body: ValidationRequest }>('/v1/validations/add', async (call, reply) => {
-    const validation = validationIn(call.body, describeRequester(parts, call.raw), Date.now())
+export function registerValidationRoutes(server: FastifyInstance, deps: SettingsDeps): void {
+  server.post<{ Body: ValidationRequest }>('/v1/validations/add', async (request, reply) => {
+    const validation = validationIn(request.body, describeRequester(deps, request.raw), Date.now())
     const { name, check, every } = validation
-    const outcome = await writeSetting(parts, { do: 'add-validation', validation })
+    const outcome = await writeSetting(deps, { do: 'add-validation', validation })
     if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('validation-taken', { name }))
     if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-validations'))
-    const said = commandResults.create('validation-added', { name, check, every: formatDuration(every) })
-    return reply.type('text/plain').send(formatCommandResults(call.body, [said]))
+    const result = commandResults.create('validation-added', { name, check, every: formatDuration(every) })
+    return reply.type('text/plain').send(formatCommandResults(request.body, [result]))
   })
-  registerDeleteRoute(server, parts, '/v1/validations/delete', [
+  registerDeleteRoute(server, deps, '/v1/validations/delete', [
     'del-validation',
     'no-validation',
     'validation-deleted',
   ])
-  server.post<{ Body: JsonRequest }>('/v1/validations/show', async (call, reply) => {
-    const all = withBuiltinValidations(await listValidations(parts))
-    return replyFromLocalStore(parts, reply, call.body, {
+  server.post<{ Body: JsonRequest }>('/v1/validations/show', async (request, reply) => {
+    const all = withBuiltinValidations(await listValidations(deps))
+    return replyFromLocalStore(deps, reply, request.body, {
       json: () => validationsJson(all),
       text: () => validationsText(all),
     })
@@ -51,14 +51,14 @@ export function registerValidationRoutes(server: FastifyInstance, parts: Setting
 }
 
 /** Those of the operators that this server's copy has. Rejects if its Redis does not answer. */
-export async function listValidations(parts: LocalStoreDeps): Promise<Validation[]> {
-  return readValidations(await openLocalStore(parts))
+export async function listValidations(deps: LocalStoreDeps): Promise<Validation[]> {
+  return readValidations(await openLocalStore(deps))
 }
 
 function validationIn(body: ValidationRequest, by: string, created: number): Validation {
   const name = requireSettingName(body)
   const { check, every, args = {} } = body
-  if (!checkNames.some((one) => one === check))
+  if (!checkNames.some((item) => item === check))
     throw new ApiError(apiErrors.create('no-check', { check: String(check), known: checkNames }))
   if (!(every >= MIN_VALIDATION_INTERVAL_MS)) throw new ApiError(apiErrors.create('often-validation'))
   const isRight =
@@ -81,14 +81,20 @@ const askedOf = ({ args }: Validation) =>
 
 function validationsJson(all: readonly Validation[]) {
   return {
-    validations: all.map((one) => ({
-      ...{ name: one.name, check: one.check, every: one.every / 1000, asked: askedOf(one), by: one.by },
-      created: one.created === 0 ? null : one.created / 1000,
+    validations: all.map((item) => ({
+      ...{ name: item.name, check: item.check, every: item.every / 1000, asked: askedOf(item), by: item.by },
+      created: item.created === 0 ? null : item.created / 1000,
     })),
   }
 }
 
 function validationsText(all: readonly Validation[]): string {
-  const rows = all.map((one) => [one.name, one.check, formatDuration(one.every), askedOf(one) || '-', one.by])
+  const rows = all.map((item) => [
+    item.name,
+    item.check,
+    formatDuration(item.every),
+    askedOf(item) || '-',
+    item.by,
+  ])
   return formatTable(['Name', 'Type', 'Every', 'Asked', 'By'], rows)
 }

@@ -12,17 +12,24 @@ export async function fetchClusterView({
   local,
   self,
 }: Pick<CommandDeps, 'controller' | 'local' | 'self'>): Promise<ClusterView> {
-  const { mine, peers, reports } = await pollCluster({ controller })
-  const lines = buildServerRows({ mine, peers, roles: new Map(), now: Date.now() })
+  const { mine: localReport, peers, reports } = await pollCluster({ controller })
+  const rows = buildServerRows({ mine: localReport, peers, roles: new Map(), now: Date.now() })
   const [lastChange] = await readMasterChanges(await local.redis(), controller.secrets.prefix, 1).catch(
     () => [],
   )
   return {
     self,
-    formed: mine.desired?.formed === true,
-    servers: lines.map(({ server, role, status }) => {
+    formed: localReport.desired?.formed === true,
+    servers: rows.map(({ server, role, status }) => {
       const report = reports.find(({ ip }) => ip === server)
-      const { redis, clock, certificate, backups, policed, notifierSilentSeconds: silent } = report ?? {}
+      const {
+        redis,
+        clock,
+        certificate,
+        backups,
+        policed,
+        notifierSilentSeconds: notifierSilentSeconds,
+      } = report ?? {}
       const dates = certificate === undefined ? undefined : parseValidity(certificate)
       return {
         ...{ server, role, status },
@@ -31,7 +38,7 @@ export async function fetchClusterView({
         ...(dates ? { certificateEnd: dates.until } : {}),
         ...(backups ? { backups } : {}),
         ...(policed ? { held: policed.held } : {}),
-        ...(silent === undefined ? {} : { notifierSilentSeconds: silent }),
+        ...(notifierSilentSeconds === undefined ? {} : { notifierSilentSeconds: notifierSilentSeconds }),
       }
     }),
     ...(lastChange ? { lastChange } : {}),
@@ -40,5 +47,8 @@ export async function fetchClusterView({
 
 /** The view as it is told to another process, which may be of a former version. */
 export function serializeClusterView({ servers, ...rest }: ClusterView): object {
-  return { ...rest, servers: servers.map(({ status, ...one }) => ({ ...one, ...encodeStatus(status) })) }
+  return {
+    ...rest,
+    servers: servers.map(({ status, ...server }) => ({ ...server, ...encodeStatus(status) })),
+  }
 }

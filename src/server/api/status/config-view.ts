@@ -17,18 +17,18 @@ export interface ServerConfigRow {
 }
 
 export function buildServerConfigRows(
-  mine: ServerReport,
+  localReport: ServerReport,
   peers: ReadonlyMap<string, PeerObservation>,
 ): ServerConfigRow[] {
-  const order = mine.desired?.order ?? [mine.ip]
+  const order = localReport.desired?.order ?? [localReport.ip]
   return order.map((ip) => {
-    const seen: PeerObservation | undefined = ip === mine.ip ? { report: mine } : peers.get(ip)
-    if (!seen || !('report' in seen)) {
-      const reason = seen?.unreachable ?? unreachableReasons.create('not-asked')
+    const probe: PeerObservation | undefined = ip === localReport.ip ? { report: localReport } : peers.get(ip)
+    if (!probe || !('report' in probe)) {
+      const reason = probe?.unreachable ?? unreachableReasons.create('not-asked')
       const doing = `unreachable: ${unreachableReasons.format(reason)}`
       return { server: ip, configured: [], generation: null, actual: '-', sentinel: '-', doing, reason }
     }
-    const { desired, redis, sentinel, redisProblem, sentinelProblem, doing } = seen.report
+    const { desired, redis, sentinel, redisProblem, sentinelProblem, doing } = probe.report
     return {
       server: ip,
       configured: desired?.order ?? [],
@@ -45,16 +45,16 @@ export function buildServerConfigRows(
   })
 }
 
-export function formatServerConfigTable(lines: readonly ServerConfigRow[]): string {
+export function formatServerConfigTable(rows: readonly ServerConfigRow[]): string {
   return formatTable(
     ['Server', 'Configured', 'Generation', 'Actual', 'Sentinel', 'Doing'],
-    lines.map((line) => [
-      line.server,
-      line.configured.join(' ') || '-',
-      line.generation === null ? '-' : String(line.generation),
-      line.actual,
-      line.sentinel,
-      line.doing,
+    rows.map((row) => [
+      row.server,
+      row.configured.join(' ') || '-',
+      row.generation === null ? '-' : String(row.generation),
+      row.actual,
+      row.sentinel,
+      row.doing,
     ]),
   )
 }

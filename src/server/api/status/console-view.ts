@@ -9,40 +9,43 @@ import { type AgentSummary, readServerStatusRows, type ServerStatusDeps } from '
 
 /** What the console shows first: `show server`, the verdict of `check`, and what is behind the two. */
 export async function fetchConsoleOverview(
-  parts: ServerStatusDeps & { check(): ClusterHealth },
+  deps: ServerStatusDeps & { check(): ClusterHealth },
 ): Promise<ConsoleCluster> {
-  const [looked, agents] = await Promise.all([pollCluster(parts), parts.agents()])
+  const [poll, agents] = await Promise.all([pollCluster(deps), deps.agents()])
   const now = Date.now()
-  const lines = await readServerStatusRows(parts, looked, now)
-  const { state, writesTaken, reasons } = parts.check()
+  const rows = await readServerStatusRows(deps, poll, now)
+  const { state, writesTaken, reasons } = deps.check()
   return {
-    self: parts.self,
+    self: deps.self,
     at: now / 1000,
-    formed: looked.mine.desired?.formed === true,
+    formed: poll.mine.desired?.formed === true,
     state,
     writesTaken,
     reasons: reasons.map(({ sentence }) => sentence),
-    servers: lines.map((line) => serverOf(line, looked.reports, agents)),
+    servers: rows.map((row) => toConsoleServer(row, poll.reports, agents)),
     agents: agents?.description ?? null,
-    sentinels: looked.mine.desired?.formed ? sentinelsOf(looked.reports, looked.mine.desired.order) : null,
+    sentinels: poll.mine.desired?.formed ? summarizeSentinels(poll.reports, poll.mine.desired.order) : null,
   }
 }
 
 /** One that cannot be asked agrees with nobody, as far as is known here. */
-function sentinelsOf(reports: readonly ServerReport[], { length: all }: readonly string[]) {
-  const named = reports.flatMap(({ sentinel }) => sentinel?.master ?? [])
-  const agree = Math.max(0, ...named.map((master) => named.filter((one) => one === master).length))
+function summarizeSentinels(reports: readonly ServerReport[], { length: all }: readonly string[]) {
+  const reportedMasters = reports.flatMap(({ sentinel }) => sentinel?.master ?? [])
+  const agree = Math.max(
+    0,
+    ...reportedMasters.map((master) => reportedMasters.filter((other) => other === master).length),
+  )
   return { agree, all, needed: quorumSize(all) }
 }
 
-function serverOf(
-  line: ServerRow,
+function toConsoleServer(
+  row: ServerRow,
   reports: readonly ServerReport[],
   agents: AgentSummary | undefined,
 ): ConsoleServer {
-  const { server, role, master, status, since } = line
+  const { server, role, master, status, since } = row
   const report = reports.find(({ ip }) => ip === server)
-  const heard = reports.find(({ ip }) => ip === master)?.redis?.replicas.find(({ ip }) => ip === server)
+  const replica = reports.find(({ ip }) => ip === master)?.redis?.replicas.find(({ ip }) => ip === server)
   const load = report?.redis?.load
   return {
     server,
@@ -53,7 +56,7 @@ function serverOf(
     redis: report ? report.redis !== undefined : null,
     sentinel: report ? report.sentinel !== undefined : null,
     agents: role === 'replica' ? 0 : (agents?.reporting ?? null),
-    lagSeconds: heard?.lag ?? null,
+    lagSeconds: replica?.lag ?? null,
     applied: report?.redis?.applied ?? null,
     version: report?.version ?? null,
     room: load

@@ -37,42 +37,42 @@ export interface AgentSummary {
 
 /** The screen of all servers, or of one of them. Throws Declined for one that is in no list. */
 export async function renderServerStatus(
-  parts: ServerStatusDeps,
+  deps: ServerStatusDeps,
   request: ShowServersRequest,
 ): Promise<{ text: string } | { json: object }> {
-  const { controller, self } = parts
-  const looked = await pollCluster(parts)
-  const { mine, peers, reports } = looked
+  const { controller, self } = deps
+  const poll = await pollCluster(deps)
+  const { mine: localReport, peers, reports } = poll
   const now = Date.now()
   const pending = listPendingChanges(reports)
-  const lines = await readServerStatusRows(parts, looked, now)
+  const rows = await readServerStatusRows(deps, poll, now)
   if (request.address === undefined) {
     const waiting =
-      mine.desired && !mine.desired.formed
+      localReport.desired && !localReport.desired.formed
         ? `\n${controllerReasons.format(controller.decision.reason)}\n`
         : ''
-    const fill = await fillHere(parts, lines, reports)
+    const memory = await readMemoryUsage(deps, rows, reports)
     if (request.json)
       return {
-        json: { ...toServersJson(lines), pending: toPendingChangesJson(pending), memory: fill ?? null },
+        json: { ...toServersJson(rows), pending: toPendingChangesJson(pending), memory: memory ?? null },
       }
     return {
       text:
-        formatServerTable(lines, now) +
+        formatServerTable(rows, now) +
         waiting +
         formatPendingChanges(pending, now) +
-        formatMemoryUsage(fill),
+        formatMemoryUsage(memory),
     }
   }
-  const line = lines.find(({ server }) => server === request.address)
-  if (!line) {
-    const servers = lines.map(({ server }) => server)
+  const row = rows.find(({ server }) => server === request.address)
+  if (!row) {
+    const servers = rows.map(({ server }) => server)
     throw new ApiError(apiErrors.create('no-server', { server: request.address, servers }))
   }
-  const seen = line.server === self ? { report: mine } : peers.get(line.server)!
-  const master = reports.find(({ ip }) => ip === line.master)
-  const detail = buildServerDetail(line, seen, now, (await parts.agents())?.description, master)
-  if (request.json) return { json: toServerDetailJson(line, seen) }
+  const probe = row.server === self ? { report: localReport } : peers.get(row.server)!
+  const master = reports.find(({ ip }) => ip === row.master)
+  const detail = buildServerDetail(row, probe, now, (await deps.agents())?.description, master)
+  if (request.json) return { json: toServerDetailJson(row, probe) }
   const width = Math.max(...detail.map(([name]) => name.length))
   return { text: detail.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`).join('') }
 }
@@ -80,20 +80,20 @@ export async function renderServerStatus(
 /** A line for each server, with since when it is so. @param now ms since the epoch */
 export async function readServerStatusRows(
   { controller, local }: ServerStatusDeps,
-  { mine, peers }: ClusterPoll,
+  { mine: localReport, peers }: ClusterPoll,
   now: number,
 ): Promise<ServerRow[]> {
   const roles = await readRoles(local, controller.secrets.prefix)
-  return controller.statusAges.update(buildServerRows({ mine, peers, roles, now }), now)
+  return controller.statusAges.update(buildServerRows({ mine: localReport, peers, roles, now }), now)
 }
 
 /** What fills the memory of the master, with the hosts whose rows take most, as the copy here has it. */
-async function fillHere(
+async function readMemoryUsage(
   { local, controller }: ServerStatusDeps,
-  lines: readonly ServerRow[],
+  rows: readonly ServerRow[],
   reports: readonly ServerReport[],
 ): Promise<StoreMemoryUsage | undefined> {
-  const master = lines.find(({ role }) => role === 'master')?.server
+  const master = rows.find(({ role }) => role === 'master')?.server
   const report = reports.find(({ ip }) => ip === master)
   const hosts = isLowOnMemory(report)
     ? await readAgentRecords(await local.redis(), controller.secrets.prefix).catch(() => [])
