@@ -27,11 +27,11 @@ export interface ConnectionLimits {
 export const SLOW_REQUEST_CHECK_INTERVAL_MS = 1000
 
 /** What an address may do at once, in seconds of what it may do for ever. */
-const BURST_S = 2
+const BURST_SECONDS = 2
 /** For so long nothing is taken of an address that has asked more than that, in seconds. */
-const SHUT_OUT_S = 10
+const BAN_SECONDS = 10
 /** Who does not read that within this loses the connection anyway, in milliseconds. */
-const TELL_MS = 1000
+const BAN_NOTICE_TIMEOUT_MS = 1000
 
 /**
  * Shares the connections of a server to which everybody on the network may connect. An address that connects
@@ -53,69 +53,70 @@ export function limitConnections(server: Server, limits: ConnectionLimits): void
     requestsPerSecond,
     isTrusted = () => false,
   } = limits
-  const whoIs = limits.identifyClient ?? (({ remoteAddress }: Socket) => remoteAddress)
-  const ofEach = new TokenBucket(BURST_S * connectsPerClientPerSecond, connectsPerClientPerSecond)
-  const strangers = new Strangers(anonymousConnectsPerSecond)
-  const questions = new TokenBucket(BURST_S * requestsPerSecond, requestsPerSecond)
-  const places = new Places()
+  const identifyClient = limits.identifyClient ?? (({ remoteAddress }: Socket) => remoteAddress)
+  const connectRate = new TokenBucket(BURST_SECONDS * connectsPerClientPerSecond, connectsPerClientPerSecond)
+  const anonymousRate = new AnonymousRateLimit(anonymousConnectsPerSecond)
+  const requestRate = new TokenBucket(BURST_SECONDS * requestsPerSecond, requestsPerSecond)
+  const slots = new ConnectionSlots()
   server.on('connection', (socket: Socket) => {
-    const who = whoIs(socket)
+    const clientId = identifyClient(socket)
     const now = performance.now()
-    const isWithin = who !== undefined && !places.isShutOut(who, now) && ofEach.tryTake(who, now)
-    const may =
-      isWithin &&
-      (isTrusted(who) || strangers.take(who, now)) &&
-      (places.of(who) < maxConnectionsPerClient || places.makeRoom(who)) &&
-      (places.taken < maxConnections || places.makeRoom())
+    const isWithinRate =
+      clientId !== undefined && !slots.isBanned(clientId, now) && connectRate.tryTake(clientId, now)
+    const isAdmitted =
+      isWithinRate &&
+      (isTrusted(clientId) || anonymousRate.tryTake(clientId, now)) &&
+      (slots.countFor(clientId) < maxConnectionsPerClient || slots.evict(clientId)) &&
+      (slots.size < maxConnections || slots.evict())
     // Not who is refused because others have taken all.
-    if (who !== undefined && (!isWithin || places.of(who) >= maxConnectionsPerClient))
-      server.emit(CROWDED, who)
-    if (may) places.take(socket, who)
+    if (clientId !== undefined && (!isWithinRate || slots.countFor(clientId) >= maxConnectionsPerClient))
+      server.emit(THROTTLED_EVENT, clientId)
+    if (isAdmitted) slots.add(socket, clientId)
     else socket.destroy()
   })
-  const isLetIn = (call: IncomingMessage, reply: ServerResponse): boolean => {
-    const place = places.at(call.socket)
+  const admitRequest = (request: IncomingMessage, response: ServerResponse): boolean => {
+    const slot = slots.find(request.socket)
     const now = performance.now()
     // It was ended by a question before, which came in the same piece.
-    if (!place || place.socket.destroyed || places.isShutOut(place.who, now)) return false
-    if (isTrusted(place.who) || questions.tryTake(place.who, now)) {
-      reply.once('close', places.busy(place))
+    if (!slot || slot.socket.destroyed || slots.isBanned(slot.clientId, now)) return false
+    if (isTrusted(slot.clientId) || requestRate.tryTake(slot.clientId, now)) {
+      response.once('close', slots.markBusy(slot))
       return true
     }
-    server.emit(CROWDED, place.who)
-    places.shutOut(place, now)
-    tellTooMany(reply)
+    server.emit(THROTTLED_EVENT, slot.clientId)
+    slots.ban(slot, now)
+    sendBanNotice(response)
     return false
   }
-  const answer = server.listeners('request') as RequestListener[]
+  const listeners = server.listeners('request') as RequestListener[]
   server.removeAllListeners('request')
-  server.on('request', (call: IncomingMessage, reply: ServerResponse) => {
-    if (isLetIn(call, reply)) for (const listener of answer) listener(call, reply)
+  server.on('request', (request: IncomingMessage, response: ServerResponse) => {
+    if (admitRequest(request, response)) for (const listener of listeners) listener(request, response)
   })
   // Node would answer them by itself, as many as there are.
-  server.on('checkExpectation', (call: IncomingMessage, reply: ServerResponse) => {
-    if (isLetIn(call, reply)) reply.writeHead(417).end()
+  server.on('checkExpectation', (request: IncomingMessage, response: ServerResponse) => {
+    if (admitRequest(request, response)) response.writeHead(417).end()
   })
 }
 
-const CROWDED = 'crowded'
+const THROTTLED_EVENT = 'crowded'
 
 /**
  * Has the log name who goes beyond its share of such a server; once a minute, or it would fill the disk.
- * @param where as it reads in a sentence: `port 9003`
- * @param tell is told the same
+ * @param endpoint as it reads in a sentence: `port 9003`
+ * @param onThrottled is told the same
  */
 export function logThrottledClients(
   server: Server,
-  where: string,
+  endpoint: string,
   log: Pick<Log, 'warning'>,
-  tell?: (who: string) => void,
+  onThrottled?: (clientId: string) => void,
 ): void {
-  const seldom = new TokenBucket(1, 1 / 60)
-  server.on(CROWDED, (who: string) => {
-    if (!seldom.tryTake('', Math.round(performance.now()))) return
-    log.warning(`${who} exceeded its connection or request limit on ${where}; rejecting the excess`)
-    tell?.(who)
+  const logRate = new TokenBucket(1, 1 / 60)
+  server.on(THROTTLED_EVENT, (clientId: string) => {
+    if (!logRate.tryTake('', Math.round(performance.now()))) return
+    log.warning(`${clientId} exceeded its connection or request limit on ${endpoint}; rejecting the excess`)
+    onThrottled?.(clientId)
   })
 }
 
@@ -123,159 +124,166 @@ export function logThrottledClients(
  * New connections of all strangers. Half of them are for who opens one a second at most: a host that has many
  * addresses would leave the others nothing.
  */
-class Strangers {
-  private readonly seldom = new TokenBucket(BURST_S, 1)
-  private readonly ofSeldom: TokenBucket
-  private readonly ofAll: TokenBucket
+class AnonymousRateLimit {
+  private readonly slowClientRate = new TokenBucket(BURST_SECONDS, 1)
+  private readonly reservedRate: TokenBucket
+  private readonly sharedRate: TokenBucket
 
   constructor(perSecond: number) {
-    this.ofSeldom = new TokenBucket((BURST_S * perSecond) / 2, perSecond / 2)
-    this.ofAll = new TokenBucket((BURST_S * perSecond) / 2, perSecond / 2)
+    this.reservedRate = new TokenBucket((BURST_SECONDS * perSecond) / 2, perSecond / 2)
+    this.sharedRate = new TokenBucket((BURST_SECONDS * perSecond) / 2, perSecond / 2)
   }
 
-  take(who: string, now: number): boolean {
-    return (this.seldom.tryTake(who, now) && this.ofSeldom.tryTake('', now)) || this.ofAll.tryTake('', now)
+  tryTake(clientId: string, now: number): boolean {
+    return (
+      (this.slowClientRate.tryTake(clientId, now) && this.reservedRate.tryTake('', now)) ||
+      this.sharedRate.tryTake('', now)
+    )
   }
 }
 
-function tellTooMany(reply: ServerResponse): void {
-  const why = `Request rate limit exceeded. This client is blocked for ${SHUT_OUT_S} s.`
-  const problem = createProblem(503, 'busy', why)
+function sendBanNotice(response: ServerResponse): void {
+  const detail = `Request rate limit exceeded. This client is blocked for ${BAN_SECONDS} s.`
+  const problem = createProblem(503, 'busy', detail)
   const headers = {
     'content-type': PROBLEM_CONTENT_TYPE,
-    'retry-after': String(SHUT_OUT_S),
+    'retry-after': String(BAN_SECONDS),
     connection: 'close',
   }
-  reply.writeHead(503, headers).end(`${JSON.stringify(problem)}\n`)
+  response.writeHead(503, headers).end(`${JSON.stringify(problem)}\n`)
 }
 
 /** What users of this machine have of a unix socket. */
-const OF_USERS = {
+const UNIX_SOCKET_LIMITS = {
   maxConnections: 4096,
   maxConnectionsPerClient: 256,
   connectsPerClientPerSecond: 500,
   anonymousConnectsPerSecond: 1000,
 }
-const SERVICE = 'service pid '
+const SERVICE_CLIENT_PREFIX = 'service pid '
 
 /**
  * The same for a unix socket to which every user of this machine may connect: one of them could take all that
  * its daemon can have open, or answer. The services' processes have a share each, as they ask for many.
- * @param peerOf see peerReader
- * @param services the user that the services run as, by number
+ * @param readPeer see peerReader
+ * @param serviceUid the user that the services run as, by number
  * @param requestsPerSecond of each user
  */
 export function limitConnectionsPerUser(
   server: Server,
-  peerOf: (socket: Socket) => PeerCredentials | undefined,
-  services: number | undefined,
+  readPeer: (socket: Socket) => PeerCredentials | undefined,
+  serviceUid: number | undefined,
   requestsPerSecond: number,
 ): void {
-  const who = (socket: Socket) => {
-    const peer = peerOf(socket)
-    return peer && (peer.uid === services ? `${SERVICE}${peer.pid}` : `uid ${peer.uid}`)
+  const identifyClient = (socket: Socket) => {
+    const peer = readPeer(socket)
+    return peer && (peer.uid === serviceUid ? `${SERVICE_CLIENT_PREFIX}${peer.pid}` : `uid ${peer.uid}`)
   }
-  const known = (name: string) => name.startsWith(SERVICE)
+  const isTrusted = (name: string) => name.startsWith(SERVICE_CLIENT_PREFIX)
   limitConnections(server, {
-    ...OF_USERS,
+    ...UNIX_SOCKET_LIMITS,
     requestsPerSecond,
-    isTrusted: known,
-    identifyClient: who,
+    isTrusted: isTrusted,
+    identifyClient: identifyClient,
   })
 }
 
-const names = new WeakMap<Socket, string>()
+const clientIds = new WeakMap<Socket, string>()
 
 /** Who is at the other end of the connection of a question: whose turn it is, and whose share. */
-export const getClientId = (socket: Socket): string => names.get(socket) ?? socket.remoteAddress ?? 'unknown'
+export const getClientId = (socket: Socket): string =>
+  clientIds.get(socket) ?? socket.remoteAddress ?? 'unknown'
 
 /** A connection, and whose it is. */
-interface Place {
+interface Slot {
   readonly socket: Socket
-  readonly who: string
+  readonly clientId: string
 }
 
-class Places {
-  private readonly byKey = new Map<unknown, Place>()
+class ConnectionSlots {
+  private readonly byKey = new Map<unknown, Slot>()
   /** Those without a question that is being answered, the longest first. */
-  private readonly idle = new Set<Place>()
+  private readonly idle = new Set<Slot>()
   private readonly counts = new Map<string, number>()
   /** Until when each is shut out (performance.now()); who comes in again first is the first. */
-  private readonly out = new Map<string, number>()
+  private readonly bannedUntil = new Map<string, number>()
 
-  get taken(): number {
+  get size(): number {
     return this.byKey.size
   }
 
-  of(who: string): number {
-    return this.counts.get(who) ?? 0
+  countFor(clientId: string): number {
+    return this.counts.get(clientId) ?? 0
   }
 
-  take(socket: Socket, who: string): void {
-    const [key, place] = [keyOf(socket), { socket, who }]
-    names.set(socket, who)
-    this.counts.set(who, this.of(who) + 1)
-    this.byKey.set(key, place)
-    this.idle.add(place)
+  add(socket: Socket, clientId: string): void {
+    const [key, slot] = [toSocketKey(socket), { socket, who: clientId }]
+    clientIds.set(socket, clientId)
+    this.counts.set(clientId, this.countFor(clientId) + 1)
+    this.byKey.set(key, slot)
+    this.idle.add(slot)
     socket.once('close', () => {
-      if (this.byKey.get(key) === place) this.byKey.delete(key)
-      this.idle.delete(place)
-      const left = this.of(who) - 1
-      if (left > 0) this.counts.set(who, left)
-      else this.counts.delete(who)
+      if (this.byKey.get(key) === slot) this.byKey.delete(key)
+      this.idle.delete(slot)
+      const remaining = this.countFor(clientId) - 1
+      if (remaining > 0) this.counts.set(clientId, remaining)
+      else this.counts.delete(clientId)
     })
   }
 
   /** That of a question; undefined if its connection has ended. */
-  at(socket: Socket): Place | undefined {
-    return this.byKey.get(keyOf(socket))
+  find(socket: Socket): Slot | undefined {
+    return this.byKey.get(toSocketKey(socket))
   }
 
   /**
    * Ends the connection that has been without a question for longest. Where all wait for their answers, which
    * they may never read, it is one of who has most.
-   * @param who whose; undefined: anybody's
+   * @param clientId whose; undefined: anybody's
    * @returns whether there was one
    */
-  makeRoom(who?: string): boolean {
-    const place =
-      who === undefined
-        ? (this.idle.values().next().value ?? this.firstOfMost())
-        : [...this.idle].find((one) => one.who === who)
-    if (!place) return false
-    this.idle.delete(place)
-    place.socket.destroy()
+  evict(clientId?: string): boolean {
+    const slot =
+      clientId === undefined
+        ? (this.idle.values().next().value ?? this.findSlotOfLargestClient())
+        : [...this.idle].find((candidate) => candidate.clientId === clientId)
+    if (!slot) return false
+    this.idle.delete(slot)
+    slot.socket.destroy()
     return true
   }
 
-  private firstOfMost(): Place | undefined {
-    const [most] = [...this.counts].sort(([, a], [, b]) => b - a)
-    if (!most || most[1] < 2) return undefined
-    return [...this.byKey.values()].find(({ who, socket }) => who === most[0] && !socket.destroyed)
+  private findSlotOfLargestClient(): Slot | undefined {
+    const [largest] = [...this.counts].sort(([, a], [, b]) => b - a)
+    if (!largest || largest[1] < 2) return undefined
+    return [...this.byKey.values()].find(
+      ({ clientId, socket }) => clientId === largest[0] && !socket.destroyed,
+    )
   }
 
   /** The connection has a question. @returns what to call when that is answered */
-  busy(place: Place): () => void {
-    this.idle.delete(place)
+  markBusy(slot: Slot): () => void {
+    this.idle.delete(slot)
     return () => {
-      if (!place.socket.destroyed) this.idle.add(place)
+      if (!slot.socket.destroyed) this.idle.add(slot)
     }
   }
 
-  isShutOut(who: string, now: number): boolean {
-    return now < (this.out.get(who) ?? 0)
+  isBanned(clientId: string, now: number): boolean {
+    return now < (this.bannedUntil.get(clientId) ?? 0)
   }
 
   /** Ends all connections of who has this one, and takes none for a while; this one may say why. */
-  shutOut(last: Place, now: number): void {
-    const { who } = last
-    for (const place of this.byKey.values()) if (place.who === who && place !== last) place.socket.destroy()
-    setTimeout(() => last.socket.destroy(), TELL_MS).unref()
-    this.out.delete(who)
-    this.out.set(who, now + SHUT_OUT_S * 1000)
-    for (const [other, until] of this.out) {
+  ban(offending: Slot, now: number): void {
+    const { clientId } = offending
+    for (const slot of this.byKey.values())
+      if (slot.clientId === clientId && slot !== offending) slot.socket.destroy()
+    setTimeout(() => offending.socket.destroy(), BAN_NOTICE_TIMEOUT_MS).unref()
+    this.bannedUntil.delete(clientId)
+    this.bannedUntil.set(clientId, now + BAN_SECONDS * 1000)
+    for (const [bannedId, until] of this.bannedUntil) {
       if (until > now) break
-      this.out.delete(other)
+      this.bannedUntil.delete(bannedId)
     }
   }
 }
@@ -284,5 +292,5 @@ class Places {
  * What is the same of a connection and of that above TLS, on which its questions come: where it is from. A
  * unix socket is from nowhere, and has none above it.
  */
-const keyOf = (socket: Socket): unknown =>
+const toSocketKey = (socket: Socket): unknown =>
   socket.remotePort === undefined ? socket : `${socket.remoteAddress} ${socket.remotePort}`

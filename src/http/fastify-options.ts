@@ -1,6 +1,6 @@
 import type { FastifyServerOptions } from 'fastify'
 
-const none = () => {
+const rejectSchema = () => {
   throw new Error('route JSON schemas are not supported: validate input with zod')
 }
 
@@ -9,5 +9,5 @@ const none = () => {
  * files, a sixth of what the start of cts-auth costs.
  */
 export const FASTIFY_NO_SCHEMA_OPTIONS: Pick<FastifyServerOptions, 'schemaController'> = {
-  schemaController: { compilersFactory: { buildValidator: none, buildSerializer: none } },
+  schemaController: { compilersFactory: { buildValidator: rejectSchema, buildSerializer: rejectSchema } },
 }

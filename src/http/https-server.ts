@@ -14,18 +14,18 @@ import {
 } from './connection-limiter.ts'
 
 /** How often it is looked whether the certificate is there, or another one, in milliseconds. */
-const LOOK_MS = 1000
+const CERTIFICATE_POLL_INTERVAL_MS = 1000
 /** Everybody on the network may ask; a question that comes in more slowly is not taken (ms). */
-const PLACES = {
+const CONNECTION_LIMITS = {
   maxConnections: 256,
   maxConnectionsPerClient: 48,
   connectsPerClientPerSecond: 50,
   anonymousConnectsPerSecond: 200,
   requestsPerSecond: 300,
 }
-const QUESTION_MS = 5000
+const REQUEST_TIMEOUT_MS = 5000
 /** In milliseconds: so long somebody may take to read an answer, and to read why there is none. */
-const [STALL_MS, TELL_MS] = [60_000, 1000]
+const [IDLE_SOCKET_TIMEOUT_MS, ERROR_LINGER_MS] = [60_000, 1000]
 
 export interface HttpsServerOptions {
   readonly paths: Paths
@@ -41,12 +41,12 @@ export interface HttpsServerOptions {
  * that cts-auth makes for it at its first start (server/pki/service-certificates.ts).
  */
 export class HttpsServer {
-  private readonly parts: HttpsServerOptions
+  private readonly options: HttpsServerOptions
   private server: Server | undefined
-  private shown: string | undefined
+  private currentPem: string | undefined
 
-  constructor(parts: HttpsServerOptions) {
-    this.parts = parts
+  constructor(options: HttpsServerOptions) {
+    this.options = options
   }
 
   /**
@@ -55,13 +55,13 @@ export class HttpsServer {
    */
   async reloadCertificate(): Promise<number> {
     // Not by its time: that goes in ticks of some milliseconds, and `cp -p` brings any time along.
-    const pem = readFileIfExists(this.parts.paths.httpsCertificate)
-    if (pem === undefined || pem === this.shown) return LOOK_MS
-    const pair = { key: pem, cert: pem }
-    if (this.server) this.server.setSecureContext(pair)
-    else this.server = await this.open(pair)
-    this.shown = pem
-    return LOOK_MS
+    const pem = readFileIfExists(this.options.paths.httpsCertificate)
+    if (pem === undefined || pem === this.currentPem) return CERTIFICATE_POLL_INTERVAL_MS
+    const keyPair = { key: pem, cert: pem }
+    if (this.server) this.server.setSecureContext(keyPair)
+    else this.server = await this.open(keyPair)
+    this.currentPem = pem
+    return CERTIFICATE_POLL_INTERVAL_MS
   }
 
   async close(): Promise<void> {
@@ -71,42 +71,48 @@ export class HttpsServer {
     await once(this.server, 'close')
   }
 
-  private async open(pair: { key: string; cert: string }): Promise<Server> {
+  private async open(keyPair: { key: string; cert: string }): Promise<Server> {
     const server = createServer(
       {
-        ...pair,
-        requestTimeout: QUESTION_MS,
-        handshakeTimeout: QUESTION_MS,
+        ...keyPair,
+        requestTimeout: REQUEST_TIMEOUT_MS,
+        handshakeTimeout: REQUEST_TIMEOUT_MS,
         connectionsCheckingInterval: SLOW_REQUEST_CHECK_INTERVAL_MS,
       },
-      this.parts.listener,
+      this.options.listener,
     )
-    server.on('clientError', refuse)
-    limitConnections(server, PLACES)
-    logThrottledClients(server, `port ${this.parts.port}`, this.parts.log, (ip) => {
+    server.on('clientError', handleClientError)
+    limitConnections(server, CONNECTION_LIMITS)
+    logThrottledClients(server, `port ${this.options.port}`, this.options.log, (ip) => {
       // Where cts-auth does not answer, the log has it all the same.
-      callDaemon(this.parts.paths.ctsAuthSocket, '/v1/crowded', { ip }).catch(() => {})
+      callDaemon(this.options.paths.ctsAuthSocket, '/v1/crowded', { ip }).catch(() => {})
     })
-    server.setTimeout(STALL_MS)
-    server.listen({ host: this.parts.address ?? '0.0.0.0', port: this.parts.port })
+    server.setTimeout(IDLE_SOCKET_TIMEOUT_MS)
+    server.listen({ host: this.options.address ?? '0.0.0.0', port: this.options.port })
     await once(server, 'listening')
     return server
   }
 }
 
 /** What each fault of a call that is not even HTTP is answered with; all else is 400. */
-const FAULTS: Readonly<Record<string, [status: number, code: string, detail: string]>> = {
+const CLIENT_ERROR_PROBLEMS: Readonly<Record<string, [status: number, code: string, detail: string]>> = {
   HPE_HEADER_OVERFLOW: [431, 'too-large', 'The request headers exceed 16 KB.'],
-  ERR_HTTP_REQUEST_TIMEOUT: [408, 'too-slow', `The request was not received within ${QUESTION_MS / 1000} s.`],
+  ERR_HTTP_REQUEST_TIMEOUT: [
+    408,
+    'too-slow',
+    `The request was not received within ${REQUEST_TIMEOUT_MS / 1000} s.`,
+  ],
 }
 
 /** Answers whoever cannot be understood, and hangs up. */
-function refuse({ code = '' }: NodeJS.ErrnoException, socket: Duplex): void {
+function handleClientError({ code = '' }: NodeJS.ErrnoException, socket: Duplex): void {
   if (!socket.writable) {
     socket.destroy()
     return
   }
-  const problem = createProblem(...(FAULTS[code] ?? [400, 'not-http', 'Malformed HTTP request.']))
+  const problem = createProblem(
+    ...(CLIENT_ERROR_PROBLEMS[code] ?? [400, 'not-http', 'Malformed HTTP request.']),
+  )
   const body = `${JSON.stringify(problem)}\n`
   const head = [
     `HTTP/1.1 ${problem.status} ${problem.title}`,
@@ -116,5 +122,5 @@ function refuse({ code = '' }: NodeJS.ErrnoException, socket: Duplex): void {
   ]
   socket.end(`${head.join('\r\n')}\r\n\r\n${body}`)
   // Who goes on sending would keep the connection for as long as that.
-  setTimeout(() => socket.destroy(), TELL_MS).unref()
+  setTimeout(() => socket.destroy(), ERROR_LINGER_MS).unref()
 }

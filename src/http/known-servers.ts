@@ -11,9 +11,9 @@ export class KnownServers {
   private readonly file: string
   private readonly log: Log
   /** What could not be written to the file. */
-  private readonly unwritten = new Map<string, string>()
+  private readonly unsavedPins = new Map<string, string>()
   /** What was refused last, by address: it is told of once. */
-  private readonly refused = new Map<string, string>()
+  private readonly rejected = new Map<string, string>()
 
   constructor(file: string, log: Log) {
     this.file = file
@@ -21,45 +21,45 @@ export class KnownServers {
   }
 
   isPinned(address: string): boolean {
-    return this.pinned(address) !== undefined
+    return this.readPin(address) !== undefined
   }
 
   /**
    * Throws one sentence if this is not the certificate by which the server is known. A server seen first is
    * known from now on.
-   * @param own of the certificate that this one has signed: a node of build f0105f5 wrote that down
+   * @param leafFingerprint of the certificate that this one has signed: a node of build f0105f5 wrote that down
    */
-  verifyOrPin(address: string, fingerprint: string | undefined, own = fingerprint): void {
+  verifyOrPin(address: string, fingerprint: string | undefined, leafFingerprint = fingerprint): void {
     if (!fingerprint) throw new Error('the server presented no certificate')
-    const pinned = this.pinned(address)
+    const pinned = this.readPin(address)
     if (pinned === fingerprint) {
-      this.refused.delete(address)
+      this.rejected.delete(address)
       return
     }
-    if (pinned !== undefined && pinned !== own) {
-      const sentence = `certificate mismatch: expected the pinned ${pinned} but got ${fingerprint}; if the server was reinstalled, remove its line from ${this.file}`
-      if (this.refused.get(address) !== fingerprint) this.log.error(`rejected server ${address}: ${sentence}`)
-      this.refused.set(address, fingerprint)
-      throw new Error(sentence)
+    if (pinned !== undefined && pinned !== leafFingerprint) {
+      const message = `certificate mismatch: expected the pinned ${pinned} but got ${fingerprint}; if the server was reinstalled, remove its line from ${this.file}`
+      if (this.rejected.get(address) !== fingerprint) this.log.error(`rejected server ${address}: ${message}`)
+      this.rejected.set(address, fingerprint)
+      throw new Error(message)
     }
-    this.pin(new Map([[address, fingerprint]]))
+    this.savePins(new Map([[address, fingerprint]]))
     this.log.info(`pinned certificate ${fingerprint} for ${address}`)
   }
 
   /** What the cluster says of its servers, on a connection to one that is known. */
   applyClusterPins(certificates: ReadonlyMap<string, string>): void {
-    const news = new Map(
-      [...certificates].filter(([address, fingerprint]) => this.pinned(address) !== fingerprint),
+    const changed = new Map(
+      [...certificates].filter(([address, fingerprint]) => this.readPin(address) !== fingerprint),
     )
-    if (news.size === 0) return
-    this.pin(news)
-    for (const [address, fingerprint] of news)
+    if (changed.size === 0) return
+    this.savePins(changed)
+    for (const [address, fingerprint] of changed)
       this.log.info(`pinned certificate ${fingerprint} for ${address}, as published by the cluster`)
   }
 
   /** Whether one of these showed another certificate than the one by which it is known. */
   hasRejectedAny(addresses: readonly string[]): boolean {
-    return addresses.some((address) => this.refused.has(address))
+    return addresses.some((address) => this.rejected.has(address))
   }
 
   /**
@@ -68,31 +68,33 @@ export class KnownServers {
    * @returns whether there was one
    */
   acceptConfirmedPins(certificates: ReadonlyMap<string, string>): boolean {
-    const rightly = [...this.refused].filter(([address, shown]) => certificates.get(address) === shown)
-    for (const [address] of rightly) this.refused.delete(address)
-    this.applyClusterPins(new Map(rightly))
-    return rightly.length > 0
+    const confirmed = [...this.rejected].filter(
+      ([address, presented]) => certificates.get(address) === presented,
+    )
+    for (const [address] of confirmed) this.rejected.delete(address)
+    this.applyClusterPins(new Map(confirmed))
+    return confirmed.length > 0
   }
 
-  private pinned(address: string): string | undefined {
-    return this.unwritten.get(address) ?? this.read().get(address)
+  private readPin(address: string): string | undefined {
+    return this.unsavedPins.get(address) ?? this.readFile().get(address)
   }
 
-  private pin(certificates: ReadonlyMap<string, string>): void {
-    const all = new Map([...this.read(), ...this.unwritten, ...certificates])
+  private savePins(certificates: ReadonlyMap<string, string>): void {
+    const pins = new Map([...this.readFile(), ...this.unsavedPins, ...certificates])
     try {
-      replaceFile(this.file, [...all].map((line) => `${line.join(' ')}\n`).join(''))
-      this.unwritten.clear()
+      replaceFile(this.file, [...pins].map((line) => `${line.join(' ')}\n`).join(''))
+      this.unsavedPins.clear()
     } catch (error) {
-      for (const [address, fingerprint] of certificates) this.unwritten.set(address, fingerprint)
+      for (const [address, fingerprint] of certificates) this.unsavedPins.set(address, fingerprint)
       this.log.warning(
         `cannot save the certificate pins; they will be lost when this process exits: ${errorMessage(error)}`,
       )
     }
   }
 
-  private read(): Map<string, string> {
-    const known = new Map<string, string>()
+  private readFile(): Map<string, string> {
+    const pins = new Map<string, string>()
     const text = readVersionedFile('known-servers', this.file, readFileIfExists) ?? ''
     for (const [index, line] of text.split('\n').entries()) {
       if (line.trim() === '') continue
@@ -101,8 +103,8 @@ export class KnownServers {
         throw new Error(
           `${this.file}, line ${index + 1}: expected "<address> <fingerprint>"; remove that line`,
         )
-      known.set(address, fingerprint)
+      pins.set(address, fingerprint)
     }
-    return known
+    return pins
   }
 }

@@ -36,15 +36,15 @@ export interface PendingResponse {
   /** Settles with the head of the answer; what its body ends with is the reader's. */
   readonly response: Promise<IncomingMessage>
   /** Ends it all with this, also while the body comes. */
-  readonly abort: (why: Error) => void
+  readonly abort: (reason: Error) => void
 }
 
 /** Asks servers over HTTPS that are known by their certificates (see `judge`), and by nothing else. */
 export class PinnedHttpsClient {
   private readonly agent: Agent
 
-  constructor(way: PinnedClientOptions) {
-    this.agent = new SecuredAgent(way)
+  constructor(options: PinnedClientOptions) {
+    this.agent = new HandshakeFirstAgent(options)
   }
 
   request({
@@ -56,34 +56,37 @@ export class PinnedHttpsClient {
     onConnected,
     onProcessing,
   }: PinnedRequest): PendingResponse {
-    const content = { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body ?? '') }
-    const headers = { accept: PROBLEM_CONTENT_TYPE, ...(body === undefined ? {} : content) }
-    const options = { host, port, path, agent: this.agent, headers }
-    const call = request({ ...options, method: body === undefined ? 'GET' : 'POST' })
-    const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
-    const giveUp = (why: Error) => {
-      // Here too: a call that has no connection yet tells of its end only once it gets one.
-      reject(why)
-      head?.destroy(why)
-      call.destroy(why)
+    const contentHeaders = {
+      'content-type': 'application/json',
+      'content-length': Buffer.byteLength(body ?? ''),
     }
-    let head: IncomingMessage | undefined
-    call.on('error', reject)
-    call.once('socket', (socket) => {
+    const headers = { accept: PROBLEM_CONTENT_TYPE, ...(body === undefined ? {} : contentHeaders) }
+    const target = { host, port, path, agent: this.agent, headers }
+    const outgoing = request({ ...target, method: body === undefined ? 'GET' : 'POST' })
+    const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
+    const abort = (reason: Error) => {
+      // Here too: a call that has no connection yet tells of its end only once it gets one.
+      reject(reason)
+      incoming?.destroy(reason)
+      outgoing.destroy(reason)
+    }
+    let incoming: IncomingMessage | undefined
+    outgoing.on('error', reject)
+    outgoing.once('socket', (socket) => {
       try {
         verifyCertificate(getPeerFingerprint(socket), socket)
       } catch (error) {
-        return giveUp(error as Error)
+        return abort(error as Error)
       }
       onConnected?.()
     })
-    call.once('information', () => onProcessing?.())
-    call.on('response', (response) => {
-      head = response
+    outgoing.once('information', () => onProcessing?.())
+    outgoing.on('response', (response) => {
+      incoming = response
       resolve(response)
     })
-    call.end(body)
-    return { response: promise, abort: giveUp }
+    outgoing.end(body)
+    return { response: promise, abort: abort }
   }
 
   close(): void {
@@ -96,11 +99,12 @@ export class PinnedHttpsClient {
  */
 export async function readResponseBody(
   response: IncomingMessage,
-  bytes: number,
-  who: string,
+  maxBytes: number,
+  peerName: string,
 ): Promise<string> {
-  const text = await readBodyText(response, bytes)
-  if (text === undefined) throw new Error(`the response from ${who} exceeds ${formatSiUnits(bytes, 'B')}`)
+  const text = await readBodyText(response, maxBytes)
+  if (text === undefined)
+    throw new Error(`the response from ${peerName} exceeds ${formatSiUnits(maxBytes, 'B')}`)
   return text
 }
 
@@ -108,24 +112,24 @@ export async function readResponseBody(
  * Gives out only connections whose handshake is over, so that the certificate is judged before anything is
  * sent.
  */
-class SecuredAgent extends Agent {
-  private readonly way: PinnedClientOptions
+class HandshakeFirstAgent extends Agent {
+  private readonly options: PinnedClientOptions
 
-  constructor(way: PinnedClientOptions) {
+  constructor(options: PinnedClientOptions) {
     // No TLS resumption: a resumed session would not show the certificate again.
     super({
-      keepAlive: way.maxKeepAliveSockets > 0,
+      keepAlive: options.maxKeepAliveSockets > 0,
       maxCachedSessions: 0,
-      ...(way.maxKeepAliveSockets > 0 ? { maxSockets: way.maxKeepAliveSockets } : {}),
+      ...(options.maxKeepAliveSockets > 0 ? { maxSockets: options.maxKeepAliveSockets } : {}),
     })
-    this.way = way
+    this.options = options
   }
 
   override createConnection(
     { host, port }: { host?: string | null; port?: number | string | null },
     done?: (error: Error | null, socket: Socket) => void,
   ): undefined {
-    connectTls({ host: host!, port: Number(port) }, this.way).then(
+    connectTls({ host: host!, port: Number(port) }, this.options).then(
       (socket) => done?.(null, socket),
       (error: Error) => done?.(error, undefined as never),
     )

@@ -27,11 +27,11 @@ export interface HttpReply {
 /** There is no answer, for this reason. */
 export function toProblemReply(
   reason: ProblemDetails,
-  more: Pick<HttpReply, 'warningText' | 'exitStatus' | 'headers'> = {},
+  extra: Pick<HttpReply, 'warningText' | 'exitStatus' | 'headers'> = {},
 ): HttpReply {
   const problem = { ...reason, detail: ensurePeriod(reason.detail) }
   return {
-    ...more,
+    ...extra,
     status: problem.status,
     type: PROBLEM_CONTENT_TYPE,
     body: `${toSafeJson(problem)}\n`,
@@ -40,13 +40,15 @@ export function toProblemReply(
 }
 
 /** After how many seconds something may be there again that is missing. */
-const RETRY_S = 5
+const RETRY_AFTER_SECONDS = 5
 
 /** The answer to a question that ended with this error. */
 export function toErrorReply(error: unknown, log: Log): HttpReply {
   if (error instanceof ApiError) return toProblemReply(errorToProblem(error))
   const [code, seconds] =
-    error instanceof OverloadedError ? ['busy', error.retryAfterSeconds] : ['unavailable', RETRY_S]
+    error instanceof OverloadedError
+      ? ['busy', error.retryAfterSeconds]
+      : ['unavailable', RETRY_AFTER_SECONDS]
   if (code === 'unavailable') log.warning(errorMessage(error))
   return toProblemReply(createProblem(503, code, errorMessage(error)), {
     headers: { 'retry-after': String(seconds) },
@@ -65,7 +67,7 @@ export async function sendReply(response: ServerResponse, reply: HttpReply): Pro
   response.statusCode = status
   response.setHeader('content-type', type)
   for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
-  if (warningText !== undefined) response.setHeader(WARNING_HEADER, headerOf(warningText))
+  if (warningText !== undefined) response.setHeader(WARNING_HEADER, encodeWarningHeader(warningText))
   if (exitStatus !== undefined) response.setHeader(EXIT_HEADER, exitStatus)
   if (typeof body !== 'string') return pipeline(body, response)
   response.end(body)
@@ -73,14 +75,18 @@ export async function sendReply(response: ServerResponse, reply: HttpReply): Pro
 }
 
 /** What a header may have, in bytes: Node's own HTTP refuses an answer of which all of them have 16 KB. */
-const NOTE_BYTES = 8000
+const MAX_WARNING_HEADER_BYTES = 8000
 
 /** The note as a header has it, without the lines that would make it too long. */
-function headerOf(note: string): string {
-  const lines = note.split('\n')
-  const all = encodeURIComponent(note)
-  if (all.length <= NOTE_BYTES) return all
-  const more = 'More warnings were omitted. Add `json` to the command to see them all.'
-  while (lines.length > 0 && encodeURIComponent([...lines, more].join('\n')).length > NOTE_BYTES) lines.pop()
-  return encodeURIComponent([...lines, more].join('\n'))
+function encodeWarningHeader(warningText: string): string {
+  const lines = warningText.split('\n')
+  const encoded = encodeURIComponent(warningText)
+  if (encoded.length <= MAX_WARNING_HEADER_BYTES) return encoded
+  const omittedNotice = 'More warnings were omitted. Add `json` to the command to see them all.'
+  while (
+    lines.length > 0 &&
+    encodeURIComponent([...lines, omittedNotice].join('\n')).length > MAX_WARNING_HEADER_BYTES
+  )
+    lines.pop()
+  return encodeURIComponent([...lines, omittedNotice].join('\n'))
 }

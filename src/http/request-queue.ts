@@ -6,9 +6,9 @@ import type { QueryClass } from '../tables/core/table.ts'
 export class OverloadedError extends Error {
   readonly retryAfterSeconds: number
 
-  constructor(why: string, seconds: number) {
-    super(`${why} Retry in ${seconds} s, or use another server.`)
-    this.retryAfterSeconds = seconds
+  constructor(reason: string, retryAfterSeconds: number) {
+    super(`${reason} Retry in ${retryAfterSeconds} s, or use another server.`)
+    this.retryAfterSeconds = retryAfterSeconds
   }
 }
 
@@ -21,26 +21,26 @@ export interface QueueLimits {
 }
 
 /** Questions of the past, and SQL, take longest. */
-const PAST = { maxWaiting: 20, maxPerClient: 4 }
+const SLOW_QUERY_LIMITS = { maxWaiting: 20, maxPerClient: 4 }
 
 /**
  * A gate for each lane of questions. What may take long is answered by threads, one at a time
  * (query/service/worker-client.ts): a second one at work there would only be in the way of who has the next turn.
  */
 export class QueryQueues {
-  private readonly gates: Readonly<Record<QueryClass, RequestQueue>>
+  private readonly queues: Readonly<Record<QueryClass, RequestQueue>>
 
-  constructor(now: QueueLimits) {
-    this.gates = {
-      now: new RequestQueue(now),
-      compared: new RequestQueue({ ...now, maxRunning: 1 }),
-      past: new RequestQueue({ ...PAST, maxRunning: 1 }),
-      queried: new RequestQueue({ ...PAST, maxRunning: 1 }),
+  constructor(liveLimits: QueueLimits) {
+    this.queues = {
+      now: new RequestQueue(liveLimits),
+      compared: new RequestQueue({ ...liveLimits, maxRunning: 1 }),
+      past: new RequestQueue({ ...SLOW_QUERY_LIMITS, maxRunning: 1 }),
+      queried: new RequestQueue({ ...SLOW_QUERY_LIMITS, maxRunning: 1 }),
     }
   }
 
-  of(asked: ShowRequest): RequestQueue {
-    return this.gates[classifyQuery(asked)]
+  of(request: ShowRequest): RequestQueue {
+    return this.queues[classifyQuery(request)]
   }
 }
 
@@ -52,10 +52,10 @@ export class QueryQueues {
 export class RequestQueue {
   private readonly limits: QueueLimits
   /** By who asks, in the order of their turns. */
-  private readonly queues = new Map<string, PromiseWithResolvers<void>[]>()
-  private readonly asked = new Map<string, number>()
-  private waiting = 0
-  private working = 0
+  private readonly waitersByClient = new Map<string, PromiseWithResolvers<void>[]>()
+  private readonly pendingByClient = new Map<string, number>()
+  private waitingCount = 0
+  private runningCount = 0
 
   constructor(limits: QueueLimits) {
     this.limits = limits
@@ -63,69 +63,74 @@ export class RequestQueue {
 
   /**
    * Rejects with TooMany if too many wait already, or `who` has asked too much.
-   * @param who an address, or a name
-   * @param use sends what was made; the next one is made meanwhile
+   * @param clientId an address, or a name
+   * @param deliver sends what was made; the next one is made meanwhile
    */
-  async run<T>(who: string, make: () => Promise<T>, use: (made: T) => Promise<void>): Promise<void> {
-    const before = this.asked.get(who) ?? 0
-    if (before >= this.limits.maxPerClient)
+  async run<T>(
+    clientId: string,
+    execute: () => Promise<T>,
+    deliver: (result: T) => Promise<void>,
+  ): Promise<void> {
+    const pending = this.pendingByClient.get(clientId) ?? 0
+    if (pending >= this.limits.maxPerClient)
       throw new OverloadedError('This client has too many pending queries or unread responses.', 1)
-    this.asked.set(who, before + 1)
+    this.pendingByClient.set(clientId, pending + 1)
     try {
-      await use(await this.made(who, make))
+      await deliver(await this.executeInTurn(clientId, execute))
     } finally {
-      const left = this.asked.get(who)! - 1
-      if (left > 0) this.asked.set(who, left)
-      else this.asked.delete(who)
+      const remaining = this.pendingByClient.get(clientId)! - 1
+      if (remaining > 0) this.pendingByClient.set(clientId, remaining)
+      else this.pendingByClient.delete(clientId)
     }
   }
 
-  private async made<T>(who: string, make: () => Promise<T>): Promise<T> {
-    if (this.working < this.limits.maxRunning) this.working++
-    else await this.turn(who)
+  private async executeInTurn<T>(clientId: string, execute: () => Promise<T>): Promise<T> {
+    if (this.runningCount < this.limits.maxRunning) this.runningCount++
+    else await this.waitForSlot(clientId)
     try {
-      return await make()
+      return await execute()
     } finally {
-      this.handOn()
+      this.releaseSlot()
     }
   }
 
-  private turn(who: string): Promise<void> {
-    const queue = this.queues.get(who) ?? []
-    if (this.waiting >= this.limits.maxWaiting && !this.sendAway(queue.length + 1)) throw busy()
-    const turn = Promise.withResolvers<void>()
-    queue.push(turn)
-    this.queues.set(who, queue)
-    this.waiting++
-    return turn.promise
+  private waitForSlot(clientId: string): Promise<void> {
+    const waiters = this.waitersByClient.get(clientId) ?? []
+    if (this.waitingCount >= this.limits.maxWaiting && !this.shedLongestBacklog(waiters.length + 1))
+      throw createQueueFullError()
+    const waiter = Promise.withResolvers<void>()
+    waiters.push(waiter)
+    this.waitersByClient.set(clientId, waiters)
+    this.waitingCount++
+    return waiter.promise
   }
 
   /**
    * Refuses the last question of who has most that wait, if those are more than so many: eight addresses
    * could have all the places for that.
    */
-  private sendAway(than: number): boolean {
-    const [most] = [...this.queues.values()].sort((a, b) => b.length - a.length)
-    if (!most || most.length <= than) return false
-    most.pop()!.reject(busy())
-    this.waiting--
+  private shedLongestBacklog(minLength: number): boolean {
+    const [longest] = [...this.waitersByClient.values()].sort((a, b) => b.length - a.length)
+    if (!longest || longest.length <= minLength) return false
+    longest.pop()!.reject(createQueueFullError())
+    this.waitingCount--
     return true
   }
 
   /** The place of one that is done is handed on: nobody who comes meanwhile takes it. */
-  private handOn(): void {
-    const [first] = this.queues
+  private releaseSlot(): void {
+    const [first] = this.waitersByClient
     if (!first) {
-      this.working--
+      this.runningCount--
       return
     }
-    const [who, queue] = first
-    const next = queue.shift()!
-    this.waiting--
-    this.queues.delete(who)
-    if (queue.length > 0) this.queues.set(who, queue)
+    const [clientId, waiters] = first
+    const next = waiters.shift()!
+    this.waitingCount--
+    this.waitersByClient.delete(clientId)
+    if (waiters.length > 0) this.waitersByClient.set(clientId, waiters)
     next.resolve()
   }
 }
 
-const busy = () => new OverloadedError('The query queue on this server is full.', 1)
+const createQueueFullError = () => new OverloadedError('The query queue on this server is full.', 1)

@@ -3,11 +3,11 @@ import { getClientId } from './connection-limiter.ts'
 import { type HttpReply, sendReply } from './reply.ts'
 
 /** Letters of all answers that are on their way, at most. A large one has a hundred million. */
-const LETTERS = 256 * 2 ** 20
+const MAX_BUFFERED_CHARS = 256 * 2 ** 20
 
-interface Sending {
-  readonly who: string
-  readonly letters: number
+interface BufferedResponse {
+  readonly clientId: string
+  readonly chars: number
 }
 
 /**
@@ -15,36 +15,39 @@ interface Sending {
  * has most of them loses the one that was begun first. So who does not read harms nobody who does.
  */
 export class ResponseBudget {
-  private readonly most: number
-  private readonly sending = new Map<ServerResponse, Sending>()
+  private readonly maxChars: number
+  private readonly inFlight = new Map<ServerResponse, BufferedResponse>()
 
-  constructor(most = LETTERS) {
-    this.most = most
+  constructor(maxChars = MAX_BUFFERED_CHARS) {
+    this.maxChars = maxChars
   }
 
   /** Rejects if the answer cannot be sent to its end. */
   async send(response: ServerResponse, reply: HttpReply): Promise<void> {
-    const letters = typeof reply.body === 'string' ? reply.body.length : 0
-    const one = { who: response.socket ? getClientId(response.socket) : '', letters }
-    while (this.sending.size > 0 && sum([one, ...this.sending.values()]) > this.most) this.breakOff(one)
-    this.sending.set(response, one)
+    const chars = typeof reply.body === 'string' ? reply.body.length : 0
+    const entry = { who: response.socket ? getClientId(response.socket) : '', letters: chars }
+    while (this.inFlight.size > 0 && sumChars([entry, ...this.inFlight.values()]) > this.maxChars)
+      this.evictFor(entry)
+    this.inFlight.set(response, entry)
     try {
       await sendReply(response, reply)
     } finally {
-      this.sending.delete(response)
+      this.inFlight.delete(response)
     }
   }
 
   /** @param next for which there has to be room */
-  private breakOff(next: Sending): void {
-    const byWho = Map.groupBy(this.sending, ([, { who }]) => who)
-    const lettersOf = (who: string) =>
-      sum(byWho.get(who)!.map(([, one]) => one)) + (who === next.who ? next.letters : 0)
-    const most = [...byWho.keys()].reduce((a, b) => (lettersOf(b) > lettersOf(a) ? b : a))
-    const [first] = byWho.get(most)![0]!
-    this.sending.delete(first)
-    first.destroy()
+  private evictFor(next: BufferedResponse): void {
+    const byClient = Map.groupBy(this.inFlight, ([, { clientId }]) => clientId)
+    const countChars = (clientId: string) =>
+      sumChars(byClient.get(clientId)!.map(([, entry]) => entry)) +
+      (clientId === next.clientId ? next.chars : 0)
+    const largestClient = [...byClient.keys()].reduce((a, b) => (countChars(b) > countChars(a) ? b : a))
+    const [oldest] = byClient.get(largestClient)![0]!
+    this.inFlight.delete(oldest)
+    oldest.destroy()
   }
 }
 
-const sum = (all: readonly Sending[]) => all.reduce((letters, one) => letters + one.letters, 0)
+const sumChars = (entries: readonly BufferedResponse[]) =>
+  entries.reduce((chars, entry) => chars + entry.chars, 0)

@@ -3,7 +3,7 @@ export class TokenBucket {
   private readonly burst: number
   private readonly perSecond: number
   /** When each would have none left to wait for, in milliseconds; whoever has waited for all is forgotten. */
-  private readonly paid = new Map<string, number>()
+  private readonly fullAt = new Map<string, number>()
 
   constructor(burst: number, perSecond: number) {
     this.burst = burst
@@ -11,16 +11,16 @@ export class TokenBucket {
   }
 
   /** Whether `who` may do one more. @param now milliseconds of a clock that is never set */
-  tryTake(who: string, now: number): boolean {
-    const each = 1000 / this.perSecond
-    const until = Math.max(this.paid.get(who) ?? 0, now) + each
-    if (until - now > this.burst * each) return false
-    this.paid.delete(who)
-    this.paid.set(who, until)
+  tryTake(key: string, now: number): boolean {
+    const intervalMs = 1000 / this.perSecond
+    const until = Math.max(this.fullAt.get(key) ?? 0, now) + intervalMs
+    if (until - now > this.burst * intervalMs) return false
+    this.fullAt.delete(key)
+    this.fullAt.set(key, until)
     // The oldest come first.
-    for (const [other, time] of this.paid) {
+    for (const [otherKey, time] of this.fullAt) {
       if (time > now) break
-      this.paid.delete(other)
+      this.fullAt.delete(otherKey)
     }
     return true
   }

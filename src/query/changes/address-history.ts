@@ -40,7 +40,7 @@ import {
 } from './range.ts'
 
 /** Where a row of one of these tables has the address. */
-const PLACES: Readonly<Record<string, (row: Row) => AddressLocation>> = {
+const LOCATORS_BY_TABLE: Readonly<Record<string, (row: Row) => AddressLocation>> = {
   [macTable.name]: (row) => ({
     kind: row.origin === true ? 'own' : row.remote === true ? 'far' : 'learned',
     interface: fieldText(row, 'egressPort') ?? '?',
@@ -53,11 +53,11 @@ const PLACES: Readonly<Record<string, (row: Row) => AddressLocation>> = {
   }),
 }
 
-/** @param keysOf what the keys begin with of rows that have the address that is asked for */
-function historyOf(
-  line: QuerySpec,
+/** @param getKeyPrefixes what the keys begin with of rows that have the address that is asked for */
+function createAddressHistoryHandler(
+  spec: QuerySpec,
   tables: readonly Table[],
-  keysOf: (args: QueryParams['args']) => readonly string[],
+  getKeyPrefixes: (args: QueryParams['args']) => readonly string[],
 ): QueryHandler {
   const fields = {
     time: timestampSchema,
@@ -66,95 +66,101 @@ function historyOf(
     vlan: nullableNumberSchema,
   }
   return {
-    name: line.name,
+    name: spec.name,
     command: {
-      line,
+      line: spec,
       records: {
-        name: line.name,
+        name: spec.name,
         fields: { ...fields, from: nullableStringSchema, to: nullableStringSchema, sentence: stringSchema },
       },
     },
-    async execute(asked, from, now) {
-      const beginnings = keysOf(asked.args)
-      const vlan = parseVlanArgument(asked.args)
-      const take = (transition: Transition) => {
-        if (!beginnings.some((one) => transition.key.startsWith(one))) return undefined
+    async execute(params, sources, now) {
+      const keyPrefixes = getKeyPrefixes(params.args)
+      const vlan = parseVlanArgument(params.args)
+      const select = (transition: Transition) => {
+        if (!keyPrefixes.some((entry) => transition.key.startsWith(entry))) return undefined
         const change = parseTransition(transition)
-        return change && (vlan === undefined || vlanOf(change) === vlan) ? change : undefined
+        return change && (vlan === undefined || getVlan(change) === vlan) ? change : undefined
       }
       const { items, isTruncated, range, warnings } = await scanHistory(
         tables,
-        defaultToLastDay(asked),
-        from,
+        defaultToLastDay(params),
+        sources,
         now,
-        take,
+        select,
       )
       // Whoever asks who had an address means those, too, with whom it has been all the time.
-      const first = await rowsAt(range, tables, createHostFilter(asked.hostname), take)
-      const story = buildAddressTimeline([
-        ...first.map((change) => ({ ...sightingOf(change), time: range.from, already: true as const })),
-        ...items.toReversed().map(sightingOf),
+      const initial = await readInitialRows(range, tables, createHostFilter(params.hostname), select)
+      const timeline = buildAddressTimeline([
+        ...initial.map((change) => ({ ...toSighting(change), time: range.from, already: true as const })),
+        ...items.toReversed().map(toSighting),
       ])
-      const listing = {
-        name: line.name,
-        count: story.length,
+      const resultTable = {
+        name: spec.name,
+        count: timeline.length,
         isTruncated: isTruncated,
         headers: ['When', 'What'],
-        cells: () => story.map((one) => [formatAge(now - one.time), formatTimelineEntry(one)]),
+        cells: () => timeline.map((entry) => [formatAge(now - entry.time), formatTimelineEntry(entry)]),
         records: () =>
-          story.map((one) => ({ ...one, time: one.time / 1000, sentence: formatTimelineEntry(one) })),
+          timeline.map((entry) => ({
+            ...entry,
+            time: entry.time / 1000,
+            sentence: formatTimelineEntry(entry),
+          })),
       }
-      return renderResultTable(listing, asked, warnings, { markerTime: now, writableSince: 0 }, now)
+      return renderResultTable(resultTable, params, warnings, { markerTime: now, writableSince: 0 }, now)
     },
   }
 }
 
 /** What is taken of the rows that were there when the while began. */
-async function rowsAt(
+async function readInitialRows(
   { file, from, hosts }: AvailableRange,
   tables: readonly Table[],
-  fits: (hostname: string) => boolean,
-  take: (transition: Transition) => ParsedChange | undefined,
+  matchesHost: (hostname: string) => boolean,
+  select: (transition: Transition) => ParsedChange | undefined,
 ): Promise<ParsedChange[]> {
-  const found: ParsedChange[] = []
-  const isWhole = await forEachHost(
-    hosts.filter(fits),
+  const changes: ParsedChange[] = []
+  const isComplete = await forEachHost(
+    hosts.filter(matchesHost),
     performance.now() + CHANGE_SCAN_TIMEOUT_MS,
     (hostname) => {
       for (const { name: table } of tables)
         for (const [key, { row, changed }] of readStateAt(file, hostname, table, from)) {
-          const change = take({ hostname, table, key, at: from, changed, after: row })
-          if (change) found.push(change)
+          const change = select({ hostname, table, key, at: from, changed, after: row })
+          if (change) changes.push(change)
         }
     },
   )
-  if (!isWhole) throw new ApiError(apiErrors.create('many-changes'))
-  return found
+  if (!isComplete) throw new ApiError(apiErrors.create('many-changes'))
+  return changes
 }
 
-function sightingOf(change: ParsedChange): AddressSighting {
-  const place = PLACES[change.table.name]!
+function toSighting(change: ParsedChange): AddressSighting {
+  const locate = LOCATORS_BY_TABLE[change.table.name]!
   return {
     hostname: change.hostname,
     time: change.changed,
-    vlan: vlanOf(change),
-    before: change.before && place(change.before.row),
-    after: change.after && place(change.after.row),
+    vlan: getVlan(change),
+    before: change.before && locate(change.before.row),
+    after: change.after && locate(change.after.row),
   }
 }
 
-function vlanOf({ before, after }: ParsedChange): number | null {
+function getVlan({ before, after }: ParsedChange): number | null {
   const { vlan } = (after ?? before)!.row
   return typeof vlan === 'number' ? vlan : null
 }
 
 /** Where a MAC address was learned, and where it went. */
-export const macHistoryHandler = historyOf(builtinQueries['mac-history'], [macTable], (args) => [
-  `${parseMacArgument(args)} `,
-])
+export const macHistoryHandler = createAddressHistoryHandler(
+  builtinQueries['mac-history'],
+  [macTable],
+  (args) => [`${parseMacArgument(args)} `],
+)
 
 /** On which interfaces an IP address was, and by which MAC address others knew it. */
-export const addressHistoryHandler = historyOf(
+export const addressHistoryHandler = createAddressHistoryHandler(
   builtinQueries['address-history'],
   [addressTable, neighborTable],
   (args) => {

@@ -16,7 +16,7 @@ export interface AddressSighting {
   readonly before: AddressLocation | undefined
   readonly after: AddressLocation | undefined
   /** It was there when the while began that is asked for. */
-  readonly already?: true
+  readonly isInitial?: true
 }
 
 export const TIMELINE_ACTIONS = [
@@ -40,7 +40,7 @@ export interface TimelineEntry {
 }
 
 /** That an address left a node and came to another belongs together within this time, in milliseconds. */
-const TOGETHER_MS = 60_000
+const MOVE_WINDOW_MS = 60_000
 
 /**
  * The story of an address, in the order of time. It has moved to another node where the one says that it is
@@ -48,49 +48,56 @@ const TOGETHER_MS = 60_000
  * nothing by itself: switches forget who is quiet.
  */
 export function buildAddressTimeline(sightings: readonly AddressSighting[]): TimelineEntry[] {
-  const story: TimelineEntry[] = []
-  const left = new Set<TimelineEntry>()
-  const came = new Set<TimelineEntry>()
-  for (const one of [...sightings].sort((a, b) => a.time - b.time)) {
-    const sentence = sentenceOf(one)
-    if (!sentence) continue
-    const isLeaving = sentence.what === 'gone' && one.after?.kind === 'far'
-    const isComing = sentence.what === 'learned'
-    const other = [...(isLeaving ? came : isComing ? left : [])].find(
+  const timeline: TimelineEntry[] = []
+  const departures = new Set<TimelineEntry>()
+  const arrivals = new Set<TimelineEntry>()
+  for (const sighting of [...sightings].sort((a, b) => a.time - b.time)) {
+    const entry = toTimelineEntry(sighting)
+    if (!entry) continue
+    const isDeparture = entry.what === 'gone' && sighting.after?.kind === 'far'
+    const isArrival = entry.what === 'learned'
+    const counterpart = [...(isDeparture ? arrivals : isArrival ? departures : [])].find(
       ({ time, hostname, vlan }) =>
-        one.time - time <= TOGETHER_MS && hostname !== one.hostname && vlan === one.vlan,
+        sighting.time - time <= MOVE_WINDOW_MS && hostname !== sighting.hostname && vlan === sighting.vlan,
     )
-    if (other) {
-      const [gone, learned] = isLeaving ? [sentence, other] : [other, sentence]
-      story[story.indexOf(other)] = { ...learned, time: other.time, what: 'moved', from: gone.from }
-      left.delete(other)
-      came.delete(other)
+    if (counterpart) {
+      const [gone, learned] = isDeparture ? [entry, counterpart] : [counterpart, entry]
+      timeline[timeline.indexOf(counterpart)] = {
+        ...learned,
+        time: counterpart.time,
+        what: 'moved',
+        from: gone.from,
+      }
+      departures.delete(counterpart)
+      arrivals.delete(counterpart)
       continue
     }
-    story.push(sentence)
-    if (isLeaving) left.add(sentence)
-    if (isComing) came.add(sentence)
+    timeline.push(entry)
+    if (isDeparture) departures.add(entry)
+    if (isArrival) arrivals.add(entry)
   }
-  return story
+  return timeline
 }
 
 /** Undefined where nothing is to be said: that an address is behind another switch, all others tell. */
-function sentenceOf({
+function toTimelineEntry({
   hostname,
   time,
   vlan,
   before,
   after,
-  already,
+  isInitial,
 }: AddressSighting): TimelineEntry | undefined {
-  const [from, to] = [before, after].map((place) => (place?.kind === 'far' ? undefined : place))
-  const what = already && to ? 'was' : whatOf(from, to)
-  const textOf = (place: AddressLocation | undefined) =>
-    place ? `${hostname} ${place.interface}${place.mac === undefined ? '' : ` (${place.mac})`}` : null
-  return what && { time, hostname, what, vlan, from: textOf(from), to: textOf(to) }
+  const [from, to] = [before, after].map((location) => (location?.kind === 'far' ? undefined : location))
+  const action = isInitial && to ? 'was' : classifyTransition(from, to)
+  const formatLocation = (location: AddressLocation | undefined) =>
+    location
+      ? `${hostname} ${location.interface}${location.mac === undefined ? '' : ` (${location.mac})`}`
+      : null
+  return action && { time, hostname, what: action, vlan, from: formatLocation(from), to: formatLocation(to) }
 }
 
-function whatOf(
+function classifyTransition(
   from: AddressLocation | undefined,
   to: AddressLocation | undefined,
 ): TimelineEntry['what'] | undefined {
@@ -102,8 +109,8 @@ function whatOf(
 }
 
 /** As an operator reads it. */
-export function formatTimelineEntry({ what, vlan, from, to }: TimelineEntry): string {
-  const where = {
+export function formatTimelineEntry({ what: action, vlan, from, to }: TimelineEntry): string {
+  const locationText = {
     was: `on ${to}`,
     configured: `on ${to}`,
     learned: `on ${to}`,
@@ -112,5 +119,5 @@ export function formatTimelineEntry({ what, vlan, from, to }: TimelineEntry): st
     moved: `from ${from} to ${to}`,
     changed: `from ${from} to ${to}`,
   }
-  return `${what} ${where[what]}${vlan === null ? '' : `, VLAN ${vlan}`}`
+  return `${action} ${locationText[action]}${vlan === null ? '' : `, VLAN ${vlan}`}`
 }

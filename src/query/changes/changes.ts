@@ -17,14 +17,14 @@ export const changesHandler: QueryHandler = {
     line: builtinQueries.changes,
     records: { name: 'changes', fields: { ...changeSummaryFields, lastChanged: timestampSchema } },
   },
-  async execute(asked, from, now) {
+  async execute(params, sources, now) {
     const { items, count, isTruncated, warnings } = await readChanges(
-      selectTables(asked.args),
-      asked,
-      from,
+      selectTables(params.args),
+      params,
+      sources,
       now,
     )
-    const listing = {
+    const resultTable = {
       name: 'changes',
       count,
       isTruncated: isTruncated,
@@ -32,6 +32,6 @@ export const changesHandler: QueryHandler = {
       cells: () => formatChangeRows(items, now),
       records: () => items.map(toChangeSummaryJson),
     }
-    return renderResultTable(listing, asked, warnings, { markerTime: now, writableSince: 0 }, now)
+    return renderResultTable(resultTable, params, warnings, { markerTime: now, writableSince: 0 }, now)
   },
 }

@@ -41,10 +41,10 @@ import { toDbState } from './table-changes.ts'
  * Half of it is no answer, so it has longer than others that look through changes. All tables of 1,000 hosts
  * with 333 changes a day take some 2 s, and more on a busy server.
  */
-const WITHIN_MS = 15_000
+const DIFF_TIMEOUT_MS = 15_000
 
 /** How many rows of a table differ. */
-interface Counts {
+interface TableDiffCounts {
   readonly table: string
   added: number
   removed: number
@@ -81,82 +81,91 @@ export const diffHandler: QueryHandler = {
     },
   },
   hasVerdict: true,
-  execute: differences,
+  execute: executeDiff,
 }
 
-async function differences(asked: QueryParams, { history }: QuerySources, now: number): Promise<QueryResult> {
-  const range = parseTimeRange(asked, now)!
+async function executeDiff(
+  params: QueryParams,
+  { history }: QuerySources,
+  now: number,
+): Promise<QueryResult> {
+  const range = parseTimeRange(params, now)!
   const before = history.openAt(range.from, now)
-  const known = history.openRange(range, now)
-  const fits = createHostFilter(asked.hostname)
-  const hosts = known.hosts.filter(fits).sort(naturalCompare)
-  const tables = selectTables(asked.args)
-  const counts = new Map<string, Counts>()
+  const available = history.openRange(range, now)
+  const matchesHost = createHostFilter(params.hostname)
+  const hosts = available.hosts.filter(matchesHost).sort(naturalCompare)
+  const tables = selectTables(params.args)
+  const counts = new Map<string, TableDiffCounts>()
   const missing = new MissingRowTracker()
-  const shelf = new Shelf<ParsedChange>(MAX_CHANGES_PER_RESULT)
+  const buffer = new Shelf<ParsedChange>(MAX_CHANGES_PER_RESULT)
   const names = tables.map(({ name }) => name)
-  const isWhole = await forEachHost(hosts, performance.now() + WITHIN_MS, (host) =>
-    forEachDifference(known.file, host, names, range, (one) => {
-      const change = parseTransition(one)
+  const isComplete = await forEachHost(hosts, performance.now() + DIFF_TIMEOUT_MS, (host) =>
+    forEachDifference(available.file, host, names, range, (transition) => {
+      const change = parseTransition(transition)
       if (!change) missing.record(host, 'no-row')
       if (!change) return
-      count(counts, change)
+      countChange(counts, change)
       // The first stay, as if they were the newest.
-      shelf.add({ ...one, at: -shelf.count }, change)
+      buffer.add({ ...transition, at: -buffer.count }, change)
     }),
   )
-  if (!isWhole) throw new ApiError(apiErrors.create('many-changes'))
-  const { found } = shelf.listAfter(Number.NEGATIVE_INFINITY)
-  const place = (table: string) => visibleTableTitles.indexOf(table)
-  found.sort((a, b) => place(getTableTitle(a.table.name)) - place(getTableTitle(b.table.name)))
-  const tally = [...counts.values()].sort((a, b) => place(a.table) - place(b.table))
-  const isTruncated = found.length < shelf.count
+  if (!isComplete) throw new ApiError(apiErrors.create('many-changes'))
+  const { found: changes } = buffer.listAfter(Number.NEGATIVE_INFINITY)
+  const getTableOrder = (table: string) => visibleTableTitles.indexOf(table)
+  changes.sort(
+    (a, b) => getTableOrder(getTableTitle(a.table.name)) - getTableOrder(getTableTitle(b.table.name)),
+  )
+  const tableCounts = [...counts.values()].sort((a, b) => getTableOrder(a.table) - getTableOrder(b.table))
+  const isTruncated = changes.length < buffer.count
   const gaps = await Promise.all(
-    [before, known.store].map(async (store) =>
+    [before, available.store].map(async (store) =>
       buildReplicaWarnings({ ...(await store.health()), markerTime: now }, now),
     ),
   )
-  const ofThen = await readAgentWarnings({ store: before, to: range.from }, tables, fits)
-  const about = [
-    queryWarnings.create('differences', toRangeDetails({ ...range, server: known.server })),
+  const earlierWarnings = await readAgentWarnings({ store: before, to: range.from }, tables, matchesHost)
+  const allWarnings = [
+    queryWarnings.create('differences', toRangeDetails({ ...range, server: available.server })),
     ...gaps.flat().filter(({ code }) => code === 'past-unknown'),
-    ...buildRetentionWarnings(known, tables, fits),
-    ...(hosts.length > 0 ? [] : buildHostWarnings([], asked.hostname, await known.store.health())),
-    ...ofThen
-      .filter(({ code }) => !HARMLESS.includes(code))
-      .map((note) =>
+    ...buildRetentionWarnings(available, tables, matchesHost),
+    ...(hosts.length > 0 ? [] : buildHostWarnings([], params.hostname, await available.store.health())),
+    ...earlierWarnings
+      .filter(({ code }) => !BENIGN_WARNING_CODES.includes(code))
+      .map((warning) =>
         queryWarnings.create('of-earlier', {
           time: formatIsoSeconds(range.from),
-          note: queryWarnings.format(note),
+          note: queryWarnings.format(warning),
         }),
       ),
-    ...(await readAgentWarnings(known, tables, fits)),
+    ...(await readAgentWarnings(available, tables, matchesHost)),
     ...missing.warnings,
   ]
-  const isKnown = hosts.length > 0 || asked.hostname === undefined
-  const isCertain = about.every(({ code }) => HARMLESS.includes(code))
+  const hasHosts = hosts.length > 0 || params.hostname === undefined
+  const isCertain = allWarnings.every(({ code }) => BENIGN_WARNING_CODES.includes(code))
   const json = {
-    ...warningsToJson(about),
+    ...warningsToJson(allWarnings),
     ...{ from: range.from / 1000, to: range.to / 1000 },
     complete: isCertain,
-    tables: tally,
-    differences: found.map(changeRecord),
+    tables: tableCounts,
+    differences: changes.map(toDifferenceJson),
     truncatedResult: isTruncated,
   }
-  const equal =
+  const noDifferenceText =
     hosts.length === 0
       ? 'Nothing was compared.'
       : `No differences${isCertain ? '' : ' in the available data'}.`
   return {
-    ...(asked.args.json === true
+    ...(params.args.json === true
       ? { json }
       : {
-          text: tally.length > 0 ? screenOf(tally, found, isTruncated) : `${equal}\n`,
+          text:
+            tableCounts.length > 0
+              ? renderDiffText(tableCounts, changes, isTruncated)
+              : `${noDifferenceText}\n`,
         }),
-    warnings: about,
-    exit: !isKnown
+    warnings: allWarnings,
+    exit: !hasHosts
       ? EXIT.failed
-      : tally.length > 0
+      : tableCounts.length > 0
         ? EXIT.negative
         : isCertain
           ? EXIT.success
@@ -165,34 +174,38 @@ async function differences(asked: QueryParams, { history }: QuerySources, now: n
 }
 
 /** What may be noted where all was compared; the others name what is not known of one of the moments. */
-const HARMLESS: readonly Warning['code'][] = ['differences', 'clocks-wrong', 'clock-behind']
+const BENIGN_WARNING_CODES: readonly Warning['code'][] = ['differences', 'clocks-wrong', 'clock-behind']
 
-function count(counts: Map<string, Counts>, change: ParsedChange): void {
+function countChange(counts: Map<string, TableDiffCounts>, change: ParsedChange): void {
   const table = getTableTitle(change.table.name)
-  const so = counts.get(table) ?? { table, added: 0, removed: 0, changed: 0 }
-  counts.set(table, so)
-  so[({ Add: 'added', Del: 'removed', Update: 'changed' } as const)[toDbState(change)]]++
+  const tableCounts = counts.get(table) ?? { table, added: 0, removed: 0, changed: 0 }
+  counts.set(table, tableCounts)
+  tableCounts[({ Add: 'added', Del: 'removed', Update: 'changed' } as const)[toDbState(change)]]++
 }
 
 /** When a row went is not known from the two moments. */
-function changeRecord(change: ParsedChange): Record<string, unknown> {
+function toDifferenceJson(change: ParsedChange): Record<string, unknown> {
   const record = toChangeSummaryJson(change)
   return change.after ? record : { ...record, lastChanged: null }
 }
 
-function screenOf(counts: readonly Counts[], found: readonly ParsedChange[], isTruncated: boolean): string {
-  const numbers = counts.map(({ table, added, removed, changed }) => [
+function renderDiffText(
+  counts: readonly TableDiffCounts[],
+  changes: readonly ParsedChange[],
+  isTruncated: boolean,
+): string {
+  const countRows = counts.map(({ table, added, removed, changed }) => [
     table,
     ...[added, removed, changed].map(String),
   ])
-  const rows = groupSimilarChanges(found, () => '').map(({ first, what, summary }) => [
+  const rows = groupSimilarChanges(changes, () => '').map(({ first, subject, summary }) => [
     getTableTitle(first.table.name),
     first.hostname,
-    what,
+    subject,
     summary,
   ])
   return [
-    formatTable(['Table', 'Added', 'Removed', 'Changed'], numbers),
-    `${isTruncated ? `First ${found.length} differences:\n` : ''}${formatTable(['Table', 'Hostname', 'What', 'Change'], rows)}`,
+    formatTable(['Table', 'Added', 'Removed', 'Changed'], countRows),
+    `${isTruncated ? `First ${changes.length} differences:\n` : ''}${formatTable(['Table', 'Hostname', 'What', 'Change'], rows)}`,
   ].join('\n')
 }

@@ -11,7 +11,7 @@ import { booleanSchema, createEnumSchema, stringSchema, timestampSchema } from '
 import { scanHistory } from './range.ts'
 
 /** Of whose changes an operator is told. */
-const telling = tables.filter(({ toEvent }) => toEvent)
+const EVENT_SOURCE_TABLES = tables.filter(({ toEvent }) => toEvent)
 
 /** What happened, by the same rules as the notifier tells it. */
 export const eventsHandler: QueryHandler = {
@@ -31,17 +31,17 @@ export const eventsHandler: QueryHandler = {
       },
     },
   },
-  async execute(asked, from, now) {
-    const take = asksOf(asked)
+  async execute(params, sources, now) {
+    const select = createEventSelector(params)
     const { items, count, isTruncated, warnings } = await scanHistory(
-      telling,
-      asked,
-      from,
+      EVENT_SOURCE_TABLES,
+      params,
+      sources,
       now,
-      take,
+      select,
       SERVER_WRITTEN_TABLES,
     )
-    const listing = {
+    const resultTable = {
       name: 'events',
       count,
       isTruncated: isTruncated,
@@ -50,19 +50,19 @@ export const eventsHandler: QueryHandler = {
         items.map(({ time, severity, type, message }) => [formatAge(now - time), severity, type, message]),
       records: () => items.map((event) => ({ ...event, time: event.time / 1000 })),
     }
-    return renderResultTable(listing, asked, warnings, { markerTime: now, writableSince: 0 }, now)
+    return renderResultTable(resultTable, params, warnings, { markerTime: now, writableSince: 0 }, now)
   },
 }
 
 /** The event of a change, if it is one that is asked for. */
-function asksOf({ args }: QueryParams): (change: Transition) => UnidentifiedEvent | undefined {
-  const isAsked = (word: string) => args[word.toLowerCase()] === true
-  const least = SEVERITIES.findIndex(isAsked)
-  const type = EVENT_TYPES.find(isAsked)
+function createEventSelector({ args }: QueryParams): (change: Transition) => UnidentifiedEvent | undefined {
+  const hasOption = (keyword: string) => args[keyword.toLowerCase()] === true
+  const minSeverity = SEVERITIES.findIndex(hasOption)
+  const type = EVENT_TYPES.find(hasOption)
   return (change) => {
     // Whoever decommissioned a host knows that its links are gone.
     const event = change.withHost ? undefined : changeToEvent(change, change.at)
-    if (!event || SEVERITIES.indexOf(event.severity) < least) return undefined
+    if (!event || SEVERITIES.indexOf(event.severity) < minSeverity) return undefined
     return type === undefined || event.type === type ? event : undefined
   }
 }

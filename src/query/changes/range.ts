@@ -27,7 +27,7 @@ import {
 import { parseTimeRange } from '../core/time-range.ts'
 
 /** The range where none is given, in milliseconds. */
-const LATELY_MS = 3_600_000
+const DEFAULT_RANGE_MS = 3_600_000
 /** Changes in one answer: netqd has to hold them, and to give an answer within the time that netq waits. */
 export const MAX_CHANGES_PER_RESULT = 2000
 export const CHANGE_SCAN_TIMEOUT_MS = 3000
@@ -55,87 +55,91 @@ export interface HistoryScan<T> {
 /**
  * The changes of these tables in the range that is asked for, the newest first, and what is to be known of
  * them.
- * @param asks what of a change is asked for; undefined: nothing
+ * @param filter what of a change is asked for; undefined: nothing
  */
 export async function readChanges(
   tables: readonly Table[],
-  asked: QueryParams,
-  from: QuerySources,
+  params: QueryParams,
+  sources: QuerySources,
   now: number,
-  asks: (change: ParsedChange) => ParsedChange | undefined = (change) => change,
+  filter: (change: ParsedChange) => ParsedChange | undefined = (change) => change,
 ): Promise<HistoryScan<ParsedChange>> {
   const missing = new MissingRowTracker()
-  const all = await scanHistory(tables, asked, from, now, (transition) => {
+  const scan = await scanHistory(tables, params, sources, now, (transition) => {
     const change = parseTransition(transition)
     if (!change) missing.record(transition.hostname, 'no-row')
-    return change && asks(change)
+    return change && filter(change)
   })
-  return { ...all, warnings: [...all.warnings, ...missing.warnings] }
+  return { ...scan, warnings: [...scan.warnings, ...missing.warnings] }
 }
 
 /**
  * What is made of the changes in the range that is asked for.
- * @param take undefined: nothing is made of this one
- * @param observed tables in which the servers write, besides those of the agents
+ * @param select undefined: nothing is made of this one
+ * @param serverTables tables in which the servers write, besides those of the agents
  */
 export async function scanHistory<T>(
   tables: readonly Table[],
-  asked: QueryParams,
+  params: QueryParams,
   { history }: QuerySources,
   now: number,
-  take: (transition: Transition) => T | undefined,
-  observed: readonly string[] = [],
+  select: (transition: Transition) => T | undefined,
+  serverTables: readonly string[] = [],
 ): Promise<HistoryScan<T>> {
-  const { range, warnings: ofWhile } = resolveChangeRange(asked, tables, history, now)
-  const fits = createHostFilter(asked.hostname)
-  const servers = observed.length > 0 ? range.file.listServerNames() : []
+  const { range, warnings: rangeWarnings } = resolveChangeRange(params, tables, history, now)
+  const matchesHost = createHostFilter(params.hostname)
+  const servers = serverTables.length > 0 ? range.file.listServerNames() : []
   // Anybody can call a host like a server.
-  const hosts = [...new Set([...range.hosts, ...servers])].filter(fits).sort(naturalCompare)
-  const names = [...tables.map(({ name }) => name), ...observed]
+  const hosts = [...new Set([...range.hosts, ...servers])].filter(matchesHost).sort(naturalCompare)
+  const names = [...tables.map(({ name }) => name), ...serverTables]
   const { found, count, since } = await findNewestChanges(
     range.file,
     { hosts, tables: names, from: range.from, to: range.to },
-    { limit: MAX_CHANGES_PER_RESULT, timeoutMs: CHANGE_SCAN_TIMEOUT_MS, countAll: asked.args.count === true },
-    take,
+    {
+      limit: MAX_CHANGES_PER_RESULT,
+      timeoutMs: CHANGE_SCAN_TIMEOUT_MS,
+      countAll: params.args.count === true,
+    },
+    select,
   )
   if (since === range.to && range.from < range.to) throw new ApiError(apiErrors.create('many-changes'))
   const isTruncated = since > range.from
-  const about = [
-    ...ofWhile,
+  const allWarnings = [
+    ...rangeWarnings,
     ...(isTruncated ? [queryWarnings.create('changes-cut', { time: new Date(since).toISOString() })] : []),
-    ...(hosts.length > 0 ? [] : buildHostWarnings([], asked.hostname, await range.store.health())),
-    ...(await readAgentWarnings(range, tables, fits)),
+    ...(hosts.length > 0 ? [] : buildHostWarnings([], params.hostname, await range.store.health())),
+    ...(await readAgentWarnings(range, tables, matchesHost)),
   ]
-  return { items: found, count, isTruncated: isTruncated, range, warnings: about }
+  return { items: found, count, isTruncated: isTruncated, range, warnings: allWarnings }
 }
 
 /** The last day, where no while is given: of what changes rarely, or by the hour. */
-export function defaultToLastDay(asked: QueryParams): QueryParams {
+export function defaultToLastDay(params: QueryParams): QueryParams {
   const day = { 'text-time': '1d', 'text-endtime': 'now' }
-  return { ...asked, args: { ...day, ...asked.args } }
+  return { ...params, args: { ...day, ...params.args } }
 }
 
 /** The while of which changes are asked for, as far as it is known, and what is to be known of it. */
 export function resolveChangeRange(
-  asked: QueryParams,
+  params: QueryParams,
   tables: readonly Table[],
-  past: HistoryAccess,
+  history: HistoryAccess,
   now: number,
 ): { readonly range: AvailableRange; readonly warnings: readonly Warning[] } {
-  const range = parseTimeRange(asked, now)
-  const { from, to } = range ?? { from: now - LATELY_MS, to: now }
-  const known = past.openRange({ from, to: Math.min(to, now) }, now)
+  const range = parseTimeRange(params, now)
+  const { from, to } = range ?? { from: now - DEFAULT_RANGE_MS, to: now }
+  const available = history.openRange({ from, to: Math.min(to, now) }, now)
   // The last hour of a moment that is past is none of now.
-  const isLately = !range && asked.args.around !== true
-  const about = isLately
-    ? queryWarnings.create('changes-lately', { server: known.server })
-    : queryWarnings.create('changes', toRangeDetails(known))
+  const isDefaultRange = !range && params.args.around !== true
+  const heading = isDefaultRange
+    ? queryWarnings.create('changes-lately', { server: available.server })
+    : queryWarnings.create('changes', toRangeDetails(available))
   return {
-    range: known,
+    range: available,
     warnings: [
-      about,
-      ...known.warnings,
-      ...buildRetentionWarnings(known, tables, createHostFilter(asked.hostname)),
+      heading,
+      ...available.warnings,
+      ...buildRetentionWarnings(available, tables, createHostFilter(params.hostname)),
     ],
   }
 }
@@ -149,15 +153,15 @@ export const toRangeDetails = ({ from, to, server }: HistoryRange & Pick<Availab
 
 /**
  * Undefined where what was sent as a row is none.
- * @param read reads a row as `storedRow` does
+ * @param parseRow reads a row as `storedRow` does
  */
 export function parseTransition(
   { hostname, table, at, changed, before, after }: Transition,
-  read = parseStoredRow,
+  parseRow = parseStoredRow,
 ): ParsedChange | undefined {
-  const rowOf = (row: string | undefined) =>
-    row === undefined ? undefined : read(hostname, { taken: at, changed, row })
-  const rows = { before: rowOf(before), after: rowOf(after) }
+  const toRow = (row: string | undefined) =>
+    row === undefined ? undefined : parseRow(hostname, { taken: at, changed, row })
+  const rows = { before: toRow(before), after: toRow(after) }
   if ((before !== undefined && !rows.before) || (after !== undefined && !rows.after)) return undefined
   return { hostname, table: findTable(table)!, changed, before: rows.before, after: rows.after }
 }
@@ -166,15 +170,15 @@ export function parseTransition(
 export function buildRetentionWarnings(
   { file, from }: Pick<AvailableRange, 'file' | 'from'>,
   tables: readonly Table[],
-  fits: (hostname: string) => boolean,
+  matchesHost: (hostname: string) => boolean,
 ): Warning[] {
-  const forgotten = readPrunedAt(file, from)
+  const pruned = readPrunedAt(file, from)
   const names = new Set(tables.map(({ name }) => getTableTitle(name)))
-  const of = (all: ReadonlyMap<string, string>, isAsked: (name: string) => boolean) =>
-    [...all].flatMap(([name, why]) => (isAsked(name) ? why : []))
+  const selectReasons = (reasonsByName: ReadonlyMap<string, string>, isSelected: (name: string) => boolean) =>
+    [...reasonsByName].flatMap(([name, reason]) => (isSelected(name) ? reason : []))
   return buildPrunedWarnings([
-    ...of(forgotten.tables, (name) => names.has(name)),
-    ...of(forgotten.hosts, fits),
+    ...selectReasons(pruned.tables, (name) => names.has(name)),
+    ...selectReasons(pruned.hosts, matchesHost),
   ])
 }
 
@@ -182,9 +186,9 @@ export function buildRetentionWarnings(
 export async function readAgentWarnings(
   { store, to }: Pick<AvailableRange, 'store' | 'to'>,
   tables: readonly Table[],
-  fits: (hostname: string) => boolean,
+  matchesHost: (hostname: string) => boolean,
 ): Promise<Warning[]> {
-  const [agents, health] = await Promise.all([store.agents(fits), store.health()])
+  const [agents, health] = await Promise.all([store.agents(matchesHost), store.health()])
   const names = new Set(tables.map(({ name }) => getTableTitle(name)))
   const unreadable = listUnreadableTables(agents).filter(
     ({ table, isPruned }) => names.has(table) && !isPruned,

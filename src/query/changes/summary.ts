@@ -9,59 +9,59 @@ import type { ParsedChange } from './range.ts'
 import { changeJsonFields, toChangeJson, toDbState } from './table-changes.ts'
 
 /** Of a row that is new or gone, so much of what it says. */
-const SHORT = 50
-const [NEW, GONE] = ['added', 'removed']
+const MAX_ROW_TEXT_LENGTH = 50
+const [ADDED, REMOVED] = ['added', 'removed']
 
 /** A change in a line that is understood by itself, whichever table it is of. */
-function summary({ table, before, after }: Pick<ParsedChange, 'table' | 'before' | 'after'>): string {
+function summarizeChange({ table, before, after }: Pick<ParsedChange, 'table' | 'before' | 'after'>): string {
   if (before && after) return formatFieldChanges(before.row, after.row, table.fields).join(', ')
-  const about = after ? NEW : GONE
-  const said = sayingOf(table, (after ?? before)!.row)
-  return said === '' ? about : `${about}: ${said}`
+  const action = after ? ADDED : REMOVED
+  const rowText = summarizeRow(table, (after ?? before)!.row)
+  return rowText === '' ? action : `${action}: ${rowText}`
 }
 
 /** What a row says besides what it is of. */
-function sayingOf(table: Table, row: Row): string {
+function summarizeRow(table: Table, row: Row): string {
   const texts = table.fields
     .filter((field) => !table.keys.includes(field) && typeof row[field] !== 'boolean')
     .map((field) => formatCell(row[field]))
-    .filter((one) => one !== '' && one !== 'default')
-  return truncatePrintable(texts.join(', '), SHORT)
+    .filter((text) => text !== '' && text !== 'default')
+  return truncatePrintable(texts.join(', '), MAX_ROW_TEXT_LENGTH)
 }
 
 /** Changes that say the same, on the screen. */
-interface Together {
+interface ChangeGroup {
   readonly first: ParsedChange
-  readonly what: string
+  readonly subject: string
   readonly summary: string
 }
 
 /**
  * A line a change; but where many rows of a table of a host became the same, as when a link takes all routes
  * along, one for all of them.
- * @param of what else has to be the same
+ * @param getGroupKey what else has to be the same
  */
 export function groupSimilarChanges(
-  found: readonly ParsedChange[],
-  of: (change: ParsedChange) => string,
-): Together[] {
-  const groups: { readonly alike: string; readonly first: ParsedChange; more: number }[] = []
-  for (const change of found) {
+  changes: readonly ParsedChange[],
+  getGroupKey: (change: ParsedChange) => string,
+): ChangeGroup[] {
+  const groups: { readonly key: string; readonly first: ParsedChange; extraCount: number }[] = []
+  for (const change of changes) {
     const { before, after, hostname, table } = change
-    const became = before && after ? summary(change) : toDbState(change)
-    const alike = [hostname, table.name, became, of(change)].join('\t')
+    const outcome = before && after ? summarizeChange(change) : toDbState(change)
+    const key = [hostname, table.name, outcome, getGroupKey(change)].join('\t')
     const last = groups.at(-1)
-    if (last?.alike === alike) last.more++
-    else groups.push({ alike, first: change, more: 0 })
+    if (last?.key === key) last.extraCount++
+    else groups.push({ key, first: change, extraCount: 0 })
   }
-  return groups.map(({ first, more }) => {
-    const what = whatOf(first)
+  return groups.map(({ first, extraCount }) => {
+    const subject = formatRowName(first)
     const { before, after } = first
-    if (more === 0) return { first, what, summary: summary(first) }
+    if (extraCount === 0) return { first, what: subject, summary: summarizeChange(first) }
     return {
       first,
-      what: `${what} and ${more} more`,
-      summary: before && after ? summary(first) : before ? GONE : NEW,
+      what: `${subject} and ${extraCount} more`,
+      summary: before && after ? summarizeChange(first) : before ? REMOVED : ADDED,
     }
   })
 }
@@ -69,23 +69,23 @@ export function groupSimilarChanges(
 export const CHANGE_SUMMARY_HEADERS = ['When', 'Hostname', 'Table', 'What', 'Change']
 
 /** Changes of whatever table and host, as the screens have them. */
-export function formatChangeRows(found: readonly ParsedChange[], now: number): string[][] {
-  const when = ({ changed }: ParsedChange) => formatAge(now - changed)
-  return groupSimilarChanges(found, when).map(({ first, what, summary: change }) => [
-    when(first),
+export function formatChangeRows(changes: readonly ParsedChange[], now: number): string[][] {
+  const formatWhen = ({ changed }: ParsedChange) => formatAge(now - changed)
+  return groupSimilarChanges(changes, formatWhen).map(({ first, subject, summary: change }) => [
+    formatWhen(first),
     first.hostname,
     getTableTitle(first.table.name),
-    what,
+    subject,
     change,
   ])
 }
 
 /** What a row is of, as an operator calls it. */
-function whatOf({ table, before, after }: ParsedChange): string {
+function formatRowName({ table, before, after }: ParsedChange): string {
   const { row } = (after ?? before)!
   if (table.displayName) return table.displayName(row)
-  const parts = table.keys.map((field) => formatCell(row[field]))
-  return parts.filter((part) => part !== '' && part !== 'default').join(' ')
+  const keyValues = table.keys.map((field) => formatCell(row[field]))
+  return keyValues.filter((value) => value !== '' && value !== 'default').join(' ')
 }
 
 /** As JSON has it. */
@@ -95,9 +95,9 @@ export function toChangeSummaryJson(change: ParsedChange): Record<string, unknow
   return {
     hostname,
     table: getTableTitle(table.name),
-    what: whatOf(change),
+    what: formatRowName(change),
     dbState: toDbState(change),
-    change: summary(change),
+    change: summarizeChange(change),
     before,
     after,
     lastChanged,

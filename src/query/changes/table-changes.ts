@@ -8,13 +8,13 @@ import { type ResultTable, renderCell } from '../core/result-table.ts'
 import { formatFieldChanges, formatValueChange, isCompoundValue } from './field-diff.ts'
 import { type ParsedChange, readChanges } from './range.ts'
 
-const STATES = ['Add', 'Update', 'Del'] as const
+const DB_STATES = ['Add', 'Update', 'Del'] as const
 
 /** As NetQ calls what became of a row. */
 export function toDbState({
   before,
   after,
-}: Pick<ParsedChange, 'before' | 'after'>): (typeof STATES)[number] {
+}: Pick<ParsedChange, 'before' | 'after'>): (typeof DB_STATES)[number] {
   if (!before) return 'Add'
   return after ? 'Update' : 'Del'
 }
@@ -24,31 +24,39 @@ export type ChangeFilter = (change: ParsedChange) => ParsedChange | undefined
 
 /** The answer to a show with `changes`. */
 export async function queryTableChanges(
-  { table, show }: { readonly table: Table; readonly show: TableQuerySpec },
-  asks: ChangeFilter,
-  asked: QueryParams,
-  from: QuerySources,
+  { table, spec }: { readonly table: Table; readonly spec: TableQuerySpec },
+  filter: ChangeFilter,
+  params: QueryParams,
+  sources: QuerySources,
   now: number,
 ): Promise<QueryResult> {
-  const { items, count, isTruncated, range, warnings } = await readChanges([table], asked, from, now, asks)
-  const rowsOf = async (one: Table) => (await range.store.rows([one.name], range.hosts)).flat()
-  const unknown =
+  const { items, count, isTruncated, range, warnings } = await readChanges(
+    [table],
+    params,
+    sources,
+    now,
+    filter,
+  )
+  const readRows = async (target: Table) => (await range.store.rows([target.name], range.hosts)).flat()
+  const notFound =
     count > 0 || range.hosts.length === 0
       ? []
-      : await buildNotFoundWarnings({ table, show }, asked.args, await rowsOf(table), () => rowsOf(linkTable))
+      : await buildNotFoundWarnings({ table, spec }, params.args, await readRows(table), () =>
+          readRows(linkTable),
+        )
   const health = { markerTime: now, writableSince: 0 }
   return renderResultTable(
-    listingOf(table, show, { items, count, isTruncated }, now),
-    asked,
-    [...warnings, ...unknown],
+    buildChangesTable(table, spec, { items, count, isTruncated }, now),
+    params,
+    [...warnings, ...notFound],
     health,
     now,
   )
 }
 
-function listingOf(
+function buildChangesTable(
   table: Table,
-  show: TableQuerySpec,
+  spec: TableQuerySpec,
   {
     items,
     count,
@@ -56,25 +64,25 @@ function listingOf(
   }: Pick<Awaited<ReturnType<typeof readChanges>>, 'items' | 'count' | 'isTruncated'>,
   now: number,
 ): ResultTable {
-  const columns = (show.changeColumns ?? show.columns).filter(
+  const columns = (spec.changeColumns ?? spec.columns).filter(
     ({ header }) => header !== lastChangedColumn.header,
   )
-  const others = items.map((change) => unseen(table, columns, change, now))
-  const more = others.some((text) => text !== '')
+  const otherChanges = items.map((change) => formatHiddenChanges(table, columns, change, now))
+  const hasOtherColumn = otherChanges.some((text) => text !== '')
   return {
     name: table.title ?? table.name,
     count,
     isTruncated,
     headers: [
       ...columns.map(({ header }) => header),
-      ...(more ? ['Other'] : []),
+      ...(hasOtherColumn ? ['Other'] : []),
       'DB State',
       lastChangedColumn.header,
     ],
     cells: () =>
       items.map((change, i) => [
-        ...columns.map((column) => cellBetween(column, change, now)),
-        ...(more ? [others[i]!] : []),
+        ...columns.map((column) => renderChangeCell(column, change, now)),
+        ...(hasOtherColumn ? [otherChanges[i]!] : []),
         toDbState(change),
         lastChangedColumn.cell((change.after ?? change.before)!, now),
       ]),
@@ -83,15 +91,15 @@ function listingOf(
 }
 
 /** Of a row that stays, one with several parts has only those that differ. */
-function cellBetween(column: Column, { before, after }: ParsedChange, now: number): string {
-  const [was, is] = [before, after].map((row) => row && renderCell(column, row, now))
-  if (was === undefined || is === undefined) return was ?? is ?? ''
-  if (was !== is) return formatValueChange(was, is)
-  return isCompoundValue(is) ? '' : is
+function renderChangeCell(column: Column, { before, after }: ParsedChange, now: number): string {
+  const [oldText, newText] = [before, after].map((row) => row && renderCell(column, row, now))
+  if (oldText === undefined || newText === undefined) return oldText ?? newText ?? ''
+  if (oldText !== newText) return formatValueChange(oldText, newText)
+  return isCompoundValue(newText) ? '' : newText
 }
 
 /** What differs, and is in none of these columns. */
-function unseen(
+function formatHiddenChanges(
   table: Table,
   columns: readonly Column[],
   { before, after }: ParsedChange,
@@ -99,8 +107,8 @@ function unseen(
 ): string {
   if (!before || !after) return ''
   const hidden = table.fields.filter((field) => {
-    const other: StoredRow = { ...before, row: { ...before.row, [field]: after.row[field] ?? null } }
-    return columns.every((column) => renderCell(column, before, now) === renderCell(column, other, now))
+    const probe: StoredRow = { ...before, row: { ...before.row, [field]: after.row[field] ?? null } }
+    return columns.every((column) => renderCell(column, before, now) === renderCell(column, probe, now))
   })
   return formatFieldChanges(before.row, after.row, hidden).join(', ')
 }
@@ -123,7 +131,7 @@ const row = { type: ['object', 'null'], description: 'the complete row; null if 
 
 /** What a change has besides what identifies its row. */
 export const changeJsonFields: ResultSchema['fields'] = {
-  dbState: createEnumSchema(...STATES),
+  dbState: createEnumSchema(...DB_STATES),
   before: row,
   after: row,
 }

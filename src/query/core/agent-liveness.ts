@@ -4,7 +4,7 @@ import { isReplicaStale } from '../../store/read/staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 
 /** Who was heard within so many marks of the master, which come every second, is there. */
-const MARKS = 5
+const RECENT_MASTER_HEARTBEATS = 5
 
 export type LivenessStatus = 'Fresh' | 'Waiting' | 'Rotten'
 
@@ -23,36 +23,39 @@ export interface AgentLiveness {
  * Waiting now; who was Rotten stays it.
  */
 export function evaluateLiveness(agent: AgentRecord, health: StoreHealth, now: number): AgentLiveness {
-  if (!isReplicaStale(health, now)) return statusAt(agent, health, now)
-  const then = statusAt(agent, health, health.markerTime)
-  if (then.status === 'Rotten')
-    return { status: 'Rotten', reason: `${then.reason}, as of the last update of this server's replica` }
+  if (!isReplicaStale(health, now)) return evaluateAt(agent, health, now)
+  const atLastSync = evaluateAt(agent, health, health.markerTime)
+  if (atLastSync.status === 'Rotten')
+    return {
+      status: 'Rotten',
+      reason: `${atLastSync.reason}, as of the last update of this server's replica`,
+    }
   return {
     status: 'Waiting',
     reason: "current state unknown: this server's replica is stale, or the cluster is not accepting writes",
   }
 }
 
-function statusAt(agent: AgentRecord, health: StoreHealth, at: number): AgentLiveness {
+function evaluateAt(agent: AgentRecord, health: StoreHealth, at: number): AgentLiveness {
   const { seen, info } = agent
   const { writableSince } = health
-  const rottenAfter = computeHeartbeatTimeoutMs(info.heartbeatMs)
-  if (at - seen < rottenAfter)
+  const rottenAfterMs = computeHeartbeatTimeoutMs(info.heartbeatMs)
+  if (at - seen < rottenAfterMs)
     return { status: 'Fresh', reason: `last heartbeat ${formatAge(at - seen)} ago` }
   // Whatever the clocks say: when that of the master was set back by two minutes, the other servers called
   // every agent rotten until its next mark.
-  if (isHeard(agent, health)) return { status: 'Fresh', reason: 'heartbeat received just now' }
-  const silent = seen > 0 ? `no heartbeat for ${formatAge(at - seen)}` : 'no heartbeat ever received'
-  const couldHear = at - Math.max(seen, writableSince)
-  if (couldHear >= rottenAfter) return { status: 'Rotten', reason: silent }
+  if (hasRecentHeartbeat(agent, health)) return { status: 'Fresh', reason: 'heartbeat received just now' }
+  const silenceText = seen > 0 ? `no heartbeat for ${formatAge(at - seen)}` : 'no heartbeat ever received'
+  const writableMs = at - Math.max(seen, writableSince)
+  if (writableMs >= rottenAfterMs) return { status: 'Rotten', reason: silenceText }
   return {
     status: 'Waiting',
-    reason: `${silent}, but the cluster has only been accepting writes for ${formatAge(couldHear)}`,
+    reason: `${silenceText}, but the cluster has only been accepting writes for ${formatAge(writableMs)}`,
   }
 }
 
-function isHeard({ heardAt }: AgentRecord, { marks }: StoreHealth): boolean {
-  const since = (marks ?? 0) - (heardAt ?? Number.NEGATIVE_INFINITY)
+function hasRecentHeartbeat({ heardAt }: AgentRecord, { marks }: StoreHealth): boolean {
+  const heartbeatsSince = (marks ?? 0) - (heardAt ?? Number.NEGATIVE_INFINITY)
   // The agent is read after the marks, and may have been heard at a later one.
-  return Math.abs(since) <= MARKS
+  return Math.abs(heartbeatsSince) <= RECENT_MASTER_HEARTBEATS
 }

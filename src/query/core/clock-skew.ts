@@ -1,10 +1,10 @@
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
 
 /** A clock that differs by no more than this is taken to be right. */
-const SKEW_LIMIT_MS = 5_000
+const MAX_TOLERATED_SKEW_MS = 5_000
 
 export function hasClockSkew(agent: AgentRecord): boolean {
-  return Math.abs(agent.skew) > SKEW_LIMIT_MS
+  return Math.abs(agent.skew) > MAX_TOLERATED_SKEW_MS
 }
 
 /**

@@ -7,7 +7,7 @@ import { correctClockSkew } from './clock-skew.ts'
 import { type JsonSchema, nullableTimestampSchema, stringSchema, timestampSchema } from './json-schema.ts'
 
 /** Notes before the rest is only counted: they must not push the table off the screen. */
-const NAMED = 5
+const MAX_LISTED_WARNINGS = 5
 
 /**
  * A table of a host that its agent cannot read. Times in milliseconds since the epoch, by the servers' clock.
@@ -37,7 +37,7 @@ export function listUnreadableTables(agents: readonly AgentRecord[], table?: str
         isPruned: forgotten,
       })),
     )
-    .filter((one) => table === undefined || one.table === table)
+    .filter((entry) => table === undefined || entry.table === table)
     .sort((a, b) => a.since - b.since)
 }
 
@@ -49,73 +49,75 @@ export function isTableCurrent(agent: AgentRecord, table: string, health: StoreH
 }
 
 /** What cannot be read, where, for how long and why: a note for each table and reason. */
-export function buildUnreadableWarnings(all: readonly UnreadableTable[], now: number): Warning[] {
-  const unreadable = all.filter(({ isPruned }) => !isPruned)
+export function buildUnreadableWarnings(tables: readonly UnreadableTable[], now: number): Warning[] {
+  const unreadable = tables.filter(({ isPruned }) => !isPruned)
   const groups = [...Map.groupBy(unreadable, ({ table, reason }) => `${table}\t${reason}`).values()]
-  const named = groups.slice(0, NAMED).map((group) => {
+  const listed = groups.slice(0, MAX_LISTED_WARNINGS).map((group) => {
     const { table, reason } = group[0]!
-    const facts = ({ hostname, since, lastRead }: UnreadableTable) => ({
+    const toDetails = ({ hostname, since, lastRead }: UnreadableTable) => ({
       ...{ hostname, seconds: (now - since) / 1000, read: lastRead !== undefined },
     })
-    return queryWarnings.create('unreadable', { table, why: reason, ...summarizeHosts(group, facts) })
+    return queryWarnings.create('unreadable', { table, why: reason, ...summarizeHosts(group, toDetails) })
   })
-  const left = groups.slice(NAMED).flat().length
-  const more = left > 0 ? [queryWarnings.create('more-unreadable', { tables: left })] : []
+  const omittedCount = groups.slice(MAX_LISTED_WARNINGS).flat().length
+  const overflow = omittedCount > 0 ? [queryWarnings.create('more-unreadable', { tables: omittedCount })] : []
   return [
-    ...buildPrunedWarnings(all.flatMap(({ isPruned, reason }) => (isPruned ? reason : []))),
-    ...named,
-    ...more,
+    ...buildPrunedWarnings(tables.flatMap(({ isPruned, reason }) => (isPruned ? reason : []))),
+    ...listed,
+    ...overflow,
   ]
 }
 
-/** Of what less is kept than of the rest. @param why as `forgottenAt` says it */
-export function buildPrunedWarnings(why: readonly string[]): Warning[] {
-  const each = [...new Set(why)]
-  const more = each.length - NAMED
+/** Of what less is kept than of the rest. @param reasons as `forgottenAt` says it */
+export function buildPrunedWarnings(reasons: readonly string[]): Warning[] {
+  const distinct = [...new Set(reasons)]
+  const omittedCount = distinct.length - MAX_LISTED_WARNINGS
   return [
-    ...each.slice(0, NAMED).map((one) => queryWarnings.create('forgotten', { why: one })),
-    ...(more > 0 ? [queryWarnings.create('more-forgotten', { more })] : []),
+    ...distinct
+      .slice(0, MAX_LISTED_WARNINGS)
+      .map((reason) => queryWarnings.create('forgotten', { why: reason })),
+    ...(omittedCount > 0 ? [queryWarnings.create('more-forgotten', { more: omittedCount })] : []),
   ]
 }
 
 /** Whose agents do not collect all rows of this table, or of any. */
 export function buildExcludedRowWarnings(agents: readonly AgentRecord[], table?: string): Warning[] {
-  const left = agents.flatMap(({ hostname, info }) =>
+  const excluded = agents.flatMap(({ hostname, info }) =>
     Object.entries(info.leftOut ?? {})
       .filter(([name]) => table === undefined || name === table)
       .map(([name, rows]) => ({ hostname, table: name, rows })),
   )
-  return left.length === 0
+  return excluded.length === 0
     ? []
     : [
         queryWarnings.create(
           'left-out',
-          summarizeHosts(left, (one) => one),
+          summarizeHosts(excluded, (entry) => entry),
         ),
       ]
 }
 
 /** What an answer lacks, by host: texts that are no rows, and rows for which there is no room. */
 export class MissingRowTracker {
-  private readonly none = new Map<string, number>()
-  private readonly large = new Set<string>()
+  private readonly malformedByHost = new Map<string, number>()
+  private readonly oversizedHosts = new Set<string>()
 
-  readonly record: MissingRowsCallback = (hostname, why) => {
-    if (why === 'no-room') this.large.add(hostname)
-    else this.none.set(hostname, (this.none.get(hostname) ?? 0) + 1)
+  readonly record: MissingRowsCallback = (hostname, reason) => {
+    if (reason === 'no-room') this.oversizedHosts.add(hostname)
+    else this.malformedByHost.set(hostname, (this.malformedByHost.get(hostname) ?? 0) + 1)
   }
 
   /** Whether rows are left out that are there. */
   get isTruncated(): boolean {
-    return this.large.size > 0
+    return this.oversizedHosts.size > 0
   }
 
   get warnings(): Warning[] {
-    const none = summarizeHosts([...this.none], ([hostname, rows]) => ({ hostname, rows }))
-    const large = summarizeHosts([...this.large], (hostname) => ({ hostname }))
+    const malformed = summarizeHosts([...this.malformedByHost], ([hostname, rows]) => ({ hostname, rows }))
+    const oversized = summarizeHosts([...this.oversizedHosts], (hostname) => ({ hostname }))
     return [
-      ...(this.none.size > 0 ? [queryWarnings.create('no-rows', none)] : []),
-      ...(this.large.size > 0 ? [queryWarnings.create('no-room', large)] : []),
+      ...(this.malformedByHost.size > 0 ? [queryWarnings.create('no-rows', malformed)] : []),
+      ...(this.oversizedHosts.size > 0 ? [queryWarnings.create('no-room', oversized)] : []),
     ]
   }
 }

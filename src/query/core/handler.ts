@@ -31,7 +31,7 @@ export interface QueryHandler {
    * makes no sense as it was asked, and with the reader's error if that does not answer.
    * @param at the moment for which it is asked, milliseconds since the epoch by this server's clock
    */
-  execute(asked: QueryParams, from: QuerySources, at: number): Promise<QueryResult>
+  execute(params: QueryParams, sources: QuerySources, at: number): Promise<QueryResult>
 }
 
 /** What is asked besides the question's name. */
@@ -69,7 +69,7 @@ export interface HistoryAccess {
   /** The store as it was at a moment. Throws Declined if that is not known here. */
   openAt(at: number, now: number): StoreReader
   /** What is known of a while. Throws Declined if that is nothing. */
-  openRange(span: HistoryRange, now: number): AvailableRange
+  openRange(range: HistoryRange, now: number): AvailableRange
 }
 
 /** As much of a while as is known here. */
@@ -131,45 +131,45 @@ export function buildHostWarnings(
 
 /** A listing in the form that was asked for. */
 export function renderResultTable(
-  listing: ResultTable,
+  resultTable: ResultTable,
   { args }: QueryParams,
-  known: readonly Warning[],
+  warnings: readonly Warning[],
   health: StoreHealth,
   at: number,
   unreadable: readonly UnreadableTable[] = [],
 ): QueryResult {
   return args.json === true
-    ? { json: listingJson(listing, args, known, health, at, unreadable), warnings: known }
-    : { text: listingText(listing, args), warnings: known }
+    ? { json: renderJson(resultTable, args, warnings, health, at, unreadable), warnings: warnings }
+    : { text: renderText(resultTable, args), warnings: warnings }
 }
 
-function listingText(listing: ResultTable, args: QueryParams['args']): string {
-  if (args.count === true) return `Count of matching ${listing.name} records: ${listing.count}\n`
-  if (listing.count === 0) return `No matching ${listing.name} records found\n`
-  return `Matching ${listing.name} records:\n${formatTable(listing.headers, listing.cells())}`
+function renderText(resultTable: ResultTable, args: QueryParams['args']): string {
+  if (args.count === true) return `Count of matching ${resultTable.name} records: ${resultTable.count}\n`
+  if (resultTable.count === 0) return `No matching ${resultTable.name} records found\n`
+  return `Matching ${resultTable.name} records:\n${formatTable(resultTable.headers, resultTable.cells())}`
 }
 
 /**
  * The notes, the age of a stale copy in seconds (null: no copy yet), and on which hosts the table cannot be
  * read, are there only where they say something.
  */
-function listingJson(
-  listing: ResultTable,
+function renderJson(
+  resultTable: ResultTable,
   args: QueryParams['args'],
-  known: readonly Warning[],
+  warnings: readonly Warning[],
   health: StoreHealth,
   at: number,
   unreadable: readonly UnreadableTable[],
 ): object {
   return {
-    ...warningsToJson(known),
-    ...(args.count === true ? { count: listing.count } : { [listing.name]: listing.records() }),
-    truncatedResult: listing.isTruncated === true,
+    ...warningsToJson(warnings),
+    ...(args.count === true ? { count: resultTable.count } : { [resultTable.name]: resultTable.records() }),
+    truncatedResult: resultTable.isTruncated === true,
     ...(isReplicaStale(health, at)
       ? { staleSeconds: health.markerTime > 0 ? (at - health.markerTime) / 1000 : null }
       : {}),
     ...(unreadable.length > 0
-      ? { unreadable: unreadable.map((one) => ({ hostname: one.hostname, ...toUnreadableJson(one) })) }
+      ? { unreadable: unreadable.map((entry) => ({ hostname: entry.hostname, ...toUnreadableJson(entry) })) }
       : {}),
   }
 }

@@ -4,10 +4,10 @@ import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.
 import { type JsonSchema, messageJsonSchema, timestampSchema } from './json-schema.ts'
 
 /** Notes before the rest is only counted. */
-const NAMED = 5
+const MAX_LISTED_WARNINGS = 5
 
 /** The limit that the host of an agent has reached, if the servers refused something of it just now. */
-function limitedNow({ limited }: AgentRecord, now: number): AgentRecord['limited'] {
+function getActiveQuota({ limited }: AgentRecord, now: number): AgentRecord['limited'] {
   return limited && now - limited.last < LIMIT_ACTIVE_MS ? limited : undefined
 }
 
@@ -17,26 +17,27 @@ export function buildQuotaWarnings(
   { late }: StoreHealth,
   now: number,
 ): Warning[] {
-  const all = agents.flatMap((agent) => {
-    const limited = limitedNow(agent, now)
+  const limitedHosts = agents.flatMap((agent) => {
+    const limited = getActiveQuota(agent, now)
     return limited ? [{ hostname: agent.hostname, ...limited }] : []
   })
-  const found: Warning[] = all
-    .slice(0, NAMED)
+  const result: Warning[] = limitedHosts
+    .slice(0, MAX_LISTED_WARNINGS)
     .map(({ hostname, limitation, since }) =>
       queryWarnings.create('limited', { hostname, seconds: (now - since) / 1000, why: limitation }),
     )
-  if (all.length > NAMED) found.push(queryWarnings.create('more-limited', { hosts: all.length - NAMED }))
+  if (limitedHosts.length > MAX_LISTED_WARNINGS)
+    result.push(queryWarnings.create('more-limited', { hosts: limitedHosts.length - MAX_LISTED_WARNINGS }))
   if (late && now - late.last < LIMIT_ACTIVE_MS)
-    found.push(
+    result.push(
       queryWarnings.create('hellos-late', { hellos: late.refused, seconds: (now - late.last) / 1000 }),
     )
-  return found
+  return result
 }
 
 /** As JSON has it: times in seconds since the epoch; null: no limit is reached. */
 export function toQuotaJson(agent: AgentRecord, now: number): Record<string, unknown> | null {
-  const limited = limitedNow(agent, now)
+  const limited = getActiveQuota(agent, now)
   if (!limited) return null
   const { limitation, since, last } = limited
   return {

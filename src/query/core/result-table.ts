@@ -36,80 +36,80 @@ export interface ResultTable {
  */
 export function buildResultTable(
   table: Table,
-  show: TableQuerySpec,
+  spec: TableQuerySpec,
   agents: readonly AgentRecord[],
   rows: readonly StoredRow[],
   health: StoreHealth,
   now: number,
 ): ResultTable {
-  const old = new Set(
+  const staleHosts = new Set(
     agents
       .filter((agent) => !isTableCurrent(agent, getTableTitle(table.name), health, now))
       .map(({ hostname }) => hostname),
   )
-  const ordered = () => {
+  const sortRows = () => {
     const byHost = Map.groupBy(rows, (stored) => stored.hostname)
-    return agents.flatMap((agent) => inNaturalOrder(table, byHost.get(agent.hostname) ?? []))
+    return agents.flatMap((agent) => sortByKey(table, byHost.get(agent.hostname) ?? []))
   }
-  const extra = extraColumns(table, show)
+  const extra = listDerivedColumns(table, spec)
   return {
     name: table.title ?? table.name,
     count: rows.length,
-    headers: show.columns.map(({ header }) => header),
+    headers: spec.columns.map(({ header }) => header),
     cells: () =>
-      ordered().map((stored) => {
-        const cells = show.columns.map((column) => renderCell(column, stored, now))
-        return old.has(stored.hostname) ? [...cells.slice(0, -1), `${cells.at(-1)} ?`] : cells
+      sortRows().map((stored) => {
+        const cells = spec.columns.map((column) => renderCell(column, stored, now))
+        return staleHosts.has(stored.hostname) ? [...cells.slice(0, -1), `${cells.at(-1)} ?`] : cells
       }),
     records: () =>
-      ordered().map((stored) => {
-        const record = recordOf(stored, extra, now)
-        return old.has(stored.hostname) ? { ...record, current: false } : record
+      sortRows().map((stored) => {
+        const record = toRowJson(stored, extra, now)
+        return staleHosts.has(stored.hostname) ? { ...record, current: false } : record
       }),
   }
 }
 
-function inNaturalOrder(table: Table, rows: readonly StoredRow[]): StoredRow[] {
+function sortByKey(table: Table, rows: readonly StoredRow[]): StoredRow[] {
   return rows
     .map((stored) => ({ stored, key: toNaturalSortKey(formatRowKey(table, stored.row)) }))
     .sort((a, b) => compareStrings(a.key, b.key))
     .map(({ stored }) => stored)
 }
 
-function recordOf(
+function toRowJson(
   stored: StoredRow,
   extra: readonly (readonly [string, Column])[],
   now: number,
 ): Record<string, unknown> {
-  const texts = extra.map(([name, column]) => [name, renderCell(column, stored, now)])
+  const extraCells = extra.map(([name, column]) => [name, renderCell(column, stored, now)])
   const seconds = stored.agentTime / 1000
-  return { hostname: stored.hostname, ...stored.row, ...Object.fromEntries(texts), lastChanged: seconds }
+  return { hostname: stored.hostname, ...stored.row, ...Object.fromEntries(extraCells), lastChanged: seconds }
 }
 
 /** The columns of a show, or of one of its views. */
-type View = Pick<TableQuerySpec, 'columns' | 'joins' | 'derived'>
+type ColumnSpec = Pick<TableQuerySpec, 'columns' | 'joins' | 'derived'>
 
-const completingFields = (show: View) => [
-  ...(show.joins ?? []).flatMap(({ fields }) => fields),
-  ...(show.derived?.fields ?? []),
+const listJoinedFields = (spec: ColumnSpec) => [
+  ...(spec.joins ?? []).flatMap(({ fields }) => fields),
+  ...(spec.derived?.fields ?? []),
 ]
 
 /** What a record has, as `recordOf` makes it. */
-export function buildResultSchema(table: Table, show: TableQuerySpec): ResultSchema {
-  const stored = [...completingFields(show), ...table.fields].map((field) => [field, fieldValueSchema])
-  const extra = extraColumns(table, show).map(([name]) => [name, stringSchema])
-  const inViews = Object.entries(show.views ?? {}).flatMap(([word, view]) => {
-    const names = [...completingFields(view), ...extraColumns(table, view).map(([name]) => name)]
+export function buildResultSchema(table: Table, spec: TableQuerySpec): ResultSchema {
+  const stored = [...listJoinedFields(spec), ...table.fields].map((field) => [field, fieldValueSchema])
+  const extra = listDerivedColumns(table, spec).map(([name]) => [name, stringSchema])
+  const viewFields = Object.entries(spec.views ?? {}).flatMap(([keyword, view]) => {
+    const names = [...listJoinedFields(view), ...listDerivedColumns(table, view).map(([name]) => name)]
     return names.map((name) => [
       name,
-      { ...fieldValueSchema, description: `present only with the ${word} option` },
+      { ...fieldValueSchema, description: `present only with the ${keyword} option` },
     ])
   })
   return {
     name: table.title ?? table.name,
     fields: {
       hostname: stringSchema,
-      ...Object.fromEntries(inViews),
+      ...Object.fromEntries(viewFields),
       ...Object.fromEntries(stored),
       ...Object.fromEntries(extra),
       lastChanged: timestampSchema,
@@ -134,15 +134,15 @@ export function renderCell(column: Column, stored: StoredRow, now: number): stri
  * Columns that are made of several fields, such as `Details`: in JSON too, as what is on the screen is in
  * JSON.
  */
-function extraColumns(table: Table, show: View): (readonly [string, Column])[] {
-  const fields = [...table.fields, ...completingFields(show)].map((field) => field.toLowerCase())
-  return show.columns
+function listDerivedColumns(table: Table, spec: ColumnSpec): (readonly [string, Column])[] {
+  const fields = [...table.fields, ...listJoinedFields(spec)].map((field) => field.toLowerCase())
+  return spec.columns
     .filter(({ header }) => header !== hostnameColumn.header && header !== lastChangedColumn.header)
-    .map((column) => [camelCase(column.header), column] as const)
+    .map((column) => [toCamelCase(column.header), column] as const)
     .filter(([name]) => !fields.includes(name.toLowerCase()))
 }
 
-function camelCase(head: string): string {
-  const [first = '', ...rest] = head.toLowerCase().replace('#', '').split(' ')
-  return first + rest.map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join('')
+function toCamelCase(header: string): string {
+  const [first = '', ...rest] = header.toLowerCase().replace('#', '').split(' ')
+  return first + rest.map((keyword) => keyword.charAt(0).toUpperCase() + keyword.slice(1)).join('')
 }

@@ -16,22 +16,22 @@ import type { AvailableRange, HistoryAccess, HistoryUsage, QueryParams } from '.
 /** The moment of `around <text-time>`, ms since the epoch; undefined: it is asked of now. */
 export function parseAroundTime({ args }: QueryParams, now: number): number | undefined {
   if (args.around !== true) return undefined
-  return timeOf(args['text-time'], now)
+  return requireTime(args['text-time'], now)
 }
 
 /** The earlier moment of `against <text-endtime>`, ms since the epoch. Throws Declined if it is none. */
 export function parseAgainstTime({ args }: QueryParams, at: number): number {
-  const then = timeOf(args['text-endtime'], at)
-  if (then < at) return then
+  const earlier = requireTime(args['text-endtime'], at)
+  if (earlier < at) return earlier
   throw new ApiError(
-    apiErrors.create('not-earlier', { time: formatIsoSeconds(then), at: formatIsoSeconds(at) }),
+    apiErrors.create('not-earlier', { time: formatIsoSeconds(earlier), at: formatIsoSeconds(at) }),
   )
 }
 
-function timeOf(word: unknown, now: number): number {
-  const time = parseTime(String(word), now)
+function requireTime(input: unknown, now: number): number {
+  const time = parseTime(String(input), now)
   if (time !== undefined) return time
-  throw new ApiError(apiErrors.create('no-time', { word: toPrintable(String(word)) }))
+  throw new ApiError(apiErrors.create('no-time', { word: toPrintable(String(input)) }))
 }
 
 /**
@@ -43,9 +43,9 @@ export function parseTimeRange(
   { args }: Pick<QueryParams, 'args'>,
   now: number,
 ): { from: number; to: number } | undefined {
-  const words = [args['text-time'], args['text-endtime']]
-  if (args.around === true || words.every((word) => word === undefined)) return undefined
-  const times = words.map((word) => timeOf(word, now))
+  const inputs = [args['text-time'], args['text-endtime']]
+  if (args.around === true || inputs.every((input) => input === undefined)) return undefined
+  const times = inputs.map((input) => requireTime(input, now))
   const [from, to] = [Math.min(...times), Math.max(...times)]
   if (from > now) throw new ApiError(apiErrors.create('times-to-come', { now: formatIsoSeconds(now) }))
   if (from === to) throw new ApiError(apiErrors.create('same-times'))
@@ -67,13 +67,13 @@ export class LocalHistory implements HistoryAccess {
   }
 
   openAt(at: number, now: number): StoreReader {
-    this.beginOf(at, now)
-    return new SnapshotReader(this.opened(), at, this.server)
+    this.requireCovered(at, now)
+    return new SnapshotReader(this.openFile(), at, this.server)
   }
 
   readUsage(now: number): HistoryUsage {
-    const begin = this.beginOf(now, now)
-    const file = this.opened()
+    const begin = this.requireCovered(now, now)
+    const file = this.openFile()
     const days = resolveLimits(file.readLimits())['past-days']
     return {
       file,
@@ -85,8 +85,8 @@ export class LocalHistory implements HistoryAccess {
   }
 
   openRange({ from, to }: HistoryRange, now: number): AvailableRange {
-    const begin = this.beginOf(to, now)
-    const file = this.opened()
+    const begin = this.requireCovered(to, now)
+    const file = this.openFile()
     const since = Math.max(from, begin)
     const gaps = file.readUnknownRanges().filter((gap) => gap.from < to && gap.until > since)
     return {
@@ -97,11 +97,11 @@ export class LocalHistory implements HistoryAccess {
       store: new SnapshotReader(file, to, this.server),
       hosts: file.listHostsBetween(since, to),
       warnings: [
-        ...(from < begin ? [queryWarnings.create('past-begins', { time: isoOf(begin) })] : []),
+        ...(from < begin ? [queryWarnings.create('past-begins', { time: toIsoString(begin) })] : []),
         ...gaps.map((gap) =>
           queryWarnings.create('changes-unknown', {
-            from: isoOf(gap.from),
-            until: isoOf(gap.until),
+            from: toIsoString(gap.from),
+            until: toIsoString(gap.until),
             why: gap.why,
           }),
         ),
@@ -110,12 +110,12 @@ export class LocalHistory implements HistoryAccess {
   }
 
   /** Since when there is a past; throws Declined if it has not this moment. */
-  private beginOf(at: number, now: number): number {
-    if (at > now) throw new ApiError(apiErrors.create('time-to-come', { time: isoOf(at) }))
-    const begin = this.opened().readStartTime()
+  private requireCovered(at: number, now: number): number {
+    if (at > now) throw new ApiError(apiErrors.create('time-to-come', { time: toIsoString(at) }))
+    const begin = this.openFile().readStartTime()
     if (begin !== undefined && at >= begin) return begin
-    const since = begin === undefined ? {} : { since: isoOf(begin) }
-    throw new ApiError(apiErrors.create('before-the-past', { time: isoOf(at), ...since }))
+    const since = begin === undefined ? {} : { since: toIsoString(begin) }
+    throw new ApiError(apiErrors.create('before-the-past', { time: toIsoString(at), ...since }))
   }
 
   /** What is damaged of it, as a text to compare; nothing while nobody has asked it. */
@@ -128,7 +128,7 @@ export class LocalHistory implements HistoryAccess {
     this.file = undefined
   }
 
-  private opened(): HistoryDb {
+  private openFile(): HistoryDb {
     const inode = statSync(this.path, { throwIfNoEntry: false })?.ino
     if (inode !== this.inode) this.close()
     if (inode === undefined) throw new ApiError(apiErrors.create('no-past'))
@@ -138,18 +138,18 @@ export class LocalHistory implements HistoryAccess {
       this.file ??= new HistoryDb(this.path, true)
     } catch (error) {
       this.close()
-      throw toFormatRefusal(error) ?? error
+      throw toFormatError(error) ?? error
     }
     this.inode = inode
     return this.file
   }
 }
 
-function toFormatRefusal(error: unknown): ApiError | undefined {
+function toFormatError(error: unknown): ApiError | undefined {
   if (!(error instanceof NewerFormatError || error instanceof OlderFormatError)) return undefined
   if (error.found === 0) return new ApiError(apiErrors.create('no-past'))
   const code = error instanceof NewerFormatError ? 'history-format-newer' : 'history-not-migrated'
   return new ApiError(apiErrors.create(code, { found: error.found, supported: FORMAT_VERSIONS.history }))
 }
 
-const isoOf = (ms: number) => new Date(ms).toISOString()
+const toIsoString = (ms: number) => new Date(ms).toISOString()

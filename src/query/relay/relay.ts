@@ -13,24 +13,24 @@ import { stripPeriod } from '../../text/format/punctuate.ts'
 import { parseProblem } from '../../text/parse/problem.ts'
 
 /** A server that has not taken the connection by then is passed over; milliseconds. */
-const CONNECT_MS = 1000
+const CONNECT_TIMEOUT_MS = 1000
 /**
  * How long it may take until some server begins its answer or says that it is at work on it, and what each
  * has at least; milliseconds.
  */
-const ANSWER_MS = 4500
-const EACH_MS = 2000
+const FIRST_RESPONSE_TIMEOUT_MS = 4500
+const MIN_SERVER_TIMEOUT_MS = 2000
 /** How long a server may work on an answer once it has said that it does, as `netq` has it; milliseconds. */
-const AT_WORK_MS = 58_000
+const PROCESSING_TIMEOUT_MS = 58_000
 /** An answer that stops coming is given up after this, in milliseconds. */
-const STALL_MS = 30_000
+const STALL_TIMEOUT_MS = 30_000
 /** The most that a server's reason for not answering may have, in bytes. */
-const REASON_BYTES = 16_000
+const MAX_ERROR_BODY_BYTES = 16_000
 
 /** A question that is on its way: to whom, as text, and until when (performance.now()). */
-interface Question {
+interface UpstreamRequest {
   readonly body: string
-  readonly until: number
+  readonly deadline: number
 }
 
 /**
@@ -39,90 +39,105 @@ interface Question {
  * certificate is not the known one, or that cannot answer (5xx) is passed over.
  */
 export class QueryRelay {
-  private readonly servers: () => readonly string[]
-  private readonly known: KnownServers
+  private readonly listServers: () => readonly string[]
+  private readonly knownServers: KnownServers
   private readonly log: Log
   private readonly https: PinnedHttpsClient
   /** Who answered last. */
-  private first: string | undefined
+  private preferredServer: string | undefined
 
   /**
    * @param servers those of now, at least one
    * @param vrf the VRF in which they are; the default one if left out
    */
-  constructor(servers: () => readonly string[], known: KnownServers, log: Log, vrf?: string) {
-    this.https = new PinnedHttpsClient({ vrf, connectMs: CONNECT_MS, maxKeepAliveSockets: 0 })
-    this.servers = servers
-    this.known = known
+  constructor(servers: () => readonly string[], knownServers: KnownServers, log: Log, vrf?: string) {
+    this.https = new PinnedHttpsClient({ vrf, connectMs: CONNECT_TIMEOUT_MS, maxKeepAliveSockets: 0 })
+    this.listServers = servers
+    this.knownServers = knownServers
     this.log = log
   }
 
-  async show(asked: ShowRequest): Promise<HttpReply> {
-    const [body, until] = [JSON.stringify(addLegacyFields(asked)), performance.now() + ANSWER_MS]
+  async show(request: ShowRequest): Promise<HttpReply> {
+    const [body, deadline] = [
+      JSON.stringify(addLegacyFields(request)),
+      performance.now() + FIRST_RESPONSE_TIMEOUT_MS,
+    ]
     const failures: string[] = []
-    const servers = this.servers()
-    const inTurn = [...servers].sort((a, b) => Number(b === this.first) - Number(a === this.first))
-    for (const server of inTurn) {
+    const servers = this.listServers()
+    const orderedServers = [...servers].sort(
+      (a, b) => Number(b === this.preferredServer) - Number(a === this.preferredServer),
+    )
+    for (const server of orderedServers) {
       try {
-        const reply = await this.ask(server, { body, until: Math.max(until, performance.now() + EACH_MS) })
-        this.first = server
+        const reply = await this.queryServer(server, {
+          body,
+          deadline: Math.max(deadline, performance.now() + MIN_SERVER_TIMEOUT_MS),
+        })
+        this.preferredServer = server
         if (failures.length === 0) return reply
-        const said = reply.warningText === undefined ? [] : [reply.warningText]
+        const upstreamWarnings = reply.warningText === undefined ? [] : [reply.warningText]
         return {
           ...reply,
-          warningText: [...failures, `Showing the result from ${server}.`, ...said].join('\n'),
+          warningText: [...failures, `Showing the result from ${server}.`, ...upstreamWarnings].join('\n'),
         }
       } catch (error) {
-        const why = errorMessage(error)
-        this.log.warning(`query to ${server} failed: ${why}`)
-        failures.push(`Query to ${server} failed: ${why}.`)
+        const reason = errorMessage(error)
+        this.log.warning(`query to ${server} failed: ${reason}`)
+        failures.push(`Query to ${server} failed: ${reason}.`)
       }
     }
-    const why = ['No telemetry server could run the query:', ...failures.map((line) => `  ${line}`)].join(
+    const reason = ['No telemetry server could run the query:', ...failures.map((line) => `  ${line}`)].join(
       '\n',
     )
-    return toProblemReply(createProblem(503, 'unanswered', why))
+    return toProblemReply(createProblem(503, 'unanswered', reason))
   }
 
-  private async ask(server: string, question: Question): Promise<HttpReply> {
-    const response = await this.responseOf(server, question)
+  private async queryServer(server: string, request: UpstreamRequest): Promise<HttpReply> {
+    const response = await this.sendRequest(server, request)
     const { statusCode: status = 500, headers } = response
-    const [note, exit] = [headers[WARNING_HEADER], headers[EXIT_HEADER]]
-    const more = {
-      ...(typeof note === 'string' ? { warningText: decodeURIComponent(note) } : {}),
-      ...(typeof exit === 'string' && /^[0-3]$/.test(exit) ? { exitStatus: Number(exit) } : {}),
+    const [warningHeader, exitHeader] = [headers[WARNING_HEADER], headers[EXIT_HEADER]]
+    const extra = {
+      ...(typeof warningHeader === 'string' ? { warningText: decodeURIComponent(warningHeader) } : {}),
+      ...(typeof exitHeader === 'string' && /^[0-3]$/.test(exitHeader)
+        ? { exitStatus: Number(exitHeader) }
+        : {}),
     }
     if (status < 400)
-      return { ...more, status, type: headers['content-type'] ?? 'text/plain', body: response }
-    const { code, facts, sentence } = parseProblem((await readBodyText(response, REASON_BYTES)) ?? '')
-    const why = sentence || `status ${status}`
-    if (status >= 500) throw new Error(stripPeriod(why))
-    return toProblemReply(createProblem(status, code, why, facts), more)
+      return { ...extra, status, type: headers['content-type'] ?? 'text/plain', body: response }
+    const { code, facts, sentence } = parseProblem((await readBodyText(response, MAX_ERROR_BODY_BYTES)) ?? '')
+    const reason = sentence || `status ${status}`
+    if (status >= 500) throw new Error(stripPeriod(reason))
+    return toProblemReply(createProblem(status, code, reason, facts), extra)
   }
 
-  private async responseOf(server: string, { body, until }: Question): Promise<IncomingMessage> {
+  private async sendRequest(server: string, { body, deadline }: UpstreamRequest): Promise<IncomingMessage> {
     let timer: NodeJS.Timeout | undefined
-    const within = (ms: number, what: string) => {
+    const setDeadline = (ms: number, message: string) => {
       clearTimeout(timer)
-      timer = setTimeout(() => abort(new Error(what)), ms)
+      timer = setTimeout(() => abort(new Error(message)), ms)
     }
     const { response, abort } = this.https.request({
       host: server,
       port: SHOW_PORT,
       path: '/v1/show',
       body,
-      verifyCertificate: (own, socket) =>
-        this.known.verifyOrPin(server, getPeerIssuerFingerprint(socket, HTTPS_CERT_SUBJECT) ?? own, own),
-      onConnected: () => within(Math.max(0, until - performance.now()), 'timed out waiting for a response'),
-      onProcessing: () => within(AT_WORK_MS, 'timed out waiting for the query to finish'),
+      verifyCertificate: (fingerprint, socket) =>
+        this.knownServers.verifyOrPin(
+          server,
+          getPeerIssuerFingerprint(socket, HTTPS_CERT_SUBJECT) ?? fingerprint,
+          fingerprint,
+        ),
+      onConnected: () =>
+        setDeadline(Math.max(0, deadline - performance.now()), 'timed out waiting for a response'),
+      onProcessing: () => setDeadline(PROCESSING_TIMEOUT_MS, 'timed out waiting for the query to finish'),
     })
     try {
-      const head = await response
-      head.setTimeout(STALL_MS, () => abort(new Error('the response stalled')))
-      return head
+      const incoming = await response
+      incoming.setTimeout(STALL_TIMEOUT_MS, () => abort(new Error('the response stalled')))
+      return incoming
     } catch (error) {
-      const refused = (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'
-      throw refused ? new Error('netqd is not running on that server') : error
+      const isRefused = (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'
+      throw isRefused ? new Error('netqd is not running on that server') : error
     } finally {
       clearTimeout(timer)
     }

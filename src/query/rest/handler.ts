@@ -17,14 +17,14 @@ import { getRestRoutes, parseRestParams, REST_PATH_PREFIX } from './routes.ts'
 import type { WatchManager } from './watch.ts'
 
 /** Questions of one token: at once, and then a second. The answers are made one after the other anyway. */
-const BURST = 100
-const PER_SECOND = 20
+const TOKEN_BURST = 100
+const TOKEN_REQUESTS_PER_SECOND = 20
 /**
  * Answers made at a time, questions that wait for that, and questions of one token until they are answered.
  */
-const QUESTIONS = { maxRunning: 4, maxWaiting: 60, maxPerClient: 32 }
+const QUEUE_LIMITS = { maxRunning: 4, maxWaiting: 60, maxPerClient: 32 }
 /** How often it is logged that somebody has no token that is known, in milliseconds. */
-const REFUSED_EVERY_MS = 60_000
+const AUTH_FAILURE_LOG_INTERVAL_MS = 60_000
 
 export interface RestDeps {
   /** What it rejects with is answered as 503, with its message as the sentence. */
@@ -42,18 +42,18 @@ export interface RestDeps {
  * The REST API: `GET /api/v1/<question>?<parameter>=...` has the answer of the command with `json`
  * (docs/rest.md).
  */
-export function createRestListener(parts: RestDeps): RequestListener {
-  const door = new Door(parts)
-  return (call, response) => {
-    door.respond(call, response).catch((error: unknown) => {
+export function createRestListener(deps: RestDeps): RequestListener {
+  const handler = new RestHandler(deps)
+  return (incoming, response) => {
+    handler.respond(incoming, response).catch((error: unknown) => {
       // Whoever asked has hung up.
-      parts.log.debug(errorMessage(error))
+      deps.log.debug(errorMessage(error))
       response.destroy()
     })
   }
 }
 
-class Refused extends Error {
+class RestError extends Error {
   readonly reply: HttpReply
 
   constructor(status: number, code: string, detail: string, headers: Record<string, string> = {}) {
@@ -62,115 +62,118 @@ class Refused extends Error {
   }
 }
 
-class Door {
-  private readonly parts: RestDeps
-  private readonly gates = new QueryQueues(QUESTIONS)
-  private readonly rate = new TokenBucket(BURST, PER_SECOND)
-  private refused = Number.NEGATIVE_INFINITY
+class RestHandler {
+  private readonly deps: RestDeps
+  private readonly queues = new QueryQueues(QUEUE_LIMITS)
+  private readonly tokenRate = new TokenBucket(TOKEN_BURST, TOKEN_REQUESTS_PER_SECOND)
+  private lastAuthFailureLogAt = Number.NEGATIVE_INFINITY
   /** Asked for without a token: it is made once. */
-  private document: HttpReply | undefined
+  private openApiReply: HttpReply | undefined
 
-  constructor(parts: RestDeps) {
-    this.parts = parts
+  constructor(deps: RestDeps) {
+    this.deps = deps
   }
 
   /** Rejects if the answer cannot be sent to its end. */
-  async respond(call: IncomingMessage, response: ServerResponse): Promise<void> {
+  async respond(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     try {
-      await this.answer(call, response)
+      await this.route(incoming, response)
     } catch (error) {
       if (response.headersSent) throw error
-      await sendReply(response, notKept(this.refusalOf(error)))
+      await sendReply(response, withNoStore(this.toReply(error)))
     }
   }
 
-  private refusalOf(error: unknown): HttpReply {
-    if (error instanceof Refused) return error.reply
+  private toReply(error: unknown): HttpReply {
+    if (error instanceof RestError) return error.reply
     if (error instanceof InvalidParametersError)
       return toProblemReply(createProblem(400, 'bad-parameter', error.message))
-    return toErrorReply(error, this.parts.log)
+    return toErrorReply(error, this.deps.log)
   }
 
-  private async answer(call: IncomingMessage, response: ServerResponse): Promise<void> {
-    if (call.method !== 'GET')
-      throw new Refused(405, 'only-get', 'The REST API is read-only and accepts only GET.', {
+  private async route(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (incoming.method !== 'GET')
+      throw new RestError(405, 'only-get', 'The REST API is read-only and accepts only GET.', {
         allow: 'GET',
       })
-    if (call.headers['transfer-encoding'] !== undefined || Number(call.headers['content-length'] ?? 0) > 0)
-      throw new Refused(413, 'no-body', 'REST API requests must not have a body.', { connection: 'close' })
-    const url = URL.canParse(call.url ?? '', HERE) ? new URL(call.url ?? '', HERE) : undefined
+    if (
+      incoming.headers['transfer-encoding'] !== undefined ||
+      Number(incoming.headers['content-length'] ?? 0) > 0
+    )
+      throw new RestError(413, 'no-body', 'REST API requests must not have a body.', { connection: 'close' })
+    const url = URL.canParse(incoming.url ?? '', BASE_URL) ? new URL(incoming.url ?? '', BASE_URL) : undefined
     if (url?.pathname === `${REST_PATH_PREFIX}openapi.json`) {
-      this.document ??= json(buildOpenApiDocument())
-      return this.parts.responseBudget.send(response, this.document)
+      this.openApiReply ??= toJsonReply(buildOpenApiDocument())
+      return this.deps.responseBudget.send(response, this.openApiReply)
     }
-    const { name, token } = await this.allowed(call)
-    if (!this.rate.tryTake(name, performance.now()))
-      throw new Refused(
+    const { name, token } = await this.authenticate(incoming)
+    if (!this.tokenRate.tryTake(name, performance.now()))
+      throw new RestError(
         429,
         'too-many',
-        `Rate limit exceeded: at most ${PER_SECOND} requests per second per token.`,
+        `Rate limit exceeded: at most ${TOKEN_REQUESTS_PER_SECOND} requests per second per token.`,
         { 'retry-after': '1' },
       )
-    const followed = url?.pathname === `${REST_PATH_PREFIX}${STREAM_ROUTE}` ? this.parts.watches : undefined
-    const request = requestOf(url, followed !== undefined)
-    const ask = () => this.parts.show(request)
-    const make = async () => {
+    const watches = url?.pathname === `${REST_PATH_PREFIX}${STREAM_ROUTE}` ? this.deps.watches : undefined
+    const request = parseRequest(url, watches !== undefined)
+    const runQuery = () => this.deps.show(request)
+    const execute = async () => {
       // Whoever asked has hung up meanwhile.
-      if (call.socket.destroyed) return json({})
-      return notKept(await ask())
+      if (incoming.socket.destroyed) return toJsonReply({})
+      return withNoStore(await runQuery())
     }
-    return this.gates.of(request).run(name, make, async (reply) => {
-      if (!followed || reply.status !== 200) return this.parts.responseBudget.send(response, reply)
-      const isAllowed = async () => (await this.parts.token(token, call.socket)) !== undefined
-      followed.start({ clientId: name, response, runQuery: ask, isAllowed }, reply)
+    return this.queues.of(request).run(name, execute, async (reply) => {
+      if (!watches || reply.status !== 200) return this.deps.responseBudget.send(response, reply)
+      const isAllowed = async () => (await this.deps.token(token, incoming.socket)) !== undefined
+      watches.start({ clientId: name, response, runQuery: runQuery, isAllowed }, reply)
     })
   }
 
-  private async allowed(call: IncomingMessage): Promise<{ name: string; token: string }> {
-    const [, text] = /^Bearer +(\S+) *$/i.exec(call.headers.authorization ?? '') ?? []
+  private async authenticate(incoming: IncomingMessage): Promise<{ name: string; token: string }> {
+    const [, text] = /^Bearer +(\S+) *$/i.exec(incoming.headers.authorization ?? '') ?? []
     if (text === undefined) {
-      const how = 'An API token is required. To create one, run: netq config ts add api-token <name>'
-      throw new Refused(401, 'no-token', how, { 'www-authenticate': 'Bearer realm="netq"' })
+      const detail = 'An API token is required. To create one, run: netq config ts add api-token <name>'
+      throw new RestError(401, 'no-token', detail, { 'www-authenticate': 'Bearer realm="netq"' })
     }
-    const known = await this.parts.token(text, call.socket)
-    if (known) return { name: known.name, token: text }
+    const apiToken = await this.deps.token(text, incoming.socket)
+    if (apiToken) return { name: apiToken.name, token: text }
     const now = performance.now()
-    if (now - this.refused > REFUSED_EVERY_MS) {
-      this.refused = now
-      const address = call.socket.remoteAddress
-      this.parts.log.warning(`rejected a REST API request from ${address}: unknown API token`)
+    if (now - this.lastAuthFailureLogAt > AUTH_FAILURE_LOG_INTERVAL_MS) {
+      this.lastAuthFailureLogAt = now
+      const address = incoming.socket.remoteAddress
+      this.deps.log.warning(`rejected a REST API request from ${address}: unknown API token`)
     }
     const headers = { 'www-authenticate': 'Bearer realm="netq", error="invalid_token"' }
-    throw new Refused(401, 'unknown-token', 'Unknown API token. It may have been deleted.', headers)
+    throw new RestError(401, 'unknown-token', 'Unknown API token. It may have been deleted.', headers)
   }
 }
 
-const HERE = 'https://netq'
+const BASE_URL = 'https://netq'
 
 /** What is asked for: by its path, or as a parameter where the answer is to be followed. Throws why not. */
-function requestOf(url: URL | undefined, isFollowed: boolean): ShowRequest {
+function parseRequest(url: URL | undefined, isWatch: boolean): ShowRequest {
   const query = new URLSearchParams(url?.searchParams)
   const path = url?.pathname.startsWith(REST_PATH_PREFIX) ? url.pathname.slice(REST_PATH_PREFIX.length) : ''
-  const command = getRestRoutes().get(isFollowed ? (query.get('question') ?? '') : path)
-  if (!command)
-    throw new Refused(
+  const route = getRestRoutes().get(isWatch ? (query.get('question') ?? '') : path)
+  if (!route)
+    throw new RestError(
       404,
       'unknown-question',
       `Unknown query. See ${REST_PATH_PREFIX}openapi.json for the available queries.`,
     )
-  if (isFollowed) query.delete('question')
-  const request = { question: command.line.name, ...parseRestParams(command, query) }
-  if (isFollowed && !['now', 'compared'].includes(classifyQuery(request)))
+  if (isWatch) query.delete('question')
+  const request = { question: route.line.name, ...parseRestParams(route, query) }
+  if (isWatch && !['now', 'compared'].includes(classifyQuery(request)))
     throw new ApiError(apiErrors.create('only-now'))
   return request
 }
 
 /** What changes from one second to the next is in no cache. */
-const notKept = (reply: HttpReply): HttpReply => ({
+const withNoStore = (reply: HttpReply): HttpReply => ({
   ...reply,
   headers: { 'cache-control': 'no-store', ...reply.headers },
 })
 
-function json(value: object): HttpReply {
+function toJsonReply(value: object): HttpReply {
   return { status: 200, type: 'application/json', body: `${toSafeJson(value, 2)}\n` }
 }

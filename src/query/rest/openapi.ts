@@ -15,7 +15,7 @@ import {
 import { getRestRoutes, REST_PATH_PREFIX, type RestRoute } from './routes.ts'
 
 /** What is the same of every question, by its status. */
-const PROBLEMS = {
+const PROBLEM_DESCRIPTIONS = {
   400: 'The request is invalid. See `detail` for the reason.',
   401: 'The API token is missing or unknown. It may have been deleted.',
   404: 'Unknown query.',
@@ -24,13 +24,16 @@ const PROBLEMS = {
   503: 'The server is overloaded or a dependency is unavailable. See `detail` for the reason.',
 } as const
 
-const problems = Object.fromEntries(
-  Object.keys(PROBLEMS).map((status) => [status, { $ref: `#/components/responses/Problem${status}` }]),
+const problemResponseRefs = Object.fromEntries(
+  Object.keys(PROBLEM_DESCRIPTIONS).map((status) => [
+    status,
+    { $ref: `#/components/responses/Problem${status}` },
+  ]),
 )
 
 /** The OpenAPI 3.1 document of the REST API. */
 export function buildOpenApiDocument(): object {
-  const commands = [...getRestRoutes().values()]
+  const routes = [...getRestRoutes().values()]
   return {
     openapi: '3.1.0',
     info: {
@@ -44,9 +47,9 @@ export function buildOpenApiDocument(): object {
     security: [{ token: [] }],
     paths: {
       ...Object.fromEntries(
-        commands.map((command) => [REST_PATH_PREFIX + command.line.name, { get: operation(command) }]),
+        routes.map((route) => [REST_PATH_PREFIX + route.line.name, { get: buildOperation(route) }]),
       ),
-      [REST_PATH_PREFIX + STREAM_ROUTE]: { get: stream(commands.map(({ line }) => line.name)) },
+      [REST_PATH_PREFIX + STREAM_ROUTE]: { get: buildStreamOperation(routes.map(({ line }) => line.name)) },
     },
     components: {
       securitySchemes: {
@@ -56,11 +59,11 @@ export function buildOpenApiDocument(): object {
           description: 'To create a token, run on a telemetry server: netq config ts add api-token <name>',
         },
       },
-      schemas: { Note: messageJsonSchema, Problem: problem, Unreadable: unreadable },
+      schemas: { Note: messageJsonSchema, Problem: problemComponent, Unreadable: unreadableComponent },
       responses: Object.fromEntries(
-        Object.entries(PROBLEMS).map(([status, description]) => [
+        Object.entries(PROBLEM_DESCRIPTIONS).map(([status, description]) => [
           `Problem${status}`,
-          problemResponse(description),
+          buildProblemResponse(description),
         ]),
       ),
     },
@@ -70,7 +73,7 @@ export function buildOpenApiDocument(): object {
 /** Where answers are followed. */
 export const STREAM_ROUTE = 'stream'
 
-function stream(names: readonly string[]): object {
+function buildStreamOperation(names: readonly string[]): object {
   return {
     operationId: STREAM_ROUTE,
     summary: 'Watch a query: the initial result, then each change',
@@ -79,33 +82,33 @@ function stream(names: readonly string[]): object {
     parameters: [{ name: 'question', in: 'query', required: true, schema: { ...stringSchema, enum: names } }],
     responses: {
       200: { description: 'The event stream.', content: { 'text/event-stream': { schema: stringSchema } } },
-      ...problems,
+      ...problemResponseRefs,
     },
   }
 }
 
-function operation({ line, records, parameters }: RestRoute): object {
+function buildOperation({ line, records, parameters }: RestRoute): object {
   return {
     operationId: line.name,
     summary: line.summary,
     description: `\`netq [<hostname>] ${line.usage}\``,
-    parameters: parameters.all.map(parameterOf),
+    parameters: parameters.all.map(buildParameter),
     responses: {
       200: {
         description: 'The query result.',
-        content: { 'application/json': { schema: answerSchema(records) } },
+        content: { 'application/json': { schema: buildResponseSchema(records) } },
       },
-      ...problems,
+      ...problemResponseRefs,
     },
   }
 }
 
-function parameterOf(parameter: UsageParameter): object {
+function buildParameter(parameter: UsageParameter): object {
   const { name, required, description } = parameter
-  return { name, in: 'query', required, description: description, schema: schemaOf(parameter) }
+  return { name, in: 'query', required, description: description, schema: buildParameterSchema(parameter) }
 }
 
-function schemaOf({ values, choices }: UsageParameter): JsonSchema {
+function buildParameterSchema({ values, choices }: UsageParameter): JsonSchema {
   if (choices.length > 0 && values.length === 0) return { ...stringSchema, enum: choices }
   if (values.length === 0) return { ...booleanSchema, default: false }
   const range = parseRangeName(values[0]!)
@@ -114,7 +117,7 @@ function schemaOf({ values, choices }: UsageParameter): JsonSchema {
     : { ...stringSchema, minLength: 1 }
 }
 
-function answerSchema({ name, fields, extraFields = {} }: ResultSchema): JsonSchema {
+function buildResponseSchema({ name, fields, extraFields = {} }: ResultSchema): JsonSchema {
   return {
     type: 'object',
     properties: {
@@ -138,13 +141,13 @@ function answerSchema({ name, fields, extraFields = {} }: ResultSchema): JsonSch
   }
 }
 
-const unreadable: JsonSchema = {
+const unreadableComponent: JsonSchema = {
   description: 'A table that the agent on a host cannot collect. Its rows are stale.',
   ...unreadableTableSchema,
   properties: { hostname: stringSchema, ...(unreadableTableSchema.properties as object) },
 }
 
-const problem: JsonSchema = {
+const problemComponent: JsonSchema = {
   description: 'Problem details (RFC 9457)',
   type: 'object',
   properties: {
@@ -158,7 +161,7 @@ const problem: JsonSchema = {
   required: ['type', 'title', 'status', 'code', 'detail'],
 }
 
-function problemResponse(description: string): object {
+function buildProblemResponse(description: string): object {
   return {
     description,
     content: { [PROBLEM_CONTENT_TYPE]: { schema: { $ref: '#/components/schemas/Problem' } } },

@@ -13,11 +13,11 @@ export interface RestRoute {
   readonly parameters: UsageParameters
 }
 
-let all: ReadonlyMap<string, RestRoute> | undefined
+let cachedRoutes: ReadonlyMap<string, RestRoute> | undefined
 
 /** Every question that is a command, by its name. Made when it is first asked for: nodes have no REST API. */
 export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
-  all ??= new Map(
+  cachedRoutes ??= new Map(
     [...queryHandlers.values()].flatMap(({ name, command }) =>
       command
         ? [
@@ -29,17 +29,17 @@ export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
         : [],
     ),
   )
-  return all
+  return cachedRoutes
 }
 
 /** What the parameters of an address ask for. Throws BadParameters. */
 export function parseRestParams({ parameters }: RestRoute, query: URLSearchParams): QueryParams {
-  const given = new Map<string, string>()
+  const values = new Map<string, string>()
   for (const [name, text] of query) {
-    if (given.has(name))
+    if (values.has(name))
       throw new InvalidParametersError(`The parameter ${JSON.stringify(name)} was given more than once.`)
-    given.set(name, text)
+    values.set(name, text)
   }
-  const { hostname, ...args } = parameters.toArguments(given)
+  const { hostname, ...args } = parameters.toArguments(values)
   return { args, inOneLine: true, ...(typeof hostname === 'string' ? { hostname } : {}) }
 }

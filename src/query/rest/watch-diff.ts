@@ -1,35 +1,37 @@
 import { toSafeJson } from '../../text/format/safe-json.ts'
 
-type Answered = Readonly<Record<string, unknown>>
+type JsonResult = Readonly<Record<string, unknown>>
 
 /**
  * What became of an answer in JSON, by its members: of a list what is gone from it and what is new, of all
  * else how it is now (null: it is not there any more). A record that changed is gone as it was, and new.
  */
-export function diffResults(before: Answered, after: Answered): Answered {
+export function diffResults(before: JsonResult, after: JsonResult): JsonResult {
   const names = new Set([...Object.keys(before), ...Object.keys(after)])
   return Object.fromEntries(
     [...names].flatMap((name) => {
-      const [was, is] = [before[name], after[name]]
-      if (toSafeJson(was ?? null) === toSafeJson(is ?? null)) return []
-      if (!Array.isArray(was ?? []) || !Array.isArray(is ?? [])) return [[name, is ?? null]]
-      const [old, now] = [textsOf(was), textsOf(is)]
-      return [[name, { gone: beyond(old, now), new: beyond(now, old) }]]
+      const [oldValue, newValue] = [before[name], after[name]]
+      if (toSafeJson(oldValue ?? null) === toSafeJson(newValue ?? null)) return []
+      if (!Array.isArray(oldValue ?? []) || !Array.isArray(newValue ?? [])) return [[name, newValue ?? null]]
+      const [oldItems, newItems] = [serializeItems(oldValue), serializeItems(newValue)]
+      return [
+        [name, { gone: subtractMultiset(oldItems, newItems), new: subtractMultiset(newItems, oldItems) }],
+      ]
     }),
   )
 }
 
-const textsOf = (list: unknown) => ((list ?? []) as unknown[]).map((one) => toSafeJson(one))
+const serializeItems = (list: unknown) => ((list ?? []) as unknown[]).map((item) => toSafeJson(item))
 
 /** Those of a list that another has not, or not as often. */
-function beyond(all: readonly string[], others: readonly string[]): unknown[] {
-  const left = new Map<string, number>()
-  for (const one of others) left.set(one, (left.get(one) ?? 0) + 1)
-  return all
-    .filter((one) => {
-      const more = left.get(one) ?? 0
-      left.set(one, more - 1)
-      return more <= 0
+function subtractMultiset(items: readonly string[], others: readonly string[]): unknown[] {
+  const remaining = new Map<string, number>()
+  for (const item of others) remaining.set(item, (remaining.get(item) ?? 0) + 1)
+  return items
+    .filter((item) => {
+      const count = remaining.get(item) ?? 0
+      remaining.set(item, count - 1)
+      return count <= 0
     })
-    .map((one) => JSON.parse(one))
+    .map((item) => JSON.parse(item))
 }

@@ -9,18 +9,18 @@ import { toSafeJson } from '../../text/format/safe-json.ts'
 import { diffResults } from './watch-diff.ts'
 
 /** Answers that are followed at a time: by all, and by one. */
-const MOST = { all: 16, each: 4 }
+const MAX_WATCHES = { all: 16, each: 4 }
 /** After how many seconds somebody for whom there is no room may try again. */
-const AGAIN_S = 60
+const RETRY_AFTER_SECONDS = 60
 /** Letters of an answer that is followed: the last one is kept for each. */
-const LONGEST = 4 * 2 ** 20
+const MAX_RESULT_CHARS = 4 * 2 ** 20
 /**
  * From one look at all of them to the next, in milliseconds; and how many times as long as the look took. So
  * all together take a fifth of the time at most.
  */
-const [PAUSE_MS, REST] = [1000, 4]
+const [MIN_POLL_INTERVAL_MS, IDLE_TO_WORK_RATIO] = [1000, 4]
 /** Where nothing changes, that is told: a connection on which nothing comes is closed, here after 60 s. */
-const SILENT_MS = 15_000
+const KEEPALIVE_INTERVAL_MS = 15_000
 
 export interface WatchRequest {
   readonly clientId: string
@@ -31,13 +31,13 @@ export interface WatchRequest {
   isAllowed(): Promise<boolean>
 }
 
-interface Following extends WatchRequest {
+interface ActiveWatch extends WatchRequest {
   /** The last answer that was told. */
   body: string
   /** Why there is no newer one, as it was told. */
   problem?: string | undefined
   /** When something was told last; performance.now() */
-  told: number
+  lastSentAt: number
 }
 
 /**
@@ -46,68 +46,78 @@ interface Following extends WatchRequest {
  * kept for anybody.
  */
 export class WatchManager {
-  private readonly all = new Set<Following>()
-  private isLooking = false
+  private readonly watches = new Set<ActiveWatch>()
+  private isPolling = false
 
   /** Throws TooMany or Declined. @param reply the first answer */
-  start(follower: WatchRequest, { body }: HttpReply): void {
-    const { clientId, response } = follower
-    if (typeof body !== 'string' || body.length > LONGEST)
+  start(request: WatchRequest, { body }: HttpReply): void {
+    const { clientId, response } = request
+    if (typeof body !== 'string' || body.length > MAX_RESULT_CHARS)
       throw new ApiError(apiErrors.create('long-to-follow'))
-    const its = [...this.all].filter((one) => one.clientId === clientId).length
-    if (its >= MOST.each)
-      throw new OverloadedError(`This token already has the maximum of ${its} open streams.`, AGAIN_S)
-    if (this.all.size >= MOST.all)
-      throw new OverloadedError(`This server already has the maximum of ${MOST.all} open streams.`, AGAIN_S)
-    const one: Following = { ...follower, body, told: 0 }
-    this.all.add(one)
-    response.on('close', () => this.all.delete(one))
+    const clientWatchCount = [...this.watches].filter((watch) => watch.clientId === clientId).length
+    if (clientWatchCount >= MAX_WATCHES.each)
+      throw new OverloadedError(
+        `This token already has the maximum of ${clientWatchCount} open streams.`,
+        RETRY_AFTER_SECONDS,
+      )
+    if (this.watches.size >= MAX_WATCHES.all)
+      throw new OverloadedError(
+        `This server already has the maximum of ${MAX_WATCHES.all} open streams.`,
+        RETRY_AFTER_SECONDS,
+      )
+    const watch: ActiveWatch = { ...request, body, lastSentAt: 0 }
+    this.watches.add(watch)
+    response.on('close', () => this.watches.delete(watch))
     response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' })
-    tell(one, 'answer', JSON.parse(body))
-    if (!this.isLooking) void this.look()
+    sendEvent(watch, 'answer', JSON.parse(body))
+    if (!this.isPolling) void this.pollLoop()
   }
 
-  private async look(): Promise<void> {
-    this.isLooking = true
-    while (this.all.size > 0) {
-      const begun = performance.now()
+  private async pollLoop(): Promise<void> {
+    this.isPolling = true
+    while (this.watches.size > 0) {
+      const startedAt = performance.now()
       // One about which something is wrong ends, and no other.
-      for (const one of this.all) await news(one).catch(() => one.response.destroy())
-      await pause(Math.max(PAUSE_MS, REST * (performance.now() - begun)), undefined, { ref: false })
+      for (const watch of this.watches) await pollWatch(watch).catch(() => watch.response.destroy())
+      await pause(
+        Math.max(MIN_POLL_INTERVAL_MS, IDLE_TO_WORK_RATIO * (performance.now() - startedAt)),
+        undefined,
+        { ref: false },
+      )
     }
-    this.isLooking = false
+    this.isPolling = false
   }
 }
 
-async function news(one: Following): Promise<void> {
-  const { response } = one
+async function pollWatch(watch: ActiveWatch): Promise<void> {
+  const { response } = watch
   // One that does not read at all is closed like any other connection.
   if (response.writableNeedDrain) return
-  const reply = await askedAgain(one)
+  const reply = await rerunQuery(watch)
   if (response.destroyed) return
   if (!reply) response.end()
   else if (reply.status !== 200) {
     const problem = String(reply.body)
-    if (problem !== one.problem) tell(one, 'problem', JSON.parse(problem))
-    one.problem = problem
-  } else if (one.problem !== undefined || reply.body !== one.body) {
+    if (problem !== watch.problem) sendEvent(watch, 'problem', JSON.parse(problem))
+    watch.problem = problem
+  } else if (watch.problem !== undefined || reply.body !== watch.body) {
     const body = String(reply.body)
-    tell(one, 'change', diffResults(JSON.parse(one.body), JSON.parse(body)))
-    Object.assign(one, { body, problem: undefined })
-  } else if (performance.now() - one.told > SILENT_MS) tell(one)
+    sendEvent(watch, 'change', diffResults(JSON.parse(watch.body), JSON.parse(body)))
+    Object.assign(watch, { body, problem: undefined })
+  } else if (performance.now() - watch.lastSentAt > KEEPALIVE_INTERVAL_MS) sendEvent(watch)
 }
 
 /** Undefined: it may not be told any more. */
-async function askedAgain(one: Following): Promise<HttpReply | undefined> {
+async function rerunQuery(watch: ActiveWatch): Promise<HttpReply | undefined> {
   try {
-    return (await one.isAllowed()) ? await one.runQuery() : undefined
+    return (await watch.isAllowed()) ? await watch.runQuery() : undefined
   } catch (error) {
     return toProblemReply(createProblem(503, 'unavailable', errorMessage(error)))
   }
 }
 
 /** Without an event it is a comment, which nobody is told of. */
-function tell(one: Following, event?: 'answer' | 'change' | 'problem', data?: object): void {
-  one.response.write(event ? `event: ${event}\ndata: ${toSafeJson(data)}\n\n` : ':\n\n')
-  one.told = performance.now()
+function sendEvent(watch: ActiveWatch, event?: 'answer' | 'change' | 'problem', data?: object): void {
+  watch.response.write(event ? `event: ${event}\ndata: ${toSafeJson(data)}\n\n` : ':\n\n')
+  watch.lastSentAt = performance.now()
 }

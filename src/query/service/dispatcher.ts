@@ -14,39 +14,39 @@ import { QueryExecutor, type TimedQuery } from './executor.ts'
 import { queryHandlers } from './registry.ts'
 import { QueryWorker } from './worker-client.ts'
 
-interface Answers {
-  execute(question: TimedQuery): Promise<QueryResponse>
+interface QueryRunner {
+  execute(query: TimedQuery): Promise<QueryResponse>
   close(): void
 }
 
 /** Answers from the copy of this telemetry server. */
 export class QueryDispatcher {
-  private readonly own: QueryExecutor
-  private readonly lanes: Readonly<Record<QueryClass, Answers>>
+  private readonly executor: QueryExecutor
+  private readonly runners: Readonly<Record<QueryClass, QueryRunner>>
 
   constructor(paths: Paths, address: string | undefined) {
-    const place = { paths, address }
-    this.own = new QueryExecutor(place)
-    this.lanes = {
-      now: this.own,
-      past: new QueryWorker(place),
-      compared: new QueryWorker(place),
-      queried: new QueryWorker(place),
+    const location = { paths, address }
+    this.executor = new QueryExecutor(location)
+    this.runners = {
+      now: this.executor,
+      past: new QueryWorker(location),
+      compared: new QueryWorker(location),
+      queried: new QueryWorker(location),
     }
   }
 
   /** Rejects with a sentence while the store does not answer. */
-  async show(asked: ShowRequest): Promise<HttpReply> {
+  async show(params: ShowRequest): Promise<HttpReply> {
     const now = Date.now()
     try {
-      const request = await this.own.resolveSnapshotNames(asked)
+      const request = await this.executor.resolveSnapshotNames(params)
       const at = parseAroundTime(request, now) ?? now
       const {
         type,
         body,
         warnings,
         exit = 0,
-      } = await this.lanes[classifyQuery(request)].execute({ request, at, now })
+      } = await this.runners[classifyQuery(request)].execute({ request, at, now })
       return {
         status: 200,
         type: type === 'json' ? 'application/json' : 'text/plain',
@@ -60,17 +60,17 @@ export class QueryDispatcher {
       }
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
-      const judges = queryHandlers.get(asked.question)?.hasVerdict === true
-      return toProblemReply(errorToProblem(error), judges ? { exitStatus: EXIT.failed } : {})
+      const hasVerdict = queryHandlers.get(params.question)?.hasVerdict === true
+      return toProblemReply(errorToProblem(error), hasVerdict ? { exitStatus: EXIT.failed } : {})
     }
   }
 
   /** Whose token of the REST API this is, by this copy; undefined: nobody's. Rejects as `show` does. */
   token(text: string): Promise<ApiToken | undefined> {
-    return this.own.token(text)
+    return this.executor.token(text)
   }
 
   close(): void {
-    for (const answers of Object.values(this.lanes)) answers.close()
+    for (const runner of Object.values(this.runners)) runner.close()
   }
 }

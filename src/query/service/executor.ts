@@ -45,15 +45,19 @@ export interface TimedQuery {
  * with a sentence while the store does not answer.
  */
 export class QueryExecutor {
-  private readonly own: LocalRedisConnection
-  private readonly past: LocalHistory
+  private readonly redis: LocalRedisConnection
+  private readonly history: LocalHistory
   private readonly statistics: InfluxStore
   private readonly servers: QuerySources['servers']
   private readonly historySocket: string
 
   constructor({ paths, address }: ServerLocation) {
-    this.own = createReaderConnection({ paths, secrets: () => requireServiceSecrets(paths), commandMs: 5000 })
-    this.past = new LocalHistory(paths.history, address ?? hostname())
+    this.redis = createReaderConnection({
+      paths,
+      secrets: () => requireServiceSecrets(paths),
+      commandMs: 5000,
+    })
+    this.history = new LocalHistory(paths.history, address ?? hostname())
     this.historySocket = paths.historySocket
     this.statistics = new InfluxStore(toInfluxEndpoint(paths))
     this.servers = () =>
@@ -61,17 +65,18 @@ export class QueryExecutor {
   }
 
   /** Rejects with Declined if it cannot be answered as it was asked. */
-  async execute(question: TimedQuery): Promise<QueryResponse> {
-    for (const told = new Set<number>(); ; ) {
+  async execute(query: TimedQuery): Promise<QueryResponse> {
+    for (const reportedChunkIds = new Set<number>(); ; ) {
       try {
-        const damages = this.past.getCorruptionSignature()
-        const answered = await readable(retryOnDisconnect(() => this.answerOnce(question)))
+        const signature = this.history.getCorruptionSignature()
+        const response = await explainRedisOutage(retryOnDisconnect(() => this.executeOnce(query)))
         // A piece that was left out meanwhile is missing in it, and no note says so.
-        if (this.past.getCorruptionSignature() === damages) return answered
+        if (this.history.getCorruptionSignature() === signature) return response
       } catch (error) {
         // One damaged piece must not hide the past of all other hosts: netq-history leaves it out.
-        if (!(error instanceof CorruptChunkError) || error.id === undefined || told.has(error.id)) throw error
-        told.add(error.id)
+        if (!(error instanceof CorruptChunkError) || error.id === undefined || reportedChunkIds.has(error.id))
+          throw error
+        reportedChunkIds.add(error.id)
         await callDaemon(this.historySocket, CORRUPT_CHUNK_PATH, { id: error.id }).catch(() =>
           Promise.reject(error),
         )
@@ -79,13 +84,13 @@ export class QueryExecutor {
     }
   }
 
-  private answerOnce({ request, at, now }: TimedQuery): Promise<QueryResponse> {
-    const isPast = at !== now || classifyQuery(request) === 'past'
-    const store = isPast ? this.past.openAt(at, now) : new LocalStoreReader(this.own)
-    const { past, statistics, servers } = this
-    const from = {
+  private executeOnce({ request, at, now }: TimedQuery): Promise<QueryResponse> {
+    const isHistorical = at !== now || classifyQuery(request) === 'past'
+    const store = isHistorical ? this.history.openAt(at, now) : new LocalStoreReader(this.redis)
+    const { history, statistics, servers } = this
+    const sources = {
       store,
-      history: past,
+      history: history,
       statistics,
       servers,
       suppressions: () => this.read(readSuppressions),
@@ -94,39 +99,39 @@ export class QueryExecutor {
       customChecks: () => this.read(readCustomChecks),
     }
     // Of now: it may have waited. Taken for what was when it came, the copy would be ahead of this clock.
-    return executeQuery(request, from, isPast ? at : Date.now())
+    return executeQuery(request, sources, isHistorical ? at : Date.now())
   }
 
   /** The question with times in the place of the names that moments have: nobody else has to know them. */
-  async resolveSnapshotNames({ args, ...asked }: ShowRequest): Promise<ShowRequest> {
+  async resolveSnapshotNames({ args, ...rest }: ShowRequest): Promise<ShowRequest> {
     const times: Record<string, string> = {}
     for (const name of ['text-time', 'text-endtime']) {
-      const word = args[name]
-      if (typeof word !== 'string' || !isSnapshotName(word)) continue
-      const moment = await this.read((opened) => readNamedSnapshot(opened, word))
-      if (moment) times[name] = new Date(moment.time).toISOString()
+      const value = args[name]
+      if (typeof value !== 'string' || !isSnapshotName(value)) continue
+      const snapshot = await this.read((handle) => readNamedSnapshot(handle, value))
+      if (snapshot) times[name] = new Date(snapshot.time).toISOString()
     }
-    return { ...asked, args: { ...args, ...times } }
+    return { ...rest, args: { ...args, ...times } }
   }
 
   /** Whose token of the REST API this is, by this copy; undefined: nobody's. */
   token(text: string): Promise<ApiToken | undefined> {
-    return this.read((opened) => readApiToken(opened, text))
+    return this.read((handle) => readApiToken(handle, text))
   }
 
   close(): void {
-    this.own.close()
-    this.past.close()
+    this.redis.close()
+    this.history.close()
   }
 
-  private read<T>(reading: (opened: StoreHandle) => Promise<T>): Promise<T> {
-    return readable(this.own.read(reading))
+  private read<T>(operation: (handle: StoreHandle) => Promise<T>): Promise<T> {
+    return explainRedisOutage(this.redis.read(operation))
   }
 }
 
-async function readable<T>(reading: Promise<T>): Promise<T> {
+async function explainRedisOutage<T>(operation: Promise<T>): Promise<T> {
   try {
-    return await reading
+    return await operation
   } catch (error) {
     if (!(error instanceof RedisConnectError)) throw error
     throw new Error(

@@ -4,19 +4,25 @@ import { SHOW_PORT } from '../../model/protocol/local-api.ts'
 
 /** A question of the REST API, also of a version that is not there, goes to `rest`; the others do not. */
 export const routeByPath =
-  (listener: RequestListener, rest: RequestListener): RequestListener =>
-  (call, response) =>
-    (call.url?.startsWith('/api/') ? rest : listener)(call, response)
+  (rpcListener: RequestListener, restListener: RequestListener): RequestListener =>
+  (request, response) =>
+    (request.url?.startsWith('/api/') ? restListener : rpcListener)(request, response)
 
 /**
  * netqd's port: the same questions as on its socket, from the nodes, and over the REST API.
- * @param listener of the nodes
- * @param rest of the REST API
+ * @param rpcListener of the nodes
+ * @param restListener of the REST API
  */
 export function createQueryHttpsServer(
   { paths, address, log }: Pick<HttpsServerOptions, 'paths' | 'address' | 'log'>,
-  listener: RequestListener,
-  rest: RequestListener,
+  rpcListener: RequestListener,
+  restListener: RequestListener,
 ): HttpsServer {
-  return new HttpsServer({ paths, address, log, port: SHOW_PORT, listener: routeByPath(listener, rest) })
+  return new HttpsServer({
+    paths,
+    address,
+    log,
+    port: SHOW_PORT,
+    listener: routeByPath(rpcListener, restListener),
+  })
 }

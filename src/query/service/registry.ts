@@ -25,7 +25,7 @@ import { sqlHandler } from '../sql/handler.ts'
 import { traceHandler } from '../trace/handler.ts'
 
 /** Of the questions that are not about one table: the compiler finds one that has a line and no answer. */
-const own: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
+const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
   agents: agentsHandler,
   notifications: notificationsHandler,
   validation: validationHandler,
@@ -48,12 +48,12 @@ const own: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
 /** Every question there is, by its name. */
 export const queryHandlers: ReadonlyMap<string, QueryHandler> = new Map(
   [
-    ...tables.flatMap((table) => table.shows.map((show) => createTableHandler(table, show))),
-    ...Object.values(own),
+    ...tables.flatMap((table) => table.shows.map((spec) => createTableHandler(table, spec))),
+    ...Object.values(builtinHandlers),
     ...ALL_CHECKS.map(createCheckHandler),
     checkAllHandler,
     completionHandler,
-  ].map((question) => [question.name, question]),
+  ].map((handler) => [handler.name, handler]),
 )
 
 /**
@@ -61,19 +61,19 @@ export const queryHandlers: ReadonlyMap<string, QueryHandler> = new Map(
  */
 export async function executeQuery(
   request: ShowRequest,
-  from: QuerySources,
+  sources: QuerySources,
   at: number,
 ): Promise<QueryResponse> {
-  const question = queryHandlers.get(request.question)
-  if (!question)
+  const handler = queryHandlers.get(request.question)
+  if (!handler)
     throw new ApiError(apiErrors.create('unknown-question', { question: toPrintable(request.question) }))
-  const value = await question.execute(request, from, at)
-  if ('text' in value) {
-    const { text, ...besides } = value
-    return { type: 'text', body: text, ...besides }
+  const result = await handler.execute(request, sources, at)
+  if ('text' in result) {
+    const { text, ...metadata } = result
+    return { type: 'text', body: text, ...metadata }
   }
-  const { json, ...besides } = value
+  const { json, ...metadata } = result
   // Somebody who has typed `json` reads it. Half of a large answer would be indentation.
-  const isRead = request.args.json === true && request.inOneLine !== true
-  return { type: 'json', body: `${toSafeJson(json, isRead ? 4 : undefined)}\n`, ...besides }
+  const isIndented = request.args.json === true && request.inOneLine !== true
+  return { type: 'json', body: `${toSafeJson(json, isIndented ? 4 : undefined)}\n`, ...metadata }
 }

@@ -13,21 +13,21 @@ import { readBodyText } from '../../platform/net/body.ts'
  * A large answer has 30 MB, and what is asked of Redis at a time is what its next answer to a Sentinel waits
  * for. On the socket of this machine each user has turns like an address.
  */
-const QUESTIONS = { maxRunning: 4, maxWaiting: 60, maxPerClient: 8 }
+const QUEUE_LIMITS = { maxRunning: 4, maxWaiting: 60, maxPerClient: 8 }
 
 /** The most that a question may have, in bytes. */
-const QUESTION_BYTES = 64 * 1024
+const MAX_REQUEST_BYTES = 64 * 1024
 
 /**
  * netqd's side of HTTP: POST /v1/show, and POST /v1/alive, which answers `{}`. Two paths need no library: on
  * a node, where netqd should be small, fastify would be 13 MB of its 76 (measured).
  */
-export function createQueryRpcListener(parts: QueryRpcDeps): RequestListener {
-  const gates = new QueryQueues(QUESTIONS)
-  return (call, response) => {
-    respond(call, response, gates, parts).catch((error: unknown) => {
+export function createQueryRpcListener(deps: QueryRpcDeps): RequestListener {
+  const queues = new QueryQueues(QUEUE_LIMITS)
+  return (incoming, response) => {
+    respond(incoming, response, queues, deps).catch((error: unknown) => {
       // The one who asked has hung up, or half of the answer cannot be had: nobody is left to be told.
-      parts.log.debug(errorMessage(error))
+      deps.log.debug(errorMessage(error))
       response.destroy()
     })
   }
@@ -42,59 +42,59 @@ export interface QueryRpcDeps {
 }
 
 async function respond(
-  call: IncomingMessage,
+  incoming: IncomingMessage,
   response: ServerResponse,
-  gates: QueryQueues,
-  parts: QueryRpcDeps,
+  queues: QueryQueues,
+  deps: QueryRpcDeps,
 ): Promise<void> {
-  const tell = (reply: HttpReply) => parts.responseBudget.send(response, negotiateReply(call, reply))
-  const asked = await questionIn(call)
-  if ('status' in asked) return tell(asked)
+  const deliver = (reply: HttpReply) => deps.responseBudget.send(response, negotiateReply(incoming, reply))
+  const request = await readQueryRequest(incoming)
+  if ('status' in request) return deliver(request)
   // A large answer takes seconds to make: who asked is to know that this is at work, and not to ask another
   // server.
-  const make = () => {
+  const execute = () => {
     response.writeProcessing()
-    return parts.show(asked)
+    return deps.show(request)
   }
   try {
-    await gates.of(asked).run(getClientId(call.socket), make, tell)
+    await queues.of(request).run(getClientId(incoming.socket), execute, deliver)
   } catch (error) {
     if (response.headersSent) throw error
-    await tell(toErrorReply(error, parts.log))
+    await deliver(toErrorReply(error, deps.log))
   }
 }
 
 /** What is asked, or the answer to what is no question. */
-async function questionIn(call: IncomingMessage): Promise<ShowRequest | HttpReply> {
-  if (call.method !== 'POST')
+async function readQueryRequest(incoming: IncomingMessage): Promise<ShowRequest | HttpReply> {
+  if (incoming.method !== 'POST')
     return toProblemReply(createProblem(405, 'only-post', 'This endpoint accepts only POST.'))
-  if (call.url === '/v1/alive') return { status: 200, type: 'application/json', body: '{}' }
-  if (call.url !== '/v1/show')
+  if (incoming.url === '/v1/alive') return { status: 200, type: 'application/json', body: '{}' }
+  if (incoming.url !== '/v1/show')
     return toProblemReply(createProblem(404, 'no-question', 'Unknown path. Send queries to /v1/show.'))
-  const text = await readBodyText(call, QUESTION_BYTES)
+  const text = await readBodyText(incoming, MAX_REQUEST_BYTES)
   if (text === undefined) return toProblemReply(createProblem(413, 'too-large', 'The query is too large.'))
-  return requestIn(text) ?? toProblemReply(createProblem(400, 'malformed', 'The query is malformed.'))
+  return parseQueryRequest(text) ?? toProblemReply(createProblem(400, 'malformed', 'The query is malformed.'))
 }
 
 /** The question in a text; undefined if it is none: everybody on the network may ask anything. */
-function requestIn(text: string): ShowRequest | undefined {
+function parseQueryRequest(text: string): ShowRequest | undefined {
   try {
     const { question, table, show, hostname, args } = JSON.parse(text) as Record<string, unknown>
     // SQL is a text, and no word.
-    const { sql = '', ...words } = (args ?? {}) as Record<string, unknown>
-    const values = typeof args === 'object' && args !== null ? Object.values(words) : [undefined]
+    const { sql = '', ...otherArgs } = (args ?? {}) as Record<string, unknown>
+    const values = typeof args === 'object' && args !== null ? Object.values(otherArgs) : [undefined]
     // Of a list, such as that of `netq resolve`, each is one.
-    const isWord = (value: unknown) =>
+    const isValidArgument = (value: unknown) =>
       typeof value === 'string' && value.split(',').every(({ length }) => length <= MAX_ARGUMENT_CHARS)
-    const fits =
-      (hostname === undefined || isWord(hostname)) &&
+    const isValid =
+      (hostname === undefined || isValidArgument(hostname)) &&
       typeof sql === 'string' &&
-      values.every((value) => value === true || isWord(value))
-    if (!fits) return undefined
-    const asked = { ...(hostname === undefined ? {} : { hostname }), args } as Omit<ShowRequest, 'question'>
-    if (typeof question === 'string') return { question, ...asked }
+      values.every((value) => value === true || isValidArgument(value))
+    if (!isValid) return undefined
+    const request = { ...(hostname === undefined ? {} : { hostname }), args } as Omit<ShowRequest, 'question'>
+    if (typeof question === 'string') return { question, ...request }
     if (typeof table !== 'string' || !Number.isSafeInteger(show)) return undefined
-    return fromLegacyRequest({ table, show: show as number }, asked)
+    return fromLegacyRequest({ table, show: show as number }, request)
   } catch {
     return undefined
   }

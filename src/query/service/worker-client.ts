@@ -8,18 +8,18 @@ import type { ServerLocation, TimedQuery } from './executor.ts'
 import type { WorkerReply } from './worker.ts'
 
 /** An answer takes so many seconds at most, and its thread so much memory, in MiB. */
-const LIMITS = { seconds: 30, memory: 1024 }
+const DEFAULT_LIMITS = { seconds: 30, memory: 1024 }
 /**
  * How often it is looked how much the thread has, in milliseconds, and what there is beyond the limit, in
  * MiB. V8 mostly ends the whole process where a thread comes to the end of its heap.
  */
-const LOOK_MS = 250
-const BEYOND = 2048
+const HEAP_POLL_INTERVAL_MS = 250
+const HEAP_HEADROOM_MIB = 2048
 /**
  * Without a question for so long another thread takes the place of the one that answered, in milliseconds: so
  * the memory of a long answer is free again. A new one has 60 MB.
  */
-const IDLE_MS = 60_000
+const IDLE_RESTART_MS = 60_000
 
 /**
  * Has questions answered by a thread of their own, one at a time and within limits. Those of the past take
@@ -28,58 +28,62 @@ const IDLE_MS = 60_000
  * takes 0.3 s of a core; from then on there is one.
  */
 export class QueryWorker {
-  private readonly place: ServerLocation
-  private readonly limits: typeof LIMITS
-  private readonly program: string
+  private readonly location: ServerLocation
+  private readonly limits: typeof DEFAULT_LIMITS
+  private readonly scriptPath: string
   private thread: Worker | undefined
   private last: Promise<unknown> = Promise.resolve()
-  private idle: NodeJS.Timeout | undefined
+  private idleTimer: NodeJS.Timeout | undefined
   private closed = false
 
-  /** @param program what the thread runs */
-  constructor(place: ServerLocation, limits = LIMITS, program = join(BUNDLE_DIR, 'netqd-worker.js')) {
-    this.place = place
+  /** @param scriptPath what the thread runs */
+  constructor(
+    location: ServerLocation,
+    limits = DEFAULT_LIMITS,
+    scriptPath = join(BUNDLE_DIR, 'netqd-worker.js'),
+  ) {
+    this.location = location
     this.limits = limits
-    this.program = program
+    this.scriptPath = scriptPath
   }
 
   /** Rejects with Declined if it cannot be answered as it was asked. */
-  execute(question: TimedQuery): Promise<QueryResponse> {
-    const answered = this.last.then(() => this.ask(question))
-    this.last = answered.catch(() => {})
-    return answered
+  execute(query: TimedQuery): Promise<QueryResponse> {
+    const response = this.last.then(() => this.dispatch(query))
+    this.last = response.catch(() => {})
+    return response
   }
 
   close(): void {
     this.closed = true
-    this.end()
+    this.stopThread()
   }
 
-  private async ask(question: TimedQuery): Promise<QueryResponse> {
-    clearTimeout(this.idle)
-    this.thread ??= this.started()
-    this.thread.postMessage(question)
-    const reply = await this.reply(this.thread)
-    this.idle = setTimeout(() => this.renew(), IDLE_MS).unref()
-    if ('answer' in reply) return reply.answer
-    throw 'declined' in reply ? new ApiError(reply.declined) : new Error(reply.failed)
+  private async dispatch(query: TimedQuery): Promise<QueryResponse> {
+    clearTimeout(this.idleTimer)
+    this.thread ??= this.startThread()
+    this.thread.postMessage(query)
+    const reply = await this.waitForReply(this.thread)
+    this.idleTimer = setTimeout(() => this.restartThread(), IDLE_RESTART_MS).unref()
+    if ('answer' in reply) return reply.response
+    throw 'declined' in reply ? new ApiError(reply.apiError) : new Error(reply.failure)
   }
 
-  private renew(): void {
-    this.end()
-    if (!this.closed) this.thread = this.started()
+  private restartThread(): void {
+    this.stopThread()
+    if (!this.closed) this.thread = this.startThread()
   }
 
-  private end(): void {
-    clearTimeout(this.idle)
+  private stopThread(): void {
+    clearTimeout(this.idleTimer)
     void this.thread?.terminate()
     this.thread = undefined
   }
 
-  private started(): Worker {
-    const thread = new Worker(this.program, {
-      workerData: this.place,
-      resourceLimits: { maxOldGenerationSizeMb: this.limits.memory + BEYOND },
+  private startThread(): Worker {
+    const thread = new Worker(this.scriptPath, {
+      workerData: this.location,
+      resourceLimits: { maxOldGenerationSizeMb: this.limits.memory + HEAP_HEADROOM_MIB },
     })
     // One that ends between two questions harms nobody: the next has another.
     thread.on('error', () => {})
@@ -89,26 +93,26 @@ export class QueryWorker {
     return thread
   }
 
-  private async reply(thread: Worker): Promise<WorkerReply> {
+  private async waitForReply(thread: Worker): Promise<WorkerReply> {
     const { seconds, memory } = this.limits
-    const over = new AbortController()
-    const giveUp = (limit: string) => over.abort(new ApiError(apiErrors.create('takes-long', { limit })))
+    const controller = new AbortController()
+    const abort = (limit: string) => controller.abort(new ApiError(apiErrors.create('takes-long', { limit })))
     // Neither keeps netqd from ending.
-    const late = setTimeout(() => giveUp(`${seconds} s`), 1000 * seconds).unref()
-    const looking = setInterval(async () => {
+    const deadlineTimer = setTimeout(() => abort(`${seconds} s`), 1000 * seconds).unref()
+    const heapTimer = setInterval(async () => {
       // One that ends meanwhile says nothing.
       const heap = await thread.getHeapStatistics().catch(() => undefined)
-      if (heap && heap.used_heap_size > memory * 2 ** 20) giveUp(`${memory} MiB`)
-    }, LOOK_MS).unref()
+      if (heap && heap.used_heap_size > memory * 2 ** 20) abort(`${memory} MiB`)
+    }, HEAP_POLL_INTERVAL_MS).unref()
     try {
-      const [reply] = await once(thread, 'message', { signal: over.signal })
+      const [reply] = await once(thread, 'message', { signal: controller.signal })
       return reply as WorkerReply
     } catch (error) {
-      this.renew()
-      throw over.signal.aborted ? over.signal.reason : error
+      this.restartThread()
+      throw controller.signal.aborted ? controller.signal.reason : error
     } finally {
-      clearTimeout(late)
-      clearInterval(looking)
+      clearTimeout(deadlineTimer)
+      clearInterval(heapTimer)
     }
   }
 }

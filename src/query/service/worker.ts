@@ -5,19 +5,19 @@ import { QueryExecutor, type ServerLocation, type TimedQuery } from './executor.
 
 /** An answer of the thread, or why there is none: it cannot be answered as it was asked, or by a fault. */
 export type WorkerReply =
-  | { readonly answer: QueryResponse }
-  | { readonly declined: ErrorValue }
-  | { readonly failed: string }
+  | { readonly response: QueryResponse }
+  | { readonly apiError: ErrorValue }
+  | { readonly failure: string }
 
 /** Answers the questions that come in by this port, one after the other. */
-export function serveWorkerQueries(port: MessagePort, place: ServerLocation): void {
-  const own = new QueryExecutor(place)
-  const reply = async (question: TimedQuery): Promise<WorkerReply> => {
+export function serveWorkerQueries(port: MessagePort, location: ServerLocation): void {
+  const executor = new QueryExecutor(location)
+  const handleQuery = async (query: TimedQuery): Promise<WorkerReply> => {
     try {
-      return { answer: await own.execute(question) }
+      return { response: await executor.execute(query) }
     } catch (error) {
-      return error instanceof ApiError ? { declined: error.reason } : { failed: (error as Error).message }
+      return error instanceof ApiError ? { apiError: error.reason } : { failure: (error as Error).message }
     }
   }
-  port.on('message', async (question: TimedQuery) => port.postMessage(await reply(question)))
+  port.on('message', async (query: TimedQuery) => port.postMessage(await handleQuery(query)))
 }

@@ -30,7 +30,7 @@ import {
 import { buildQuotaWarnings, quotaJsonSchema, toQuotaJson } from '../core/quota-warnings.ts'
 import type { ResultTable } from '../core/result-table.ts'
 
-const heads = [
+const HEADERS = [
   'Hostname',
   'Status',
   'NTP Sync',
@@ -68,21 +68,27 @@ export const agentsHandler: QueryHandler = {
       },
     },
   },
-  async execute(asked, { store }, at) {
-    const fits = createHostFilter(asked.hostname)
-    const all = await Promise.all([store.agents(fits), store.asking(fits), store.health()])
-    const [known, asking, health] = all
-    const agents = known.sort((a, b) => naturalCompare(a.hostname, b.hostname))
-    const notes = [
+  async execute(params, { store }, at) {
+    const matchesHost = createHostFilter(params.hostname)
+    const results = await Promise.all([store.agents(matchesHost), store.asking(matchesHost), store.health()])
+    const [unsorted, pendingAgents, health] = results
+    const agents = unsorted.sort((a, b) => naturalCompare(a.hostname, b.hostname))
+    const warnings = [
       ...buildReplicaWarnings(health, at),
-      ...buildHostWarnings(agents, asked.hostname, health),
+      ...buildHostWarnings(agents, params.hostname, health),
       ...buildAgentWarnings(agents, health, at, ['Waiting']),
       ...buildUnreadableWarnings(listUnreadableTables(agents), at),
       ...buildExcludedRowWarnings(agents),
-      ...buildEnrollmentWarnings(asking, agents, at),
+      ...buildEnrollmentWarnings(pendingAgents, agents, at),
       ...buildQuotaWarnings(agents, health, at),
     ]
-    return renderResultTable(agentsListing(agents, asking, health, at), asked, notes, health, at)
+    return renderResultTable(
+      buildAgentsTable(agents, pendingAgents, health, at),
+      params,
+      warnings,
+      health,
+      at,
+    )
   },
 }
 
@@ -92,59 +98,59 @@ export const agentsHandler: QueryHandler = {
  * when it last was: nobody knows whether the node is still up. In JSON all of these are points in time,
  * seconds since the epoch.
  */
-function agentsListing(
+function buildAgentsTable(
   agents: readonly AgentRecord[],
-  asking: readonly PendingAgent[],
+  pendingAgents: readonly PendingAgent[],
   health: StoreHealth,
   now: number,
 ): ResultTable {
-  const askers = new Map(asking.map((one) => [one.hostname, one]))
+  const pendingByHost = new Map(pendingAgents.map((pending) => [pending.hostname, pending]))
   return {
     name: 'agents',
     count: agents.length,
-    headers: heads,
-    cells: () => agents.map((agent) => cellsOf(agent, health, now)),
-    records: () => agents.map((agent) => agentRecord(agent, askers.get(agent.hostname), health, now)),
+    headers: HEADERS,
+    cells: () => agents.map((agent) => formatAgentRow(agent, health, now)),
+    records: () => agents.map((agent) => toAgentJson(agent, pendingByHost.get(agent.hostname), health, now)),
   }
 }
 
-function cellsOf(agent: AgentRecord, health: StoreHealth, now: number): string[] {
+function formatAgentRow(agent: AgentRecord, health: StoreHealth, now: number): string[] {
   const { status } = evaluateLiveness(agent, health, now)
-  const heard = status === 'Fresh' ? now : agent.seen
-  const age = (time: number, at: number) => (time > 0 ? uptime(at - time) : '-')
+  const lastKnownAt = status === 'Fresh' ? now : agent.seen
+  const formatUptimeCell = (time: number, at: number) => (time > 0 ? formatUptime(at - time) : '-')
   return [
     agent.hostname,
     status,
-    ntpSync(agent),
+    formatNtpSync(agent),
     agent.info.version || '-',
-    age(start(agent.info.systemStart, agent), heard),
-    age(start(agent.info.agentStart, agent), heard),
-    age(agent.initialized, heard),
+    formatUptimeCell(correctStartTime(agent.info.systemStart, agent), lastKnownAt),
+    formatUptimeCell(correctStartTime(agent.info.agentStart, agent), lastKnownAt),
+    formatUptimeCell(agent.initialized, lastKnownAt),
     agent.seen > 0 ? formatAge(now - agent.seen) : '-',
   ]
 }
 
 /** Nobody counts the seconds of days, and with them three such columns do not fit a terminal. */
-const uptime = (ms: number) => formatAge(ms).replace(/^(\d+d:.*):\d+s$/, '$1')
+const formatUptime = (ms: number) => formatAge(ms).replace(/^(\d+d:.*):\d+s$/, '$1')
 
-function agentRecord(
+function toAgentJson(
   agent: AgentRecord,
-  asker: PendingAgent | undefined,
+  pending: PendingAgent | undefined,
   health: StoreHealth,
   now: number,
 ): Record<string, unknown> {
   const { status, reason } = evaluateLiveness(agent, health, now)
-  const seconds = (time: number) => (time > 0 ? time / 1000 : null)
+  const toSeconds = (time: number) => (time > 0 ? time / 1000 : null)
   return {
     hostname: agent.hostname,
     status,
     reason,
-    ntpSync: ntpSync(agent),
+    ntpSync: formatNtpSync(agent),
     version: agent.info.version,
     protocol: agent.info.protocol ?? null,
-    sysUptime: seconds(start(agent.info.systemStart, agent)),
-    agentUptime: seconds(start(agent.info.agentStart, agent)),
-    reinitializeTime: seconds(agent.initialized),
+    sysUptime: toSeconds(correctStartTime(agent.info.systemStart, agent)),
+    agentUptime: toSeconds(correctStartTime(agent.info.agentStart, agent)),
+    reinitializeTime: toSeconds(agent.initialized),
     skewSeconds: agent.skew / 1000,
     // The key of build f0105f5.
     skew: agent.skew / 1000,
@@ -153,18 +159,18 @@ function agentRecord(
     // null: the agent is of a version that does not say.
     unreadable: agent.info.unreadable ? listUnreadableTables([agent]).map(toUnreadableJson) : null,
     // Another agent that calls itself so; one that has not asked for ten minutes does no more.
-    asking: asker && now - asker.asked < PENDING_AGENT_TTL_MS ? toPendingAgentJson(asker) : null,
+    asking: pending && now - pending.asked < PENDING_AGENT_TTL_MS ? toPendingAgentJson(pending) : null,
     limit: toQuotaJson(agent, now),
-    lastChanged: seconds(agent.seen),
+    lastChanged: toSeconds(agent.seen),
   }
 }
 
 /** In the servers' time; 0, which says that the agent has not told yet, stays 0. */
-function start(time: number, agent: AgentRecord): number {
+function correctStartTime(time: number, agent: AgentRecord): number {
   return time > 0 ? correctClockSkew(time, agent) : 0
 }
 
-function ntpSync({ info }: AgentRecord): string {
+function formatNtpSync({ info }: AgentRecord): string {
   if (info.ntpSync === undefined) return 'unknown'
   return info.ntpSync ? 'yes' : 'no'
 }

@@ -10,50 +10,52 @@ import { completeSql } from '../sql/completion.ts'
 import { sqlViews } from '../sql/views.ts'
 
 /** Names in an answer: more are no choice to make at a prompt. */
-const MOST = 200
+const MAX_COMPLETIONS = 200
 /**
  * Of how many hosts the rows are read at most: those of all of a large network take seconds, and are named
  * alike.
  */
-const HOSTS = 20
+const MAX_SAMPLED_HOSTS = 20
 
 export const completionHandler: QueryHandler = {
   name: COMPLETION_QUERY,
-  async execute(asked, from) {
-    return { json: await names(asked, from), warnings: [] }
+  async execute(params, sources) {
+    return { json: await listCompletions(params, sources), warnings: [] }
   },
 }
 
 /** In natural order. */
-async function names(
+async function listCompletions(
   { args, hostname }: QueryParams,
   { store: reader, snapshots }: QuerySources,
 ): Promise<string[]> {
   const [prefix = '', argument] = [stringArgument(args, 'prefix'), stringArgument(args, 'argument')]
-  const beginning = (name: string) => name.startsWith(prefix)
-  const firstOf = (all: readonly string[]) => [...new Set(all)].sort(naturalCompare).slice(0, MOST)
+  const hasPrefix = (name: string) => name.startsWith(prefix)
+  const sortAndLimit = (candidates: readonly string[]) =>
+    [...new Set(candidates)].sort(naturalCompare).slice(0, MAX_COMPLETIONS)
   if (argument === undefined) {
-    const agents = await reader.agents(beginning)
-    return firstOf(agents.map((agent) => agent.hostname))
+    const agents = await reader.agents(hasPrefix)
+    return sortAndLimit(agents.map((agent) => agent.hostname))
   }
   if (argument === SNAPSHOT_ARGUMENT)
-    return firstOf((await snapshots()).map(({ name }) => name).filter(beginning))
+    return sortAndLimit((await snapshots()).map(({ name }) => name).filter(hasPrefix))
   // The interface statistics are no table; their interfaces are those of the links.
-  const of = stringArgument(args, 'of') ?? ''
-  if (of === builtinQueries.query.name) return firstOf(completeSql(prefix))
-  if (of === builtinQueries['query-fields'].name)
-    return firstOf(sqlViews.map(({ name }) => name).filter(beginning))
+  const queryName = stringArgument(args, 'of') ?? ''
+  if (queryName === builtinQueries.query.name) return sortAndLimit(completeSql(prefix))
+  if (queryName === builtinQueries['query-fields'].name)
+    return sortAndLimit(sqlViews.map(({ name }) => name).filter(hasPrefix))
   const table =
-    findTableQuery(of)?.table ?? (of === builtinQueries['mac-history'].name ? macTable : linkTable)
-  const named = findArgumentField(table, argument)
-  if (!named) return []
+    findTableQuery(queryName)?.table ??
+    (queryName === builtinQueries['mac-history'].name ? macTable : linkTable)
+  const target = findArgumentField(table, argument)
+  if (!target) return []
   const hosts = await reader.agents(hostname === undefined ? undefined : createHostMatcher(hostname))
-  const hostnames = hosts.slice(0, HOSTS).map((agent) => agent.hostname)
+  const hostnames = hosts.slice(0, MAX_SAMPLED_HOSTS).map((agent) => agent.hostname)
   // An interface or a VRF without rows in this table is one all the same.
-  const also = ['interface', 'vrf'].includes(named.field) && table !== linkTable ? [linkTable] : []
-  const tables = [table, ...also].map(({ name }) => name)
+  const extraTables = ['interface', 'vrf'].includes(target.field) && table !== linkTable ? [linkTable] : []
+  const tables = [table, ...extraTables].map(({ name }) => name)
   const rows = (await reader.rows(tables, hostnames)).flat()
-  return firstOf(
-    rows.map(({ row }) => String(row[named.field] ?? '')).filter((name) => name !== '' && beginning(name)),
+  return sortAndLimit(
+    rows.map(({ row }) => String(row[target.field] ?? '')).filter((name) => name !== '' && hasPrefix(name)),
   )
 }

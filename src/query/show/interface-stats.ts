@@ -6,7 +6,7 @@ import type { AgentRecord } from '../../model/queries/store-reader.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../stats/influx/constants.ts'
 import type { InfluxStore } from '../../stats/influx/store.ts'
-import { type InterfaceUsage, usageIn } from '../../stats/rates.ts'
+import { type InterfaceUsage, queryInterfaceUsage } from '../../stats/rates.ts'
 import { buildReplicaWarnings, isReplicaStale } from '../../store/read/staleness.ts'
 import { createNameFilter } from '../../tables/core/filters.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -28,43 +28,43 @@ import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 import { parseTimeRange } from '../core/time-range.ts'
 
 /** The range where none is given, in milliseconds: 20 samples. */
-const RANGE_MS = 5 * 60 * 1000
+const DEFAULT_RANGE_MS = 5 * 60 * 1000
 /** What InfluxDB may lack of the stream before that is said, in milliseconds. */
-const BEHIND_MS = 30_000
+const LAG_WARNING_THRESHOLD_MS = 30_000
 
-type Column = readonly [head: string, cell: (usage: InterfaceUsage) => string]
+type UsageColumn = readonly [head: string, cell: (usage: InterfaceUsage) => string]
 
-const total = (counter: InterfaceCounter) => (usage: InterfaceUsage) => String(usage.totals[counter])
-const rate = (counter: InterfaceCounter) => (usage: InterfaceUsage) => {
-  const bits = perSecond(usage, usage.totals[counter] * 8)
+const totalCell = (counter: InterfaceCounter) => (usage: InterfaceUsage) => String(usage.totals[counter])
+const rateCell = (counter: InterfaceCounter) => (usage: InterfaceUsage) => {
+  const bits = toPerSecond(usage, usage.totals[counter] * 8)
   return bits === null ? '-' : formatSiUnits(bits, 'bit/s')
 }
-const name: readonly Column[] = [
+const KEY_COLUMNS: readonly UsageColumn[] = [
   ['Hostname', ({ hostname }) => hostname],
   ['Interface', (usage) => usage.interface],
 ]
-const over: Column = ['Over', ({ from, to }) => formatAge(to - from)]
-const traffic: readonly Column[] = [
-  ...name,
-  ['RX Rate', rate('rx_bytes')],
-  ['TX Rate', rate('tx_bytes')],
-  ['RX Bytes', total('rx_bytes')],
-  ['TX Bytes', total('tx_bytes')],
-  ['RX Packets', total('rx_packets')],
-  ['TX Packets', total('tx_packets')],
-  ['RX Multicast', total('rx_multicast')],
-  over,
+const DURATION_COLUMN: UsageColumn = ['Over', ({ from, to }) => formatAge(to - from)]
+const TRAFFIC_COLUMNS: readonly UsageColumn[] = [
+  ...KEY_COLUMNS,
+  ['RX Rate', rateCell('rx_bytes')],
+  ['TX Rate', rateCell('tx_bytes')],
+  ['RX Bytes', totalCell('rx_bytes')],
+  ['TX Bytes', totalCell('tx_bytes')],
+  ['RX Packets', totalCell('rx_packets')],
+  ['TX Packets', totalCell('tx_packets')],
+  ['RX Multicast', totalCell('rx_multicast')],
+  DURATION_COLUMN,
 ]
-const troubles: readonly Column[] = [
-  ...name,
-  ['RX Errors', total('rx_errs')],
-  ['RX Drops', total('rx_drop')],
-  ['RX Frame', total('rx_frame')],
-  ['TX Errors', total('tx_errs')],
-  ['TX Drops', total('tx_drop')],
-  ['TX Carrier', total('tx_carrier')],
-  ['TX Colls', total('tx_colls')],
-  over,
+const ERROR_COLUMNS: readonly UsageColumn[] = [
+  ...KEY_COLUMNS,
+  ['RX Errors', totalCell('rx_errs')],
+  ['RX Drops', totalCell('rx_drop')],
+  ['RX Frame', totalCell('rx_frame')],
+  ['TX Errors', totalCell('tx_errs')],
+  ['TX Drops', totalCell('tx_drop')],
+  ['TX Carrier', totalCell('tx_carrier')],
+  ['TX Colls', totalCell('tx_colls')],
+  DURATION_COLUMN,
 ]
 
 /**
@@ -98,42 +98,48 @@ async function showInterfaceStats(
   { store: reader, statistics }: QuerySources,
   now: number,
 ): Promise<QueryResult> {
-  const range = rangeOf(args, now)
-  const fits = createHostMatcher(hostname ?? '*')
-  const [agents, health, end] = await Promise.all([reader.agents(fits), reader.health(), reader.statsEnd()])
-  const port = args.interface
-  const asked = {
+  const range = parseStatsRange(args, now)
+  const matchesHost = createHostMatcher(hostname ?? '*')
+  const [agents, health, streamEnd] = await Promise.all([
+    reader.agents(matchesHost),
+    reader.health(),
+    reader.statsEnd(),
+  ])
+  const interfaceName = args.interface
+  const filter = {
     ...(agents.length === 1 ? { hostname: agents[0]!.hostname } : {}),
-    ...(typeof port === 'string' && !isGlobPattern(port) ? { interface: port } : {}),
+    ...(typeof interfaceName === 'string' && !isGlobPattern(interfaceName)
+      ? { interface: interfaceName }
+      : {}),
   }
-  const { found, upTo } = await read(statistics, range, asked)
-  const portFits = createNameFilter(args, 'interface')
+  const { found: allUsages, upTo: storedUntil } = await readUsage(statistics, range, filter)
+  const matchesInterface = createNameFilter(args, 'interface')
   const hostnames = new Set(agents.map(({ hostname }) => hostname))
-  const usages = found
-    .filter((usage) => hostnames.has(usage.hostname) && portFits(usage.interface))
+  const usages = allUsages
+    .filter((usage) => hostnames.has(usage.hostname) && matchesInterface(usage.interface))
     .sort((a, b) => naturalCompare(a.hostname, b.hostname) || naturalCompare(a.interface, b.interface))
   // An interface is there without samples too, if the table of links has it.
-  const links = async () => (await reader.rows([linkTable.name], [...hostnames])).flat()
-  const unknown =
+  const readLinks = async () => (await reader.rows([linkTable.name], [...hostnames])).flat()
+  const notFound =
     usages.length > 0
       ? []
-      : await buildNotFoundWarnings({ table: linkTable, show: linkTable.shows[0]! }, args, [], links)
-  const known = [
+      : await buildNotFoundWarnings({ table: linkTable, spec: linkTable.shows[0]! }, args, [], readLinks)
+  const warnings = [
     ...buildReplicaWarnings(health, now),
-    ...(isReplicaStale(health, now) ? [] : behind(end, upTo)),
-    ...unknown,
-    ...aboutAgents(agents, hostname),
+    ...(isReplicaStale(health, now) ? [] : buildLagWarnings(streamEnd, storedUntil)),
+    ...notFound,
+    ...buildStatsAgentWarnings(agents, hostname),
   ]
-  if (args.json === true) return { json: statisticsJson(usages, range, known), warnings: known }
-  if (usages.length === 0) return { text: 'No matching interface-stats records found\n', warnings: known }
-  const columns = args.errors === true ? troubles : traffic
-  const heads = columns.map(([head]) => head)
+  if (args.json === true) return { json: toStatsJson(usages, range, warnings), warnings: warnings }
+  if (usages.length === 0) return { text: 'No matching interface-stats records found\n', warnings: warnings }
+  const columns = args.errors === true ? ERROR_COLUMNS : TRAFFIC_COLUMNS
+  const headers = columns.map(([header]) => header)
   const cells = usages.map((usage) => columns.map(([, cell]) => cell(usage)))
-  return { text: `Matching interface-stats records:\n${formatTable(heads, cells)}`, warnings: known }
+  return { text: `Matching interface-stats records:\n${formatTable(headers, cells)}`, warnings: warnings }
 }
 
-function rangeOf(args: QueryParams['args'], now: number): { from: number; to: number } {
-  const { from, to } = parseTimeRange({ args }, now) ?? { from: now - RANGE_MS, to: now }
+function parseStatsRange(args: QueryParams['args'], now: number): { from: number; to: number } {
+  const { from, to } = parseTimeRange({ args }, now) ?? { from: now - DEFAULT_RANGE_MS, to: now }
   // InfluxDB has no times before 1677.
   return { from: Math.max(0, from), to: Math.max(0, to) + 1 }
 }
@@ -144,15 +150,15 @@ export async function readInterfaceUsage(
   { statistics }: QuerySources,
   now: number,
 ): Promise<readonly InterfaceUsage[]> {
-  return (await read(statistics, rangeOf(args, now), {})).found
+  return (await readUsage(statistics, parseStatsRange(args, now), {})).found
 }
 
-async function read(database: InfluxStore, range: { from: number; to: number }, asked: object) {
+async function readUsage(database: InfluxStore, range: { from: number; to: number }, filter: object) {
   try {
     // First what has one statement only: of several, a missing database leaves but "not executed".
     const progress = await database.readCheckpoint()
-    const found = await usageIn(database, range, asked)
-    return { found, upTo: parseEntryTime(progress?.id ?? '0-0') }
+    const allUsages = await queryInterfaceUsage(database, range, filter)
+    return { found: allUsages, upTo: parseEntryTime(progress?.id ?? '0-0') }
   } catch (error) {
     if (error instanceof ApiError) throw error
     throw new Error(
@@ -161,39 +167,39 @@ async function read(database: InfluxStore, range: { from: number; to: number }, 
   }
 }
 
-/** @param end when the newest entry of the stream was written; undefined if there is none */
-function behind(end: number | undefined, upTo: number): Warning[] {
-  if (end === undefined || end - upTo < BEHIND_MS) return []
-  return [queryWarnings.create('samples-late', { seconds: (end - upTo) / 1000 })]
+/** @param streamEnd when the newest entry of the stream was written; undefined if there is none */
+function buildLagWarnings(streamEnd: number | undefined, storedUntil: number): Warning[] {
+  if (streamEnd === undefined || streamEnd - storedUntil < LAG_WARNING_THRESHOLD_MS) return []
+  return [queryWarnings.create('samples-late', { seconds: (streamEnd - storedUntil) / 1000 })]
 }
 
-function aboutAgents(agents: readonly AgentRecord[], pattern: string | undefined): Warning[] {
-  const unknown = buildUnknownHostWarnings(agents, pattern)
-  if (unknown.length > 0 || agents.some(({ info }) => info.stats === true)) return unknown
+function buildStatsAgentWarnings(agents: readonly AgentRecord[], pattern: string | undefined): Warning[] {
+  const notFound = buildUnknownHostWarnings(agents, pattern)
+  if (notFound.length > 0 || agents.some(({ info }) => info.stats === true)) return notFound
   return [queryWarnings.create('statistics-off', pattern === undefined ? {} : { hostname: pattern })]
 }
 
-function perSecond({ from, to }: InterfaceUsage, value: number): number | null {
+function toPerSecond({ from, to }: InterfaceUsage, value: number): number | null {
   return to > from ? (value * 1000) / (to - from) : null
 }
 
-function statisticsJson(
+function toStatsJson(
   usages: readonly InterfaceUsage[],
   range: { from: number; to: number },
-  known: readonly Warning[],
+  warnings: readonly Warning[],
 ): object {
   const records = usages.map((usage) => ({
     hostname: usage.hostname,
     interface: usage.interface,
-    rxBitsPerSecond: perSecond(usage, usage.totals.rx_bytes * 8),
-    txBitsPerSecond: perSecond(usage, usage.totals.tx_bytes * 8),
+    rxBitsPerSecond: toPerSecond(usage, usage.totals.rx_bytes * 8),
+    txBitsPerSecond: toPerSecond(usage, usage.totals.tx_bytes * 8),
     ...usage.totals,
     samples: usage.samples,
     firstSample: usage.from / 1000,
     lastSample: usage.to / 1000,
   }))
   return {
-    ...warningsToJson(known),
+    ...warningsToJson(warnings),
     'interface-stats': records,
     from: range.from / 1000,
     to: (range.to - 1) / 1000,

@@ -12,7 +12,7 @@ import {
 } from '../core/json-schema.ts'
 import type { ResultTable } from '../core/result-table.ts'
 
-const heads = ['When', 'Integration', 'Filter', 'Outcome', 'Tries', 'Severity', 'Message']
+const HEADERS = ['When', 'Integration', 'Filter', 'Outcome', 'Tries', 'Severity', 'Message']
 
 export const notificationsHandler: QueryHandler = {
   name: builtinQueries.notifications.name,
@@ -41,26 +41,26 @@ export const notificationsHandler: QueryHandler = {
       },
     },
   },
-  async execute(asked, { store }, at) {
+  async execute(params, { store }, at) {
     const [records, health] = await Promise.all([store.notifications(), store.health()])
-    const listing = notificationsListing(records, createHostFilter(asked.hostname), at)
-    return renderResultTable(listing, asked, buildReplicaWarnings(health, at), health, at)
+    const resultTable = buildNotificationsTable(records, createHostFilter(params.hostname), at)
+    return renderResultTable(resultTable, params, buildReplicaWarnings(health, at), health, at)
   },
 }
 
 /** `show notifications`: what the notifier sent, to whom and when, the newest first. */
-function notificationsListing(
+function buildNotificationsTable(
   records: readonly DeliveryRecord[],
-  fitsHost: (hostname: string) => boolean,
+  matchesHost: (hostname: string) => boolean,
   now: number,
 ): ResultTable {
-  const wanted = records.filter(({ event }) => fitsHost(event.hostname))
+  const matching = records.filter(({ event }) => matchesHost(event.hostname))
   return {
     name: 'notifications',
-    count: wanted.length,
-    headers: heads,
+    count: matching.length,
+    headers: HEADERS,
     cells: () =>
-      wanted.map(({ time, integration, filter, outcome, tries, problem, event }) => [
+      matching.map(({ time, integration, filter, outcome, tries, problem, event }) => [
         formatAge(now - time),
         integration,
         filter,
@@ -70,7 +70,7 @@ function notificationsListing(
         event.message,
       ]),
     records: () =>
-      wanted.map(({ time, event, ...rest }) => ({
+      matching.map(({ time, event, ...rest }) => ({
         ...rest,
         ...event,
         eventTime: event.time / 1000,

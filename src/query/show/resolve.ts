@@ -14,22 +14,25 @@ import { buildHostWarnings, createHostFilter, type QueryHandler, renderResultTab
 import { stringSchema } from '../core/json-schema.ts'
 import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
 
-const FIELDS = ['address', 'hostname', 'interface', 'vrf'] as const
+const OWNER_FIELDS = ['address', 'hostname', 'interface', 'vrf'] as const
 
 /** Who has these addresses. A gateway's may be on several nodes, a MAC address on several interfaces. */
 export const resolveHandler: QueryHandler = {
   name: builtinQueries.resolve.name,
   command: {
     line: builtinQueries.resolve,
-    records: { name: 'owners', fields: Object.fromEntries(FIELDS.map((field) => [field, stringSchema])) },
+    records: {
+      name: 'owners',
+      fields: Object.fromEntries(OWNER_FIELDS.map((field) => [field, stringSchema])),
+    },
   },
-  async execute(asked, { store }, at) {
+  async execute(params, { store }, at) {
     const [agents, health] = await Promise.all([
-      store.agents(createHostFilter(asked.hostname)),
+      store.agents(createHostFilter(params.hostname)),
       store.health(),
     ])
     const hostnames = agents.map(({ hostname }) => hostname).sort(naturalCompare)
-    const inVrf = createNameFilter(asked.args, 'vrf')
+    const matchesVrf = createNameFilter(params.args, 'vrf')
     const missing = new MissingRowTracker()
     const [addresses = [], links = []] = await store.rows(
       [addressTable.name, linkTable.name],
@@ -37,52 +40,54 @@ export const resolveHandler: QueryHandler = {
       missing.record,
     )
     const rows = [...addresses, ...links]
-    const ofVrf = rows.filter(({ row }) => inVrf(row.vrf))
-    const vlan = parseVlanArgument(asked.args)
-    const asking = vlan === undefined ? ofVrf : ofVrf.filter(inVlan(vlan, links))
-    const owners = Map.groupBy(asking, addressOf)
-    const found = [...new Set((stringArgument(asked.args, 'addresses') ?? '').split(','))].flatMap((one) =>
-      (owners.get(normalizeIp(one.toLowerCase())) ?? []).map(({ hostname, row }) => ({
-        ...{ address: one, hostname, interface: String(row.interface), vrf: String(row.vrf) },
-      })),
+    const vrfRows = rows.filter(({ row }) => matchesVrf(row.vrf))
+    const vlan = parseVlanArgument(params.args)
+    const candidateRows = vlan === undefined ? vrfRows : vrfRows.filter(createVlanFilter(vlan, links))
+    const rowsByAddress = Map.groupBy(candidateRows, getRowAddress)
+    const owners = [...new Set((stringArgument(params.args, 'addresses') ?? '').split(','))].flatMap(
+      (input) =>
+        (rowsByAddress.get(normalizeIp(input.toLowerCase())) ?? []).map(({ hostname, row }) => ({
+          ...{ address: input, hostname, interface: String(row.interface), vrf: String(row.vrf) },
+        })),
     )
-    const listing = {
+    const resultTable = {
       name: 'owners',
-      count: found.length,
+      count: owners.length,
       isTruncated: missing.isTruncated,
       headers: ['Address', 'Hostname', 'Interface', 'VRF'],
-      cells: () => found.map((owner) => FIELDS.map((field) => owner[field])),
-      records: () => found,
+      cells: () => owners.map((owner) => OWNER_FIELDS.map((field) => owner[field])),
+      records: () => owners,
     }
-    const about = [
+    const warnings = [
       ...buildReplicaWarnings(health, at),
-      ...buildHostWarnings(agents, asked.hostname, health),
+      ...buildHostWarnings(agents, params.hostname, health),
       ...buildAgentWarnings(agents, health, at, ['Rotten', 'Waiting']),
       ...missing.warnings,
-      ...(owners.size > 0 ? [] : unknownVrf(stringArgument(asked.args, 'vrf'), rows)),
+      ...(rowsByAddress.size > 0 ? [] : buildUnknownVrfWarnings(stringArgument(params.args, 'vrf'), rows)),
     ]
-    return renderResultTable(listing, asked, about, health, at)
+    return renderResultTable(resultTable, params, warnings, health, at)
   },
 }
 
 /** Whether a row is of an interface that has this VLAN, or of a gateway that lies on such a one. */
-function inVlan(vlan: number, links: readonly StoredRow[]): (stored: StoredRow) => boolean {
-  const placeOf = ({ hostname, row }: StoredRow, field = 'interface') => `${hostname} ${row[field]}`
-  const having = links.filter(
+function createVlanFilter(vlan: number, links: readonly StoredRow[]): (stored: StoredRow) => boolean {
+  const toInterfaceKey = ({ hostname, row }: StoredRow, field = 'interface') => `${hostname} ${row[field]}`
+  const vlanLinks = links.filter(
     ({ row }) => row.pvid === vlan || (Array.isArray(row.vlans) && isInRanges(row.vlans, vlan)),
   )
-  const places = new Set(having.map((one) => placeOf(one)))
-  for (const one of links)
-    if (one.row.type === 'macvlan' && places.has(placeOf(one, 'parent'))) places.add(placeOf(one))
-  return (stored) => places.has(placeOf(stored))
+  const interfaceKeys = new Set(vlanLinks.map((linkRow) => toInterfaceKey(linkRow)))
+  for (const linkRow of links)
+    if (linkRow.row.type === 'macvlan' && interfaceKeys.has(toInterfaceKey(linkRow, 'parent')))
+      interfaceKeys.add(toInterfaceKey(linkRow))
+  return (stored) => interfaceKeys.has(toInterfaceKey(stored))
 }
 
 /** What is to be said where nobody has an interface in the VRF that was named. */
-function unknownVrf(value: string | undefined, rows: readonly StoredRow[]): Warning[] {
+function buildUnknownVrfWarnings(value: string | undefined, rows: readonly StoredRow[]): Warning[] {
   const vrfs = new Set(rows.map(({ row }) => String(row.vrf)))
   if (value === undefined || vrfs.size === 0) return []
   return [buildUnknownValueWarning('VRF', value, vrfs)]
 }
 
 /** Of an interface its MAC address, of an address this itself, without the length of its prefix. */
-const addressOf = ({ row }: StoredRow) => String(row.address ?? row.macAddress).split('/')[0]!
+const getRowAddress = ({ row }: StoredRow) => String(row.address ?? row.macAddress).split('/')[0]!

@@ -16,9 +16,9 @@ import {
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 
 const DAY_MS = 86_400_000
-const NOTHING = { markerTime: 0, writableSince: 0 }
+const EMPTY_HEALTH = { markerTime: 0, writableSince: 0 }
 /** What came in less is no measure of a day, in milliseconds. */
-const SHORT_MS = 3_600_000
+const MIN_GROWTH_SAMPLE_MS = 3_600_000
 
 /** How far back this server can be asked of each table, and what sets an end to that. */
 export const retentionHandler: QueryHandler = {
@@ -39,22 +39,22 @@ export const retentionHandler: QueryHandler = {
       },
     },
   },
-  async execute(asked, { history }, now) {
+  async execute(params, { history }, now) {
     const { begin, file } = history.readUsage(now)
     const limits = file.readLimits()
-    const known = new Map(file.readTableCutoffs().map(({ table, since }) => [table, since]))
+    const sinceByTable = new Map(file.readTableCutoffs().map(({ table, since }) => [table, since]))
     const sizes = Map.groupBy(file.readTableSizes(), ({ table }) => getTableTitle(table))
     const tables = visibleTableTitles.map((table) => {
-      const parts = sizes.get(table) ?? []
-      const since = Math.max(begin, ...parts.map((part) => known.get(part.table) ?? 0))
-      const bytes = parts.reduce((sum, part) => sum + part.bytes, 0)
+      const tableSizes = sizes.get(table) ?? []
+      const since = Math.max(begin, ...tableSizes.map((size) => sinceByTable.get(size.table) ?? 0))
+      const bytes = tableSizes.reduce((sum, size) => sum + size.bytes, 0)
       return {
         ...{ table, days: resolveHistoryDays(limits, table), since: since / 1000, bytes },
         gigabytes: (resolveHistoryBytes(limits, table) ?? 0) / BYTES_PER_GB || null,
-        bytesPerDay: now - since < SHORT_MS ? null : Math.round((bytes * DAY_MS) / (now - since)),
+        bytesPerDay: now - since < MIN_GROWTH_SAMPLE_MS ? null : Math.round((bytes * DAY_MS) / (now - since)),
       }
     })
-    const listing = {
+    const resultTable = {
       name: 'retention',
       count: tables.length,
       headers: ['Table', 'Kept For', 'Kept Since', 'Size', 'More A Day'],
@@ -68,10 +68,10 @@ export const retentionHandler: QueryHandler = {
       records: () => tables,
     }
     return renderResultTable(
-      listing,
-      asked,
+      resultTable,
+      params,
       buildStalenessWarnings(await history.openAt(now, now).health(), now),
-      { ...NOTHING, markerTime: now },
+      { ...EMPTY_HEALTH, markerTime: now },
       now,
     )
   },
@@ -87,24 +87,24 @@ export const storageHandler: QueryHandler = {
       fields: { hostname: stringSchema, since: timestampSchema, bytes: numberSchema },
     },
   },
-  async execute(asked, { history }, now) {
+  async execute(params, { history }, now) {
     const { begin, retentionDays, bytes, maxBytes, file } = history.readUsage(now)
-    const since = new Map(file.readHostCutoffs().map((one) => [one.host, one.since]))
-    const fits = createHostFilter(asked.hostname)
+    const since = new Map(file.readHostCutoffs().map((entry) => [entry.host, entry.since]))
+    const matchesHost = createHostFilter(params.hostname)
     const hosts = [...readHostSizes(file)]
-      .filter(([host]) => host !== '' && fits(host))
+      .filter(([host]) => host !== '' && matchesHost(host))
       .map(([hostname, size]) => ({
         hostname,
         since: Math.max(begin, since.get(hostname) ?? 0),
         bytes: size,
       }))
       .sort((a, b) => b.bytes - a.bytes || naturalCompare(a.hostname, b.hostname))
-    const known = [
+    const warnings = [
       queryWarnings.create('past-kept', {
         time: formatIsoSeconds(begin),
         days: retentionDays,
         size: formatBytes(bytes),
-        growth: now - begin < SHORT_MS ? '' : formatBytes((bytes * DAY_MS) / (now - begin)),
+        growth: now - begin < MIN_GROWTH_SAMPLE_MS ? '' : formatBytes((bytes * DAY_MS) / (now - begin)),
         most: formatBytes(maxBytes),
       }),
       ...file.readUnknownRanges().map(({ from, until, why }) =>
@@ -115,15 +115,16 @@ export const storageHandler: QueryHandler = {
         }),
       ),
       ...buildStalenessWarnings(await history.openAt(now, now).health(), now),
-      ...(hosts.length > 0 ? [] : buildUnknownHostWarnings([], asked.hostname)),
+      ...(hosts.length > 0 ? [] : buildUnknownHostWarnings([], params.hostname)),
     ]
-    const listing = {
+    const resultTable = {
       name: 'past',
       count: hosts.length,
       headers: ['Hostname', 'Kept Since', 'Size'],
-      cells: () => hosts.map((one) => [one.hostname, formatIsoSeconds(one.since), formatBytes(one.bytes)]),
-      records: () => hosts.map((one) => ({ ...one, since: one.since / 1000 })),
+      cells: () =>
+        hosts.map((entry) => [entry.hostname, formatIsoSeconds(entry.since), formatBytes(entry.bytes)]),
+      records: () => hosts.map((entry) => ({ ...entry, since: entry.since / 1000 })),
     }
-    return renderResultTable(listing, asked, known, { ...NOTHING, markerTime: now }, now)
+    return renderResultTable(resultTable, params, warnings, { ...EMPTY_HEALTH, markerTime: now }, now)
   },
 }

@@ -33,9 +33,9 @@ import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 import { buildResultSchema, buildResultTable } from '../core/result-table.ts'
 
 /** The question that a show of a table is. */
-export function createTableHandler(table: Table, show: TableQuerySpec): QueryHandler {
-  const { name, fields } = buildResultSchema(table, show)
-  const ofChanges = Object.entries(changeJsonFields).map(([field, schema]) => [
+export function createTableHandler(table: Table, spec: TableQuerySpec): QueryHandler {
+  const { name, fields } = buildResultSchema(table, spec)
+  const changeFields = Object.entries(changeJsonFields).map(([field, schema]) => [
     field,
     {
       ...schema,
@@ -43,126 +43,135 @@ export function createTableHandler(table: Table, show: TableQuerySpec): QueryHan
     },
   ])
   return {
-    name: show.name,
-    command: { line: show, records: { name, fields: { ...fields, ...Object.fromEntries(ofChanges) } } },
-    async execute(asked, from, at) {
-      const fits = filterOf(show, asked)
-      const view = selectView(show, asked.args)
-      if (asked.args.changes === true) {
+    name: spec.name,
+    command: { line: spec, records: { name, fields: { ...fields, ...Object.fromEntries(changeFields) } } },
+    async execute(params, sources, at) {
+      const matches = createRowFilter(spec, params)
+      const view = selectView(spec, params.args)
+      if (params.args.changes === true) {
         // What other tables have of a row is not known of each of its changes.
-        const about = { table, show: view.joins === show.joins ? view : show }
-        return queryTableChanges(about, asksOf(show, fits, asked), asked, from, at)
+        const target = { table, show: view.joins === spec.joins ? view : spec }
+        return queryTableChanges(target, createChangeFilter(spec, matches, params), params, sources, at)
       }
-      const { store } = from
-      const [known, health] = await Promise.all([
-        store.agents(createHostFilter(asked.hostname)),
+      const { store } = sources
+      const [unsorted, health] = await Promise.all([
+        store.agents(createHostFilter(params.hostname)),
         store.health(),
       ])
-      const agents = known.sort((a, b) => naturalCompare(a.hostname, b.hostname))
+      const agents = unsorted.sort((a, b) => naturalCompare(a.hostname, b.hostname))
       const unreadable = listUnreadableTables(agents, getTableTitle(table.name))
-      const { rows, unknown, missing } = await matching({ table, show: view }, fits, asked, agents, store)
-      const notes = [
+      const { rows, notFound, missing } = await readMatchingRows(
+        { table, spec: view },
+        matches,
+        params,
+        agents,
+        store,
+      )
+      const warnings = [
         ...buildReplicaWarnings(health, at),
-        ...buildHostWarnings(agents, asked.hostname, health),
-        ...unknown,
+        ...buildHostWarnings(agents, params.hostname, health),
+        ...notFound,
         ...buildAgentWarnings(agents, health, at, ['Rotten', 'Waiting']),
         ...buildUnreadableWarnings(unreadable, at),
         ...buildExcludedRowWarnings(agents, getTableTitle(table.name)),
         ...missing.warnings,
       ]
-      const listing = {
+      const resultTable = {
         ...buildResultTable(table, view, agents, rows, health, at),
         isTruncated: missing.isTruncated,
       }
-      return renderResultTable(listing, asked, notes, health, at, unreadable)
+      return renderResultTable(resultTable, params, warnings, health, at, unreadable)
     },
   }
 }
 
-type Filter = ReturnType<NonNullable<TableQuerySpec['filter']>>
+type RowFilter = ReturnType<NonNullable<TableQuerySpec['filter']>>
 
-function filterOf(show: TableQuerySpec, { args }: QueryParams): Filter {
+function createRowFilter(spec: TableQuerySpec, { args }: QueryParams): RowFilter {
   try {
-    return show.filter?.(args) ?? (() => true)
+    return spec.filter?.(args) ?? (() => true)
   } catch (error) {
     throw new ApiError(apiErrors.create('bad-argument', { problem: toPrintable(errorMessage(error)) }))
   }
 }
 
 /** A row that is a part of others is new where it comes to be in it. */
-function asksOf(show: TableQuerySpec, fits: Filter, { args }: QueryParams): ChangeFilter {
-  const part = show.project?.(args)
-  const isAsked = (stored: StoredRow | undefined) => {
+function createChangeFilter(spec: TableQuerySpec, matches: RowFilter, { args }: QueryParams): ChangeFilter {
+  const narrowRow = spec.project?.(args)
+  const isMatch = (stored: StoredRow | undefined) => {
     try {
-      return stored !== undefined && fits(stored)
+      return stored !== undefined && matches(stored)
     } catch {
       return false
     }
   }
   return ({ before, after, ...change }) => {
-    const [was, is] = [isAsked(before), isAsked(after)]
-    if (!was && !is) return undefined
-    if (!part) return { ...change, ...(before ? { before } : {}), ...(after ? { after } : {}) }
-    const parts = { ...(was ? { before: part(before!) } : {}), ...(is ? { after: part(after!) } : {}) }
-    const isSame = JSON.stringify(parts.before?.row) === JSON.stringify(parts.after?.row)
-    return isSame ? undefined : { ...change, ...parts }
+    const [matchedBefore, matchesAfter] = [isMatch(before), isMatch(after)]
+    if (!matchedBefore && !matchesAfter) return undefined
+    if (!narrowRow) return { ...change, ...(before ? { before } : {}), ...(after ? { after } : {}) }
+    const narrowed = {
+      ...(matchedBefore ? { before: narrowRow(before!) } : {}),
+      ...(matchesAfter ? { after: narrowRow(after!) } : {}),
+    }
+    const isSame = JSON.stringify(narrowed.before?.row) === JSON.stringify(narrowed.after?.row)
+    return isSame ? undefined : { ...change, ...narrowed }
   }
 }
 
-async function matching(
-  about: { readonly table: Table; readonly show: TableQuerySpec },
-  fits: Filter,
+async function readMatchingRows(
+  target: { readonly table: Table; readonly spec: TableQuerySpec },
+  matches: RowFilter,
   { args }: QueryParams,
   agents: readonly AgentRecord[],
   store: StoreReader,
-): Promise<{ rows: StoredRow[]; unknown: Warning[]; missing: MissingRowTracker }> {
+): Promise<{ rows: StoredRow[]; notFound: Warning[]; missing: MissingRowTracker }> {
   const hostnames = agents.map(({ hostname }) => hostname)
-  const { table, show } = about
+  const { table, spec } = target
   const missing = new MissingRowTracker()
-  const names = [table, ...(show.joins ?? [])].map(({ name }) => name)
+  const names = [table, ...(spec.joins ?? [])].map(({ name }) => name)
   // What follows for a row from those of all hosts is missing where one of theirs is: one reading, one note.
-  const read = show.derived ? (await store.agents()).map(({ hostname }) => hostname) : hostnames
-  const [everyone = [], ...others] = await store.rows(names, read, missing.record)
-  const isAsked = new Set(hostnames)
-  const all = everyone.filter(({ hostname }) => isAsked.has(hostname))
-  const part = show.project?.(args) ?? ((stored: StoredRow) => stored)
-  const rows = all.flatMap((stored) => {
+  const hostsToRead = spec.derived ? (await store.agents()).map(({ hostname }) => hostname) : hostnames
+  const [allRows = [], ...joinedRows] = await store.rows(names, hostsToRead, missing.record)
+  const selectedHosts = new Set(hostnames)
+  const selectedRows = allRows.filter(({ hostname }) => selectedHosts.has(hostname))
+  const narrowRow = spec.project?.(args) ?? ((stored: StoredRow) => stored)
+  const rows = selectedRows.flatMap((stored) => {
     try {
-      return fits(stored) ? [part(stored)] : []
+      return matches(stored) ? [narrowRow(stored)] : []
     } catch {
       // Anybody can send a row without what its table says: it is named, and hides no other.
       missing.record(stored.hostname, 'no-row')
       return []
     }
   })
-  const alone = others.reduce((so, other) => completed(table, so, other), rows)
-  const complete = show.derived && rows.length > 0 ? related(show.derived, alone, everyone) : alone
-  const links = async () => (await store.rows([linkTable.name], hostnames)).flat()
-  const unknown = rows.length > 0 ? [] : await buildNotFoundWarnings(about, args, all, links)
-  return { rows: complete, unknown, missing }
+  const joined = joinedRows.reduce((accumulated, other) => joinRows(table, accumulated, other), rows)
+  const enriched = spec.derived && rows.length > 0 ? addDerivedFields(spec.derived, joined, allRows) : joined
+  const readLinks = async () => (await store.rows([linkTable.name], hostnames)).flat()
+  const notFound = rows.length > 0 ? [] : await buildNotFoundWarnings(target, args, selectedRows, readLinks)
+  return { rows: enriched, notFound, missing }
 }
 
 /** The rows with what follows for each from those of all hosts, whichever were asked for. */
-function related(
+function addDerivedFields(
   { compute }: NonNullable<TableQuerySpec['derived']>,
   rows: readonly StoredRow[],
-  everyone: readonly StoredRow[],
+  allRows: readonly StoredRow[],
 ): StoredRow[] {
-  const fieldsOf = compute(everyone)
-  return rows.map((stored) => ({ ...stored, row: { ...stored.row, ...fieldsOf(stored) } }))
+  const deriveFields = compute(allRows)
+  return rows.map((stored) => ({ ...stored, row: { ...stored.row, ...deriveFields(stored) } }))
 }
 
 /** The rows, each with the fields of each row of the other table that has the same host and key. */
-function completed(table: Table, rows: readonly StoredRow[], others: readonly StoredRow[]): StoredRow[] {
-  const identity = ({ hostname, row }: StoredRow) => `${hostname}\t${formatRowKey(table, row)}`
-  const byIdentity = Map.groupBy(others, identity)
-  const known = new Set<string>()
+function joinRows(table: Table, rows: readonly StoredRow[], joinedRows: readonly StoredRow[]): StoredRow[] {
+  const toRowKey = ({ hostname, row }: StoredRow) => `${hostname}\t${formatRowKey(table, row)}`
+  const byKey = Map.groupBy(joinedRows, toRowKey)
+  const seenKeys = new Set<string>()
   return rows.flatMap((stored) => {
-    const key = identity(stored)
-    const same = byIdentity.get(key) ?? [{ row: {} }]
+    const key = toRowKey(stored)
+    const candidates = byKey.get(key) ?? [{ row: {} }]
     // There is one row of a key. Of a host that has pushed a thousand in each table, a million would come.
-    const its = known.has(key) ? same.slice(0, 1) : same
-    known.add(key)
-    return its.map((other) => ({ ...stored, row: { ...other.row, ...stored.row } }))
+    const partners = seenKeys.has(key) ? candidates.slice(0, 1) : candidates
+    seenKeys.add(key)
+    return partners.map((other) => ({ ...stored, row: { ...other.row, ...stored.row } }))
   })
 }

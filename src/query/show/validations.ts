@@ -1,5 +1,5 @@
 import { findNewestChanges, type Transition } from '../../history/read/change-scan.ts'
-import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/validation-events.ts'
+import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
 import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { ValidationStatus } from '../../model/settings/validation.ts'
@@ -28,11 +28,11 @@ import type { ResultTable } from '../core/result-table.ts'
 import { parseTimeRange } from '../core/time-range.ts'
 
 /** What the servers write of themselves: the table, and as whose it is kept. */
-const OF_SERVERS = 'cluster'
+const CLUSTER_TABLE = 'cluster'
 
-const headers = ['Name', 'Type', 'Verdict', 'When', 'Judged', 'Failed', 'Unknown', 'Failing For', 'First']
+const HEADERS = ['Name', 'Type', 'Verdict', 'When', 'Judged', 'Failed', 'Unknown', 'Failing For', 'First']
 
-const fields = {
+const RESULT_FIELDS = {
   ...{
     name: stringSchema,
     check: stringSchema,
@@ -52,16 +52,22 @@ const fields = {
 /** What came of the scheduled checks the last time, now or at a moment of the past. */
 export const validationHandler: QueryHandler = {
   name: builtinQueries.validation.name,
-  command: { line: builtinQueries.validation, records: { name: 'validation', fields } },
-  async execute(asked, { store }, at) {
-    const [all, health] = await Promise.all([store.validations(), store.health()])
-    const name = stringArgument(asked.args, 'name')
-    const isWanted = createNameFilter(asked.args, 'name')
-    const wanted = all.filter((one) => isWanted(one.name))
-    const sorted = [...wanted].sort((a, b) => naturalCompare(a.name, b.name))
-    const unknown = wanted.length > 0 ? [] : unknownName(name, all)
-    const listing = { name: 'validation', count: wanted.length, ...rowsOf(sorted, at) }
-    return renderResultTable(listing, asked, [...buildReplicaWarnings(health, at), ...unknown], health, at)
+  command: { line: builtinQueries.validation, records: { name: 'validation', fields: RESULT_FIELDS } },
+  async execute(params, { store }, at) {
+    const [validations, health] = await Promise.all([store.validations(), store.health()])
+    const name = stringArgument(params.args, 'name')
+    const matchesName = createNameFilter(params.args, 'name')
+    const matching = validations.filter((validation) => matchesName(validation.name))
+    const sorted = [...matching].sort((a, b) => naturalCompare(a.name, b.name))
+    const notFound = matching.length > 0 ? [] : buildUnknownNameWarnings(name, validations)
+    const resultTable = { name: 'validation', count: matching.length, ...buildValidationRows(sorted, at) }
+    return renderResultTable(
+      resultTable,
+      params,
+      [...buildReplicaWarnings(health, at), ...notFound],
+      health,
+      at,
+    )
   },
 }
 
@@ -70,66 +76,69 @@ export const validationHistoryHandler: QueryHandler = {
   name: builtinQueries['validation-history'].name,
   command: {
     line: builtinQueries['validation-history'],
-    records: { name: 'validation-history', fields },
+    records: { name: 'validation-history', fields: RESULT_FIELDS },
   },
-  async execute(asked, { store, history }, now) {
-    const { from, to } = parseTimeRange(defaultToLastDay(asked), now)!
-    const known = history.openRange({ from, to: Math.min(to, now) }, now)
-    const name = stringArgument(asked.args, 'name')
-    const isWanted = createNameFilter(asked.args, 'name')
-    const take = ({ key, after }: Transition) => {
+  async execute(params, { store, history }, now) {
+    const { from, to } = parseTimeRange(defaultToLastDay(params), now)!
+    const range = history.openRange({ from, to: Math.min(to, now) }, now)
+    const name = stringArgument(params.args, 'name')
+    const matchesName = createNameFilter(params.args, 'name')
+    const select = ({ key, after }: Transition) => {
       if (after === undefined || !key.startsWith(VALIDATION_KEY_PREFIX)) return undefined
-      const one = parseValidationRow(key, after)
-      return isWanted(one.name) ? one : undefined
+      const validation = parseValidationRow(key, after)
+      return matchesName(validation.name) ? validation : undefined
     }
-    const asking = { hosts: [OF_SERVERS], tables: [OF_SERVERS], from: known.from, to: known.to }
+    const scope = { hosts: [CLUSTER_TABLE], tables: [CLUSTER_TABLE], from: range.from, to: range.to }
     const limits = {
       limit: MAX_CHANGES_PER_RESULT,
       timeoutMs: CHANGE_SCAN_TIMEOUT_MS,
-      countAll: asked.args.count === true,
+      countAll: params.args.count === true,
     }
-    const { found, count, since } = await findNewestChanges(known.file, asking, limits, take)
-    const isTruncated = since > known.from
-    const told = [
-      queryWarnings.create('changes', toRangeDetails(known)),
-      ...known.warnings,
-      ...buildRetentionWarnings(known, [], (host) => host === OF_SERVERS),
-      ...buildStalenessWarnings(await known.store.health(), known.to),
+    const { found, count, since } = await findNewestChanges(range.file, scope, limits, select)
+    const isTruncated = since > range.from
+    const warnings = [
+      queryWarnings.create('changes', toRangeDetails(range)),
+      ...range.warnings,
+      ...buildRetentionWarnings(range, [], (host) => host === CLUSTER_TABLE),
+      ...buildStalenessWarnings(await range.store.health(), range.to),
       ...(isTruncated ? [queryWarnings.create('changes-cut', { time: new Date(since).toISOString() })] : []),
-      ...(found.length > 0 ? [] : unknownName(name, await store.validations())),
+      ...(found.length > 0 ? [] : buildUnknownNameWarnings(name, await store.validations())),
     ]
-    const listing = { name: 'validation-history', count, isTruncated, ...rowsOf(found, now) }
-    return renderResultTable(listing, asked, told, { markerTime: now, writableSince: 0 }, now)
+    const resultTable = { name: 'validation-history', count, isTruncated, ...buildValidationRows(found, now) }
+    return renderResultTable(resultTable, params, warnings, { markerTime: now, writableSince: 0 }, now)
   },
 }
 
 /** What to say where nothing is called so. */
-function unknownName(name: string | undefined, all: readonly ValidationStatus[]): Warning[] {
-  const instead = all.map((one) => one.name).sort(naturalCompare)
-  return name === undefined || instead.some(compileGlob(name))
+function buildUnknownNameWarnings(
+  name: string | undefined,
+  validations: readonly ValidationStatus[],
+): Warning[] {
+  const suggestions = validations.map((validation) => validation.name).sort(naturalCompare)
+  return name === undefined || suggestions.some(compileGlob(name))
     ? []
-    : [queryWarnings.create('no-validation', { name, instead })]
+    : [queryWarnings.create('no-validation', { name, instead: suggestions })]
 }
 
-function rowsOf(
-  all: readonly ValidationStatus[],
+function buildValidationRows(
+  validations: readonly ValidationStatus[],
   at: number,
 ): Pick<ResultTable, 'headers' | 'cells' | 'records'> {
   return {
-    headers: headers,
+    headers: HEADERS,
     cells: () =>
-      all.map(({ name, check, result }) => {
+      validations.map(({ name, check, result }) => {
         if (!result) return [name, check, 'unknown', '-', '0', '0', '0', '-', 'not run yet']
-        const { verdict, judged, failed, unknown, since, what = '-' } = result
+        const { verdict, judged, failed, unknown, since, what: firstFailure = '-' } = result
         return [
           ...[name, check, verdict, `${formatAge(at - result.at)} ago`],
           ...[judged, failed, unknown].map(String),
           // Since it was made last nobody has looked.
-          ...[since === undefined ? '-' : formatAge(result.at - since), what],
+          ...[since === undefined ? '-' : formatAge(result.at - since), firstFailure],
         ]
       }),
     records: () =>
-      all.map(({ name, check, every, result }) => ({
+      validations.map(({ name, check, every, result }) => ({
         ...{ name, check, every: every / 1000, verdict: result?.verdict ?? 'unknown' },
         time: result ? result.at / 1000 : null,
         ...{ judged: result?.judged ?? 0, failed: result?.failed ?? 0, unknown: result?.unknown ?? 0 },

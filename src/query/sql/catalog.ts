@@ -11,36 +11,45 @@ import { translateNetqlName } from './netql.ts'
 import { sqlViews } from './views.ts'
 
 /** Each is a record with these fields, which are its cells. */
-function listingOf(
-  heads: Readonly<Record<string, string>>,
-  all: readonly Record<string, unknown>[],
+function buildCatalogTable(
+  headersByField: Readonly<Record<string, string>>,
+  records: readonly Record<string, unknown>[],
 ): ResultTable {
   return {
     name: 'query',
-    count: all.length,
-    headers: Object.values(heads),
-    cells: () => all.map((one) => Object.keys(heads).map((field) => formatCell(one[field] as FieldValue))),
-    records: () => [...all],
+    count: records.length,
+    headers: Object.values(headersByField),
+    cells: () =>
+      records.map((record) =>
+        Object.keys(headersByField).map((field) => formatCell(record[field] as FieldValue)),
+      ),
+    records: () => [...records],
   }
 }
 
-const recordsWith = (fields: Readonly<Record<string, JsonSchema>>) => ({ name: 'query', fields })
+const createCatalogSchema = (fields: Readonly<Record<string, JsonSchema>>) => ({ name: 'query', fields })
 
 /** What a query can name. */
 export const sqlTablesHandler: QueryHandler = {
   name: builtinQueries['query-tables'].name,
   command: {
     line: builtinQueries['query-tables'],
-    records: recordsWith({
+    records: createCatalogSchema({
       table: stringSchema,
       keys: { type: 'array', items: stringSchema },
       about: stringSchema,
     }),
   },
-  async execute(asked, _, now) {
-    const all = sqlViews.map(({ name, keys, description }) => ({ table: name, keys, about: description }))
-    const heads = { table: 'Table', keys: 'Key Fields', about: 'What' }
-    return renderResultTable(listingOf(heads, all), asked, [], { markerTime: now, writableSince: 0 }, now)
+  async execute(params, _, now) {
+    const records = sqlViews.map(({ name, keys, description }) => ({ table: name, keys, about: description }))
+    const headersByField = { table: 'Table', keys: 'Key Fields', about: 'What' }
+    return renderResultTable(
+      buildCatalogTable(headersByField, records),
+      params,
+      [],
+      { markerTime: now, writableSince: 0 },
+      now,
+    )
   },
 }
 
@@ -49,20 +58,20 @@ export const sqlFieldsHandler: QueryHandler = {
   name: builtinQueries['query-fields'].name,
   command: {
     line: builtinQueries['query-fields'],
-    records: recordsWith({ field: stringSchema, type: stringSchema, key: booleanSchema }),
+    records: createCatalogSchema({ field: stringSchema, type: stringSchema, key: booleanSchema }),
   },
-  async execute(asked, _, now) {
-    const name = stringArgument(asked.args, 'table') ?? ''
-    const view = sqlViews.find((one) => one.name === translateNetqlName(name))
+  async execute(params, _, now) {
+    const name = stringArgument(params.args, 'table') ?? ''
+    const view = sqlViews.find((record) => record.name === translateNetqlName(name))
     if (!view) throw new ApiError(apiErrors.create('no-table', { table: toPrintable(name) }))
-    const all = Object.entries(view.fields).map(([field, type]) => ({
+    const records = Object.entries(view.fields).map(([field, type]) => ({
       field,
       type,
       key: view.keys.includes(field),
     }))
     return renderResultTable(
-      listingOf({ field: 'Field', type: 'Type', key: 'Key' }, all),
-      asked,
+      buildCatalogTable({ field: 'Field', type: 'Type', key: 'Key' }, records),
+      params,
       [],
       { markerTime: now, writableSince: 0 },
       now,

@@ -8,9 +8,9 @@ import type { SqlEngineMessage, SqlRequest, SqlRowBatch } from './engine.ts'
 import type { SqlValue } from './types.ts'
 
 /** What a query may take, with all that is loaded for it; of memory in MiB. */
-const LIMITS = { seconds: 25, memory: 512 }
+const DEFAULT_LIMITS = { seconds: 25, memory: 512 }
 /** Rows that are sent at a time. */
-const TOGETHER = 500
+const ROWS_PER_BATCH = 500
 
 export interface SqlResult {
   readonly columns: readonly string[]
@@ -33,20 +33,20 @@ export type SendRows = (view: string, rows: SqlRowBatch[1]) => Promise<void>
  */
 export async function runSqlInSandbox(
   query: SqlRequest,
-  load: (reads: Readonly<Record<string, readonly string[]>>, put: SendRows) => Promise<void>,
-  limits = LIMITS,
+  load: (reads: Readonly<Record<string, readonly string[]>>, sendRows: SendRows) => Promise<void>,
+  limits = DEFAULT_LIMITS,
 ): Promise<SqlResult> {
   const { seconds, memory } = limits
-  const program = join(BUNDLE_DIR, 'netq-query.js')
+  const scriptPath = join(BUNDLE_DIR, 'netq-query.js')
   // The limit of its processor is for one that nobody is left to end.
-  const child = spawn(process.execPath, [program, String(2 * seconds), String(memory)], {
+  const child = spawn(process.execPath, [scriptPath, String(2 * seconds), String(memory)], {
     env: {},
     cwd: '/',
     stdio: ['pipe', 'pipe', 'ignore'],
   })
-  let isLate = false
+  let hasTimedOut = false
   const timer = setTimeout(() => {
-    isLate = true
+    hasTimedOut = true
     child.kill('SIGKILL')
   }, 1000 * seconds)
   // Why it does not read, or does not begin, is told by its end.
@@ -54,45 +54,47 @@ export async function runSqlInSandbox(
   child.on('error', () => {})
   const closed = new Promise((resolve) => child.once('close', resolve))
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
-  const tooMuch = () =>
-    new ApiError(apiErrors.create('takes-long', { limit: isLate ? `${seconds} s` : `${memory} MiB` }))
+  const createLimitError = () =>
+    new ApiError(apiErrors.create('takes-long', { limit: hasTimedOut ? `${seconds} s` : `${memory} MiB` }))
   /** The kernel ends it where it takes too much; by itself it ends only by a fault. */
-  const whyEnded = async () => {
+  const explainExit = async () => {
     await closed
     return child.signalCode
-      ? tooMuch()
+      ? createLimitError()
       : new Error(`netq-query exited unexpectedly with status ${child.exitCode}`)
   }
-  const heard = async (): Promise<SqlEngineMessage> => {
+  const receive = async (): Promise<SqlEngineMessage> => {
     const { value, done } = await lines.next()
-    if (done) throw await whyEnded()
-    const said = JSON.parse(value) as SqlEngineMessage
-    const { problem, lacks } = said
-    if (problem === undefined) return said
-    if (lacks === 'memory') throw tooMuch()
+    if (done) throw await explainExit()
+    const message = JSON.parse(value) as SqlEngineMessage
+    const { problem, lacks } = message
+    if (problem === undefined) return message
+    if (lacks === 'memory') throw createLimitError()
     throw new ApiError(
       lacks === 'rights' ? apiErrors.create('only-select') : apiErrors.create('bad-query', { problem }),
     )
   }
   const send = async (text: string) => {
     if (!child.stdin.write(text)) await Promise.race([once(child.stdin, 'drain'), closed])
-    if (child.exitCode !== null || child.signalCode !== null) throw await whyEnded()
+    if (child.exitCode !== null || child.signalCode !== null) throw await explainExit()
   }
   try {
     await send(`${JSON.stringify(query)}\n`)
-    const { reads = {}, compares = false } = await heard()
+    const { reads = {}, compares = false } = await receive()
     await load(reads, async (view, rows) => {
-      for (let at = 0; at < rows.length; at += TOGETHER)
-        await send(`${JSON.stringify([view, rows.slice(at, at + TOGETHER)] satisfies SqlRowBatch)}\n`)
+      for (let offset = 0; offset < rows.length; offset += ROWS_PER_BATCH)
+        await send(
+          `${JSON.stringify([view, rows.slice(offset, offset + ROWS_PER_BATCH)] satisfies SqlRowBatch)}\n`,
+        )
     })
     await send('\n')
-    const { columns = [], declared = [] } = await heard()
+    const { columns = [], declared = [] } = await receive()
     const rows: (readonly SqlValue[])[] = []
     for (;;) {
-      const { rows: more = [], isCut } = await heard()
+      const { rows: batch = [], isCut } = await receive()
       if (isCut !== undefined)
         return { columns, declaredTypes: declared, rows, isTruncated: isCut, comparesRows: compares }
-      for (const row of more) rows.push(row)
+      for (const row of batch) rows.push(row)
     }
   } finally {
     clearTimeout(timer)

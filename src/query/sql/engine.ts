@@ -32,17 +32,17 @@ export interface SqlEngineMessage {
 export type SqlRowBatch = readonly [view: string, rows: readonly (readonly unknown[])[]]
 
 /** Letters of an answer, at most. */
-const LETTERS = 32 * 2 ** 20
+const MAX_RESULT_CHARS = 32 * 2 ** 20
 /** Letters of a line, about. */
-const LINE = 2 ** 16
+const TARGET_LINE_CHARS = 2 ** 16
 /** No text becomes longer, in bytes; a row that a host sends may have a million. */
-const LONGEST = 64 * 2 ** 20
+const MAX_VALUE_BYTES = 64 * 2 ** 20
 
 /** SQLite's numbers of what is not allowed, and of memory that is not there. */
-const [DENIED, NO_MEMORY] = [23, 7]
+const [SQLITE_AUTH, SQLITE_NOMEM] = [23, 7]
 
 /** To read, and to compute: nothing that writes, or that knows of files. */
-const ALLOWED: ReadonlySet<number> = new Set([
+const ALLOWED_ACTIONS: ReadonlySet<number> = new Set([
   constants.SQLITE_SELECT,
   constants.SQLITE_READ,
   constants.SQLITE_FUNCTION,
@@ -51,52 +51,52 @@ const ALLOWED: ReadonlySet<number> = new Set([
 
 /**
  * Answers one query from the rows that it is sent. Nothing in here waits for anything but `next`.
- * @param next the next line that is sent; undefined: there is none any more
+ * @param readLine the next line that is sent; undefined: there is none any more
  */
-export function serveSqlRequest(next: () => string | undefined, tell: (line: string) => void): void {
-  const say = (said: SqlEngineMessage) => tell(`${toSafeJson(said)}\n`)
-  const first = next()
+export function serveSqlRequest(readLine: () => string | undefined, writeLine: (line: string) => void): void {
+  const send = (message: SqlEngineMessage) => writeLine(`${toSafeJson(message)}\n`)
+  const first = readLine()
   if (first === undefined) return
   try {
     const { sql, views } = JSON.parse(first) as SqlRequest
-    const engine = new Engine(views)
-    const statement = engine.prepared(sql)
-    say({ reads: engine.reads, compares: engine.compares })
-    for (let line = next(); line !== ''; line = next()) {
+    const engine = new SqlEngine(views)
+    const statement = engine.prepare(sql)
+    send({ reads: engine.reads, compares: engine.compares })
+    for (let line = readLine(); line !== ''; line = readLine()) {
       // Nobody waits for the answer any more.
       if (line === undefined) return
       engine.load(line)
     }
-    tellRows(statement, say)
+    sendResultRows(statement, send)
   } catch (error) {
-    say(problemOf(error))
+    send(toProblemMessage(error))
   }
 }
 
 /** The columns that a query would answer with. Throws what is wrong with it. */
 export function listSelectedColumns({ sql, views }: SqlRequest): string[] {
-  const columns = new Engine(views).prepared(sql).columns()
+  const columns = new SqlEngine(views).prepare(sql).columns()
   return columns.map(({ name }) => name)
 }
 
-function problemOf(error: unknown): SqlEngineMessage {
+function toProblemMessage(error: unknown): SqlEngineMessage {
   const { message, errcode } = error as Error & { errcode?: number }
-  const lacks = errcode === DENIED ? 'rights' : errcode === NO_MEMORY ? 'memory' : undefined
+  const lacks = errcode === SQLITE_AUTH ? 'rights' : errcode === SQLITE_NOMEM ? 'memory' : undefined
   return { problem: message, ...(lacks ? { lacks } : {}) }
 }
 
-class Engine {
+class SqlEngine {
   readonly reads: Record<string, string[]> = {}
   compares = false
   private readonly database: DatabaseSync
   private readonly inserts = new Map<string, StatementSync>()
   private readonly views: SqlRequest['views']
-  private isOwn = true
+  private isInternalStatement = true
 
   constructor(views: SqlRequest['views']) {
     this.views = views
     this.database = new DatabaseSync(':memory:', {
-      limits: { length: LONGEST, exprDepth: 250, compoundSelect: 50 },
+      limits: { length: MAX_VALUE_BYTES, exprDepth: 250, compoundSelect: 50 },
     })
     this.database.exec('pragma temp_store = memory')
     for (const [name, fields] of Object.entries(views)) {
@@ -104,17 +104,17 @@ class Engine {
       this.database.exec(`create table "${name}" (${columns.join(', ')})`)
     }
     this.database.setAuthorizer((action) =>
-      this.isOwn || ALLOWED.has(action) ? constants.SQLITE_OK : constants.SQLITE_DENY,
+      this.isInternalStatement || ALLOWED_ACTIONS.has(action) ? constants.SQLITE_OK : constants.SQLITE_DENY,
     )
   }
 
   /** Throws what is wrong with it. */
-  prepared(sql: string): StatementSync {
-    this.isOwn = false
+  prepare(sql: string): StatementSync {
+    this.isInternalStatement = false
     const statement = this.database.prepare(sql)
     if (sql.slice(statement.sourceSQL.length).trim() !== '')
       throw new Error('only one statement is allowed, with no trailing text')
-    if (!/^\s*explain\b/i.test(sql)) this.findReads(sql)
+    if (!/^\s*explain\b/i.test(sql)) this.collectReadFields(sql)
     statement.setReturnArrays(true)
     statement.setReadBigInts(true)
     return statement
@@ -130,12 +130,12 @@ class Engine {
     if (!insert) {
       const fields = this.reads[name]!
       const values = fields.map((_, i) => `value ->> ${i}`)
-      this.isOwn = true
+      this.isInternalStatement = true
       insert = this.database.prepare(
         `insert into "${name}" (${fields.map((field) => `"${field}"`).join(', ')})
            select ${values.join(', ')} from jsonb_each(?, '$[1]')`,
       )
-      this.isOwn = false
+      this.isInternalStatement = false
       this.inserts.set(name, insert)
     }
     insert.run(line)
@@ -145,7 +145,7 @@ class Engine {
    * By the program that SQLite has made of the query (sqlite.org/opcode.html). Its authorizer is not told of
    * all that is read: not of the columns of `using` and `natural join`, which then found no rows.
    */
-  private findReads(sql: string): void {
+  private collectReadFields(sql: string): void {
     const schema = this.database.prepare('select rootpage, name from sqlite_schema').all()
     const names = new Map(schema.map(({ rootpage, name }) => [rootpage, String(name)]))
     const program = this.database.prepare(`explain ${sql}`).all()
@@ -157,38 +157,38 @@ class Engine {
     for (const { opcode, p1: cursor, p2: page } of program) {
       const name = opcode === 'OpenRead' ? names.get(page) : undefined
       if (name === undefined) continue
-      const read = (columns.get(cursor) ?? []).flatMap(
+      const readFields = (columns.get(cursor) ?? []).flatMap(
         ({ p2 }) => Object.keys(this.views[name]!)[Number(p2)] ?? [],
       )
       // Where only the number of rows matters, they need a field all the same.
-      this.reads[name] = [...new Set(['hostname', ...(this.reads[name] ?? []), ...read])]
+      this.reads[name] = [...new Set(['hostname', ...(this.reads[name] ?? []), ...readFields])]
     }
   }
 }
 
-function tellRows(statement: StatementSync, say: (said: SqlEngineMessage) => void): void {
+function sendResultRows(statement: StatementSync, send: (message: SqlEngineMessage) => void): void {
   const columns = statement.columns()
-  say({ columns: columns.map(({ name }) => name), declared: columns.map(({ type }) => type) })
-  let [letters, waiting] = [0, 0]
+  send({ columns: columns.map(({ name }) => name), declared: columns.map(({ type }) => type) })
+  let [totalChars, bufferedChars] = [0, 0]
   let rows: SqlValue[][] = []
-  for (const found of statement.iterate() as Iterable<unknown>) {
-    const row = (found as unknown[]).map(plainIn)
+  for (const rawRow of statement.iterate() as Iterable<unknown>) {
+    const row = (rawRow as unknown[]).map(toSqlValue)
     const length = row.reduce<number>((sum, value) => sum + String(value).length + 1, 0)
-    letters += length
-    if (letters > LETTERS) break
-    waiting += length
+    totalChars += length
+    if (totalChars > MAX_RESULT_CHARS) break
+    bufferedChars += length
     rows.push(row)
-    if (waiting < LINE) continue
-    say({ rows })
+    if (bufferedChars < TARGET_LINE_CHARS) continue
+    send({ rows })
     rows = []
-    waiting = 0
+    bufferedChars = 0
   }
-  say({ rows })
-  say({ isCut: letters > LETTERS })
+  send({ rows })
+  send({ isCut: totalChars > MAX_RESULT_CHARS })
 }
 
 /** As JSON has it: a number that it cannot have is a text. */
-function plainIn(value: unknown): SqlValue {
+function toSqlValue(value: unknown): SqlValue {
   if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : String(value)
   if (value instanceof Uint8Array) return Buffer.from(value).toString('hex')
   return value as SqlValue

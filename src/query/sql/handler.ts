@@ -33,50 +33,52 @@ export const sqlHandler: QueryHandler = {
       },
     },
   },
-  async execute(asked, from, at) {
-    let about: SqlLoadSummary | undefined
-    const answered = (sql: string) =>
-      runSqlInSandbox({ sql, views: sqlFieldsByView }, async (reads, put) => {
-        about = await new SqlLoader(asked, from, at).load(reads, put)
+  async execute(params, sources, at) {
+    let loadSummary: SqlLoadSummary | undefined
+    const runSql = (sql: string) =>
+      runSqlInSandbox({ sql, views: sqlFieldsByView }, async (reads, sendRows) => {
+        loadSummary = await new SqlLoader(params, sources, at).load(reads, sendRows)
       })
-    const typed = stringArgument(asked.args, 'sql') ?? ''
-    const readAs: Warning[] = []
+    const input = stringArgument(params.args, 'sql') ?? ''
+    const netqlWarnings: Warning[] = []
     // What is SQL is taken as that.
-    const found = await answered(typed).catch((error: unknown) => {
-      const sql = translateNetql(typed)
-      if (!namesUnknown(error) || sql === typed) throw error
-      readAs.push(
+    const result = await runSql(input).catch((error: unknown) => {
+      const sql = translateNetql(input)
+      if (!isUnknownNameError(error) || sql === input) throw error
+      netqlWarnings.push(
         allNotes.create('read-as-netql', {
           sql: truncatePrintable(toPrintable(sql.replace(/\s+/g, ' ')), 500),
         }),
       )
-      return answered(sql)
+      return runSql(sql)
     })
-    const { health, unreadable, isTruncated } = about!
-    const cut = found.isTruncated ? [allNotes.create('query-cut', { rows: found.rows.length })] : []
-    const notes = [...readAs, ...about!.warnings, ...cut]
-    if (asked.args.csv === true) return { text: csvOf(found), warnings: notes }
-    const columns = columnsOf(found)
-    const answer = renderResultTable(
-      listingOf(found, columns, isTruncated),
-      asked,
-      notes,
+    const { health, unreadable, isTruncated } = loadSummary!
+    const truncationWarnings = result.isTruncated
+      ? [allNotes.create('query-cut', { rows: result.rows.length })]
+      : []
+    const allWarnings = [...netqlWarnings, ...loadSummary!.warnings, ...truncationWarnings]
+    if (params.args.csv === true) return { text: formatCsv(result), warnings: allWarnings }
+    const columns = describeColumns(result)
+    const rendered = renderResultTable(
+      buildSqlTable(result, columns, isTruncated),
+      params,
+      allWarnings,
       health,
       at,
       unreadable,
     )
-    return 'json' in answer ? { ...answer, json: { columns, ...answer.json } } : answer
+    return 'json' in rendered ? { ...rendered, json: { columns, ...rendered.json } } : rendered
   },
 }
 
 /** Whether a query names what is not there; so it does with a text in double quotes. */
-const namesUnknown = (error: unknown) =>
+const isUnknownNameError = (error: unknown) =>
   error instanceof ApiError &&
   error.reason.code === 'bad-query' &&
   /^no such /.test(error.reason.facts.problem)
 
-function columnsOf({ columns, declaredTypes, rows }: SqlResult): SqlColumn[] {
-  return distinctNames(columns).map((name, i) => ({
+function describeColumns({ columns, declaredTypes, rows }: SqlResult): SqlColumn[] {
+  return dedupeColumnNames(columns).map((name, i) => ({
     name,
     type: inferColumnType(
       declaredTypes[i] ?? null,
@@ -85,15 +87,15 @@ function columnsOf({ columns, declaredTypes, rows }: SqlResult): SqlColumn[] {
   }))
 }
 
-function listingOf(
+function buildSqlTable(
   { columns: headers, rows, isTruncated }: SqlResult,
   columns: readonly SqlColumn[],
-  isMissing: boolean,
+  hasMissingRows: boolean,
 ): ResultTable {
   return {
     name: 'query',
     count: rows.length,
-    isTruncated: isTruncated || isMissing,
+    isTruncated: isTruncated || hasMissingRows,
     headers: headers,
     cells: () => rows.map((row) => row.map(formatCell)),
     records: () =>
@@ -104,18 +106,18 @@ function listingOf(
 }
 
 /** Two columns may have one name: in JSON the second `hostname` is `hostname:2`. */
-function distinctNames(columns: readonly string[]): string[] {
+function dedupeColumnNames(columns: readonly string[]): string[] {
   const seen = new Map<string, number>()
   return columns.map((column) => {
-    const times = (seen.get(column) ?? 0) + 1
-    seen.set(column, times)
-    return times === 1 ? column : `${column}:${times}`
+    const occurrence = (seen.get(column) ?? 0) + 1
+    seen.set(column, occurrence)
+    return occurrence === 1 ? column : `${column}:${occurrence}`
   })
 }
 
 /** As RFC 4180 has it, but for the ends of lines, which are those of Unix. */
-function csvOf({ columns, rows }: SqlResult): string {
-  const cellIn = (cell: string) => (/[",]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
+function formatCsv({ columns, rows }: SqlResult): string {
+  const quoteCell = (cell: string) => (/[",]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
   const lines = [columns, ...rows.map((row) => row.map(formatCell))]
-  return lines.map((cells) => `${cells.map((cell) => cellIn(toPrintable(cell))).join(',')}\n`).join('')
+  return lines.map((cells) => `${cells.map((cell) => quoteCell(toPrintable(cell))).join(',')}\n`).join('')
 }

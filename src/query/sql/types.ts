@@ -17,7 +17,7 @@ export const SQLITE_COLUMN_TYPES: Readonly<Record<SqlColumnType, string>> = {
   time: 'TIME TEXT',
 }
 
-const FITS: Readonly<Record<SqlColumnType, (value: SqlValue) => boolean>> = {
+const TYPE_PREDICATES: Readonly<Record<SqlColumnType, (value: SqlValue) => boolean>> = {
   text: (value) => typeof value === 'string',
   integer: Number.isSafeInteger,
   real: (value) => typeof value === 'number',
@@ -35,12 +35,12 @@ const FITS: Readonly<Record<SqlColumnType, (value: SqlValue) => boolean>> = {
  * @param declared as in `DECLARED`; null: the column is computed
  */
 export function inferColumnType(declared: string | null, values: readonly SqlValue[]): SqlColumnType {
-  const known = values.filter((value) => value !== null)
-  const own = (Object.keys(SQLITE_COLUMN_TYPES) as SqlColumnType[]).filter(
+  const nonNull = values.filter((value) => value !== null)
+  const declaredTypes = (Object.keys(SQLITE_COLUMN_TYPES) as SqlColumnType[]).filter(
     (type) => SQLITE_COLUMN_TYPES[type] === declared,
   )
-  const others: readonly SqlColumnType[] = known.length > 0 ? ['integer', 'real'] : []
-  return [...own, ...others].find((type) => known.every(FITS[type])) ?? 'text'
+  const numericTypes: readonly SqlColumnType[] = nonNull.length > 0 ? ['integer', 'real'] : []
+  return [...declaredTypes, ...numericTypes].find((type) => nonNull.every(TYPE_PREDICATES[type])) ?? 'text'
 }
 
 /** A value as the other answers in JSON have it: SQLite knows neither truth nor lists. */

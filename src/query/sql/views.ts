@@ -23,36 +23,38 @@ export interface SqlView {
 export const [BEFORE_SUFFIX, AFTER_SUFFIX] = ['Before', 'After']
 
 /** What identifies a row of a table among those of all hosts. */
-const keysOf = (table: Table) => ['hostname', ...table.keys]
+const listKeyFields = (table: Table) => ['hostname', ...table.keys]
 
 /** These fields of a table, with each of these endings. */
-const typed = (table: Table, fields: readonly string[], ends = ['']): SqlViewFields =>
-  Object.fromEntries(fields.flatMap((field) => ends.map((end) => [field + end, getFieldType(table, field)])))
+const toTypedFields = (table: Table, fields: readonly string[], suffixes = ['']): SqlViewFields =>
+  Object.fromEntries(
+    fields.flatMap((field) => suffixes.map((suffix) => [field + suffix, getFieldType(table, field)])),
+  )
 
 /** How the rows are. */
-function rowsOf(table: Table): SqlView {
+function createStateView(table: Table): SqlView {
   return {
     name: table.name.replaceAll('-', '_'),
-    fields: { hostname: 'text', ...typed(table, table.fields), lastChanged: 'time' },
-    keys: keysOf(table),
+    fields: { hostname: 'text', ...toTypedFields(table, table.fields), lastChanged: 'time' },
+    keys: listKeyFields(table),
     description: table.shows[0]?.summary ?? `Details for ${getTableTitle(table.name)}`,
     table,
   }
 }
 
 /** The same with each change: `state` is `stateBefore` and `stateAfter`. */
-function changesOf(table: Table): SqlView {
-  const { name } = rowsOf(table)
-  const others = table.fields.filter((field) => !table.keys.includes(field))
+function createChangeView(table: Table): SqlView {
+  const { name } = createStateView(table)
+  const valueFields = table.fields.filter((field) => !table.keys.includes(field))
   return {
     name: `${name}_changes`,
     fields: {
-      ...typed(table, keysOf(table)),
+      ...toTypedFields(table, listKeyFields(table)),
       dbState: 'text',
-      ...typed(table, others, [BEFORE_SUFFIX, AFTER_SUFFIX]),
+      ...toTypedFields(table, valueFields, [BEFORE_SUFFIX, AFTER_SUFFIX]),
       lastChanged: 'time',
     },
-    keys: [...keysOf(table), 'lastChanged'],
+    keys: [...listKeyFields(table), 'lastChanged'],
     description: `Change history of ${name}`,
     table,
     isChangeLog: true,
@@ -82,7 +84,7 @@ export const INTERFACE_STATS_VIEW: SqlView = {
 /** In the order of `netq query show tables`. */
 export const sqlViews: readonly SqlView[] = [
   AGENTS_VIEW,
-  ...tables.flatMap((table) => [rowsOf(table), changesOf(table)]),
+  ...tables.flatMap((table) => [createStateView(table), createChangeView(table)]),
   INTERFACE_STATS_VIEW,
 ]
 

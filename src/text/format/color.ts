@@ -1,19 +1,19 @@
-const [RED, YELLOW, BOLD, PLAIN] = ['\x1b[31m', '\x1b[33m', '\x1b[1m', '\x1b[0m']
+const [RED, YELLOW, BOLD, RESET] = ['\x1b[31m', '\x1b[33m', '\x1b[1m', '\x1b[0m']
 
 /** A word by itself in a column, or before a reason: `failed (Interface down)`, `unreachable: no route`. */
-const inColumn = (words: readonly string[]) =>
+const buildCellPattern = (words: readonly string[]) =>
   new RegExp(`(?<=^|  )(?:${words.join('|')})(?=$|  | \\(|: )`, 'gm')
 
-const WRONG = inColumn([
+const ERROR_PATTERN = buildCellPattern([
   ...['down', 'failed', 'dropped', 'Rotten', 'critical', 'error', 'bad', 'unreachable', 'no writes'],
   ...['no quorum', 'link down', 'fenced', 'refuses', 'not running', 'ERROR', 'CRITICAL'],
 ])
-const DOUBTFUL = inColumn([
+const WARNING_PATTERN = buildCellPattern([
   ...['unknown', 'Waiting', 'skipped', 'syncing \\d+%', 'loading', 'warning', 'WARNING', 'degraded'],
   'searching',
 ])
 /** What an answer says of itself: `STALE: ...` (model/messages/warnings.ts). */
-const NOTE = /^[A-Z][A-Z ]+(?=: )/gm
+const WARNING_PREFIX_PATTERN = /^[A-Z][A-Z ]+(?=: )/gm
 
 /**
  * Whole lines as a terminal with colours shows them: what is wrong in red, what is doubtful in yellow. The
@@ -21,7 +21,7 @@ const NOTE = /^[A-Z][A-Z ]+(?=: )/gm
  */
 export function colorize(text: string): string {
   return text
-    .replace(NOTE, `${BOLD}$&${PLAIN}`)
-    .replace(WRONG, `${RED}$&${PLAIN}`)
-    .replace(DOUBTFUL, `${YELLOW}$&${PLAIN}`)
+    .replace(WARNING_PREFIX_PATTERN, `${BOLD}$&${RESET}`)
+    .replace(ERROR_PATTERN, `${RED}$&${RESET}`)
+    .replace(WARNING_PATTERN, `${YELLOW}$&${RESET}`)
 }

@@ -17,6 +17,6 @@ export function formatAge(ms: number): string {
     Math.floor(seconds / 3600),
     Math.floor(seconds / 86_400),
   ]
-  const longer = `${days > 0 ? `${days}d:` : ''}${hours > 0 ? `${hours % 24}h:` : ''}`
-  return `${longer}${minutes > 0 ? `${minutes % 60}m:` : ''}${seconds % 60}s`
+  const daysAndHours = `${days > 0 ? `${days}d:` : ''}${hours > 0 ? `${hours % 24}h:` : ''}`
+  return `${daysAndHours}${minutes > 0 ? `${minutes % 60}m:` : ''}${seconds % 60}s`
 }

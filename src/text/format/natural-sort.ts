@@ -5,30 +5,30 @@
 export function toNaturalSortKey(text: string): string {
   // A number becomes a 0, its count of digits, then its digits: of two numbers the longer is the larger. By
   // hand: with replace and a function it was a tenth of the time of a screen of 100,000 routes.
-  let [key, copied] = ['', 0]
-  for (let at = beginsWithMac(text) ? MAC : 0; at < text.length; at++) {
-    if (!isDigit(text, at)) continue
-    const begin = at
-    let first = at
-    while (isDigit(text, at + 1)) at++
-    while (first < at && text[first] === '0') first++
-    const digits = text.slice(first, at + 1)
-    key += `${text.slice(copied, begin)}0${String.fromCharCode(digits.length)}${digits}`
-    copied = at + 1
+  let [key, copiedLength] = ['', 0]
+  for (let index = startsWithMac(text) ? MAC_LENGTH : 0; index < text.length; index++) {
+    if (!isDigit(text, index)) continue
+    const start = index
+    let firstNonZero = index
+    while (isDigit(text, index + 1)) index++
+    while (firstNonZero < index && text[firstNonZero] === '0') firstNonZero++
+    const digits = text.slice(firstNonZero, index + 1)
+    key += `${text.slice(copiedLength, start)}0${String.fromCharCode(digits.length)}${digits}`
+    copiedLength = index + 1
   }
-  return copied === 0 ? text : key + text.slice(copied)
+  return copiedLength === 0 ? text : key + text.slice(copiedLength)
 }
 
 /** Letters of a MAC address, the digits of which are no numbers: 12:... stands before 4a:... */
-const MAC = 17
+const MAC_LENGTH = 17
 
-function beginsWithMac(text: string): boolean {
-  const isWhole = text.length === MAC || text[MAC] === ' '
-  return isWhole && [2, 5, 8, 11, 14].every((at) => text[at] === ':')
+function startsWithMac(text: string): boolean {
+  const endsAtBoundary = text.length === MAC_LENGTH || text[MAC_LENGTH] === ' '
+  return endsAtBoundary && [2, 5, 8, 11, 14].every((index) => text[index] === ':')
 }
 
-function isDigit(text: string, at: number): boolean {
-  const code = text.charCodeAt(at)
+function isDigit(text: string, index: number): boolean {
+  const code = text.charCodeAt(index)
   return code >= 48 && code <= 57
 }
 

@@ -15,10 +15,10 @@ export function toSafeJson(value: unknown, indent?: number): string {
 export function escapeUnprintable(text: string): string {
   return /^[\n -~]*$/.test(text)
     ? text
-    : text.replace(UNPRINTABLE_PATTERN, (char) => (char === '\n' ? char : escaped(char)))
+    : text.replace(UNPRINTABLE_PATTERN, (char) => (char === '\n' ? char : toUnicodeEscape(char)))
 }
 
-function escaped(char: string): string {
+function toUnicodeEscape(char: string): string {
   const units = Array.from({ length: char.length }, (_, i) => char.charCodeAt(i))
   return units.map((unit) => `\\u${unit.toString(16).padStart(4, '0')}`).join('')
 }

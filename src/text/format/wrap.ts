@@ -2,14 +2,14 @@ import { escapeUnprintable } from './safe-json.ts'
 import { countCharacters, UNPRINTABLE_PATTERN } from './table.ts'
 
 /** Below this nothing is fitted: the terminal does what it can. In characters. */
-const NARROWEST = 40
-const GAP = 2
+const MIN_WRAP_WIDTH = 40
+const COLUMN_GAP = 2
 /** Words up to this, of addresses and names, are broken only where nothing else helps. In characters. */
-const SHORT = 17
+const MAX_SHORT_WORD_LENGTH = 17
 /**
  * A command within a sentence: broken into two lines it could not be copied, and half of it might be typed.
  */
-const COMMAND = /(?<=\S )(?:sudo )?(?:netq|systemctl|npm run) [a-z]/
+const COMMAND_PATTERN = /(?<=\S )(?:sudo )?(?:netq|systemctl|npm run) [a-z]/
 
 /**
  * Makes text fit a terminal: lines are wrapped at words, tables (text/format/table.ts) within their columns, and
@@ -19,12 +19,12 @@ const COMMAND = /(?<=\S )(?:sudo )?(?:netq|systemctl|npm run) [a-z]/
  */
 export class TextWrapper {
   private readonly width: number
-  private rest = ''
+  private partialLine = ''
   /** JSON is for programs, and stays as it is. */
-  private json: boolean | undefined
+  private isJson: boolean | undefined
   /** A line that may be the heads of a table: the next line tells. */
-  private heads: string | undefined
-  private table: { readonly heads: string; readonly dashes: string; readonly rows: string[] } | undefined
+  private headerLine: string | undefined
+  private table: { readonly headerLine: string; readonly dashes: string; readonly rows: string[] } | undefined
 
   /** @param width of the terminal, in characters */
   constructor(width: number) {
@@ -33,60 +33,60 @@ export class TextWrapper {
 
   /** Takes the next part of the text, wherever it ends, and returns what can be shown by now. */
   push(text: string): string {
-    this.json ??= text === '' ? undefined : /^[[{]/.test(text)
+    this.isJson ??= text === '' ? undefined : /^[[{]/.test(text)
     // Whoever wrote it should have seen to that; it may come from a server of an older version, though.
-    if (this.json) return escapeUnprintable(text)
-    const safe = harmless(text)
-    if (this.width < NARROWEST) return safe
-    const lines = (this.rest + safe).split('\n')
-    this.rest = lines.pop()!
-    return lines.map((line) => this.line(line)).join('')
+    if (this.isJson) return escapeUnprintable(text)
+    const safe = sanitize(text)
+    if (this.width < MIN_WRAP_WIDTH) return safe
+    const lines = (this.partialLine + safe).split('\n')
+    this.partialLine = lines.pop()!
+    return lines.map((line) => this.pushLine(line)).join('')
   }
 
   /** What is left; the next part begins a new text. */
   end(): string {
-    const { rest } = this
-    this.rest = ''
-    this.json = undefined
-    if (rest === '') return this.release()
-    if (!this.isRow(rest)) return this.release() + wrapped(rest, this.width).slice(0, -1)
-    this.table!.rows.push(rest)
-    return this.release()
+    const { partialLine: remainder } = this
+    this.partialLine = ''
+    this.isJson = undefined
+    if (remainder === '') return this.flush()
+    if (!this.isTableRow(remainder)) return this.flush() + wrapLine(remainder, this.width).slice(0, -1)
+    this.table!.rows.push(remainder)
+    return this.flush()
   }
 
-  private line(line: string): string {
-    if (this.heads !== undefined && /^-+( {2}-+)+$/.test(line)) {
-      this.table = { heads: this.heads, dashes: line, rows: [] }
-      this.heads = undefined
+  private pushLine(line: string): string {
+    if (this.headerLine !== undefined && /^-+( {2}-+)+$/.test(line)) {
+      this.table = { headerLine: this.headerLine, dashes: line, rows: [] }
+      this.headerLine = undefined
       return ''
     }
-    if (this.isRow(line)) {
+    if (this.isTableRow(line)) {
       this.table!.rows.push(line)
       return ''
     }
-    const before = this.release()
-    if (!/^\S.* {2}/.test(line)) return before + wrapped(line, this.width)
-    this.heads = line
-    return before
+    const flushed = this.flush()
+    if (!/^\S.* {2}/.test(line)) return flushed + wrapLine(line, this.width)
+    this.headerLine = line
+    return flushed
   }
 
   /** Whether a line belongs to the table: between its columns it has spaces. */
-  private isRow(line: string): boolean {
+  private isTableRow(line: string): boolean {
     if (!this.table || line === '') return false
-    return cellsOf(line, this.table.dashes) !== undefined
+    return splitRow(line, this.table.dashes) !== undefined
   }
 
-  private release(): string {
-    const { heads, table } = this
-    this.heads = undefined
+  private flush(): string {
+    const { headerLine, table } = this
+    this.headerLine = undefined
     this.table = undefined
-    if (table) return fittedTable(table, this.width)
-    return heads === undefined ? '' : wrapped(heads, this.width)
+    if (table) return wrapTable(table, this.width)
+    return headerLine === undefined ? '' : wrapLine(headerLine, this.width)
   }
 }
 
 /** What cannot be printed, turns the text around or takes no room is `?`; lines and tabs stay. */
-function harmless(text: string): string {
+function sanitize(text: string): string {
   return /^[\n\t -~]*$/.test(text)
     ? text
     : text.replace(UNPRINTABLE_PATTERN, (char) => (char === '\n' || char === '\t' ? char : '?'))
@@ -94,47 +94,47 @@ function harmless(text: string): string {
 
 /** The whole of a text. */
 export function wrapText(text: string, width: number): string {
-  const fitter = new TextWrapper(width)
-  return fitter.push(text) + fitter.end()
+  const wrapper = new TextWrapper(width)
+  return wrapper.push(text) + wrapper.end()
 }
 
 /** The cells of a row, or undefined if the line is none of this table's. */
-function cellsOf(line: string, dashes: string): string[] | undefined {
+function splitRow(line: string, dashes: string): string[] | undefined {
   const characters = [...line]
   const cells: string[] = []
-  let at = 0
+  let position = 0
   for (const dash of dashes.split('  ')) {
     cells.push(
       characters
-        .slice(at, at + dash.length)
+        .slice(position, position + dash.length)
         .join('')
         .trimEnd(),
     )
-    const gap = characters.slice(at + dash.length, at + dash.length + GAP)
+    const gap = characters.slice(position + dash.length, position + dash.length + COLUMN_GAP)
     if (gap.some((character) => character !== ' ')) return undefined
-    at += dash.length + GAP
+    position += dash.length + COLUMN_GAP
   }
-  return characters.length > at - GAP ? undefined : cells
+  return characters.length > position - COLUMN_GAP ? undefined : cells
 }
 
-function fittedTable(
-  { heads, dashes, rows }: { heads: string; dashes: string; rows: string[] },
+function wrapTable(
+  { headerLine, dashes, rows }: { headerLine: string; dashes: string; rows: string[] },
   width: number,
 ): string {
-  if (dashes.length <= width) return [heads, dashes, ...rows].map((line) => `${line}\n`).join('')
-  const lines = [heads, ...rows].map((line) => cellsOf(line, dashes) ?? [line])
+  if (dashes.length <= width) return [headerLine, dashes, ...rows].map((line) => `${line}\n`).join('')
+  const lines = [headerLine, ...rows].map((line) => splitRow(line, dashes) ?? [line])
   const count = lines[0]!.length
   const columns = Array.from({ length: count }, (_, index) => lines.map((cells) => cells[index] ?? ''))
-  const natural = columns.map(widest)
-  const { gap, shares: able } = shared(natural, columns, width)
-  const shares = settled(able, natural, columns, width - gap * (count - 1))
-  const shown = lines.map((cells) => rowOf(cells, shares, gap))
-  shown.splice(1, 0, `${shares.map((share) => '-'.repeat(share)).join(' '.repeat(gap))}\n`)
-  return shown.join('')
+  const naturalWidths = columns.map(maxWidth)
+  const { gap, shares: allottedWidths } = allotColumnWidths(naturalWidths, columns, width)
+  const widths = redistributeSlack(allottedWidths, naturalWidths, columns, width - gap * (count - 1))
+  const output = lines.map((cells) => formatRow(cells, widths, gap))
+  output.splice(1, 0, `${widths.map((columnWidth) => '-'.repeat(columnWidth)).join(' '.repeat(gap))}\n`)
+  return output.join('')
 }
 
 /** Not Math.max(...cells): a table of 200,000 rows has more of them than a call may have arguments. */
-function widest(cells: readonly string[]): number {
+function maxWidth(cells: readonly string[]): number {
   return cells.reduce((width, cell) => Math.max(width, countCharacters(cell)), 1)
 }
 
@@ -143,65 +143,81 @@ function widest(cells: readonly string[]): number {
  * while that is possible, with a gap of one space too; then long words are broken, then heads and short ones,
  * and numbers last: one that is broken is read as two.
  */
-function shared(natural: readonly number[], columns: readonly string[][], width: number) {
+function allotColumnWidths(naturalWidths: readonly number[], columns: readonly string[][], width: number) {
   const words = columns.map((cells) => cells.map((cell) => cell.split(' ')))
   const isNumber = (word: string) => /^\d+$/.test(word)
-  const stages: { whole: (word: string, row: number) => boolean; gaps: number[] }[] = [
-    { whole: () => true, gaps: [GAP, 1] },
-    { whole: (word, row) => row === 0 || countCharacters(word) <= SHORT || isNumber(word), gaps: [GAP, 1] },
-    { whole: isNumber, gaps: [1] },
-    { whole: () => false, gaps: [1] },
+  const stages: { keepsWhole: (word: string, row: number) => boolean; gaps: number[] }[] = [
+    { keepsWhole: () => true, gaps: [COLUMN_GAP, 1] },
+    {
+      keepsWhole: (word, row) =>
+        row === 0 || countCharacters(word) <= MAX_SHORT_WORD_LENGTH || isNumber(word),
+      gaps: [COLUMN_GAP, 1],
+    },
+    { keepsWhole: isNumber, gaps: [1] },
+    { keepsWhole: () => false, gaps: [1] },
   ]
-  let from = natural
-  for (const { whole, gaps } of stages) {
-    const floor = words.map((cells) =>
-      widest(cells.flatMap((cell, row) => cell.filter((word) => whole(word, row)))),
+  let startWidths = naturalWidths
+  for (const { keepsWhole, gaps } of stages) {
+    const minWidths = words.map((cells) =>
+      maxWidth(cells.flatMap((cell, row) => cell.filter((word) => keepsWhole(word, row)))),
     )
     for (const gap of gaps) {
-      const shares = narrowed(from, floor, width - gap * (columns.length - 1))
-      if (shares) return { gap, shares }
+      const widths = shrinkColumns(startWidths, minWidths, width - gap * (columns.length - 1))
+      if (widths) return { gap, shares: widths }
     }
-    from = floor
+    startWidths = minWidths
   }
-  return { gap: GAP, shares: [...natural] }
+  return { gap: COLUMN_GAP, shares: [...naturalWidths] }
 }
 
 /** Undefined where even the floor is too wide. */
-function narrowed(from: readonly number[], floor: readonly number[], room: number): number[] | undefined {
-  const shares = [...from]
-  while (sum(shares) > room) {
-    const able = shares.map((share, index) => (share > floor[index]! ? share : 0))
-    const index = able.indexOf(Math.max(...able))
-    if (able[index] === 0) return undefined
-    shares[index]! -= 1
+function shrinkColumns(
+  startWidths: readonly number[],
+  minWidths: readonly number[],
+  availableWidth: number,
+): number[] | undefined {
+  const widths = [...startWidths]
+  while (sum(widths) > availableWidth) {
+    const shrinkable = widths.map((columnWidth, index) => (columnWidth > minWidths[index]! ? columnWidth : 0))
+    const index = shrinkable.indexOf(Math.max(...shrinkable))
+    if (shrinkable[index] === 0) return undefined
+    widths[index]! -= 1
   }
-  return shares
+  return widths
 }
 
-const sum = (all: readonly number[]) => all.reduce((total, one) => total + one, 0)
+const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0)
 
 /** Columns whose pieces need less than their share leave the rest to the one that was narrowed most. */
-function settled(
-  shares: readonly number[],
-  natural: readonly number[],
+function redistributeSlack(
+  widths: readonly number[],
+  naturalWidths: readonly number[],
   columns: readonly string[][],
-  room: number,
+  availableWidth: number,
 ): number[] {
-  const used = columns.map((cells, index) => widest(cells.flatMap((cell) => broken(cell, shares[index]!))))
-  const lacks = natural.map((width, index) => width - shares[index]!)
-  const most = lacks.indexOf(Math.max(...lacks))
-  const wider = used.with(most, Math.min(natural[most]!, used[most]! + room - sum(used)))
-  return wider.with(most, widest(columns[most]!.flatMap((cell) => broken(cell, wider[most]!))))
+  const used = columns.map((cells, index) =>
+    maxWidth(cells.flatMap((cell) => wrapCell(cell, widths[index]!))),
+  )
+  const deficits = naturalWidths.map((width, index) => width - widths[index]!)
+  const neediest = deficits.indexOf(Math.max(...deficits))
+  const wider = used.with(
+    neediest,
+    Math.min(naturalWidths[neediest]!, used[neediest]! + availableWidth - sum(used)),
+  )
+  return wider.with(
+    neediest,
+    maxWidth(columns[neediest]!.flatMap((cell) => wrapCell(cell, wider[neediest]!))),
+  )
 }
 
-function rowOf(cells: readonly string[], shares: readonly number[], gap: number): string {
-  const parts = shares.map((share, index) => broken(cells[index] ?? '', share))
-  const height = Math.max(...parts.map((part) => part.length))
+function formatRow(cells: readonly string[], widths: readonly number[], gap: number): string {
+  const cellLines = widths.map((columnWidth, index) => wrapCell(cells[index] ?? '', columnWidth))
+  const height = Math.max(...cellLines.map((segments) => segments.length))
   let text = ''
   for (let line = 0; line < height; line++) {
-    const padded = parts.map((part, index) => {
-      const piece = part[line] ?? ''
-      return piece + ' '.repeat(Math.max(0, shares[index]! - countCharacters(piece)))
+    const padded = cellLines.map((segments, index) => {
+      const segment = segments[line] ?? ''
+      return segment + ' '.repeat(Math.max(0, widths[index]! - countCharacters(segment)))
     })
     text += `${padded.join(' '.repeat(gap)).trimEnd()}\n`
   }
@@ -209,25 +225,27 @@ function rowOf(cells: readonly string[], shares: readonly number[], gap: number)
 }
 
 /** A text in pieces of at most this width: at spaces, and within a word only where it is longer than that. */
-function broken(text: string, width: number): string[] {
-  const pieces: string[] = []
-  let piece = ''
+function wrapCell(text: string, width: number): string[] {
+  const segments: string[] = []
+  let segment = ''
   for (const word of text.split(' ')) {
-    if (piece !== '' && countCharacters(piece) + 1 + countCharacters(word) <= width) {
-      piece += ` ${word}`
+    if (segment !== '' && countCharacters(segment) + 1 + countCharacters(word) <= width) {
+      segment += ` ${word}`
       continue
     }
-    if (piece !== '') pieces.push(piece)
+    if (segment !== '') segments.push(segment)
     const characters = [...word]
-    while (characters.length > width) pieces.push(characters.splice(0, breakIn(characters, width)).join(''))
-    piece = characters.join('')
+    while (characters.length > width)
+      segments.push(characters.splice(0, findWordBreak(characters, width)).join(''))
+    segment = characters.join('')
   }
-  return [...pieces, piece]
+  return [...segments, segment]
 }
 
 /** Where a word is broken: behind a mark, if one is in the second half of what fits. */
-function breakIn(characters: readonly string[], width: number): number {
-  for (let at = width; at > width / 2; at--) if (':,/-_'.includes(characters[at - 1]!)) return at
+function findWordBreak(characters: readonly string[], width: number): number {
+  for (let position = width; position > width / 2; position--)
+    if (':,/-_'.includes(characters[position - 1]!)) return position
   return width
 }
 
@@ -235,52 +253,53 @@ function breakIn(characters: readonly string[], width: number): number {
  * A line in lines that fit, each with its end; those after the first begin where the text of the first does,
  * or two further.
  */
-function wrapped(line: string, width: number): string {
+function wrapLine(line: string, width: number): string {
   if (countCharacters(line) <= width) return `${line}\n`
   const [, lead = '', text = ''] = /^(\s*(?:\S.*? {2,})?)(.*)$/.exec(line)!
   const indent =
     lead.trim() === '' ? lead.length + (lead === '' && !/^netq /.test(text) ? 0 : 2) : lead.length
   if (indent > width / 2) return `${line}\n`
-  const at = commandIn(text, width - indent)
-  const [sentence, command] = at < 0 ? [text, ''] : [text.slice(0, at).trimEnd(), text.slice(at)]
-  const pieces = wordsIn(sentence, width - lead.length, width - indent)
+  const position = findCommandStart(text, width - indent)
+  const [prose, command] =
+    position < 0 ? [text, ''] : [text.slice(0, position).trimEnd(), text.slice(position)]
+  const segments = wrapWords(prose, width - lead.length, width - indent)
   if (command !== '') {
-    const last = pieces.at(-1)!
-    const used = countCharacters(last) + (pieces.length === 1 ? lead.length : indent)
-    if (used + 1 + countCharacters(command) <= width) pieces[pieces.length - 1] = `${last} ${command}`
-    else pieces.push(command)
+    const last = segments.at(-1)!
+    const used = countCharacters(last) + (segments.length === 1 ? lead.length : indent)
+    if (used + 1 + countCharacters(command) <= width) segments[segments.length - 1] = `${last} ${command}`
+    else segments.push(command)
   }
-  return pieces.map((piece, index) => `${index === 0 ? lead : ' '.repeat(indent)}${piece}\n`).join('')
+  return segments.map((segment, index) => `${index === 0 ? lead : ' '.repeat(indent)}${segment}\n`).join('')
 }
 
 /** Where the command begins that stays whole: the first after which all fits, or else the last; -1: none. */
-function commandIn(text: string, width: number): number {
-  const at = text.search(COMMAND)
-  if (at < 0 || countCharacters(text.slice(at)) <= width) return at
-  const next = commandIn(text.slice(at + 1), width)
-  return next < 0 ? at : at + 1 + next
+function findCommandStart(text: string, width: number): number {
+  const position = text.search(COMMAND_PATTERN)
+  if (position < 0 || countCharacters(text.slice(position)) <= width) return position
+  const next = findCommandStart(text.slice(position + 1), width)
+  return next < 0 ? position : position + 1 + next
 }
 
 /**
  * Words in pieces; a word that is longer than a piece stays whole, as an address or a path is copied whole.
  */
-function wordsIn(text: string, first: number, other: number): string[] {
-  const pieces: string[] = ['']
+function wrapWords(text: string, firstWidth: number, otherWidth: number): string[] {
+  const segments: string[] = ['']
   for (const word of text.split(' ')) {
-    const parts = countCharacters(word) > other ? partsOf(word) : [word]
-    for (const [index, part] of parts.entries()) {
-      const last = pieces.at(-1)!
-      const width = pieces.length === 1 ? first : other
-      const joined = last === '' || index > 0 ? last + part : `${last} ${part}`
-      if (last === '' || countCharacters(joined) <= width) pieces[pieces.length - 1] = joined
-      else pieces.push(part)
+    const fragments = countCharacters(word) > otherWidth ? splitLongWord(word) : [word]
+    for (const [index, fragment] of fragments.entries()) {
+      const last = segments.at(-1)!
+      const width = segments.length === 1 ? firstWidth : otherWidth
+      const joined = last === '' || index > 0 ? last + fragment : `${last} ${fragment}`
+      if (last === '' || countCharacters(joined) <= width) segments[segments.length - 1] = joined
+      else segments.push(fragment)
     }
   }
-  return pieces
+  return segments
 }
 
 /** A fingerprint is compared, 8 pairs at a time, and of a list of alternatives one is typed. */
-function partsOf(word: string): string[] {
+function splitLongWord(word: string): string[] {
   if (/(?:[0-9A-F]{2}:){31}/.test(word)) return word.match(/\W*(?:[0-9A-F]{2}:){8}|.+/g)!
   return /^[([].*\|.*[)\]]$/.test(word) ? word.split(/(?<=\|)/) : [word]
 }

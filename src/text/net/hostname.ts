@@ -10,6 +10,6 @@ export function normalizeHostname(name: string): string {
 
 /** Whether a host fits a name or a pattern, in capitals or not. */
 export function createHostMatcher(pattern: string): (hostname: string) => boolean {
-  const fits = compileGlob(normalizeHostname(pattern))
-  return (hostname) => fits(normalizeHostname(hostname))
+  const matches = compileGlob(normalizeHostname(pattern))
+  return (hostname) => matches(normalizeHostname(hostname))
 }

@@ -15,10 +15,14 @@ export function parsePrefix(text: string): IpPrefix | undefined {
   const [address = '', length, ...rest] = text.split('/')
   const version = isIPv4(address) ? 4 : isIPv6(address) && !address.includes('%') ? 6 : undefined
   if (!version || rest.length > 0 || (length !== undefined && !/^\d{1,3}$/.test(length))) return undefined
-  const whole = version === 4 ? 32 : 128
-  const taken = length === undefined ? whole : Number(length)
-  if (taken > whole) return undefined
-  return { version, bits: version === 4 ? bitsOf4(address) : bitsOf6(address), length: taken }
+  const maxLength = version === 4 ? 32 : 128
+  const prefixLength = length === undefined ? maxLength : Number(length)
+  if (prefixLength > maxLength) return undefined
+  return {
+    version,
+    bits: version === 4 ? parseIpv4Bits(address) : parseIpv6Bits(address),
+    length: prefixLength,
+  }
 }
 
 /**
@@ -32,14 +36,14 @@ export function normalizeIp(address: string): string {
 }
 
 /** Of this host, of a link alone, or of many hosts: no router leads to such an address. */
-const NOT_ROUTED = [
+const UNROUTABLE_PREFIXES = [
   ...['0.0.0.0/8', '127.0.0.0/8', '224.0.0.0/3'],
   ...['::/127', 'fe80::/10', 'ff00::/8'],
 ].map((text) => parsePrefix(text)!)
 
 /** Whether packets to an address can go from one network to another. */
 export function isRoutable(address: IpPrefix): boolean {
-  return !NOT_ROUTED.some((one) => containsPrefix(one, address))
+  return !UNROUTABLE_PREFIXES.some((prefix) => containsPrefix(prefix, address))
 }
 
 /** Whether every address of `inner` lies in `outer`. */
@@ -47,7 +51,7 @@ export function containsPrefix(outer: IpPrefix, inner: IpPrefix): boolean {
   return (
     outer.version === inner.version &&
     outer.length <= inner.length &&
-    network(outer) === shifted(inner, outer)
+    toNetworkBits(outer) === truncateToPrefix(inner, outer)
   )
 }
 
@@ -58,39 +62,39 @@ export function hasHostBits(prefix: IpPrefix): boolean {
 
 /** The bits of the lowest address in a prefix. */
 export function toNetworkAddress(prefix: IpPrefix): bigint {
-  return network(prefix) << hostBits(prefix)
+  return toNetworkBits(prefix) << countHostBits(prefix)
 }
 
-function hostBits({ version, length }: IpPrefix): bigint {
+function countHostBits({ version, length }: IpPrefix): bigint {
   return BigInt((version === 4 ? 32 : 128) - length)
 }
 
-function network(prefix: IpPrefix): bigint {
-  return prefix.bits >> hostBits(prefix)
+function toNetworkBits(prefix: IpPrefix): bigint {
+  return prefix.bits >> countHostBits(prefix)
 }
 
-function shifted(inner: IpPrefix, outer: IpPrefix): bigint {
-  return inner.bits >> hostBits(outer)
+function truncateToPrefix(inner: IpPrefix, outer: IpPrefix): bigint {
+  return inner.bits >> countHostBits(outer)
 }
 
-function bitsOf4(address: string): bigint {
+function parseIpv4Bits(address: string): bigint {
   return BigInt(address.split('.').reduce((bits, byte) => bits * 256 + Number(byte), 0))
 }
 
-function bitsOf6(address: string): bigint {
+function parseIpv6Bits(address: string): bigint {
   const [head = '', tail] = address.split('::')
-  const before = groupsOf(head)
-  const after = tail === undefined ? [] : groupsOf(tail)
+  const before = splitIpv6Groups(head)
+  const after = tail === undefined ? [] : splitIpv6Groups(tail)
   const zeros = Array<string>(8 - before.length - after.length).fill('0')
   return BigInt(`0x${[...before, ...zeros, ...after].map((group) => group.padStart(4, '0')).join('')}`)
 }
 
 /** The 16-bit groups of one side of `::` as hexadecimal texts; an IPv4 tail makes two. */
-function groupsOf(side: string): string[] {
+function splitIpv6Groups(side: string): string[] {
   if (side === '') return []
   return side.split(':').flatMap((group) => {
     if (!group.includes('.')) return [group]
-    const bits = bitsOf4(group)
+    const bits = parseIpv4Bits(group)
     return [(bits >> 16n).toString(16), (bits & 0xffffn).toString(16)]
   })
 }

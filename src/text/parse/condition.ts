@@ -1,11 +1,11 @@
 import { compileGlob } from './glob.ts'
 
-const COMPARED = /^(<=|>=|<|>)\s*(-?\d+(?:\.\d+)?)$/
+const COMPARISON_PATTERN = /^(<=|>=|<|>)\s*(-?\d+(?:\.\d+)?)$/
 
 /** What is wrong with a condition, in a few words; undefined: nothing is. */
 export function validateCondition(condition: string): string | undefined {
   if (condition === '' || condition === 'not') return 'is empty'
-  return /^[<>]/.test(condition) && !COMPARED.test(condition)
+  return /^[<>]/.test(condition) && !COMPARISON_PATTERN.test(condition)
     ? 'needs a number after the comparison operator'
     : undefined
 }
@@ -17,21 +17,24 @@ export function validateCondition(condition: string): string | undefined {
  * fit.
  */
 export function compileCondition(condition: string): (value: unknown) => boolean | undefined {
-  const [, sign, limit] = COMPARED.exec(condition) ?? []
-  if (sign !== undefined) {
-    return (value) => (typeof value === 'number' ? compare(value, sign, Number(limit)) : undefined)
+  const [, operator, limit] = COMPARISON_PATTERN.exec(condition) ?? []
+  if (operator !== undefined) {
+    return (value) => (typeof value === 'number' ? compare(value, operator, Number(limit)) : undefined)
   }
-  const isNot = condition.startsWith('not ')
-  const fits = compileGlob(isNot ? condition.slice(4).trim() : condition)
+  const isNegated = condition.startsWith('not ')
+  const matches = compileGlob(isNegated ? condition.slice(4).trim() : condition)
   return (value) => {
     if (value === null || value === undefined) return undefined
-    return (Array.isArray(value) ? value : [value]).some((one) => fits(formatConditionValue(one))) !== isNot
+    return (
+      (Array.isArray(value) ? value : [value]).some((item) => matches(formatConditionValue(item))) !==
+      isNegated
+    )
   }
 }
 
-function compare(value: number, sign: string, limit: number): boolean {
-  if (value === limit) return sign.endsWith('=')
-  return value < limit === sign.startsWith('<')
+function compare(value: number, operator: string, limit: number): boolean {
+  if (value === limit) return operator.endsWith('=')
+  return value < limit === operator.startsWith('<')
 }
 
 /** As the screens have it. */

@@ -2,7 +2,7 @@
  * Those of a list that are not in another, in their order. To look through the other for each of them would
  * take minutes where a host has sent a row with a hundred thousand: anybody on the network can.
  */
-export function subtractList<T>(all: readonly T[], others: readonly T[]): T[] {
-  const known = new Set(others)
-  return all.filter((one) => !known.has(one))
+export function subtractList<T>(items: readonly T[], excluded: readonly T[]): T[] {
+  const excludedSet = new Set(excluded)
+  return items.filter((item) => !excludedSet.has(item))
 }

@@ -1,4 +1,4 @@
-type Piece = '*' | ((char: string) => boolean)
+type GlobToken = '*' | ((char: string) => boolean)
 
 /** Whether a text may stand for several names: for globMatcher, others stand for themselves. */
 export const isGlobPattern = (text: string) => /[*?[]/.test(text)
@@ -10,58 +10,58 @@ export const isGlobPattern = (text: string) => /[*?[]/.test(text)
  * it.
  */
 export function compileGlob(pattern: string): (name: string) => boolean {
-  const pieces = piecesOf(pattern)
-  return (name) => fits(pieces, name)
+  const tokens = tokenize(pattern)
+  return (name) => matchTokens(tokens, name)
 }
 
-function piecesOf(pattern: string): Piece[] {
-  const pieces: Piece[] = []
+function tokenize(pattern: string): GlobToken[] {
+  const tokens: GlobToken[] = []
   for (let i = 0; i < pattern.length; i++) {
     const char = pattern[i]!
     const close = char === '[' ? pattern.indexOf(']', i + (pattern[i + 1] === '!' ? 3 : 2)) : -1
     if (char === '*') {
-      if (pieces.at(-1) !== '*') pieces.push('*')
+      if (tokens.at(-1) !== '*') tokens.push('*')
     } else if (char === '?') {
-      pieces.push(() => true)
+      tokens.push(() => true)
     } else if (close > 0) {
-      pieces.push(oneOf(pattern.slice(i + 1, close)))
+      tokens.push(compileCharClass(pattern.slice(i + 1, close)))
       i = close
     } else {
-      pieces.push((other) => other === char)
+      tokens.push((other) => other === char)
     }
   }
-  return pieces
+  return tokens
 }
 
-function oneOf(set: string): (char: string) => boolean {
+function compileCharClass(set: string): (char: string) => boolean {
   const negated = set.startsWith('!')
-  const ranges = [...set.slice(negated ? 1 : 0).matchAll(/(.)-(.)|(.)/gs)].map(([, low, high, only]) => ({
-    low: low ?? only!,
-    high: high ?? only!,
+  const ranges = [...set.slice(negated ? 1 : 0).matchAll(/(.)-(.)|(.)/gs)].map(([, low, high, single]) => ({
+    low: low ?? single!,
+    high: high ?? single!,
   }))
   return (char) => ranges.some(({ low, high }) => low <= char && char <= high) !== negated
 }
 
 /** Greedy, going back to the last `*` only: an earlier one never has to take more than it did. */
-function fits(pieces: readonly Piece[], name: string): boolean {
-  let at = 0
-  let star = -1
-  let starredTo = 0
+function matchTokens(tokens: readonly GlobToken[], name: string): boolean {
+  let tokenIndex = 0
+  let starIndex = -1
+  let starMatchEnd = 0
   for (let i = 0; i < name.length; ) {
-    const piece = pieces[at]
-    if (piece === '*') {
-      star = at++
-      starredTo = i
-    } else if (piece?.(name[i]!)) {
-      at++
+    const token = tokens[tokenIndex]
+    if (token === '*') {
+      starIndex = tokenIndex++
+      starMatchEnd = i
+    } else if (token?.(name[i]!)) {
+      tokenIndex++
       i++
-    } else if (star >= 0) {
-      at = star + 1
-      i = ++starredTo
+    } else if (starIndex >= 0) {
+      tokenIndex = starIndex + 1
+      i = ++starMatchEnd
     } else {
       return false
     }
   }
-  while (pieces[at] === '*') at++
-  return at === pieces.length
+  while (tokens[tokenIndex] === '*') tokenIndex++
+  return tokenIndex === tokens.length
 }

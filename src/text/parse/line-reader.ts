@@ -7,20 +7,20 @@ import { StringDecoder } from 'node:string_decoder'
  */
 export function createLineReader(read: (buffer: Buffer) => number): () => string | undefined {
   const decoder = new StringDecoder('utf8')
-  const portion = Buffer.allocUnsafe(2 ** 18)
-  let rest = ''
+  const chunk = Buffer.allocUnsafe(2 ** 18)
+  let pending = ''
   return () => {
-    for (let looked = 0; ; ) {
-      const end = rest.indexOf('\n', looked)
+    for (let scanned = 0; ; ) {
+      const end = pending.indexOf('\n', scanned)
       if (end >= 0) {
-        const line = rest.slice(0, end)
-        rest = rest.slice(end + 1)
+        const line = pending.slice(0, end)
+        pending = pending.slice(end + 1)
         return line
       }
-      looked = rest.length
-      const bytes = read(portion)
+      scanned = pending.length
+      const bytes = read(chunk)
       if (bytes === 0) return undefined
-      rest += decoder.write(portion.subarray(0, bytes))
+      pending += decoder.write(chunk.subarray(0, bytes))
     }
   }
 }

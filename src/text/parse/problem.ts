@@ -10,13 +10,13 @@ export interface ParsedProblem {
 }
 
 export function parseProblem(text: string): ParsedProblem {
-  const said = { code: 'said', facts: {}, sentence: text.trim() }
+  const plainText = { code: 'said', facts: {}, sentence: text.trim() }
   try {
-    const { code = said.code, facts, detail, message } = JSON.parse(text) as Record<string, unknown>
+    const { code = plainText.code, facts, detail, message } = JSON.parse(text) as Record<string, unknown>
     const sentence = detail ?? message
-    if (typeof sentence !== 'string') return said
+    if (typeof sentence !== 'string') return plainText
     return { code: String(code), facts: typeof facts === 'object' && facts ? facts : {}, sentence }
   } catch {
-    return said
+    return plainText
   }
 }

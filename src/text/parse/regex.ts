@@ -5,14 +5,14 @@ import { RE2JS } from 're2js'
  * Time grows with size times text: for 5,000 characters a pattern of 36,000 needed 10 s, the worst of 2,000
  * found needs 1 s, and what operators write a few microseconds.
  */
-const mostInstructions = 2000
+const MAX_PROGRAM_INSTRUCTIONS = 2000
 
-const patterns = new Map<string, RE2JS>()
+const compiledPatterns = new Map<string, RE2JS>()
 
 /** What is wrong with a regular expression, or nothing. The sentence goes on after the name of its key. */
 export function validateRegex(source: string): string | undefined {
   try {
-    if (compile(source).programSize() <= mostInstructions) return undefined
+    if (compile(source).programSize() <= MAX_PROGRAM_INSTRUCTIONS) return undefined
     return 'is too large a regular expression; use smaller repetition counts'
   } catch (error) {
     const reason = (error as Error).message.replace(/^error parsing regexp: /, '').replace('(?s)', '')
@@ -25,12 +25,12 @@ export function validateRegex(source: string): string | undefined {
  * length of the text and no faster (RE2's algorithm): no pattern can stop who matches.
  */
 export function isFullMatch(source: string, text: string): boolean {
-  let pattern = patterns.get(source)
+  let pattern = compiledPatterns.get(source)
   if (!pattern) {
     // A configuration has tens; the bound is for a process that sees many configurations.
-    if (patterns.size > 1000) patterns.clear()
+    if (compiledPatterns.size > 1000) compiledPatterns.clear()
     pattern = compile(source)
-    patterns.set(source, pattern)
+    compiledPatterns.set(source, pattern)
   }
   return pattern.matches(text)
 }
