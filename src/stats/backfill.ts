@@ -65,8 +65,8 @@ export function findRangesToFetch(
  * one of them was asked: the one that answers first may itself have been down.
  */
 export class StatsBackfill {
-  private readonly database: InfluxStore
-  private readonly others: StatsPeers
+  private readonly store: InfluxStore
+  private readonly peers: StatsPeers
   private readonly retentionDays: number
   private readonly log: Log
   /** The servers of which everything before a time was taken, as `<time> <server>`. */
@@ -74,9 +74,9 @@ export class StatsBackfill {
   /** Counts the gaps that were noted: what was taken for one that was noted before says nothing. */
   private generation = 0
 
-  constructor(deps: { database: InfluxStore; others: StatsPeers; retentionDays: number; log: Log }) {
-    this.database = deps.database
-    this.others = deps.others
+  constructor(deps: { store: InfluxStore; peers: StatsPeers; retentionDays: number; log: Log }) {
+    this.store = deps.store
+    this.peers = deps.peers
     this.retentionDays = deps.retentionDays
     this.log = deps.log
   }
@@ -94,26 +94,26 @@ export class StatsBackfill {
   async step(signal: AbortSignal): Promise<number> {
     // While Pushd has not made the database there is no gap either.
     const { generation } = this
-    const gap = Math.max(0, ...(await this.database.listGaps().catch(() => [])))
+    const gap = Math.max(0, ...(await this.store.listGaps().catch(() => [])))
     if (gap === 0) return IDLE_INTERVAL_MS
     const failures: string[] = []
-    for (const server of await this.others.list()) {
+    for (const server of await this.peers.list()) {
       if (this.completed.has(`${gap} ${server}`)) continue
       try {
         const points = await this.fillFrom(server, gap, signal)
         if (signal.aborted || generation !== this.generation) return 0
         this.completed.add(`${gap} ${server}`)
         this.log.info(
-          `${server} gave ${pluralize(points, 'sample')} of before ${new Date(gap).toISOString()}`,
+          `backfilled ${pluralize(points, 'sample')} from ${server} for the gap before ${new Date(gap).toISOString()}`,
         )
       } catch (error) {
         failures.push(`${server}: ${errorMessage(error)}`)
       }
     }
     if (failures.length > 0)
-      throw new Error(`samples may be missing until they are had of ${failures.join('; ')}`)
+      throw new Error(`samples may be missing; backfill failed from ${failures.join('; ')}`)
     if (generation !== this.generation) return 0
-    await this.database.closeGap(gap)
+    await this.store.closeGap(gap)
     return 0
   }
 
@@ -124,12 +124,12 @@ export class StatsBackfill {
     let written = 0
     for (let to = ceilToMinute(before + MAX_SAMPLE_SKEW_MS); to > begin; to -= DAY_MS) {
       const day = { from: Math.max(to - DAY_MS, begin - (begin % MINUTE_MS)), to }
-      const remote = await this.others.fetchInventory(server, day)
-      if (remote.upTo < before) throw new Error('it has not written them itself yet')
-      for (const range of findRangesToFetch(await this.database.countByMinute(day), remote.counts)) {
+      const remote = await this.peers.fetchInventory(server, day)
+      if (remote.upTo < before) throw new Error('the peer has not stored this time range yet')
+      for (const range of findRangesToFetch(await this.store.countByMinute(day), remote.counts)) {
         if (signal.aborted) return written
-        const points = await this.others.fetchPoints(server, range)
-        if (points.length > 0) await this.database.write(points)
+        const points = await this.peers.fetchPoints(server, range)
+        if (points.length > 0) await this.store.write(points)
         written += points.length
       }
     }

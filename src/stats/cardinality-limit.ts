@@ -42,7 +42,7 @@ export class CardinalityLimiter {
     if (allowed.length < lines.length && !tracked.hasWarned) {
       tracked.hasWarned = true
       this.log.warning(
-        `${toPrintable(host)} has told of more than ${MAX_INTERFACES_PER_HOST} interfaces: samples of the others are left out`,
+        `${toPrintable(host)} reported more than ${MAX_INTERFACES_PER_HOST} interfaces; dropping samples from the extra ones`,
       )
     }
     return { ...entry, lines: allowed.join('\n') }

@@ -33,7 +33,7 @@ export async function handleStatsPeerRequest(
 ): Promise<object> {
   if (!Number.isSafeInteger(from) || !Number.isSafeInteger(to) || to - from > MAX_RANGE_MS)
     throw new ApiError(
-      apiErrors.create('malformed', { problem: 'that is no range of times, or longer than a day' }),
+      apiErrors.create('malformed', { problem: 'the time range is invalid or longer than one day' }),
     )
   const range = { from, to }
   if (what === 'points') return { points: await database.readPoints(range) }

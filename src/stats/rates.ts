@@ -86,7 +86,7 @@ interface InterfaceFilter {
  * @param filter only this host, only this interface
  * @throws Declined
  */
-export async function usageIn(
+export async function queryInterfaceUsage(
   database: InfluxStore,
   range: SampleRange,
   filter: InterfaceFilter,
@@ -133,7 +133,7 @@ async function readDownsampled(
     ].join('; '),
   )
   const [between, end, count] = [steps, lasts, counts].map(
-    (all) => new Map(all.map((series) => [seriesName(series), series])),
+    (seriesList) => new Map(seriesList.map((series) => [seriesName(series), series])),
   )
   return firsts.flatMap((first) => {
     const name = seriesName(first)

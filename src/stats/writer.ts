@@ -24,7 +24,7 @@ const INITIAL_CHECKPOINT: StatsCheckpoint = { id: '0-0', replid: '' }
  */
 export class StatsWriter {
   private readonly stream: StatsStream
-  private readonly database: InfluxStore
+  private readonly store: InfluxStore
   private readonly passwords: () => readonly [admin: string, reader: string]
   private readonly retentionDays: number
   private readonly onGap: () => void
@@ -35,7 +35,7 @@ export class StatsWriter {
 
   constructor(deps: {
     stream: StatsStream
-    database: InfluxStore
+    store: InfluxStore
     /** Of the users of InfluxDB; they are made if there are none. */
     passwords: () => readonly [admin: string, reader: string]
     retentionDays: number
@@ -44,7 +44,7 @@ export class StatsWriter {
     log: Log
   }) {
     this.stream = deps.stream
-    this.database = deps.database
+    this.store = deps.store
     this.passwords = deps.passwords
     this.retentionDays = deps.retentionDays
     this.onGap = deps.onGap
@@ -65,11 +65,11 @@ export class StatsWriter {
 
   private async copyNextPage(): Promise<number> {
     if (!this.ready) {
-      await this.database.ensureUsers(...this.passwords())
-      await this.database.ensureDatabase(this.retentionDays)
+      await this.store.ensureUsers(...this.passwords())
+      await this.store.ensureDatabase(this.retentionDays)
     }
     this.ready = true
-    const previous = (await this.database.readCheckpoint()) ?? INITIAL_CHECKPOINT
+    const previous = (await this.store.readCheckpoint()) ?? INITIAL_CHECKPOINT
     const page = await this.stream.readAfter(previous.id)
     const { replid, oldestRetainedId } = page
     const gap =
@@ -78,27 +78,27 @@ export class StatsWriter {
         : undefined
     const masterChanged = previous.replid !== '' && previous.replid !== replid
     if (masterChanged)
-      this.log.info('the stream has another source now: its last ten minutes are written once more')
+      this.log.info('the master changed; rewriting the last ten minutes of the statistics stream')
     const { entries, isLastPage } = masterChanged ? await this.stream.readAfter(rewind(previous.id)) : page
     const last = entries.at(-1)
     if (last) await this.writeAll(entries.flatMap((entry) => entryToPoints(this.limiter.limit(entry))))
     if (gap !== undefined) this.onGap()
     const next: StatsCheckpoint = { replid, id: last?.id ?? gap ?? previous.id }
     if (next.id !== previous.id || replid !== previous.replid || gap !== undefined)
-      await this.database.saveCheckpoint(next, gap === undefined ? undefined : parseEntryTime(gap))
+      await this.store.saveCheckpoint(next, gap === undefined ? undefined : parseEntryTime(gap))
     if (gap !== undefined)
       this.log.info(
-        `the stream begins at ${formatEntryTime(gap)}; what was before is asked of the other servers`,
+        `the statistics stream starts at ${formatEntryTime(gap)}; backfilling earlier samples from the other servers`,
       )
     return isLastPage ? IDLE_INTERVAL_MS : 0
   }
 
   private async writeAll(points: readonly string[]): Promise<void> {
-    const rejection = await this.database.write(points)
+    const rejection = await this.store.write(points)
     // How many it is differs from write to write, and is no news.
     const pattern = rejection?.replace(/\d+/g, '')
     if (pattern !== undefined && pattern !== this.lastRejection)
-      this.log.warning(`samples are left out: ${rejection}`)
+      this.log.warning(`dropped samples: ${rejection}`)
     this.lastRejection = pattern
   }
 }

@@ -70,7 +70,7 @@ export async function collectSupportFiles(context: SupportContext): Promise<Supp
 function queryDaemons(context: SupportContext): Promise<SupportFile>[] {
   const cts = (path: string, body: object = {}) =>
     callDaemon<unknown>(context.paths.ctsAuthSocket, path, body, REQUEST_TIMEOUT_MS).then(toJson)
-  const redis = (...argv: string[]) => callRedis(asReader(context), argv)
+  const redis = (...argv: string[]) => callRedis(openReader(context), argv)
   const sentinel = (...argv: string[]) =>
     callRedis(connectAsAdmin(context, 'sentinel', { commandMs: REQUEST_TIMEOUT_MS }), argv)
   return [
@@ -95,7 +95,7 @@ function queryDaemons(context: SupportContext): Promise<SupportFile>[] {
   ]
 }
 
-function asReader({ paths, secrets }: SupportContext): Promise<Redis> {
+function openReader({ paths, secrets }: SupportContext): Promise<Redis> {
   return connectAsReader({ paths, commandMs: REQUEST_TIMEOUT_MS }, secrets?.reader ?? '')
 }
 
@@ -113,7 +113,7 @@ async function capture(path: string, text: () => string | Promise<string>): Prom
   try {
     return { path, text: await text() }
   } catch (error) {
-    return { path, text: `It could not be had: ${errorMessage(error)}\n` }
+    return { path, text: `Could not be collected: ${errorMessage(error)}\n` }
   }
 }
 
@@ -155,9 +155,7 @@ function readTail(path: string): string {
     const bytes = Buffer.alloc(size - from)
     readSync(file, bytes, 0, bytes.length, from)
     const text = bytes.toString('utf8')
-    return from === 0
-      ? text
-      : `(the ${from} bytes before are left out)\n${text.slice(text.indexOf('\n') + 1)}`
+    return from === 0 ? text : `(first ${from} bytes omitted)\n${text.slice(text.indexOf('\n') + 1)}`
   } finally {
     closeSync(file)
   }
@@ -167,7 +165,7 @@ async function describeServices(paths: Paths): Promise<string> {
   const services = createSupervisor(paths)
   const lines = filterServices(() => true).map(async (name) => {
     const running = await services.running(name).catch(() => undefined)
-    return `${name.padEnd(18)}${running ? `runs, pid ${running.pid}` : 'does not run'}\n`
+    return `${name.padEnd(18)}${running ? `running, pid ${running.pid}` : 'not running'}\n`
   })
   return (await Promise.all(lines)).join('')
 }
@@ -186,7 +184,7 @@ function run(command: string, ...args: string[]): Promise<string> {
   return new Promise((resolve, reject) => {
     execFile(command, args, { timeout: REQUEST_TIMEOUT_MS, maxBuffer: MAX_LOG_BYTES }, (error, out, err) => {
       if ((error as NodeJS.ErrnoException | null)?.code === 'ENOENT')
-        reject(new Error(`there is no ${command} here`))
+        reject(new Error(`${command} is not installed`))
       else resolve(out + err)
     })
   })

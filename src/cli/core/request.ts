@@ -1,21 +1,98 @@
 import { EXIT } from '../../model/messages/exit.ts'
-import {
-  EXIT_LINE_PREFIX,
-  EXIT_NEEDS_CONFIRMATION,
-  HTTP_RETRY_STATUS,
-} from '../../model/protocol/local-api.ts'
+import { HTTP_RETRY_STATUS } from '../../model/messages/problem.ts'
+import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../model/protocol/local-api.ts'
 import { formatDemoCommand } from '../../platform/installation.ts'
 import { resolvePaths } from '../../platform/paths.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { ensurePeriod } from '../../text/format/punctuate.ts'
 import { type ParsedProblem, parseProblem } from '../../text/parse/problem.ts'
 import type { CliCommand, CommandContext } from './command.ts'
-import { OutputDeduper } from './dedupe-output.ts'
-import { DaemonConnectError, type DaemonResponse, post, TruncatedResponseError } from './http-client.ts'
-import { NOT_CONFIRMED_ERROR, printCommandError } from './report-error.ts'
+import {
+  DaemonConnectError,
+  type DaemonResponse,
+  postToDaemon,
+  TruncatedResponseError,
+} from './http-client.ts'
+import type { CommandIo } from './io.ts'
+import { NOT_CONFIRMED_ERROR, printCommandError } from './io.ts'
 import { type CliTarget, formatTarget, getTargetByName } from './targets.ts'
 
-type RemoteCommand = Extract<CliCommand, { where: 'netqd' | 'cts-auth' }>
+/**
+ * What was said before a question is not said again after the answer: the daemon, asked a second time with
+ * the operator's consent, begins with its plan once more. What has changed meanwhile is another line, and is
+ * said.
+ */
+export class OutputDeduper {
+  private readonly io: CommandIo
+  private readonly decoder = new TextDecoder()
+  private readonly lines: string[] = []
+  private partialLine = ''
+
+  constructor(io: CommandIo) {
+    this.io = io
+  }
+
+  /** For the first answer, which is kept. */
+  readonly record: CommandIo['out'] = async (text, goesOn) => {
+    this.lines.push(...this.takeLines(text, goesOn))
+    await this.io.out(text, goesOn)
+  }
+
+  /** For the second: lines of the first are left out, each as often as it was said. */
+  readonly printUnseen: CommandIo['out'] = async (text, goesOn = false) => {
+    const unsaid = this.takeLines(text, goesOn).filter((line) => {
+      const at = this.lines.indexOf(line)
+      if (at >= 0) this.lines.splice(at, 1)
+      return at < 0
+    })
+    await this.io.out(unsaid.join(''), goesOn)
+  }
+
+  /** The lines that are whole now, with their ends; at the end of a text, what is left of it too. */
+  private takeLines(text: string | Uint8Array, goesOn = false): string[] {
+    this.partialLine += typeof text === 'string' ? text : this.decoder.decode(text, { stream: goesOn })
+    const lines = this.partialLine.split(/(?<=\n)/)
+    this.partialLine = goesOn && !lines.at(-1)!.endsWith('\n') ? lines.pop()! : ''
+    return lines.filter((line) => line !== '')
+  }
+}
+
+/** What every answer in JSON may have besides. */
+interface WithWarnings {
+  readonly notes?: readonly { readonly sentence: string }[]
+}
+
+/**
+ * Asks a question for this program itself. What is to be known of the answer, or why there is none, is for
+ * people: it goes to `io.err`, a line at a time.
+ * @returns the answer; or, where the question ends with another exit status than 0, that
+ */
+export async function fetchQueryJson<T>(
+  question: string,
+  args: QueryArguments,
+  context: CommandContext,
+): Promise<(T & WithWarnings) | number> {
+  const { io, commands } = context
+  const command = commands.find((one) => 'queryName' in one && one.queryName === question)
+  if (command?.handledBy !== 'netqd') throw new Error('there is no question for that')
+  const parts: Buffer[] = []
+  const out = async (part: string | Uint8Array) => void parts.push(Buffer.from(part))
+  const asJson = {
+    ...command,
+    request(given: QueryArguments) {
+      const { path, body } = command.request({ ...given, json: true })
+      return { path, body: { ...body, inOneLine: true } }
+    },
+  }
+  const status = await runRemoteCommand(asJson, args, { ...context, io: { ...io, out } })
+  // An answer that has the status 1 says in its notes what is not known.
+  if (status !== EXIT.success && (status !== EXIT.negative || parts.length === 0)) return status
+  const answer = JSON.parse(Buffer.concat(parts).toString()) as T & WithWarnings
+  for (const { sentence } of answer.notes ?? []) await io.err(`${sentence}\n`)
+  return status === EXIT.success ? answer : status
+}
+
+type RemoteCommand = Extract<CliCommand, { handledBy: 'netqd' | 'cts-auth' }>
 
 /** How long a daemon may take to begin its answer. */
 const FIRST_BYTE_TIMEOUT_MS = 5000
@@ -38,7 +115,7 @@ interface RequestFailure {
  * A server that cannot be reached, or that says that it cannot answer (5xx), is passed over, and that is
  * said; a command that changes something goes to the first server only.
  */
-export async function ask(
+export async function runRemoteCommand(
   command: RemoteCommand,
   args: QueryArguments,
   context: CommandContext,
@@ -82,7 +159,7 @@ async function sendCommand(
     let answer: DaemonResponse
     try {
       answer = await postWithRetry(sockets, (to) =>
-        post(to, path, body, command.timeoutMs ?? FIRST_BYTE_TIMEOUT_MS, session),
+        postToDaemon(to, path, body, command.timeoutMs ?? FIRST_BYTE_TIMEOUT_MS, session),
       )
     } catch (error) {
       if (!(error instanceof DaemonConnectError)) throw error

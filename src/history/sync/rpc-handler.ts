@@ -7,7 +7,7 @@ import {
   type HistoryStats,
 } from '../../model/protocol/history-stats.ts'
 import { type HistoryPeerResponse, peerRequestSchemas } from '../../model/protocol/peer.ts'
-import { parseJsonWithSchema } from '../../model/protocol/primitives.ts'
+import { parseJsonWithSchema } from '../../model/schemas.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { readSizeLimit, readUsedBytes } from '../maintenance/size-retention.ts'

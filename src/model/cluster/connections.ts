@@ -1,5 +1,5 @@
 /** The programs of a server that anybody on the network may connect to, as they are called. */
-export const REDIS_PROCESS_NAMES = { redis: 'Redis', sentinel: 'the Sentinel' } as const
+export const REDIS_PROCESS_NAMES = { redis: 'Redis', sentinel: 'Sentinel' } as const
 export type RedisProcess = keyof typeof REDIS_PROCESS_NAMES
 
 /** What is known of the connections of one of them. Counts are since it was started. */

@@ -9,7 +9,47 @@ import { formatAge } from '../../text/format/duration.ts'
 import { formatWriteGap } from '../../text/format/write-gap.ts'
 import { parseMasterChangeCause } from '../messages/failover-causes.ts'
 import { decodeStatusCode, toStatusLevel } from '../messages/server-status.ts'
-import { toValidationEvent, VALIDATION_KEY_PREFIX } from './validation-events.ts'
+import type { ValidationResult, ValidationStatus } from '../settings/validation.ts'
+
+/** What the key of a row of the cluster begins with that is about a scheduled check; its name follows. */
+export const VALIDATION_KEY_PREFIX = 'validation '
+
+/** What such a row says: what came of the check that time. */
+export function parseValidationRow(
+  key: string,
+  row: string,
+): ValidationStatus & { readonly result: ValidationResult } {
+  const result = JSON.parse(row) as ValidationResult
+  return { name: key.slice(VALIDATION_KEY_PREFIX.length), check: result.check, every: result.every, result }
+}
+
+/**
+ * A change of what came of a scheduled check: that it fails, once, and that it does not any more. What cannot
+ * be judged neither begins a failure nor ends one.
+ */
+export function toValidationEvent(key: string, { before, after }: TableChange): EventDraft | undefined {
+  const name = truncatePrintable(key.slice(VALIDATION_KEY_PREFIX.length))
+  const [was, is] = [isAlerting(before), isAlerting(after)]
+  if (was === is) return undefined
+  const tell = createEventBuilder('Validation', `VALIDATION: ${name}`, name)
+  const check = fieldText(after, 'check') ?? name
+  const [judged, failed] = ['judged', 'failed'].map((field) => fieldText(after, field) ?? '?')
+  if (is) {
+    const what = fieldText(after, 'what')
+    return tell(
+      'ERROR',
+      `failed for ${failed} of ${judged}${what ? `, first ${what}` : ''}; for details: netq check ${check}`,
+    )
+  }
+  const passed = fieldText(after, 'verdict') === 'passed'
+  return tell(
+    'INFO',
+    passed ? `passed again: ${judged} checked` : 'is not scheduled any more; its last result was a failure',
+    true,
+  )
+}
+
+const isAlerting = (row: Row | undefined) => typeof row?.since === 'number' && row.quiet !== true
 
 /*
  * What it means when the servers write of the agents and of themselves, in two tables that no agent collects.
@@ -64,8 +104,8 @@ export function toAgentEvent(change: KeyedChange): EventDraft | undefined {
   const reason = fieldText(change.after, 'reason')
   const what = `status changed from ${status.from} to ${status.to}${reason ? `: ${reason}` : ''}`
   if (status.to === 'Fresh') return tell('INFO', what, true)
-  if (status.to === 'Rotten') return tell('ERROR', `${what}; what is shown of this host is from before`)
-  return tell('INFO', `${what}; nothing is wrong with the agent as far as is known`)
+  if (status.to === 'Rotten') return tell('ERROR', `${what}; the data shown for this host is stale`)
+  return tell('INFO', `${what}; no problem with the agent has been detected`)
 }
 
 function toLimitEvent({ hostname, before, after }: KeyedChange): EventDraft | undefined {
@@ -73,9 +113,12 @@ function toLimitEvent({ hostname, before, after }: KeyedChange): EventDraft | un
   const was = fieldText(before, 'state') === 'limited'
   const is = fieldText(after, 'state') === 'limited'
   if (was === is) return undefined
-  if (!is) return tell('INFO', 'is below its limits again; what it kept is sent', true)
+  if (!is) return tell('INFO', 'is below its limits again; the agent is sending its spooled changes', true)
   const why = fieldText(after, 'why')
-  return tell('ERROR', `nothing more is taken of it${why ? `: ${why}` : ''}; its agent keeps what changes`)
+  return tell(
+    'ERROR',
+    `nothing more is taken of it${why ? `: ${why}` : ''}; updates are rejected and spooled on the agent`,
+  )
 }
 
 function toCollectionEvent({ hostname, key, before, after }: KeyedChange): EventDraft | undefined {
@@ -88,7 +131,7 @@ function toCollectionEvent({ hostname, key, before, after }: KeyedChange): Event
     const why = fieldText(after, 'why')
     return tell(
       'ERROR',
-      `${table} cannot be read${why ? `: ${why}` : ''}; what is shown of it is from before`,
+      `${table} cannot be read${why ? `: ${why}` : ''}; the data shown for this table is stale`,
     )
   }
   if (!after) return tell('INFO', `whether ${table} can be read is not watched any more`, true)
@@ -158,8 +201,8 @@ function describeMasterChange(change: TableChange): Description | undefined {
   if (from === undefined) return { severity: 'INFO', text: `${to} is the master${because}` }
   if (parseMasterChangeCause(why) === 'switchover')
     return { severity: 'INFO', text: `switchover: the master changed from ${from} to ${to}${lost}` }
-  const kept = 'agents send again what was not acknowledged'
-  const ask = parseMasterChangeCause(why) === 'failover' ? `; see why ${from} was lost` : ''
+  const kept = 'agents resend unacknowledged changes'
+  const ask = parseMasterChangeCause(why) === 'failover' ? `; investigate why ${from} failed` : ''
   if (from === to) return { severity: 'WARNING', text: `${to} is the master again${because}${lost}; ${kept}` }
   return {
     severity: 'WARNING',
@@ -173,8 +216,8 @@ function formatGapSuffix(after: Row | undefined): string {
   // A row of before it was told apart is an upper bound.
   const text = formatWriteGap({ gap, exact: after?.exact === true, stopped: false })
   return after?.stopped === true
-    ? `; writes had stopped before, for ${text}`
-    : `; no write was taken for ${text}`
+    ? `; writes had already stopped, for ${text}`
+    : `; writes were unavailable for ${text}`
 }
 
 /** How bad a row says that it is (model/messages/server-status.ts); undefined: nothing is known. */
@@ -206,12 +249,12 @@ function describeServerChange(ip: string, { before, after }: TableChange): Descr
   if (to !== undefined && decodeStatusCode({ status: to, code: after.code }) === 'no-quorum')
     return {
       severity: 'CRITICAL',
-      text: `${text}: its Sentinel reaches no majority, so a lost master may not be replaced until it does`,
+      text: `${text}: its Sentinel cannot reach a majority, so automatic failover may not work`,
     }
   if (to !== undefined && decodeStatusCode({ status: to, code: after.code }) === 'no-writes-memory')
     return {
       severity: 'CRITICAL',
-      text: `${text}: agents keep what changes and send it later; what fills it: netq config ts show server`,
+      text: `${text}: agents are spooling their changes. To see the memory usage: netq config ts show server`,
     }
   return { severity: 'ERROR', text: `${text}; ${describeImpact(role, fieldText(after, 'role'))}` }
 }
@@ -223,8 +266,8 @@ function describeServerChange(ip: string, { before, after }: TableChange): Descr
 function describeImpact(role: string, now: string | undefined): string {
   if (role === 'master' && now === 'replica') return 'another server is the master now'
   if (role === 'master')
-    return 'a replica takes over if two servers are left, and agents keep their data until then'
-  return 'one copy less is kept current, and writes go on only while a replica is left'
+    return 'a replica is promoted if two servers remain, and agents spool their changes until then'
+  return 'redundancy is degraded, and writes continue only while at least one replica is connected'
 }
 
 function describeWriteChange({ before, after }: TableChange): Description | undefined {
@@ -235,13 +278,13 @@ function describeWriteChange({ before, after }: TableChange): Description | unde
     const because = reason ? `: ${reason}` : ''
     return {
       severity: 'CRITICAL',
-      text: `writes have stopped${because}; agents keep their data and send it when writes are taken again`,
+      text: `writes have stopped${because}; agents spool their changes until writes resume`,
     }
   }
   const stopped = formatOutageLength(before, after)
   return {
     severity: 'INFO',
-    text: `writes are taken again${stopped ? ` after ${stopped} without` : ''}; agents send what they kept`,
+    text: `writes are taken again${stopped ? ` after an outage of ${stopped}` : ''}; agents are sending their spooled changes`,
     recovers: true,
   }
 }
@@ -264,11 +307,11 @@ function describePendingAgents(kind: 'names' | 'enrolment', change: TableChange)
       recovers: true,
     }
   const detail = fieldText(change.after, 'detail') ?? 'some'
-  const see = 'see: netq config ts show enrolment'
+  const see = 'for details: netq config ts show enrollment'
   if (known)
     return {
       severity: 'WARNING',
-      text: `other agents ask for the names of hosts that are known: ${detail}; nothing of them is taken; ${see}`,
+      text: `other agents ask for the names of hosts that are known: ${detail}; their data is rejected; ${see}`,
     }
   return { severity: 'INFO', text: `new hosts wait to be let in: ${detail}; ${see}` }
 }
@@ -280,13 +323,13 @@ function describeThrottling(ip: string, { before, after }: TableChange): Descrip
   const who = fieldText(after, 'detail') ?? 'some'
   return {
     severity: 'WARNING',
-    text: `server ${ip} holds back what sends too much: ${who}; the others go on`,
+    text: `server ${ip} holds back what sends too much: ${who}; these addresses are rate-limited, and other clients are not affected`,
   }
 }
 
 const LOW_SPACE_ADVICE = {
-  memory: 'when it is full, no write is taken; until then only the history is shortened',
-  disk: 'when it is full, no write is taken: free some, or add to it',
+  memory: 'the change log is trimmed first, and writes stop once memory is full',
+  disk: 'writes stop once the disk is full, so free up or add space',
 }
 
 function describeFreeSpace(

@@ -45,8 +45,7 @@ export interface Catalog<K extends Templates> {
   format(value: CodedValue<K>): string
   /** A value for programs: its code and facts, and what people read. */
   toMessage(value: CodedValue<K>): Message
-  /** The value without facts that reads so: for one upgrade, where a former version sends words only. */
-  ofWords(words: string): CodedValue<K> | undefined
+
   readonly codes: readonly (keyof K & string)[]
   /** A value as it came over a wire. A code of a newer version does not fit. */
   readonly schema: z.ZodType<CodedValue<K>>
@@ -70,17 +69,11 @@ export function defineCatalog<K extends Templates>(templates: K): Catalog<K> {
     z.object({ code: z.literal(code), facts }),
   )
   const schema = z.discriminatedUnion('code', choices as never) as unknown as z.ZodType<CodedValue<K>>
-  const constant = new Map(
-    Object.entries(templates)
-      .filter(([, { facts }]) => Object.keys(facts.shape).length === 0)
-      .map(([code, { format }]) => [format({} as never), { code, facts: {} } as CodedValue<K>]),
-  )
-  const words = ({ code, facts }: CodedValue<K>) => templates[code]!.format(facts as never)
+  const format = ({ code, facts }: CodedValue<K>) => templates[code]!.format(facts as never)
   return {
     create: (code, ...[facts = {}]) => ({ code, facts }) as CodedValue<K>,
-    format: words,
-    toMessage: (value) => ({ code: value.code, facts: value.facts, sentence: words(value).trim() }),
-    ofWords: (words) => constant.get(words),
+    format,
+    toMessage: (value) => ({ code: value.code, facts: value.facts, sentence: format(value).trim() }),
     codes: Object.keys(templates),
     schema,
   }

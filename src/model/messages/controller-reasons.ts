@@ -25,43 +25,46 @@ export const controllerReasons = defineCatalog({
 
   // The processes of this server.
   'redis-loading': fixedText('Redis is loading its data'),
-  'redis-loaded': fixedText('Redis has loaded its data: agents may come'),
+  'redis-loaded': fixedText('Redis has loaded its data; accepting agent connections'),
   /** It runs, and must not be started a second time. */
   'redis-silent': template({ problem: safeText }, (f) => f.problem),
-  'redis-outdated': fixedText('Redis has the settings of another version: it restarts'),
+  'redis-outdated': fixedText('restarting Redis: its configuration is from another netq version'),
   'settings-outdated': template(
     { service: z.enum(['redis', 'sentinel']) },
     (f) =>
-      `${f.service === 'redis' ? 'Redis' : 'the Sentinel'} here has the settings of another version: it restarts`,
+      `restarting ${f.service === 'redis' ? 'Redis' : 'Sentinel'}: its configuration is from another netq version`,
   ),
   'sentinel-slow': fixedText(
-    'the Sentinel here was started by somebody else: it is to read the roles as often as the others',
+    'Sentinel was not started by cts-auth; setting its role polling interval to match the other Sentinels',
   ),
   'former-let-in': template(
     server,
-    (f) => `${f.server} runs build f0105f5 (protocol 1): it is let in here, to hand over if it is the master`,
+    (f) =>
+      `${f.server} runs build f0105f5 (protocol 1); enabling the legacy Redis login that it needs for a switchover`,
   ),
-  'former-shut-out': fixedText('no server runs build f0105f5 (protocol 1) any more: its log-in ends'),
+  'former-shut-out': fixedText(
+    'no server runs build f0105f5 (protocol 1) any longer; disabling the legacy Redis login',
+  ),
 
   // A single server.
   'lost-cluster': template(
     { cluster: safeName },
     (f) =>
-      `the data here belong to the cluster ${f.cluster}, and what it knew of that is lost: run netq config ts add server with the servers of the cluster`,
+      `the local data belongs to cluster ${f.cluster}, but the cluster configuration is missing; run netq config ts add server with the addresses of that cluster`,
   ),
-  'sentinel-unneeded': fixedText('HA is off: a Sentinel has nothing to watch'),
-  'alone-stopped': fixedText('HA is off and Redis is not running'),
-  'alone-replica': fixedText('HA is off: the only server is the master'),
-  'alone-settings': fixedText('Redis here gets the settings of a single server'),
-  alone: fixedText('a single server, and in order'),
+  'sentinel-unneeded': fixedText('HA is off; stopping Sentinel'),
+  'alone-stopped': fixedText('HA is off and Redis is not running; starting Redis'),
+  'alone-replica': fixedText('HA is off; promoting this server to master'),
+  'alone-settings': fixedText('applying the standalone configuration to Redis'),
+  alone: fixedText('running as a standalone server'),
 
   // A server that has a list, and no cluster yet.
   'own-data': template(
     { server: safeName, self: safeName },
     (f) =>
-      `${f.server} is in a cluster of this list already, and ${f.self} holds data of its own: put ${f.server} first`,
+      `${f.server} has already formed a cluster with this server list, but ${f.self} has its own data: put ${f.server} first in the list`,
   ),
-  joining: template(server, (f) => `${f.server} is in the cluster already`),
+  joining: template(server, (f) => `joining the cluster that ${f.server} already belongs to`),
   'waiting-for-server': template(
     { server: safeName, why: unreachableReasons.schema },
     (f) => `waiting for ${f.server}: ${unreachableReasons.format(f.why)}`,
@@ -72,165 +75,176 @@ export const controllerReasons = defineCatalog({
   ),
   'other-list': template(
     { server: safeName, theirs: nameList, ours: nameList },
-    (f) => `${f.server} was given another list, ${f.theirs.join(' ')}; this server has ${f.ours.join(' ')}`,
+    (f) => `server lists differ: ${f.server} has ${f.theirs.join(' ')}, this server has ${f.ours.join(' ')}`,
   ),
   'data-elsewhere': template(
     { server: safeName, self: safeName },
-    (f) => `${f.server} holds data and ${f.self} holds none: put ${f.server} first in the list`,
+    (f) => `${f.server} holds data and ${f.self} is empty: put ${f.server} first in the list`,
   ),
-  forming: fixedText('all three servers were given the same list'),
-  'waiting-for-first': template(server, (f) => `waiting for ${f.server} to begin`),
+  forming: fixedText('all three servers have the same server list; forming the cluster'),
+  'waiting-for-first': template(server, (f) => `waiting for ${f.server} to form the cluster`),
 
   // A member.
   idle: fixedText('this server is the master'),
-  replica: template(server, (f) => `a replica of ${f.server}`),
-  'waiting-for-link': template(server, (f) => `waiting for the link to ${f.server}`),
-  following: template(server, (f) => `${f.server} is the master`),
-  'next-master': fixedText('this server is to be the next master'),
-  'equal-priority': fixedText('all servers have equal priority again'),
-  'rival-master': template(server, (f) => `${f.server} says that it is the master too; looking again`),
-  'giving-way': template(server, (f) => `${f.server} is the master by a newer decision than this server's`),
-  'sentinels-learning': fixedText('the Sentinels are told of the switchover'),
-  'took-over': template(server, (f) => `${f.server} has handed over to this server; the Sentinels are told`),
-  'watching-replicas': fixedText('the master has its replicas'),
-  'watching-master': template(server, (f) => `${f.server} is the master and this server follows it`),
-  'master-settings': fixedText('Redis here gets the settings of a master'),
-  'ended-elsewhere': template(server, (f) => `HA was turned off: ${f.server} goes on alone`),
-  'ended-here': fixedText('HA is turned off: this server goes on alone'),
-  ending: fixedText('HA is to be turned off: waiting until a replica knows it too'),
-  replaced: fixedText('this server was replaced: it is in the cluster no more'),
-  'new-list': template({ order: nameList }, (f) => `the servers are ${f.order.join(' ')} now`),
+  replica: template(server, (f) => `replicating from ${f.server}`),
+  'waiting-for-link': template(server, (f) => `waiting for the replication link to ${f.server}`),
+  following: template(server, (f) => `${f.server} is the master; starting replication from it`),
+  'next-master': fixedText('this server is the switchover candidate; raising its replica priority'),
+  'equal-priority': fixedText('restoring the default replica priority'),
+  'rival-master': template(server, (f) => `${f.server} also claims to be the master; checking again`),
+  'giving-way': template(server, (f) => `${f.server} was elected master more recently; demoting this server`),
+  'sentinels-learning': fixedText('waiting for the Sentinels to register the switchover'),
+  'took-over': template(
+    server,
+    (f) => `switchover from ${f.server} to this server is complete; updating the Sentinels`,
+  ),
+  'watching-replicas': fixedText('replicas are connected to this master; starting Sentinel'),
+  'watching-master': template(server, (f) => `replicating from the master ${f.server}; starting Sentinel`),
+  'master-settings': fixedText('applying the master configuration to Redis'),
+  'ended-elsewhere': template(
+    server,
+    (f) => `HA was turned off; ${f.server} continues as a standalone server`,
+  ),
+  'ended-here': fixedText('HA is turned off; this server continues as a standalone server'),
+  ending: fixedText('turning HA off; waiting for a replica to acknowledge the change'),
+  replaced: fixedText('this server was replaced and is no longer a cluster member'),
+  'new-list': template({ order: nameList }, (f) => `the server list is now ${f.order.join(' ')}`),
   'sentinel-astray': template(
     { watches: safeName, master: safeName },
-    (f) => `the Sentinel here still watches ${f.watches}, and ${f.master} is the master: it is restarted`,
+    (f) => `restarting Sentinel: it still monitors ${f.watches}, but the master is ${f.master}`,
   ),
   strangers: template(
     { servers: nameList },
-    (f) => `the Sentinel here still knows ${f.servers.join(' and ')}, which is no member: it restarts`,
+    (f) =>
+      `restarting Sentinel: it still tracks removed ${f.servers.length === 1 ? 'server' : 'servers'} ${f.servers.join(' and ')}`,
   ),
-  'stopped-replica': template(server, (f) => `Redis is not running; ${f.server} is the master`),
+  'stopped-replica': template(server, (f) => `Redis is not running; starting it as a replica of ${f.server}`),
   'copy-damaged': template(
     server,
-    (f) =>
-      `what Redis here has on its disk is damaged: it is put aside, and ${f.server}, the master, is copied again`,
+    (f) => `the local Redis data is corrupt; archiving it and resyncing from the master ${f.server}`,
   ),
-  'stopped-leaderless': fixedText('Redis is not running, and no other server is the master'),
-  'master-died': fixedText('the master process here has died; leaving it to the Sentinels'),
-  'asking-failover': fixedText('the master here has died; a replica takes over'),
+  'stopped-leaderless': fixedText('Redis is not running, and no other server is the master; starting Redis'),
+  'master-died': fixedText('the local Redis master has exited; waiting for the Sentinels to fail over'),
+  'asking-failover': fixedText('the local Redis master has exited; requesting a failover'),
 
   // No master.
-  'sentinels-choosing': fixedText('no master; the Sentinels are choosing one'),
+  'sentinels-choosing': fixedText('no master; the Sentinels are electing one'),
   'former-master': template(
     server,
-    (f) => `${f.server} is a master from before; the Sentinels are choosing one`,
+    (f) => `${f.server} is a stale master; the Sentinels are electing a new one`,
   ),
-  leaderless: fixedText('no master is seen; looking again'),
+  leaderless: fixedText('no master found; checking again'),
   'waiting-for-majority': template(
     { present: numberFact, servers: numberFact },
-    (f) => `no master, and ${f.present} of ${f.servers} servers are here: waiting for one more`,
+    (f) => `no master, and only ${f.present} of ${f.servers} servers reachable; waiting for a majority`,
   ),
   electing: fixedText(
-    'no master, and no replica that the Sentinels could promote: the servers choose the newest copy',
+    'no master, and no replica that the Sentinels can promote; electing the server with the newest data',
   ),
-  'waiting-for-sentinels': fixedText('waiting until the other Sentinels are set aside'),
+  'waiting-for-sentinels': fixedText('waiting for the other Sentinels to stop'),
   'waiting-for-third': fixedText(
-    'no master; waiting a moment for the third server, which may have the newest copy',
+    'no master; waiting briefly for the third server, which may have the newest data',
   ),
   'no-copy': fixedText(
-    'no master, and none of those present has a copy of the cluster yet: waiting for the others',
+    "no master, and no reachable server has the cluster's data; waiting for the other servers",
   ),
-  'newest-elsewhere': template(server, (f) => `${f.server} has the newest copy and is to be the master`),
-  'newest-here': fixedText('this server has the newest copy of those present'),
+  'newest-elsewhere': template(
+    server,
+    (f) => `${f.server} has the newest data; waiting for it to become the master`,
+  ),
+  'newest-here': fixedText(
+    'this server has the newest data among the reachable servers; running for election',
+  ),
   'replacing-there': template(
     { server: safeName, by: safeName },
-    (f) => `${f.server} is lost; the Sentinel of ${f.by} replaces it`,
+    (f) => `the master ${f.server} is down; the Sentinel on ${f.by} is failing over`,
   ),
   'replacing-here': template(
     { server: safeName, seenBy: nameList },
-    (f) => `${f.server} is lost: ${f.seenBy.join(' and ')} cannot reach it`,
+    (f) => `the master ${f.server} is unreachable from ${f.seenBy.join(' and ')}; starting a failover`,
   ),
   promoted: template(server, (f) => `the Sentinels have promoted ${f.server}`),
 
   // A change that an operator asked for: what it waits for, and how it ends.
-  'waiting-for-confirmation': fixedText('waiting for a replica that can confirm the new list'),
-  committing: template({ order: nameList }, (f) => `the servers are to be ${f.order.join(' ')}`),
-  'waiting-for-cts-auth': template(server, (f) => `waiting for ${f.server}: its cts-auth does not answer`),
-  'waiting-for-replica': template(server, (f) => `waiting until ${f.server} is a replica that is online`),
-  'waiting-for-lag': template(server, (f) => `waiting until ${f.server} has caught up`),
-  'waiting-for-calm': fixedText('waiting until the Sentinels are calm'),
-  'waiting-for-quorum': fixedText('waiting until the Sentinels have a quorum'),
-  preparing: template(server, (f) => `${f.server} prepares to be the master`),
-  'switching-over': template(server, (f) => `${f.server} is to be the master`),
+  'waiting-for-confirmation': fixedText('waiting for a replica that can acknowledge the new server list'),
+  committing: template({ order: nameList }, (f) => `changing the server list to ${f.order.join(' ')}`),
+  'waiting-for-cts-auth': template(server, (f) => `waiting for ${f.server}: its cts-auth is not responding`),
+  'waiting-for-replica': template(server, (f) => `waiting for ${f.server} to become an online replica`),
+  'waiting-for-lag': template(server, (f) => `waiting for ${f.server} to catch up`),
+  'waiting-for-calm': fixedText('waiting for the Sentinels to stabilize'),
+  'waiting-for-quorum': fixedText('waiting for the Sentinels to reach a quorum'),
+  preparing: template(server, (f) => `${f.server} is preparing to become the master`),
+  'switching-over': template(server, (f) => `switching over to ${f.server}`),
   'changed-before': template(
     { order: nameList },
     (f) =>
-      `The servers were changed meanwhile, to ${f.order.join(' ')}. Look at them and run the command again`,
+      `The server list was changed to ${f.order.join(' ')} in the meantime. Review it and run the command again`,
   ),
   overtaken: template(
     { order: nameList },
-    (f) => `The servers are ${f.order.join(' ')} now: they were changed meanwhile`,
+    (f) => `The server list was changed in the meantime and is now ${f.order.join(' ')}`,
   ),
   'several-new': fixedText('Only one server can be replaced at a time. Nothing was changed'),
   'new-first': template(
     server,
     (f) =>
-      `${f.server} is new and cannot be the first: put it second or third, and change the order after. Nothing was changed`,
+      `${f.server} is a new server and cannot be listed first. List it second or third, then change the order afterward. Nothing was changed`,
   ),
   'taken-back': template(
     server,
-    (f) => `It was taken back on ${f.server}. The servers and their list stay as they are`,
+    (f) => `The change was canceled on ${f.server}. The server list is unchanged`,
   ),
-  'given-up': fixedText('The change was not possible within an hour and is given up'),
+  'given-up': fixedText('The change could not be applied within an hour and was abandoned'),
 
   // What servers that do what they should are not all agreed on yet.
-  'not-here-yet': template(server, (f) => `${f.server} is in no cluster yet, or does not answer`),
-  'list-not-everywhere': template(server, (f) => `${f.server} does not have the list yet`),
-  'no-master-yet': fixedText('no server is the master yet'),
+  'not-here-yet': template(server, (f) => `${f.server} has not joined the cluster yet, or is not responding`),
+  'list-not-everywhere': template(server, (f) => `${f.server} has not received the server list yet`),
+  'no-master-yet': fixedText('no master has been elected yet'),
   'not-following': template(
     { server: safeName, master: safeName },
-    (f) => `${f.server} is not a replica of ${f.master} that is linked to it yet`,
+    (f) => `${f.server} is not replicating from ${f.master} yet`,
   ),
-  'not-settled': template(server, (f) => `${f.server} does not have the settings of a master yet`),
-  'no-sentinel': template(server, (f) => `the Sentinel of ${f.server} does not answer yet`),
+  'not-settled': template(server, (f) => `${f.server} has not applied the master configuration yet`),
+  'no-sentinel': template(server, (f) => `the Sentinel on ${f.server} is not responding yet`),
   'sentinel-elsewhere': template(
     { server: safeName, watches: safeName },
-    (f) => `the Sentinel of ${f.server} still watches ${f.watches}`,
+    (f) => `the Sentinel on ${f.server} still monitors ${f.watches}`,
   ),
   'sentinel-knows': template(
     { server: safeName, sentinels: numberFact, replicas: numberFact, strangers: nameList },
     (f) =>
-      `the Sentinel of ${f.server} sees ${pluralize(f.sentinels, 'other Sentinel')} and ${pluralize(f.replicas, 'replica')}${f.strangers.length > 0 ? `, and knows ${f.strangers.join(' and ')} of before` : ''}`,
+      `the Sentinel on ${f.server} sees ${pluralize(f.sentinels, 'other Sentinel')} and ${pluralize(f.replicas, 'replica')}${f.strangers.length > 0 ? `, and still tracks ${f.strangers.join(' and ')} (removed)` : ''}`,
   ),
-  'sentinel-quorum': template(server, (f) => `the Sentinel of ${f.server} has no quorum yet`),
+  'sentinel-quorum': template(server, (f) => `the Sentinel on ${f.server} has no quorum yet`),
 
   // Clear text and TLS.
-  'refusing-clear-text': fixedText('clear text is refused: Redis here speaks over TLS only from now on'),
-  'allowing-clear-text': fixedText('clear text is allowed: Redis here speaks so, too, from now on'),
+  'refusing-clear-text': fixedText('clear text is refused; switching Redis to TLS only'),
+  'allowing-clear-text': fixedText('clear text is allowed; enabling unencrypted connections to Redis'),
   'sentinel-other-way': fixedText(
-    'Redis here speaks as was chosen for clear text, and the Sentinel does not yet: it is restarted',
+    'restarting Sentinel to apply the clear-text setting that Redis already uses',
   ),
 
   // A restore.
   'looking-at-staged': template(
     { name: safeText },
-    (f) => `${f.name} is to be restored: looking again whether all of it is there`,
+    (f) => `restoring ${f.name}: verifying that the staged data is complete`,
   ),
   'staged-lost': fixedText(
-    'What was read of the backup is not in the store any more, because the master was lost meanwhile. Nothing was changed: run the command again',
+    'The staged backup data was lost in a failover. Nothing was changed. Run the command again',
   ),
-  fencing: template({ name: safeText }, (f) => `${f.name} is to be restored: agents wait`),
+  fencing: template({ name: safeText }, (f) => `restoring ${f.name}: pausing agent writes`),
   'aside-failed': template(
     { server: safeName, problem: safeText },
     (f) =>
-      `${f.server} could not put aside what it holds: ${stripPeriod(f.problem)}. Nothing was changed: run the command again`,
+      `${f.server} could not archive its current data: ${stripPeriod(f.problem)}. Nothing was changed. Run the command again`,
   ),
   'waiting-for-aside': template(
     { servers: nameList },
-    (f) => `waiting until ${f.servers.join(' and ')} put aside what they hold`,
+    (f) => `waiting for ${f.servers.join(' and ')} to archive the current data`,
   ),
-  'putting-aside': fixedText('a backup is being restored: what this server holds is put aside first'),
-  swapping: template({ name: safeText }, (f) => `${f.name} takes the place of what is stored`),
-  'dropping-staged': fixedText('a restore has ended halfway: all stays as it was'),
+  'putting-aside': fixedText('archiving the current data before a backup is restored'),
+  swapping: template({ name: safeText }, (f) => `replacing the current data with ${f.name}`),
+  'dropping-staged': fixedText('discarding an interrupted restore; the current data is unchanged'),
 })
 
 export type ControllerReason = CatalogValue<typeof controllerReasons>

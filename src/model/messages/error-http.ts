@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { validateWithSchema } from '../protocol/primitives.ts'
+import { validateWithSchema } from '../schemas.ts'
 import { ApiError, apiErrors, type ErrorValue, errorCodeToHttpStatus } from './errors.ts'
 import { EXIT } from './exit.ts'
 import { createProblem, type ProblemDetails } from './problem.ts'

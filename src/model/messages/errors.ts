@@ -1,7 +1,7 @@
 import { pluralize } from '../../text/format/plural.ts'
 import { stripPeriod } from '../../text/format/punctuate.ts'
 import { TIME_OR_SNAPSHOT_EXAMPLES } from '../../text/parse/time.ts'
-import { HTTP_RETRY_STATUS } from '../protocol/local-api.ts'
+import { toLimitLabel } from '../settings/limits.ts'
 import {
   type CatalogValue,
   defineCatalog,
@@ -15,78 +15,81 @@ import {
   textList,
 } from './catalog.ts'
 import { UserError } from './exit.ts'
+import { HTTP_RETRY_STATUS } from './problem.ts'
 
 /** Who asks is wrong. */
 const badRequest = {
   /** What it was asked is not well formed; the words are those of whoever reads it. */
   malformed: template({ problem: safeText }, (f) => f.problem),
-  'addresses-missing': fixedText('The addresses are missing. Nothing was changed.'),
+  'addresses-missing': fixedText('No server addresses were given. Nothing was changed.'),
   'bad-addresses': template({ problem: safeText }, (f) => f.problem),
   'not-this-server': template(
     { order: textList, own: textList },
     (f) =>
-      `None of ${f.order.join(', ')} is an address of this server (${f.own.join(', ')}). Nothing was changed. Run the command on one of the three servers, with its own address among them`,
+      `None of ${f.order.join(', ')} is an address of this server (${f.own.join(', ')}). Nothing was changed. Run the command on one of the three listed servers`,
   ),
   'bad-fingerprint': template(
     { fingerprint: safeText },
     (f) =>
-      `${f.fingerprint} names no certificate: that takes the first 8 pairs of its fingerprint at least, such as 0A:1B:2C:3D:4E:5F:60:71. Nothing was changed`,
+      `Invalid certificate fingerprint ${f.fingerprint}: give at least its first 8 bytes, such as 0A:1B:2C:3D:4E:5F:60:71. Nothing was changed`,
   ),
-  'host-missing': fixedText('The name of the host is missing. Nothing was changed.'),
+  'host-missing': fixedText('No hostname was given. Nothing was changed.'),
   'bad-agent-fingerprint': template(
     { fingerprint: safeText },
     (f) =>
-      `${f.fingerprint} is no fingerprint of an agent, such as 3F0A-915C-D277-08EE. Nothing was changed. The agent's own is said by, on its node: netq config show server`,
+      `Invalid agent fingerprint ${f.fingerprint}: expected a value such as 3F0A-915C-D277-08EE. Nothing was changed. To see an agent's fingerprint, run on its node: netq config show server`,
   ),
   'fingerprint-of-several': template(
     { hostname: safeText },
-    (f) => `A fingerprint is of one agent, and ${f.hostname} may be several. Nothing was changed.`,
+    (f) =>
+      `A fingerprint identifies a single agent, so it cannot be used with the pattern ${f.hostname}. Nothing was changed.`,
   ),
-  'bad-choice': fixedText('Enrolment is open, token or approve. Nothing was changed.'),
-  'bad-clear-text': fixedText('Clear text is allowed or refused. Nothing was changed.'),
-  'file-missing': fixedText('The file is missing. Nothing was changed.'),
+  'bad-choice': fixedText('The enrollment mode must be open, token or approve. Nothing was changed.'),
+  'bad-clear-text': fixedText('The clear-text setting must be allowed or refused. Nothing was changed.'),
+  'file-missing': fixedText('No file was given. Nothing was changed.'),
   'not-listed': fixedText(
-    'The console restores only what `netq config ts show backups` lists. Nothing was changed.',
+    'The console can only restore backups listed by `netq config ts show backups`. Nothing was changed.',
   ),
   'no-severity': template(
     { severity: safeText, known: textList },
-    (f) => `There is no severity ${f.severity}. It is one of ${f.known.join(', ')}`,
+    (f) => `Unknown severity ${f.severity}. Valid severities: ${f.known.join(', ')}`,
   ),
   'no-type': template(
     { type: safeText, known: textList },
-    (f) => `There is no type ${f.type}. It is one of ${f.known.join(', ')}`,
+    (f) => `Unknown event type ${f.type}. Valid types: ${f.known.join(', ')}`,
   ),
-  'silence-past': fixedText('The end of that silence is past. Nothing was changed. Give it a later end'),
+  'silence-past': fixedText('The end of the silence must be in the future. Nothing was changed'),
   'silence-long': fixedText(
-    'A silence lasts for a year at most. Nothing was changed. For longer use a filter with output None',
+    'A silence can last at most one year. Nothing was changed. To drop events permanently, add a filter with output None',
   ),
-  'token-missing': fixedText('The name is missing. Nothing was changed.'),
+  'token-missing': fixedText('No name was given. Nothing was changed.'),
   'bad-token-name': fixedText(
-    'The name of a token has 1 to 64 letters, digits, dots, dashes and underscores, and begins with a letter or a digit. Nothing was changed.',
+    'A token name must be 1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit. Nothing was changed.',
   ),
   'bad-suppression': fixedText(
-    'A suppression has a name of 1 to 64 letters, digits, dots, dashes and underscores. Nothing was changed.',
+    'A suppression name must be 1 to 64 letters, digits, dots, dashes or underscores. Nothing was changed.',
   ),
   'bad-validation': fixedText(
-    'A validation has a name of 1 to 64 letters, digits, dots, dashes and underscores. Nothing was changed.',
+    'A validation name must be 1 to 64 letters, digits, dots, dashes or underscores. Nothing was changed.',
   ),
-  'often-validation': fixedText('A check is made once a minute at most. Nothing was changed.'),
+  'often-validation': fixedText('The validation interval must be at least one minute. Nothing was changed.'),
   'bad-moment-name': fixedText(
-    'The name of a moment has 1 to 64 letters, digits, dots, dashes and underscores, begins with a letter, and is not `now`. Nothing was changed.',
+    'A snapshot name must be 1 to 64 letters, digits, dots, dashes or underscores, must start with a letter, and cannot be `now`. Nothing was changed.',
   ),
-  'bad-moment': fixedText('A moment that gets a name is not in the future. Nothing was changed.'),
+  'bad-moment': fixedText('The time of a snapshot cannot be in the future. Nothing was changed.'),
   'no-limit': template(
     { known: textList },
-    (f) => `There is no limit of that name. Nothing was changed. There are: ${f.known.join(', ')}`,
+    (f) => `Unknown limit. Nothing was changed. Valid limits: ${f.known.map(toLimitLabel).join(', ')}`,
   ),
   'no-limit-of-table': template(
     { known: textList },
-    (f) => `No table has this limit for itself. Nothing was changed. Tables can have: ${f.known.join(', ')}`,
+    (f) =>
+      `Unknown table, or this limit cannot be set per table. Nothing was changed. Per-table limits: ${f.known.map(toLimitLabel).join(', ')}`,
   ),
-  'bad-limit': fixedText('A limit is a whole number, 1 to 1000000000. Nothing was changed.'),
+  'bad-limit': fixedText('A limit must be an integer from 1 to 1000000000. Nothing was changed.'),
   mistakes: template({ mistakes: textList }, (f) => {
     // A file of another kind has one in each line.
-    const more = f.mistakes.length > 5 ? `... and ${f.mistakes.length - 5} mistakes more\n` : ''
+    const more = f.mistakes.length > 5 ? `... and ${pluralize(f.mistakes.length - 5, 'more error')}\n` : ''
     const first = f.mistakes.slice(0, 5).map((mistake) => `${mistake}\n`)
     return `${first.join('')}${more}Nothing was changed.`
   }),
@@ -94,68 +97,62 @@ const badRequest = {
   'bad-argument': template({ problem: safeText }, (f) => f.problem),
   'no-ip': template(
     { word: safeText },
-    (f) => `${JSON.stringify(f.word)} is no IP address, so nothing was traced`,
+    (f) => `Cannot trace: ${JSON.stringify(f.word)} is not an IP address`,
   ),
-  'not-routed': template(
-    { ip: safeText },
-    (f) =>
-      `${f.ip} is no address of one host in the network, so nothing was traced. Name one that packets are routed to`,
-  ),
+  'not-routed': template({ ip: safeText }, (f) => `Cannot trace: ${f.ip} is not a routable unicast address`),
   'no-time': template(
     { word: safeText },
-    (f) => `"${f.word}" is no time, so nothing was looked up. A time is ${TIME_OR_SNAPSHOT_EXAMPLES}`,
+    (f) => `Invalid time "${f.word}". Expected ${TIME_OR_SNAPSHOT_EXAMPLES}`,
   ),
   'times-to-come': template(
     { now: safeText },
-    (f) => `both times are in the future (it is ${f.now} here), so nothing was looked up`,
+    (f) => `Invalid time range: both times are in the future (the server time is ${f.now})`,
   ),
-  'time-to-come': template({ time: safeText }, (f) => `${f.time} is still to come, so nothing was looked up`),
+  'time-to-come': template({ time: safeText }, (f) => `Invalid time: ${f.time} is in the future`),
   'not-earlier': template(
     { time: safeText, at: safeText },
-    (f) => `${f.time} is not before ${f.at}, so nothing was compared`,
+    (f) => `Cannot compare: ${f.time} is not earlier than ${f.at}`,
   ),
-  'same-times': fixedText('both times are the same, so nothing was looked up'),
+  'same-times': fixedText('Invalid time range: the start and end are the same'),
   'before-the-past': template(
     { time: safeText, since: optional(safeText) },
     (f) =>
-      `The past ${f.since === undefined ? 'begins to be kept just now' : `is kept since ${f.since}`} on this server, so nothing is known of ${f.time}`,
+      `No history for ${f.time}: ${f.since === undefined ? 'this server has only just started recording history' : `history on this server starts at ${f.since}`}`,
   ),
   'no-test': template(
     { test: safeText, tests: textList },
-    (f) => `There is no test ${f.test}, so nothing was judged. The tests are ${f.tests.join(', ')}`,
+    (f) => `Unknown test ${f.test}. Available tests: ${f.tests.join(', ')}`,
   ),
   'no-test-left': template(
     { tests: textList },
-    (f) => `That leaves no test, so nothing was judged. The tests are ${f.tests.join(', ')}`,
+    (f) => `The selection excludes every test. Available tests: ${f.tests.join(', ')}`,
   ),
-  'numbered-alone': fixedText(
-    'The numbered form has no place for what explain and against say, so nothing was judged. Leave out one of them',
-  ),
+  'numbered-alone': fixedText('The numbered option cannot be combined with explain or against'),
   'takes-long': template(
     { limit: safeText },
-    (f) => `That takes more than ${f.limit} to answer, so it was given up. Ask of one host, or for less`,
+    (f) =>
+      `The query was canceled because it exceeded the limit of ${f.limit}. Query a single host or narrow the query`,
   ),
   'bad-query': template({ problem: safeText }, (f) => {
-    const there = 'To see what there is: netq query show tables, and netq query show fields <table>'
+    const hint =
+      'List the tables with netq query show tables. To list the columns of one: netq query show fields <table>'
     const isUnknown = /^no such (table|column): [\w.]+$/.test(f.problem)
-    return `The query is not understood: ${f.problem}${isUnknown ? `. ${there}` : ''}`
+    return `Invalid query: ${f.problem}${isUnknown ? `. ${hint}` : ''}`
   }),
   'only-select': fixedText(
-    'Only SELECT is allowed, as a query changes nothing and knows of no files. Nothing was changed',
+    'Only SELECT is allowed: queries are read-only and cannot access files. Nothing was changed',
   ),
   'no-table': template(
     { table: safeText },
-    (f) => `There is no table ${f.table}. To see them: netq query show tables`,
+    (f) => `Unknown table ${f.table}. To list the tables: netq query show tables`,
   ),
-  'long-to-follow': fixedText('That answer is too long to be followed. Ask of one host, or for less'),
-  'only-now': fixedText('Only how it is now can be followed, so nothing was looked up. Leave out the time'),
-  'many-changes': fixedText(
-    'That is too much to look through at once, so nothing is shown. Ask for one host, or for one table',
-  ),
+  'long-to-follow': fixedText('The result is too large to watch. Query a single host or narrow the query'),
+  'only-now': fixedText('Only the current state can be watched. Remove the time argument'),
+  'many-changes': fixedText('Too many changes to scan in one query. Query a single host or table'),
   'many-samples': template(
     { samples: numberFact, interfaces: numberFact },
     (f) =>
-      `that is about ${f.samples} samples of ${pluralize(f.interfaces, 'interface')}, more than can be added up at once: name a host or an interface, or a shorter time`,
+      `Too much data to aggregate (about ${f.samples} samples from ${pluralize(f.interfaces, 'interface')}). Specify a host, an interface or a shorter time range`,
   ),
 }
 
@@ -163,14 +160,15 @@ const badRequest = {
 const forbidden = {
   'not-an-administrator': template(
     { command: safeText },
-    (f) => `${f.command} needs root or the group netq: type it again with sudo. Nothing was changed.`,
+    (f) =>
+      `${f.command} requires root or membership in the netq group; run it again with sudo. Nothing was changed.`,
   ),
   // In the console.
-  'not-logged-in': fixedText('You are not logged in any more: log in again. Nothing was changed.'),
+  'not-logged-in': fixedText('Your session has ended. Log in again. Nothing was changed.'),
   'may-only-look': template(
     { user: safeText, command: safeText },
     (f) =>
-      `${f.user} may look, and not change anything: ${f.command} takes a log-in on this server with an account of its group netq, and another one when cts-auth has restarted. Nothing was changed`,
+      `${f.user} has read-only access. ${f.command} requires logging in on this server as a member of the netq group, and logging in again after cts-auth restarts. Nothing was changed`,
   ),
 }
 
@@ -183,66 +181,70 @@ const notFound = {
   'no-server': template(
     { server: safeText, servers: nameList },
     (f) =>
-      `${f.server} is not a server of this cluster, which has ${f.servers.join(', ')}. To see them all: netq config ts show server`,
+      `${f.server} is not a member of this cluster (${f.servers.join(', ')}). To list the servers: netq config ts show server`,
   ),
-  'no-other-server': template({ server: safeText }, (f) => `${f.server} is no other server of this cluster`),
+  'no-other-server': template({ server: safeText }, (f) => `${f.server} is not a peer of this server`),
   'not-to-be-trusted': template(
     { server: safeText },
     (f) =>
-      `This server was told of no other server ${f.server}. Nothing was changed. To see those that it knows: netq config ts show server`,
+      `${f.server} is not a configured peer of this server. Nothing was changed. To list the servers: netq config ts show server`,
   ),
   'no-backup': template(
     { file: safeText },
     (f) =>
-      `${f.file} is no backup of this server, and no path that begins with /. Nothing was changed. To see those that there are: netq config ts show backups`,
+      `${f.file} is neither a backup on this server nor an absolute path. Nothing was changed. To list the backups: netq config ts show backups`,
   ),
   'no-integration': template(
     { name: safeText, known: textList },
-    (f) => `There is no integration ${f.name}. Nothing was sent. There are: ${f.known.join(', ')}`,
+    (f) => `Unknown integration ${f.name}. Nothing was sent. Configured integrations: ${f.known.join(', ')}`,
   ),
   'no-filter': template(
     { name: safeText, known: textList },
-    (f) => `There is no filter ${f.name}. Nothing was changed. The filters are ${f.known.join(', ')}`,
+    (f) => `Unknown filter ${f.name}. Nothing was changed. Configured filters: ${f.known.join(', ')}`,
   ),
   'nothing-called': template(
     { what: safeText, name: safeText, known: textList },
     (f) =>
-      `There is no ${f.what} called ${f.name}. Nothing was changed. ${f.known.length === 0 ? `No ${f.what} is configured` : `There are: ${f.known.join(', ')}`}`,
+      `Unknown ${f.what} ${f.name}. Nothing was changed. ${f.known.length === 0 ? `No ${f.what} is configured` : `Configured: ${f.known.join(', ')}`}`,
   ),
   'no-token': template(
     { name: safeText },
-    (f) => `There is no token ${f.name}. Nothing was changed. To see them: netq config ts show api-token`,
+    (f) =>
+      `Unknown API token ${f.name}. Nothing was changed. To list the tokens: netq config ts show api-token`,
   ),
   'no-moment': template(
     { name: safeText },
-    (f) => `No moment is called ${f.name}. Nothing was changed. To see them: netq config ts show moment`,
+    (f) =>
+      `Unknown snapshot ${f.name}. Nothing was changed. To list the snapshots: netq config ts show snapshot`,
   ),
   'no-check': template(
     { check: safeText, known: textList },
-    (f) => `There is no check ${f.check}. Nothing was changed. There are: ${f.known.join(', ')}`,
+    (f) => `Unknown check ${f.check}. Nothing was changed. Available checks: ${f.known.join(', ')}`,
   ),
   'no-suppression': template(
     { name: safeText },
     (f) =>
-      `There is no suppression ${f.name}. Nothing was changed. To see them: netq config ts show suppression`,
+      `Unknown suppression ${f.name}. Nothing was changed. To list the suppressions: netq config ts show suppression`,
   ),
   'no-validation': template(
     { name: safeText },
     (f) =>
-      `No operator has added a validation ${f.name}. Nothing was changed. To see them: netq config ts show validation`,
+      `There is no user-defined validation named ${f.name}. Nothing was changed. To list the validations: netq config ts show validation`,
   ),
-  'large-blueprint': fixedText('The blueprint has more than a million letters. Nothing was changed.'),
+  'large-blueprint': fixedText(
+    'The blueprint exceeds the limit of one million characters. Nothing was changed.',
+  ),
   'no-enrolment-token': template(
     { name: safeText },
     (f) =>
-      `There is no enrolment token ${f.name}. Nothing was changed. To see them: netq config ts show enrolment`,
+      `Unknown enrollment token ${f.name}. Nothing was changed. To list the tokens: netq config ts show enrollment`,
   ),
   'no-log-level': fixedText('No log level is set. Nothing was changed'),
   'no-syslog-server': fixedText('No syslog server is set. Nothing was changed'),
   'unknown-question': template(
     { question: safeText },
     (f) =>
-      `this server has nothing called "${f.question}" to show: netq here and netqd there are of different versions`,
+      `This server does not support the query "${f.question}": the netq client and netqd are different versions`,
   ),
 }
 
@@ -251,105 +253,106 @@ const conflicts = {
   'clear-text-needs': template(
     { servers: textList },
     (f) =>
-      `Clear text can be refused once all servers are in order and offer TLS, and ${f.servers.join(' and ')} ${f.servers.length === 1 ? 'is not there' : 'are not there'} yet: see netq config ts show server, and upgrade what is older. Nothing was changed.`,
+      `Cannot refuse clear text until all servers are healthy and support TLS: ${f.servers.join(' and ')} ${f.servers.length === 1 ? 'is' : 'are'} not ready. Check netq config ts show server, and upgrade any older servers. Nothing was changed.`,
   ),
   'several-new': template(
     { added: nameList, order: nameList },
     (f) =>
-      `${f.added.join(' and ')} are new, and only one server can be replaced at a time: the servers are ${f.order.join(' ')}. Nothing was changed`,
+      `Only one server can be replaced at a time, but ${f.added.join(' and ')} are new. The current servers are ${f.order.join(' ')}. Nothing was changed`,
   ),
   'new-first': template(
     { server: safeName },
     (f) =>
-      `${f.server} is new and cannot be the first. Nothing was changed. Put it second or third, and change the order after`,
+      `${f.server} is a new server and cannot be listed first. Nothing was changed. List it second or third, then change the order afterward`,
   ),
   'of-another-type': template(
     { name: safeText, type: safeText },
-    (f) => `${f.name} is an integration of type ${f.type}. Nothing was changed. Take another name`,
+    (f) =>
+      `An integration named ${f.name} already exists with type ${f.type}. Nothing was changed. Choose another name`,
   ),
   'in-use': template(
     { name: safeText, filters: textList },
     (f) =>
-      `${f.filters.length === 1 ? 'The filter' : 'The filters'} ${f.filters.join(', ')} ${f.filters.length === 1 ? 'uses' : 'use'} ${f.name}: ` +
-      `change that first. Nothing was changed. E.g.: netq config ts del notifier filter ${f.filters[0]}`,
+      `${f.name} is still used by ${f.filters.length === 1 ? 'filter' : 'filters'} ${f.filters.join(', ')}. Nothing was changed. Change or delete ${f.filters.length === 1 ? 'it' : 'them'} first, for example: netq config ts del notifier filter ${f.filters[0]}`,
   ),
   'token-taken': template(
     { name: safeText },
     (f) =>
-      `There is a token ${f.name} already. Nothing was changed. To see them: netq config ts show api-token`,
+      `API token ${f.name} already exists. Nothing was changed. To list the tokens: netq config ts show api-token`,
   ),
   'many-tokens': fixedText(
-    'There are 100 tokens already. Nothing was changed. To delete one: netq config ts del api-token <name>',
+    'The limit of 100 API tokens has been reached. Nothing was changed. To delete one: netq config ts del api-token <name>',
   ),
   'moment-taken': template(
     { name: safeText },
     (f) =>
-      `There is a moment ${f.name} already. Nothing was changed. To have it name another one: netq config ts del moment ${f.name}`,
+      `Snapshot ${f.name} already exists. Nothing was changed. To reuse the name, delete it first: netq config ts del snapshot ${f.name}`,
   ),
   'many-moments': fixedText(
-    '100 moments have names already. Nothing was changed. To delete one: netq config ts del moment <name>',
+    'The limit of 100 snapshots has been reached. Nothing was changed. To delete one: netq config ts del snapshot <name>',
   ),
   'suppression-taken': template(
     { name: safeText },
     (f) =>
-      `There is a suppression ${f.name} already. Nothing was changed. To see them: netq config ts show suppression`,
+      `Suppression ${f.name} already exists. Nothing was changed. To list the suppressions: netq config ts show suppression`,
   ),
   'many-suppressions': fixedText(
-    'There are 100 suppressions already. Nothing was changed. To delete one: netq config ts del suppression <name>',
+    'The limit of 100 suppressions has been reached. Nothing was changed. To delete one: netq config ts del suppression <name>',
   ),
   'validation-taken': template(
     { name: safeText },
     (f) =>
-      `There is a validation ${f.name} already. Nothing was changed. To see them: netq config ts show validation`,
+      `Validation ${f.name} already exists. Nothing was changed. To list the validations: netq config ts show validation`,
   ),
   'many-validations': fixedText(
-    'There are 100 validations already. Nothing was changed. To delete one: netq config ts del validation <name>',
+    'The limit of 100 validations has been reached. Nothing was changed. To delete one: netq config ts del validation <name>',
   ),
   'enrolment-token-taken': template(
     { name: safeText },
     (f) =>
-      `There is an enrolment token ${f.name} already. Nothing was changed. To see them: netq config ts show enrolment`,
+      `Enrollment token ${f.name} already exists. Nothing was changed. To list the tokens: netq config ts show enrollment`,
   ),
   'many-enrolment-tokens': fixedText(
-    'There are 100 enrolment tokens already. Nothing was changed. To delete one: netq config ts del enrolment-token <name>',
+    'The limit of 100 enrollment tokens has been reached. Nothing was changed. To delete one: netq config ts del enrollment-token <name>',
   ),
   'test-not-taken': template(
     { name: safeText, problem: safeText },
-    (f) => `${f.name} has not taken the test: ${f.problem}`,
+    (f) => `The test notification to ${f.name} failed: ${f.problem}`,
   ),
   'still-leaving': fixedText(
-    'This server has still to leave the cluster that it was in. Nothing was changed. Run the command again when it has; what it does is said by: netq config ts show server config',
+    'This server is still leaving its previous cluster. Nothing was changed. Run the command again when it has left. To see its progress: netq config ts show server config',
   ),
-  'change-under-way': fixedText('Another change is under way on this server. Nothing was changed'),
+  'change-under-way': fixedText('Another change is in progress on this server. Nothing was changed'),
   'restore-under-way': fixedText(
-    'Another backup is being restored. Nothing was changed; run the command again after that',
+    'Another restore is in progress. Nothing was changed. Run the command again when it has finished',
   ),
-  'in-no-cluster': fixedText('the server that was asked is in no cluster'),
+  'in-no-cluster': fixedText('the server is not a member of a cluster'),
   'not-taken-over': template({ problem: safeText }, (f) => f.problem),
-  'not-asked-for': fixedText('it is not asked for any more'),
+  'not-asked-for': fixedText('the change is no longer pending'),
 }
 
 /** Asked for once more it is done. */
 const retryRequired = {
-  'starting-anew': template({ why: safeText }, (f) => `cts-auth restarts: ${f.why}`),
+  'starting-anew': template({ why: safeText }, (f) => `cts-auth is restarting: ${f.why}`),
 }
 
 /** Something is missing that it takes. */
 const unavailable = {
   'no-master': fixedText(
-    'No server is the master now, so nothing can be restored. Nothing was changed; look with: netq config ts show server',
+    'Cannot restore: the cluster has no master. Nothing was changed. To check the servers: netq config ts show server',
   ),
   'nobody-to-keep-it': fixedText(
-    'No server is the master now, and only it can keep that. Nothing was changed; look with: netq config ts show server',
+    'Cannot save the setting: the cluster has no master. Nothing was changed. To check the servers: netq config ts show server',
   ),
   'no-writes': template(
     { why: safeText },
-    (f) => `The master takes no writes now: ${f.why}. Nothing was changed; look with: netq config ts check`,
+    (f) =>
+      `The master is not accepting writes: ${f.why}. Nothing was changed. For details: netq config ts check`,
   ),
   'not-restored': template({ problem: safeText }, (f) => `${stripPeriod(f.problem)}. Nothing was changed`),
   failed: template({ problem: safeText }, (f) => f.problem),
   'no-past': fixedText(
-    'This server keeps no past: netq-history has not run here yet. To start it: sudo systemctl start netq-history',
+    'This server has no history because netq-history has never run on it. To start it: sudo systemctl start netq-history',
   ),
   'history-format-newer': template(
     { found: numberFact, supported: numberFact },

@@ -25,80 +25,85 @@ export const healthReasons = defineCatalog({
   // The control loop.
   'first-round-open': template(
     { seconds: numberFact },
-    (f) => `the control loop has not ended its first round, ${formatSeconds(f.seconds)} after the start`,
+    (f) => `the control loop has not completed its first iteration ${formatSeconds(f.seconds)} after startup`,
   ),
   'last-round': template(
     { seconds: numberFact },
-    (f) => `the control loop's last round was ${formatSeconds(f.seconds)} ago`,
+    (f) => `the control loop last ran ${formatSeconds(f.seconds)} ago`,
   ),
-  'not-looked': template({ seconds: optional(numberFact) }, (f) => {
-    const last = f.seconds === undefined ? '' : `, and last did so ${formatSeconds(f.seconds)} ago`
-    return `the control loop has not looked at this server just now${last}`
-  }),
+  'not-looked': template(
+    { seconds: optional(numberFact) },
+    (f) =>
+      `the control loop has no recent status for this server${f.seconds === undefined ? '' : ` (last checked ${formatSeconds(f.seconds)} ago)`}`,
+  ),
 
   // The Redis of this server.
   'redis-silent': template({ problem: safeText }, (f) => f.problem),
   'redis-stopped': fixedText('Redis is not running'),
   'redis-loading': fixedText('Redis is loading its data'),
-  'redis-answers': template({ role: safeName }, (f) => `Redis runs and answers, as a ${f.role}`),
+  'redis-answers': template({ role: safeName }, (f) => `Redis is up (role: ${f.role})`),
   'is-master': fixedText('this server is the master'),
   'is-replica': template(
     { master: optional(safeName) },
     (f) => `this server is a replica${f.master === undefined ? '' : ` of ${f.master}`}`,
   ),
-  'follows-nobody': fixedText('this server is a replica of nobody: no master is known'),
+  'follows-nobody': fixedText('this server is a replica, but no master is known'),
   copying: template(
     { master: safeName, percent: numberFact },
-    (f) => `this server is copying the data of ${f.master} (${f.percent}%)`,
+    (f) => `this server is syncing from ${f.master} (${f.percent}%)`,
   ),
-  'link-down': template({ master: safeName }, (f) => `the link to ${f.master} is down`),
-  'copy-unmarked': template({ master: safeName }, (f) => `no mark of ${f.master} has arrived here yet`),
+  'link-down': template({ master: safeName }, (f) => `the replication link to ${f.master} is down`),
+  'copy-unmarked': template(
+    { master: safeName },
+    (f) => `no heartbeat from the master ${f.master} has been replicated yet`,
+  ),
   'copy-old': template(
     { seconds: numberFact, allowedSeconds: numberFact },
-    (f) => `this server's copy may be ${f.seconds.toFixed(1)} s old, and ${f.allowedSeconds} s are allowed`,
+    (f) => `replication lag is up to ${f.seconds.toFixed(1)} s, above the limit of ${f.allowedSeconds} s`,
   ),
   'copy-in-time': template(
     { master: safeName, seconds: numberFact },
-    (f) => `this server is a replica of ${f.master}; this server's copy may be ${f.seconds.toFixed(1)} s old`,
+    (f) => `this server is a replica of ${f.master}; replication lag is at most ${f.seconds.toFixed(1)} s`,
   ),
 
   // Whether writes are taken.
-  'takes-writes': template(server, (f) => `${serverLabel(f)} is the master and takes writes`),
+  'takes-writes': template(server, (f) => `${serverLabel(f)} is the master and accepts writes`),
   'disk-full': template(
     server,
-    (f) => `${serverLabel(f)} is the master and takes no writes: its disk is full or fails`,
+    (f) => `${serverLabel(f)} is the master but rejects writes: its disk is full or failing`,
   ),
   'memory-full': template(
     server,
-    (f) => `${serverLabel(f)} is the master and takes no writes: its memory is full`,
+    (f) => `${serverLabel(f)} is the master but rejects writes: its memory is full`,
   ),
   'replicas-gone': template(
     server,
-    (f) => `${serverLabel(f)} is the master and takes no writes: no replica is connected`,
+    (f) => `${serverLabel(f)} is the master but rejects writes: no replica is connected`,
   ),
   'first-mark-due': template(
     server,
-    (f) => `${serverLabel(f)} is the master and has not written its first mark yet`,
+    (f) => `${serverLabel(f)} is the master but has not written its first heartbeat yet`,
   ),
   'writes-stopped': template(
     { ...server, seconds: numberFact },
-    (f) => `${serverLabel(f)} is the master, but its last write went well ${formatSeconds(f.seconds)} ago`,
+    (f) =>
+      `${serverLabel(f)} is the master, but its last successful write was ${formatSeconds(f.seconds)} ago`,
   ),
   replaced: template(
     { ...server, by: safeName },
-    (f) => `${f.by} is the master, by the word of the Sentinels; ${serverLabel(f)} is not any more`,
+    (f) => `the Sentinels report ${f.by} as the master; ${serverLabel(f)} is no longer the master`,
   ),
-  rival: template({ rival: safeName }, (f) => `${f.rival} says that it is the master too`),
-  'no-master': fixedText('no server is the master'),
+  rival: template({ rival: safeName }, (f) => `${f.rival} also claims to be the master`),
+  'no-master': fixedText('the cluster has no master'),
   'no-master-seen': fixedText(
-    'no server that answers is the master; whether another one takes writes is not known here',
+    'no reachable server is the master; an unreachable one may or may not be accepting writes',
   ),
 
   // Of all servers.
   'nobody-told': template(
     { server: safeName, seconds: numberFact },
     (f) =>
-      `nobody is told of anything: netq-notifier on ${f.server}, the master, has been silent for ${formatSeconds(f.seconds)}`,
+      `notifications are not being sent: netq-notifier on the master ${f.server} has been unresponsive for ${formatSeconds(f.seconds)}`,
   ),
   'not-formed': template({ doing: controllerReasons.schema }, (f) => controllerReasons.format(f.doing)),
   'not-ok': template(

@@ -15,6 +15,9 @@ export interface ProblemDetails {
 
 export const PROBLEM_CONTENT_TYPE = 'application/problem+json'
 
+/** The status that tells a client to repeat its request: cts-auth is restarting with a new address. */
+export const HTTP_RETRY_STATUS = 425
+
 const STATUS_TITLES: Readonly<Record<number, string>> = {
   400: 'Bad Request',
   401: 'Unauthorized',

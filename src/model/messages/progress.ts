@@ -1,7 +1,7 @@
 import { formatAge } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/plural.ts'
 import { ensurePeriod, stripPeriod } from '../../text/format/punctuate.ts'
-import { formatSiUnits as decimalAmount } from '../../text/format/units.ts'
+import { formatSiUnits } from '../../text/format/units.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { changeBlockers } from './blockers.ts'
 import {
@@ -37,7 +37,7 @@ interface HostSample {
 const formatHosts = ({ hosts, more }: HostSample) =>
   [...hosts, ...(more > 0 ? [`${more} more`] : [])].join(', ').replace(/, ([^,]+)$/, ' and $1')
 /** A word for one, or for several. */
-const by = ({ hosts, more }: HostSample, singular: string, plural: string) =>
+const inflect = ({ hosts, more }: HostSample, singular: string, plural: string) =>
   hosts.length + more === 1 ? singular : plural
 const addServerCommand = (order: readonly string[]) => `netq config ts add server ${order.join(' ')}`
 
@@ -52,29 +52,27 @@ export const progressSteps = defineCatalog({
     { server: safeName, ...reason, seconds },
     (f) => `  ${f.server}: ${controllerReasons.format(f.reason)}${elapsed(f)}`,
   ),
-  'waiting-for-master': template(
-    { seconds },
-    (f) => `  no server is the master now: waiting for one${elapsed(f)}`,
-  ),
+  'waiting-for-master': template({ seconds }, (f) => `  waiting for a master to be elected${elapsed(f)}`),
   refused: template(
     { why: changeBlockers.schema },
     (f) => `${changeBlockers.format(f.why)}. Nothing was changed.`,
   ),
   'not-made': template(reason, (f) => `${controllerReasons.format(f.reason)}.`),
-  'not-done-yet': template(reason, (f) => `It is not done yet: ${controllerReasons.format(f.reason)}.`),
-  'goes-on': fixedText('It goes on by itself; look with: netq config ts show server'),
+  'not-done-yet': template(
+    reason,
+    (f) => `The operation has not finished yet: ${controllerReasons.format(f.reason)}.`,
+  ),
+  'goes-on': fixedText('The operation continues in the background. To follow it: netq config ts show server'),
   'goes-on-or-back': fixedText(
-    'It goes on by itself; look with: netq config ts show server; take it back with: netq config ts cancel',
+    'The change continues in the background; follow it with netq config ts show server. To cancel it: netq config ts cancel',
   ),
   declined: template({ why: apiErrors.schema }, (f) => ensurePeriod(apiErrors.format(f.why))),
   /** A fault, in the words of whatever failed. */
   failed: template({ problem: safeText }, (f) => ensurePeriod(f.problem)),
-  'not-known': fixedText(
-    'It is not known whether anything was changed; look with: netq config ts show server',
-  ),
+  'not-known': fixedText('The change may or may not have been applied. To check: netq config ts show server'),
 
   // add server: a list for servers that are in no cluster.
-  'cluster-told': fixedText('The cluster was told of this server; it takes its place.'),
+  'cluster-told': fixedText('The cluster is expecting this server; joining it.'),
   configured: template(
     { told: numberFact, servers: numberFact },
     (f) => `${f.told} of ${f.servers} servers are configured.`,
@@ -82,12 +80,12 @@ export const progressSteps = defineCatalog({
   'in-another-cluster': template(
     { server: safeName, order: nameList },
     (f) =>
-      `${f.server} is in a cluster of ${f.order.join(' ')}. Run the same command there; this server then takes its place by itself.`,
+      `${f.server} belongs to the cluster ${f.order.join(' ')}. Run the same command there; this server then joins automatically.`,
   ),
   'other-list': template(
     { server: safeName, order: nameList },
     (f) =>
-      `${f.server} was given another list: ${f.order.join(' ')}. The cluster is formed once all three have the same.`,
+      `${f.server} has a different server list: ${f.order.join(' ')}. The cluster forms once all three lists match.`,
   ),
   'not-believed': template(
     { server: safeName, why: unreachableReasons.schema },
@@ -95,32 +93,36 @@ export const progressSteps = defineCatalog({
   ),
   'run-on-others': template(
     { servers: nameList },
-    (f) => `Now run the same command on ${joinAnd(f.servers)}, in any order; nothing has to be waited for.`,
+    (f) =>
+      `Now run the same command on ${joinAnd(f.servers)}, in any order. There is no need to wait in between.`,
   ),
   forming: template(
     { servers: numberFact },
     (f) => `${f.servers} of ${f.servers} servers are configured; forming the cluster.`,
   ),
   unformable: template(reason, (f) => `${controllerReasons.format(f.reason)}. Nothing was changed.`),
-  follows: template({ server: safeName, master: safeName }, (f) => `  ${f.server} follows ${f.master}`),
-  copies: template(server, (f) => `  ${f.server} copies the data`),
+  follows: template(
+    { server: safeName, master: safeName },
+    (f) => `  ${f.server} is replicating from ${f.master}`,
+  ),
+  copies: template(server, (f) => `  ${f.server} is syncing`),
   'ha-on': template(
     { master: safeName, replicas: nameList },
     (f) => `HA mode is on: ${f.master} is the master, ${joinAnd(f.replicas)} are its replicas.`,
   ),
   'cluster-incomplete': template(
     reason,
-    (f) => `The cluster is not complete yet: ${controllerReasons.format(f.reason)}.`,
+    (f) => `The cluster is not fully formed yet: ${controllerReasons.format(f.reason)}.`,
   ),
 
   // add server: another list for a cluster.
   'list-kept': template(
     { order: nameList, master: optional(safeName) },
     (f) =>
-      `The servers are ${f.order.join(' ')} already; ${f.master ?? 'none of them'} is the master. Nothing was changed.` +
+      `The server list is already ${f.order.join(' ')}; ${f.master === undefined ? 'there is no master' : `${f.master} is the master`}. Nothing was changed.` +
       (f.master === undefined || f.master === f.order[0]
         ? ''
-        : ` To have another master, on ${f.master}: netq config ts step-down`),
+        : ` To switch the master, run on ${f.master}: netq config ts step-down`),
   ),
   'ha-to-be-on': template(
     { master: safeName, replicas: nameList },
@@ -129,26 +131,23 @@ export const progressSteps = defineCatalog({
   'master-to-be': template(
     { from: optional(safeName), to: safeName, lagSeconds: optional(numberFact) },
     (f) =>
-      `${f.from ?? 'No server'} is the master now; ${f.to} is to be the master${f.lagSeconds === undefined ? '' : ` (it is ${f.lagSeconds} s behind)`}.`,
+      `${f.from === undefined ? 'There is no master' : `The current master is ${f.from}`}; the new master will be ${f.to}${f.lagSeconds === undefined ? '' : ` (replication lag: ${f.lagSeconds} s)`}.`,
   ),
-  'takes-place': template(
-    { server: safeName, of: safeName },
-    (f) => `${f.server} takes the place of ${f.of}.`,
-  ),
+  'takes-place': template({ server: safeName, of: safeName }, (f) => `${f.server} replaces ${f.of}.`),
   'keeps-data': template(
     server,
-    (f) => `${f.server} holds data of its own, which it keeps in var/lib/cts/archive.`,
+    (f) => `${f.server} has its own data, which will be archived in var/lib/cts/archive.`,
   ),
   'order-only': template(
     { master: safeName },
-    (f) => `${f.master} is the master and stays it; only the order of the list changes.`,
+    (f) => `${f.master} remains the master; only the order of the server list changes.`,
   ),
   'run-there': template(
     { server: safeName, order: nameList },
     (f) => `Now run the same command on ${f.server}: ${addServerCommand(f.order)}`,
   ),
-  'made-later': fixedText('The change is then carried out by itself; nothing has to be waited for.'),
-  'change-lost': fixedText('This server is in the cluster no more: another change came before this one.'),
+  'made-later': fixedText('The change is then applied automatically. There is no need to wait here.'),
+  'change-lost': fixedText('This server is no longer a cluster member: another change was applied first.'),
   agreed: template(
     { master: safeName, replicas: nameList },
     (f) => `${f.master} is the master, ${joinAnd(f.replicas)} are its replicas; all three agree.`,
@@ -156,266 +155,263 @@ export const progressSteps = defineCatalog({
   'agreed-but': template(
     { master: safeName, replicas: nameList, absent: nameList },
     (f) =>
-      `${f.master} is the master, ${joinAnd(f.replicas)} is its replica, and both agree. ${joinAnd(f.absent)} cannot be reached, and learns of the change when it is back.`,
+      `${f.master} is the master, ${joinAnd(f.replicas)} is its replica, and both agree. ${joinAnd(f.absent)} is unreachable and will apply the change when it returns.`,
   ),
-  incomplete: template(reason, (f) => `It is not complete yet: ${controllerReasons.format(f.reason)}.`),
+  incomplete: template(
+    reason,
+    (f) => `The change is not complete yet: ${controllerReasons.format(f.reason)}.`,
+  ),
 
   // decommission.
   'no-such-host': template(
     { hostname: safeText },
-    (f) => `No host ${f.hostname} is known. Nothing was changed. To see them all: netq show agents`,
+    (f) => `Unknown host ${f.hostname}. Nothing was changed. To list the hosts: netq show agents`,
   ),
   'hosts-heard': template(
     hosts,
     (f) =>
-      `${formatHosts(f)} ${by(f, 'is heard and stays', 'are heard and stay')}: stop the agent there (netq config stop agent), and wait until netq show agents says Rotten.`,
+      `${formatHosts(f)} ${inflect(f, 'is still reporting and cannot', 'are still reporting and cannot')} be decommissioned. Stop the agent (netq config stop agent), then wait until netq show agents lists it as Rotten.`,
   ),
   'heard-and-full': template(
     { hostname: safeText },
     (f) =>
-      `${f.hostname} is still heard, but the memory is full. Its agent will report again, within its share.`,
+      `${f.hostname} is still reporting, but can be decommissioned because the store's memory is full. Its agent will report again, within its quota.`,
   ),
   'hosts-to-go': template(
     hosts,
     (f) =>
-      `${formatHosts(f)} would be removed from every screen, with all that is stored of ${by(f, 'it', 'them')}; the log keeps the past.`,
+      `${formatHosts(f)} would be removed, with all of ${inflect(f, 'its', 'their')} current data. The history is retained.`,
   ),
-  'hosts-gone': template(hosts, (f) => `${formatHosts(f)} ${by(f, 'is', 'are')} decommissioned.`),
+  'hosts-gone': template(hosts, (f) => `Decommissioned ${formatHosts(f)}.`),
   'none-to-remove-at': fixedText(
-    'No server is the master now, so nothing can be removed. Nothing was changed; look with: netq config ts show server',
+    'Cannot decommission: the cluster has no master. Nothing was changed. To check the servers: netq config ts show server',
   ),
 
   // accept agent.
   'nobody-asks': template(
     { hostname: safeText },
     (f) =>
-      `No agent asks for the name ${f.hostname}. Nothing was changed. To see who asks: netq config ts show enrolment`,
+      `No agent named ${f.hostname} is waiting for approval. Nothing was changed. To list pending agents: netq config ts show enrollment`,
   ),
   'name-to-go': template(
     { hostname: safeText, fingerprint: optional(safeText), address: optional(safeText) },
     (f) =>
-      `${f.hostname} would be the agent ${f.fingerprint === undefined ? 'without a secret that asks' : `with the fingerprint ${f.fingerprint}`}${f.address === undefined ? '' : `, at ${f.address} as it says`}; nothing is taken any more of the one that it was. What is stored stays until the new one has read everything.`,
+      `The hostname ${f.hostname} would be reassigned to the pending agent ${f.fingerprint === undefined ? 'that has no secret' : `with fingerprint ${f.fingerprint}`}${f.address === undefined ? '' : ` (self-reported address ${f.address})`}, and the previous agent would be rejected. The stored data is kept until the new agent completes a full sync.`,
   ),
-  'hosts-to-come': template(hosts, (f) => `${formatHosts(f)} would be let in.`),
+  'hosts-to-come': template(hosts, (f) => `${formatHosts(f)} would be approved.`),
   'host-to-come': template(
     { hostname: safeText, fingerprint: safeText },
-    (f) => `${f.hostname} would be let in with the fingerprint ${f.fingerprint}, whenever it comes.`,
+    (f) => `${f.hostname} would be approved in advance, with fingerprint ${f.fingerprint}.`,
   ),
   'agents-accepted': template(
     hosts,
-    (f) => `${formatHosts(f)} ${by(f, 'is', 'are')} accepted; an agent that waits comes within 10 s.`,
+    (f) => `Approved ${formatHosts(f)}. Pending agents connect within 10 s.`,
   ),
   'asker-changed': template(
     hosts,
     (f) =>
-      `Of ${formatHosts(f)} another agent asks now, or none. Nothing was changed for ${by(f, 'it', 'them')}; look with: netq config ts show enrolment`,
+      `The pending agent for ${formatHosts(f)} has changed or is gone. Nothing was changed for ${inflect(f, 'this host', 'these hosts')}. To list pending agents: netq config ts show enrollment`,
   ),
   'none-to-accept-at': fixedText(
-    'No server is the master now, so no agent can be accepted. Nothing was changed; look with: netq config ts show server',
+    'Cannot approve agents: the cluster has no master. Nothing was changed. To check the servers: netq config ts show server',
   ),
 
   // trust server.
   'certificate-unseen': template(
     { server: safeName, why: unreachableReasons.schema },
     (f) =>
-      `The certificate of ${f.server} cannot be seen: ${unreachableReasons.format(f.why)}. Nothing was changed; run the command again when it is there.`,
+      `Cannot retrieve the certificate of ${f.server}: ${unreachableReasons.format(f.why)}. Nothing was changed. Run the command again when the server is reachable.`,
   ),
   'certificate-differs': template(
     { server: safeName, shown: safeName, typed: safeName },
-    (f) => `${f.server} shows ${f.shown}, which does not begin with ${f.typed}. Nothing was changed.`,
+    (f) =>
+      `Fingerprint mismatch: ${f.server} presents ${f.shown}, which does not start with ${f.typed}. Nothing was changed.`,
   ),
-  'certificate-known': template(server, (f) => `The certificate of ${f.server} is the known one already.`),
-  'certificate-believed': template(
-    server,
-    (f) => `The new certificate of ${f.server} is believed from now on.`,
-  ),
+  'certificate-known': template(server, (f) => `The certificate of ${f.server} is already trusted.`),
+  'certificate-believed': template(server, (f) => `The new certificate of ${f.server} is now trusted.`),
   'believed-there': template(
     { server: safeName, on: nameList },
-    (f) => `${joinAnd(f.on)} ${f.on.length === 1 ? 'believes' : 'believe'} it too.`,
+    (f) => `It is also trusted on ${joinAnd(f.on)}.`,
   ),
   'untold-there': template(
     { on: safeName, problem: safeText },
-    (f) => `${f.on} was not told: ${stripPeriod(f.problem)}. Run the same command there.`,
+    (f) => `Could not update ${f.on}: ${stripPeriod(f.problem)}. Run the same command there.`,
   ),
 
   // add server ... dry-run.
   'dry-run': fixedText('This was a dry run: nothing was changed.'),
   obstacle: template(
     { why: changeBlockers.schema },
-    (f) => `It could not begin now: ${changeBlockers.format(f.why)}.`,
+    (f) => `The change could not start now: ${changeBlockers.format(f.why)}.`,
   ),
-  'not-askable': template(server, (f) => `${f.server} cannot be asked: this server has no address yet.`),
+  'not-askable': template(
+    server,
+    (f) => `Cannot contact ${f.server}: this server has no address configured yet.`,
+  ),
   unreachable: template(
     { server: safeName, why: unreachableReasons.schema },
-    (f) => `${f.server} cannot be asked: ${unreachableReasons.format(f.why)}.`,
+    (f) => `Cannot contact ${f.server}: ${unreachableReasons.format(f.why)}.`,
   ),
   'member-away': template(
     { server: safeName, why: unreachableReasons.schema },
-    (f) => `${f.server} learns of the change when it is back: ${unreachableReasons.format(f.why)}.`,
+    (f) =>
+      `${f.server} is unreachable and will apply the change when it returns: ${unreachableReasons.format(f.why)}.`,
   ),
   'reachable-stranger': template(
     { server: safeName, order: nameList },
     (f) =>
-      `${f.server} is reachable, and was not told of this server: run ${addServerCommand(f.order)} there too.`,
+      `${f.server} is reachable, but its server list does not include this server: run ${addServerCommand(f.order)} there too.`,
   ),
   reachable: template(
     { server: safeName, version: safeName },
-    (f) => `${f.server} is reachable and has version ${f.version}.`,
+    (f) => `${f.server} is reachable and runs version ${f.version}.`,
   ),
   'reachable-told': template(
     { server: safeName, version: safeName },
-    (f) => `${f.server} is reachable and has version ${f.version}, and was told of this list.`,
+    (f) => `${f.server} is reachable, runs version ${f.version} and has this server list.`,
   ),
   'reachable-untold': template(
     { server: safeName, version: safeName, order: nameList },
     (f) =>
-      `${f.server} is reachable and has version ${f.version}, and was not told of this list: run ${addServerCommand(f.order)} there too.`,
+      `${f.server} is reachable and runs version ${f.version}, but does not have this server list: run ${addServerCommand(f.order)} there too.`,
   ),
 
   // del server.
   'ha-off-before': template(
     { waited: booleanFact },
     (f) =>
-      `HA is off on this server already. ${f.waited ? 'It waits for no other server any more.' : 'Nothing was changed.'}`,
+      `HA is already off on this server. ${f.waited ? 'It is no longer waiting to form a cluster.' : 'Nothing was changed.'}`,
   ),
   'none-to-go-on': fixedText(
-    'No server is the master now, so none could go on alone. Nothing was changed; look with: netq config ts show server',
+    'Cannot turn HA off: the cluster has no master. Nothing was changed. To check the servers: netq config ts show server',
   ),
-  'goes-on-alone': template(
-    server,
-    (f) => `${f.server} goes on as a single server with everything that is stored.`,
-  ),
+  'goes-on-alone': template(server, (f) => `${f.server} continues as a standalone server with all the data.`),
   'become-single': template(
     { servers: nameList },
     (f) =>
-      `${joinAnd(f.servers)} become single servers without data; their copies are kept in var/lib/cts/archive.`,
+      `${joinAnd(f.servers)} become empty standalone servers; their data is archived in var/lib/cts/archive.`,
   ),
   'learns-later': template(
     server,
-    (f) => `${f.server} cannot be reached: it learns of this when it is back.`,
+    (f) => `${f.server} is unreachable and will apply the change when it returns.`,
   ),
   'ha-off': fixedText('HA mode is off.'),
 
   // cancel.
   'waiting-for-others': fixedText(
-    'This server waits for the others to be told its list, and changes nothing: netq config ts del server ends that.',
+    'This server is waiting for the other servers to form a cluster, so there is no change to cancel. To stop waiting: netq config ts del server',
   ),
-  'nothing-waits': fixedText('No change is waiting on the servers that answer. Nothing was changed.'),
+  'nothing-waits': fixedText('No change is pending on the reachable servers. Nothing was changed.'),
   'asked-there-unknown': template(
     { servers: nameList },
-    (f) => `${joinAnd(f.servers)} cannot be reached: what was asked for there is not known.`,
+    (f) => `Cannot reach ${joinAnd(f.servers)}, where a change may be pending.`,
   ),
   'not-taken-back': template(
     { problem: safeText },
-    (f) => `It was not taken back: ${stripPeriod(f.problem)}. Nothing was changed.`,
+    (f) => `Could not cancel the change: ${stripPeriod(f.problem)}. Nothing was changed.`,
   ),
   'taking-back-unconfirmed': template(
     { server: safeName, problem: safeText },
     (f) =>
-      `${f.server} has not confirmed that it is taken back: ${stripPeriod(f.problem)}. Look with: netq config ts show server`,
+      `${f.server} has not confirmed the cancellation: ${stripPeriod(f.problem)}. To check: netq config ts show server`,
   ),
   'waiting-for-refusal': template({ seconds }, (f) => `  waiting for the master${elapsed(f)}`),
   'waiting-for-origin': template(
     { server: safeName, seconds },
-    (f) => `  waiting for ${f.server}, which cannot be reached now${elapsed(f)}`,
+    (f) => `  waiting for ${f.server}, which is unreachable${elapsed(f)}`,
   ),
   'made-already': template(
     { change: safeText },
-    (f) => `It was made already: ${f.change}. It cannot be taken back; ask for what was before.`,
+    (f) =>
+      `Too late to cancel: ${f.change} has already been applied. To undo it, apply the previous configuration.`,
   ),
-  'taken-back': template({ change: safeText }, (f) => `Taken back: ${f.change}.`),
+  'taken-back': template({ change: safeText }, (f) => `Canceled: ${f.change}.`),
   'master-changed': template(
     server,
-    (f) => `${f.server} is the master already and stays it; the list stays as it was.`,
+    (f) => `${f.server} has already become the master and remains so; the server list is unchanged.`,
   ),
   'taken-back-unconfirmed': fixedText(
-    'It is taken back, and no master has confirmed that yet. It is not carried out any more, unless it was made already.',
+    'The change is canceled, but no master has confirmed this yet. It will not be applied, unless it already was.',
   ),
 
   // step-down.
-  'nobody-to-hand-over-to': fixedText(
-    'HA is off on this server: there is nobody to hand over to. Nothing was changed.',
+  'nobody-to-hand-over-to': fixedText('Cannot step down: HA is off on this server. Nothing was changed.'),
+  'not-the-master': template(server, (f) => `${f.server} is not the master, so no switchover is needed.`),
+  'none-in-step': fixedText('Cannot step down: no replica is in sync with this server. Nothing was changed.'),
+  'no-quorum': fixedText('Cannot step down: the Sentinels have no quorum. Nothing was changed.'),
+  'hands-over': template(
+    { server: safeName, to: safeName },
+    (f) => `Switching over from ${f.server} to ${f.to}.`,
   ),
-  'not-the-master': template(server, (f) => `${f.server} is not the master: there is nothing to hand over.`),
-  'none-in-step': fixedText(
-    'No replica is in step with this server, so none can take over. Nothing was changed.',
-  ),
-  'no-quorum': fixedText(
-    'The Sentinels have no quorum, so the master cannot be changed. Nothing was changed.',
-  ),
-  'hands-over': template({ server: safeName, to: safeName }, (f) => `${f.server} hands over to ${f.to}.`),
   'handed-over': template(
     { server: safeName, to: safeName },
-    (f) => `${f.to} is the master; ${f.server} may be stopped.`,
+    (f) => `${f.to} is the master; ${f.server} can now be stopped.`,
   ),
   'not-all-agree': template(
     { to: safeName, seconds: numberFact },
     (f) =>
-      `${f.to} is the master, and not all servers agree on that within ${f.seconds} s; they go on by themselves.`,
+      `${f.to} is the master, but not all servers confirmed this within ${f.seconds} s. They will converge in the background.`,
   ),
   'not-taken-over': template(
     { to: safeName, seconds: numberFact, ...reason },
-    (f) => `${f.to} did not take over within ${f.seconds} s (${controllerReasons.format(f.reason)}).`,
+    (f) => `${f.to} did not become the master within ${f.seconds} s (${controllerReasons.format(f.reason)}).`,
   ),
 
   // reset-cluster.
-  'no-cluster': fixedText('HA is off on this server: there is no cluster to reset. Nothing was changed.'),
-  'left-out': template(server, (f) => `${f.server}: cannot be reached, and is left out`),
+  'no-cluster': fixedText('Cannot reset the cluster: HA is off on this server. Nothing was changed.'),
+  'left-out': template(server, (f) => `${f.server}: unreachable, skipped`),
   'redis-ill': template({ server: safeName, problem: safeText }, (f) => `${f.server}: ${f.problem}`),
   'redis-stopped': template(server, (f) => `${f.server}: Redis is not running`),
   'sentinel-ill': template({ server: safeName, problem: safeText }, (f) => `${f.server}: ${f.problem}`),
-  'sentinel-stopped': template(server, (f) => `${f.server}: the Sentinel is not running`),
+  'sentinel-stopped': template(server, (f) => `${f.server}: Sentinel is not running`),
   'knows-strangers': template(
     { server: safeName, strangers: nameList },
-    (f) => `${f.server}: the Sentinel knows ${f.strangers.join(', ')}, which is not in the cluster`,
+    (f) => `${f.server}: Sentinel tracks servers that are not cluster members: ${f.strangers.join(', ')}`,
   ),
   'watches-another': template(
     { server: safeName, watches: safeName },
-    (f) => `${f.server}: the Sentinel watches ${f.watches}`,
+    (f) => `${f.server}: Sentinel monitors ${f.watches}`,
   ),
-  'sentinel-alone': template(server, (f) => `${f.server}: the Sentinel has no quorum`),
-  'rival-master': template(server, (f) => `${f.server}: says that it is the master too`),
+  'sentinel-alone': template(server, (f) => `${f.server}: Sentinel has no quorum`),
+  'rival-master': template(server, (f) => `${f.server}: also claims to be the master`),
   'several-masters': template(
     { servers: nameList },
     (f) =>
-      `${joinAnd(f.servers)} both say that they are the master; the older one gives way by itself. Nothing was changed; look again in a few seconds.`,
+      `${joinAnd(f.servers)} both claim to be the master; the stale one will demote itself. Nothing was changed. Check again in a few seconds.`,
   ),
   leaderless: fixedText(
-    'No server is the master: the servers choose the newest copy by themselves as soon as two of them are there. Nothing was changed.',
+    'The cluster has no master. The server with the newest data is elected automatically once two servers are up. Nothing was changed.',
   ),
-  'master-stays': template(server, (f) => `${f.server} is the master and stays it; no data are touched.`),
+  'master-stays': template(server, (f) => `${f.server} remains the master; no data is modified.`),
   renewing: template(
     { servers: nameList, planned: booleanFact, epoch: numberFact },
     (f) =>
-      `The Sentinels of ${f.servers.join(', ')} ${f.planned ? 'would be' : 'are'} restarted, one after the other, in epoch ${f.epoch}.`,
+      `The Sentinels on ${f.servers.join(', ')} ${f.planned ? 'would' : 'will'} be restarted one at a time, in epoch ${f.epoch}.`,
   ),
   renewed: template(
     { server: safeName, master: safeName },
-    (f) => `  ${f.server}: the Sentinel is new and watches ${f.master}`,
+    (f) => `  ${f.server}: Sentinel restarted and monitors ${f.master}`,
   ),
   'others-not-known': template(
     { server: safeName, seconds: numberFact },
     (f) =>
-      `The Sentinel of ${f.server} does not know the others within ${f.seconds} s. Run the command again once all servers are up.`,
+      `The Sentinel on ${f.server} did not discover the other Sentinels within ${f.seconds} s. Run the command again once all servers are up.`,
   ),
-  reset: fixedText('The cluster is reset.'),
+  reset: fixedText('The cluster has been reset.'),
 
   // backup.
-  'backing-up': template(
-    { seconds },
-    (f) => `  the store is copied, and the copy is loaded once${elapsed(f)}`,
-  ),
+  'backing-up': template({ seconds }, (f) => `  creating and verifying the backup${elapsed(f)}`),
   'backed-up': template(
     { path: safeText, bytes: numberFact },
-    (f) => `${f.path} is made: ${decimalAmount(f.bytes, 'B')}.`,
+    (f) => `Created backup ${f.path} (${formatSiUnits(f.bytes, 'B')}).`,
   ),
   'no-backup': template(
     { log: safeText },
-    (f) => `No backup was made, and the earlier ones stay. Why: ${f.log}`,
+    (f) => `The backup failed; earlier backups are kept. For the reason, see ${f.log}`,
   ),
   'history-backed-up': template(
     { path: safeText, bytes: numberFact },
-    (f) => `The history is backed up in ${f.path}: ${decimalAmount(f.bytes, 'B')}.`,
+    (f) => `Backed up the history to ${f.path} (${formatSiUnits(f.bytes, 'B')}).`,
   ),
   'history-not-backed-up': template(
     { log: safeText },
@@ -427,18 +423,18 @@ export const progressSteps = defineCatalog({
   whole: template(
     { ageSeconds: numberFact, agents: numberFact, batches: numberFact, of: optional(safeName) },
     (f) =>
-      `It is whole: the state of ${formatAge(f.ageSeconds * 1000)} ago, with ${pluralize(f.agents, 'agent')} and ${pluralize(f.batches, 'batch', 'batches')}${f.of === undefined ? '' : `, of ${f.of}`}.`,
+      `The backup is valid: it was taken ${formatAge(f.ageSeconds * 1000)} ago${f.of === undefined ? '' : ` on ${f.of}`} and contains ${pluralize(f.agents, 'agent')} and ${pluralize(f.batches, 'batch', 'batches')}.`,
   ),
   replaces: template(
     { batches: numberFact, servers: nameList },
     (f) =>
-      `It takes the place of what is stored, which has ${pluralize(f.batches, 'batch', 'batches')} and is put aside in var/lib/cts/archive on ${f.servers.join(', ')}.`,
+      `It replaces the current data (${pluralize(f.batches, 'batch', 'batches')}), which will be archived in var/lib/cts/archive on ${f.servers.join(', ')}.`,
   ),
   'agents-wait': fixedText(
-    'Agents wait for that, send what they still hold, and then their whole state; what they hold no more is noted as a gap.',
+    'Agents pause during the restore, then resend their spooled changes and their full state. Changes that are no longer spooled are recorded as a gap.',
   ),
   'rest-stays': fixedText(
-    'The servers, their roles, the list of failovers, and the settings of the notifier stay as they are.',
+    'The server list, server roles, failover history and notifier settings are not affected.',
   ),
   'history-found': template(
     { path: safeText, from: numberFact, until: numberFact },
@@ -448,14 +444,14 @@ export const progressSteps = defineCatalog({
   'history-not-found': template(
     { path: safeText },
     (f) =>
-      `No history backup for it was found beside the file or in ${f.path}. The restore will not include history.`,
+      `No matching history backup was found next to the file or in ${f.path}. The restore will not include history.`,
   ),
   'history-present': fixedText(
-    'The history backup is not imported: this server still has the database that it was made from.',
+    'Skipping the history backup: this server still has the database that it was made from.',
   ),
   'history-skipped': template(
     { problem: safeText },
-    (f) => `Warning: an incomplete history backup is left out: ${ensurePeriod(f.problem)}`,
+    (f) => `Warning: skipping an incomplete history backup: ${ensurePeriod(f.problem)}`,
   ),
   'history-imported': template(
     { server: safeName },
@@ -464,7 +460,7 @@ export const progressSteps = defineCatalog({
   'history-importing': template(
     { server: safeName },
     (f) =>
-      `  netq-history on ${f.server} imports the history in the background. To follow it: netq show past`,
+      `  netq-history on ${f.server} is importing the history in the background. To follow it: netq show storage`,
   ),
   'history-not-imported': template(
     { server: safeName },
@@ -473,17 +469,19 @@ export const progressSteps = defineCatalog({
   ),
   brought: template(
     { keys: numberFact, server: safeName },
-    (f) => `  ${pluralize(f.keys, 'key is', 'keys are')} brought to ${f.server}`,
+    (f) => `  transferred ${pluralize(f.keys, 'key')} to ${f.server}`,
   ),
   restored: template(
     { name: safeText, servers: nameList },
-    (f) => `${f.name} is restored: ${f.servers.join(', ')} ${f.servers.length > 1 ? 'have' : 'has'} it.`,
+    (f) => `Restored ${f.name} on ${f.servers.join(', ')}.`,
   ),
   'restored-later': template(
     { servers: nameList },
-    (f) => `${joinAnd(f.servers)} will have it when in touch with the master again.`,
+    (f) => `${joinAnd(f.servers)} will receive the restored data after reconnecting to the master.`,
   ),
-  'look-at-backups': fixedText('It goes on by itself; look with: netq config ts show backups'),
+  'look-at-backups': fixedText(
+    'The restore continues in the background. To follow it: netq config ts show backups',
+  ),
 })
 
 export type ProgressStep = CatalogValue<typeof progressSteps>

@@ -8,36 +8,36 @@ import { type CatalogValue, defineCatalog, numberFact, template } from './catalo
 export const quotaReasons = defineCatalog({
   rows: template(
     { limit: numberFact },
-    (f) => `it has ${pluralize(f.limit, 'row')}, and no host may have more`,
+    (f) => `it has reached the per-host limit of ${pluralize(f.limit, 'row')}`,
   ),
   tables: template(
     { limit: numberFact },
-    (f) => `it has ${pluralize(f.limit, 'table')}, and no host may have more`,
+    (f) => `it has reached the per-host limit of ${pluralize(f.limit, 'table')}`,
   ),
   bytes: template(
     { limit: numberFact },
-    (f) => `its rows take ${Math.round(f.limit / 2 ** 20)} MiB, and no host may have more`,
+    (f) => `its rows have reached the per-host memory limit of ${Math.round(f.limit / 2 ** 20)} MiB`,
   ),
   changes: template(
     { limit: numberFact },
-    (f) => `no host may send more than ${pluralize(f.limit, 'change')} a second for long`,
+    (f) => `it exceeds the sustained per-host rate of ${pluralize(f.limit, 'change')} per second`,
   ),
   pace: template(
     { limit: numberFact },
     (f) =>
-      `the log is short of room, and no host may add more than ${pluralize(f.limit, 'byte')} a second to it for long`,
+      `the change log is low on space, so each host is limited to a sustained ${pluralize(f.limit, 'byte')} per second`,
   ),
   readings: template(
     { limit: numberFact },
-    (f) => `full readings of more than ${pluralize(f.limit, 'row')} are taken one after the other`,
+    (f) => `full syncs of more than ${pluralize(f.limit, 'row')} are accepted one at a time`,
   ),
   hosts: template(
     { limit: numberFact },
-    (f) => `${pluralize(f.limit, 'host is', 'hosts are')} known, and no more are taken`,
+    (f) => `the limit of ${pluralize(f.limit, 'host')} has been reached`,
   ),
   arrivals: template(
     { limit: numberFact },
-    (f) => `no more than ${pluralize(f.limit, 'new host is', 'new hosts are')} taken a minute`,
+    (f) => `the limit of ${pluralize(f.limit, 'new host')} per minute has been reached`,
   ),
 })
 

@@ -3,7 +3,13 @@ import { pluralize } from '../../text/format/plural.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { ENROLLMENT_MODE_DESCRIPTIONS, ENROLLMENT_MODES } from '../settings/enrollment.ts'
-import { formatLimitUnit, LIMITS, type LimitName, limitNames } from '../settings/limits.ts'
+import {
+  formatLimitScope,
+  formatLimitUnit,
+  type LimitName,
+  limitNames,
+  toLimitLabel,
+} from '../settings/limits.ts'
 import {
   type CatalogValue,
   defineCatalog,
@@ -24,90 +30,92 @@ export const commandResults = defineCatalog({
   // Tokens. With `json` the token is a fact; else it is all that stands on the standard output.
   'api-token-made': template(
     { name: safeText, token: safeText },
-    (f) => `This is the token ${f.name}. It is shown this once, and good on every telemetry server.`,
+    (f) => `Created API token ${f.name}. It is valid on every telemetry server and will not be shown again.`,
   ),
   'api-token-deleted': template(
     named,
-    (f) => `The token ${f.name} is deleted: each server refuses it as soon as its copy has that.`,
+    (f) => `Deleted API token ${f.name}. Each server rejects it as soon as the change has replicated.`,
   ),
   'enrolment-token-made': template(
     { name: safeText, token: safeText },
     (f) =>
-      `This is the enrolment token ${f.name}. It is shown this once. On a new node: netq config add server <servers> token <token>`,
+      `Created enrollment token ${f.name}. It will not be shown again. To use it on a new node: netq config add server <servers> token <token>`,
   ),
   'enrolment-token-deleted': template(
     named,
-    (f) => `The enrolment token ${f.name} is deleted: it lets no new host in. Those that it let in stay.`,
+    (f) => `Deleted enrollment token ${f.name}. Hosts that enrolled with it are not affected.`,
   ),
 
   // What is set on all servers.
   'enrolment-set': template(
     { enrolment: z.enum(ENROLLMENT_MODES) },
-    (f) => `${ENROLLMENT_MODE_DESCRIPTIONS[f.enrolment]} Hosts that are known stay.`,
+    (f) => `${ENROLLMENT_MODE_DESCRIPTIONS[f.enrolment]} Enrolled hosts are not affected.`,
   ),
   'limit-set': template(
     { limit, amount: numberFact, table: z.exactOptional(safeText) },
     (f) =>
-      `The limit ${f.limit} is ${f.amount}${formatLimitUnit(f.limit)} for ${f.table ?? LIMITS[f.limit].of}.`,
+      `Set the limit ${toLimitLabel(f.limit)} to ${f.amount}${formatLimitUnit(f.limit)} ${f.table === undefined ? formatLimitScope(f.limit) : `for table ${f.table}`}.`,
   ),
   'limit-of-all': template(
     { limit, table: safeText },
-    (f) => `The limit ${f.limit} is for ${f.table} as for all.`,
+    (f) => `Table ${f.table} now uses the global limit ${toLimitLabel(f.limit)}.`,
   ),
   'clear-text-refused': fixedText(
-    'Clear text is refused: within seconds the servers and their agents speak over TLS only. Agents of protocol 1 (build f0105f5) cannot report any more.',
+    'Clear text is now refused. Servers and agents switch to TLS only within seconds. Agents that use protocol 1 (build f0105f5) can no longer report.',
   ),
-  'clear-text-allowed': fixedText('Clear text is allowed. Agents that know the servers go on over TLS.'),
-  'look-at-clear-text': fixedText('To look: netq config ts show clear-text'),
+  'clear-text-allowed': fixedText(
+    'Clear text is now allowed. Agents that have pinned the server certificates keep using TLS.',
+  ),
+  'look-at-clear-text': fixedText('To verify: netq config ts show clear-text'),
   'moment-named': template(
     { name: safeText, time: numberFact },
     (f) =>
-      `${f.name} is ${formatIsoSeconds(f.time)} now, wherever a time is asked for: netq diff ${f.name} now`,
+      `Saved snapshot ${f.name} at ${formatIsoSeconds(f.time)}. Use its name in place of a time, for example: netq diff ${f.name} now`,
   ),
-  'moment-deleted': template(named, (f) => `The name ${f.name} is deleted; the past stays as it is.`),
+  'moment-deleted': template(named, (f) => `Deleted snapshot ${f.name}. The history itself is not affected.`),
   'suppression-added': template(
     { name: safeText, check: safeText, end: safeText },
     (f) =>
-      `${f.name}: check ${f.check} does not count these failures until ${f.end}. Each answer that this changes says so.`,
+      `Added suppression ${f.name}: check ${f.check} ignores these failures until ${f.end}. Affected results include a warning.`,
   ),
   'suppression-deleted': template(
     named,
-    (f) => `The suppression ${f.name} is deleted: these failures count again.`,
+    (f) => `Deleted suppression ${f.name}. Matching failures are reported again.`,
   ),
   'validation-added': template(
     { name: safeText, check: safeText, every: safeText },
     (f) =>
-      `${f.name}: the master makes check ${f.check} every ${f.every}, and tells when it fails and passes again. To see what came of it: netq show validation ${f.name}`,
+      `Added validation ${f.name}: the master runs check ${f.check} every ${f.every} and sends an event when it fails or recovers. To see the results: netq show validation ${f.name}`,
   ),
   'blueprint-added': template(
     { cables: numberFact },
     (f) =>
-      `The blueprint has ${pluralize(f.cables, 'cable')}. To compare them with what is there: netq check topology`,
+      `Saved the blueprint with ${pluralize(f.cables, 'link')}. To compare it with the actual cabling: netq check topology`,
   ),
-  'blueprint-deleted': fixedText('There is no blueprint any more.'),
-  'validation-deleted': template(named, (f) => `The validation ${f.name} is deleted.`),
+  'blueprint-deleted': fixedText('Deleted the blueprint.'),
+  'validation-deleted': template(named, (f) => `Deleted validation ${f.name}.`),
 
   // The settings of the notifier.
-  'item-added': template({ what: safeName, name: safeText }, (f) => `The ${f.what} ${f.name} is added.`),
-  'item-changed': template({ what: safeName, name: safeText }, (f) => `The ${f.what} ${f.name} is changed.`),
-  'item-deleted': template({ what: safeName, name: safeText }, (f) => `The ${f.what} ${f.name} is deleted.`),
+  'item-added': template({ what: safeName, name: safeText }, (f) => `Added ${f.what} ${f.name}.`),
+  'item-changed': template({ what: safeName, name: safeText }, (f) => `Updated ${f.what} ${f.name}.`),
+  'item-deleted': template({ what: safeName, name: safeText }, (f) => `Deleted ${f.what} ${f.name}.`),
   'silence-added': template(
     { name: safeText, key: safeText, value: safeText, until: safeText },
     (f) =>
-      `${f.name}: nobody is told of events with ${f.key} ${f.value} until ${f.until}; what happens is kept in: netq show notifications`,
+      `Added silence ${f.name}: events with ${f.key} ${f.value} are not sent until ${f.until}. To list silenced events: netq show notifications`,
   ),
-  'log-level-set': template({ level: safeText }, (f) => `The log level of the notifier is ${f.level}.`),
-  'log-level-deleted': fixedText('The log level of the notifier is info, the default.'),
-  'syslog-set': template(server, (f) => `Everything that goes to syslog goes to ${f.server} too.`),
-  'syslog-deleted': fixedText('The syslog server is told no more.'),
-  'used-by-all': template({ servers: numberFact }, (f) => `All ${f.servers} servers use it from now on.`),
+  'log-level-set': template({ level: safeText }, (f) => `Set the notifier log level to ${f.level}.`),
+  'log-level-deleted': fixedText('Reset the notifier log level to the default, info.'),
+  'syslog-set': template(server, (f) => `Syslog notifications are now also sent to ${f.server}.`),
+  'syslog-deleted': fixedText('Removed the remote syslog server.'),
+  'used-by-all': template({ servers: numberFact }, (f) => `The change applies to all ${f.servers} servers.`),
 
   // The notifier itself.
-  'test-taken': template(named, (f) => `${f.name} has taken the test`),
+  'test-taken': template(named, (f) => `${f.name} accepted the test notification`),
   'notifier-runs': template({ pid: numberFact }, (f) => `netq-notifier is running (pid ${f.pid}).`),
   'notifier-ran-already': template(
     { pid: numberFact },
-    (f) => `netq-notifier is running already (pid ${f.pid}).`,
+    (f) => `netq-notifier is already running (pid ${f.pid}).`,
   ),
   'notifier-stopped': fixedText('netq-notifier is not running.'),
   'notifier-told': template(

@@ -135,9 +135,6 @@ export function decodeStatusCode({
  * For one upgrade: rows in the store, and a cts-auth that still runs, of a version that had the words only.
  */
 function parseLegacyStatus(words: string): ServerStatus {
-  const constant = serverStatuses.ofWords(words)
-  if (constant) return constant
-  if (words === 'unreachable' || words === 'syncing') return { code: words, facts: {} }
   const [, why] = /^unreachable: (.*)$/s.exec(words) ?? []
   if (why !== undefined)
     return serverStatuses.create('unreachable', { why: unreachableReasons.create('said', { sentence: why }) })
@@ -146,7 +143,9 @@ function parseLegacyStatus(words: string): ServerStatus {
   const [, server] = /^follows (\S+), not the master$/.exec(words) ?? []
   if (server !== undefined) return serverStatuses.create('follows-another', { server })
   const [, by] = /^not heard by (\S+)/.exec(words) ?? []
-  return by === undefined
-    ? serverStatuses.create('said', { sentence: words })
-    : serverStatuses.create('not-heard', { by })
+  if (by !== undefined) return serverStatuses.create('not-heard', { by })
+  const match = serverStatuses.codes
+    .map((code) => ({ code, facts: {} }) as ServerStatus)
+    .find((status) => serverStatuses.format(status) === words)
+  return match ?? serverStatuses.create('said', { sentence: words })
 }

@@ -12,33 +12,36 @@ import {
 
 /** Why a server has no report of another one. */
 export const unreachableReasons = defineCatalog({
-  'not-asked': fixedText('not asked yet'),
+  'not-asked': fixedText('not contacted yet'),
   'no-answer': template(
     { server: safeName, ms: numberFact },
-    (f) => `cts-auth on ${f.server} did not answer in ${f.ms} ms`,
+    (f) => `cts-auth on ${f.server} did not respond within ${f.ms} ms`,
   ),
   'not-running': template({ server: safeName }, (f) => `cts-auth on ${f.server} is not running`),
-  'hung-up': template({ server: safeName }, (f) => `cts-auth on ${f.server} hung up: it ends, or restarts`),
-  'no-route': template({ server: safeName }, (f) => `there is no way to ${f.server}`),
-  'no-certificate': template({ server: safeName }, (f) => `${f.server} showed no certificate`),
+  'hung-up': template(
+    { server: safeName },
+    (f) => `cts-auth on ${f.server} closed the connection; it is stopping or restarting`,
+  ),
+  'no-route': template({ server: safeName }, (f) => `no route to ${f.server}`),
+  'no-certificate': template({ server: safeName }, (f) => `${f.server} presented no certificate`),
   'other-certificate': template(
     { server: safeName, pinned: safeName, shown: safeName },
     (f) =>
-      `the certificate of ${f.server} is not the known one (${f.pinned}) but ${f.shown}; if it was reinstalled, compare this with what netq config ts show server ${f.server} says on it, and run on another server: netq config ts trust server ${f.server} fingerprint ${shortenFingerprint(f.shown)}`,
+      `the certificate of ${f.server} has changed (expected ${f.pinned}, got ${f.shown}). If that server was reinstalled, verify the fingerprint on it (netq config ts show server ${f.server}), then run on another server: netq config ts trust server ${f.server} fingerprint ${shortenFingerprint(f.shown)}`,
   ),
   'not-a-member': template(
     { server: safeName, order: nameList },
     (f) =>
-      `${f.server} is not in the cluster of ${f.order.join(' ')}: to take it in, run netq config ts add server with it there too`,
+      `${f.server} is not a member of the cluster ${f.order.join(' ')}; to add it, run netq config ts add server with its address there too`,
   ),
   'cluster-ended': template(
     { server: safeName },
     (f) =>
-      `the cluster that ${f.server} was in has ended; for a new one, run netq config ts add server there too`,
+      `${f.server} belonged to a cluster that was dissolved; to form a new one, run netq config ts add server there too`,
   ),
   'not-told': template(
     { server: safeName },
-    (f) => `it was not told of ${f.server} yet: run netq config ts add server there too`,
+    (f) => `its server list does not include ${f.server} yet; run netq config ts add server there too`,
   ),
   /** A fault that the operating system or the program has words for. */
   failed: template({ problem: safeText }, (f) => f.problem),

@@ -23,24 +23,24 @@ const formatSeconds = (seconds: number) => formatAge(Math.round(seconds * 1000))
 const timestamp = z.string().max(40)
 
 /** Each server has a past of its own. */
-const source = ({ server }: { readonly server: string }) => `as ${server} has it`
+const source = ({ server }: { readonly server: string }) => `(source: ${server})`
 
 /** Some of many with their names, and how many more there are: notes must not push a table off the screen. */
-const hostSample = <S extends z.ZodRawShape>(one: S) => ({
-  hosts: z.array(z.object({ hostname: safeName, ...one })).readonly(),
+const hostSample = <S extends z.ZodRawShape>(fields: S) => ({
+  hosts: z.array(z.object({ hostname: safeName, ...fields })).readonly(),
   more: numberFact,
 })
 interface HostSample<T> {
   readonly hosts: readonly (T & { readonly hostname: string })[]
   readonly more: number
 }
-function formatHosts<T>({ hosts, more }: HostSample<T>, words: (one: T) => string): string {
-  const each = hosts.map((one) => `${toPrintable(one.hostname)} (${words(one)})`)
-  return [...each, ...(more > 0 ? [`and ${more} more`] : [])].join(', ')
+function formatHosts<T>({ hosts, more }: HostSample<T>, describe: (host: T) => string): string {
+  const entries = hosts.map((host) => `${toPrintable(host.hostname)} (${describe(host)})`)
+  return [...entries, ...(more > 0 ? [`and ${more} more`] : [])].join(', ')
 }
-const silent = { silentSeconds: optional(numberFact) }
-const silence = ({ silentSeconds }: { readonly silentSeconds?: number | undefined }) =>
-  silentSeconds === undefined ? 'never heard' : formatSeconds(silentSeconds)
+const silenceFacts = { silentSeconds: optional(numberFact) }
+const formatSilence = ({ silentSeconds }: { readonly silentSeconds?: number | undefined }) =>
+  silentSeconds === undefined ? 'never reported' : formatSeconds(silentSeconds)
 
 /**
  * What to know before believing an answer: of the copy that it is made from, of the agents whose rows it has,
@@ -51,213 +51,209 @@ export const queryWarnings = defineCatalog({
   'no-writes': template(
     { seconds: optional(numberFact) },
     (f) =>
-      `NO WRITES: this server is the master, and has taken no write ${f.seconds === undefined ? 'yet' : `for ${formatSeconds(f.seconds)}`}: ` +
-      'what has changed since is with the agents and not shown. Why: netq config ts check',
+      `NO WRITES: this server is the master but has accepted no writes ${f.seconds === undefined ? 'yet' : `for ${formatSeconds(f.seconds)}`}. Newer changes are spooled on the agents and not shown. For details: netq config ts check`,
   ),
   'no-copy': fixedText(
-    "STALE: this server has never had the master's data; an empty answer does not mean that there is nothing.",
+    'STALE: this server has never synced with the master, so an empty result does not mean that there is no data.',
   ),
   stale: template({ seconds: numberFact, ofPast: optional(booleanFact) }, (f) =>
     f.ofPast
-      ? `STALE: this is as of ${formatSeconds(f.seconds)} earlier, where the past of this server ends: its ` +
-        'netq-history does not run or is behind, or nothing reaches this server from the master.'
-      : `STALE: this is as of ${formatSeconds(f.seconds)} ago: nothing has reached this server from the master ` +
-        "since (or this server's clock is ahead).",
+      ? `STALE: history on this server ends ${formatSeconds(f.seconds)} before the requested time. Its netq-history is stopped or lagging, or replication from the master has stalled.`
+      : `STALE: this data is ${formatSeconds(f.seconds)} old. Replication from the master has stalled, or this server's clock is ahead.`,
   ),
   'clock-behind': template(
     { seconds: numberFact },
     (f) =>
-      `CLOCK: this server's clock is ${formatSeconds(f.seconds)} behind the master's: ages are too small by that.`,
+      `CLOCK: this server's clock is ${formatSeconds(f.seconds)} behind the master's, so the ages shown are too low by that amount.`,
   ),
 
   // The past.
   'as-of': template(
     { time: timestamp, server: safeText },
-    (f) => `PAST: this is how it was on ${f.time}, ${source(f)}.`,
+    (f) => `PAST: state as of ${f.time} ${source(f)}.`,
   ),
   'past-unknown': template(
     { from: timestamp, until: timestamp, why: safeText },
     (f) =>
-      `PAST: what happened between ${f.from} and ${f.until} is not known on this server, as ${f.why}; this is from before.`,
+      `PAST: this server has no history from ${f.from} to ${f.until} (${f.why}). Showing the last state before the gap.`,
   ),
   changes: template(
     { from: timestamp, until: timestamp, server: safeText },
-    (f) => `PAST: this is what changed between ${f.from} and ${f.until}, ${source(f)}.`,
+    (f) => `PAST: changes from ${f.from} to ${f.until} ${source(f)}.`,
   ),
   differences: template(
     { from: timestamp, until: timestamp, server: safeText },
-    (f) => `PAST: this is what was different on ${f.until} from how it was on ${f.from}, ${source(f)}.`,
+    (f) => `PAST: differences between ${f.from} and ${f.until} ${source(f)}.`,
   ),
   /** What is to be known of the earlier of two moments. */
-  'of-earlier': template({ time: timestamp, note: safeText }, (f) => `${f.note} That was on ${f.time}.`),
+  'of-earlier': template(
+    { time: timestamp, note: safeText },
+    (f) => `${f.note} This applies to the earlier time, ${f.time}.`,
+  ),
   'changes-lately': template(
     { server: safeText },
-    (f) => `PAST: this is what changed in the last hour, ${source(f)}. Another while: between 3h and 2h`,
+    (f) =>
+      `PAST: changes in the last hour ${source(f)}. For another time range, add for example: between 3h and 2h`,
   ),
   'past-kept': template(
     { time: timestamp, days: numberFact, size: safeText, growth: safeText, most: safeText },
     (f) =>
-      `PAST: it is kept on this server since ${f.time}, for ${f.days} days. It takes ${f.size}${f.growth && `, ${f.growth} more a day`}, and may take ${f.most}.`,
+      `PAST: history on this server starts at ${f.time} and is retained for ${f.days} days. It uses ${f.size} of at most ${f.most}${f.growth && ` and grows by ${f.growth} per day`}.`,
   ),
   'past-begins': template(
     { time: timestamp },
-    (f) => `PAST: it is kept on this server since ${f.time}; what changed before is not known.`,
+    (f) => `PAST: history on this server starts at ${f.time}; earlier changes are unknown.`,
   ),
   'changes-unknown': template(
     { from: timestamp, until: timestamp, why: safeText },
     (f) =>
-      `PAST: what happened between ${f.from} and ${f.until} is not known on this server, as ${f.why}; ` +
-      'what was different after it is shown as changed then.',
+      `PAST: this server has no history from ${f.from} to ${f.until} (${f.why}). Changes during the gap are dated at its end.`,
   ),
   /** Tables and hosts of which less is kept than of the others. */
   forgotten: template({ why: safeText }, (f) => `FORGOTTEN: ${toPrintable(f.why)}.`),
   'more-forgotten': template(
     { more: numberFact },
-    (f) => `FORGOTTEN: and so of ${f.more} more: netq show past`,
+    (f) => `FORGOTTEN: history was pruned for ${f.more} more. For details: netq show storage`,
   ),
   'changes-cut': template(
     { time: timestamp },
     (f) =>
-      `INCOMPLETE: these are too many for one answer: only what changed since ${f.time} is here. ` +
-      'For what was before, ask for a while that ends then.',
+      `INCOMPLETE: too many changes; showing only those since ${f.time}. For earlier changes, query a time range that ends there.`,
   ),
 
   /** `why` completes `..., as ...`. */
   'failed-before': template(
     { time: timestamp, why: safeText },
     (f) =>
-      `PAST: what is shown to fail for "over" a time failed on ${f.time} already; since when is not known, as ${f.why}.`,
+      `PAST: failures with a duration marked "over" already existed at ${f.time}; their start is unknown (${f.why}).`,
   ),
 
   // The telemetry servers.
   'servers-unknown': template(
     { why: safeText },
-    (f) => `UNREADABLE: how the telemetry servers are cannot be asked here: ${f.why}`,
+    (f) => `UNREADABLE: cannot get the status of the telemetry servers: ${f.why}`,
   ),
 
   // What operators have said of failures.
   suppressed: template(
     { name: safeText, failures: numberFact },
-    (f) => `SUPPRESSED: ${pluralize(f.failures, 'failure')} by ${toPrintable(f.name)}: not counted.`,
+    (f) => `SUPPRESSED: ${pluralize(f.failures, 'failure')} ignored by suppression ${toPrintable(f.name)}.`,
   ),
   'suppression-over': template(
     { name: safeText, failures: numberFact },
     (f) =>
-      `SUPPRESSED: ${toPrintable(f.name)} is over for ${pluralize(f.failures, 'failure')} that changed since it was made. ` +
-      `To delete it: netq config ts del suppression ${toPrintable(f.name)}`,
+      `SUPPRESSED: suppression ${toPrintable(f.name)} no longer applies to ${pluralize(f.failures, 'failure')} that changed after it was added. To delete it: netq config ts del suppression ${toPrintable(f.name)}`,
   ),
   'suppression-ended': template(
     { name: safeText },
     (f) =>
-      `SUPPRESSED: nothing by ${toPrintable(f.name)}: what it was made for does not fail any more. ` +
-      `To delete it: netq config ts del suppression ${toPrintable(f.name)}`,
+      `SUPPRESSED: suppression ${toPrintable(f.name)} no longer matches any failure. To delete it: netq config ts del suppression ${toPrintable(f.name)}`,
   ),
 
   // The agents.
   rotten: template(
-    hostSample(silent),
-    (f) => `ROTTEN: not heard from ${formatHosts(f, silence)}; what is shown of them is from before.`,
+    hostSample(silenceFacts),
+    (f) => `ROTTEN: no heartbeat from ${formatHosts(f, formatSilence)}; the data shown is stale.`,
   ),
   /** `writableSeconds`: for how long the servers have been able to take data again. */
   waiting: template(
-    { ...hostSample(silent), writableSeconds: numberFact },
+    { ...hostSample(silenceFacts), writableSeconds: numberFact },
     (f) =>
-      `WAITING: not heard from ${formatHosts(f, silence)}, but the servers can take data again only for ` +
-      `${formatSeconds(f.writableSeconds)}; what is shown of them is from before.`,
+      `WAITING: no heartbeat from ${formatHosts(f, formatSilence)}, but the cluster has only been accepting writes again for ${formatSeconds(f.writableSeconds)}; the data shown is stale.`,
   ),
   /** `behindSeconds`: below zero for a clock that is ahead. */
-  'clocks-wrong': template(hostSample({ behindSeconds: numberFact }), (f) => {
-    const skew = (one: { readonly behindSeconds: number }) =>
-      `${formatSeconds(Math.abs(one.behindSeconds))} ${one.behindSeconds > 0 ? 'behind' : 'ahead'}`
-    return `CLOCK: wrong on ${formatHosts(f, skew)}; the times shown are corrected by that: check NTP there.`
-  }),
+  'clocks-wrong': template(
+    hostSample({ behindSeconds: numberFact }),
+    (f) =>
+      `CLOCK: clock skew on ${formatHosts(f, ({ behindSeconds }) => `${formatSeconds(Math.abs(behindSeconds))} ${behindSeconds > 0 ? 'behind' : 'ahead'}`)}. The times shown are corrected for it. Check NTP there.`,
+  ),
   /** `read`: whether it was ever read since the agent was started. */
   unreadable: template(
     { table: safeName, why: safeText, ...hostSample({ seconds: numberFact, read: booleanFact }) },
     (f) => {
-      const forHowLong = (one: { readonly seconds: number; readonly read: boolean }) =>
-        one.read
-          ? `for ${formatSeconds(one.seconds)}`
-          : `not since its agent was started ${formatSeconds(one.seconds)} ago`
+      const formatDuration = (host: { readonly seconds: number; readonly read: boolean }) =>
+        host.read
+          ? `for ${formatSeconds(host.seconds)}`
+          : `since the agent started ${formatSeconds(host.seconds)} ago`
       // An agent that has never read it may have found rows of the one before.
       const rows = f.hosts.some(({ read }) => read)
-        ? 'its rows (marked ?) are from before, and newer ones are missing.'
-        : 'its rows are missing, or (marked ?) from before.'
-      return `UNREADABLE: ${toPrintable(f.table)} of ${formatHosts(f, forHowLong)}: ${f.why}; ${rows}`
+        ? 'Rows marked ? are stale, and newer rows are missing.'
+        : 'Rows are missing or, if marked ?, stale.'
+      return `UNREADABLE: cannot collect ${toPrintable(f.table)} on ${formatHosts(f, formatDuration)}: ${f.why}. ${rows}`
     },
   ),
   'more-unreadable': template(
     { tables: numberFact },
-    (f) => `UNREADABLE: and ${f.tables} more tables; json names all of them.`,
+    (f) => `UNREADABLE: and ${pluralize(f.tables, 'more table')}; add json to list them all.`,
   ),
   'no-rows': template(hostSample({ rows: numberFact }), (f) => {
-    const each = f.hosts.map((one) => `${pluralize(one.rows, 'row')} of ${toPrintable(one.hostname)}`)
-    const more = f.more > 0 ? [`and those of ${f.more} more hosts`] : []
-    return `UNREADABLE: ${[...each, ...more].join(', ')}: what was sent as a row is none, and is not shown.`
+    const entries = f.hosts.map(
+      (host) => `${pluralize(host.rows, 'invalid row')} from ${toPrintable(host.hostname)}`,
+    )
+    const more = f.more > 0 ? [`and others from ${pluralize(f.more, 'more host')}`] : []
+    return `UNREADABLE: skipped ${[...entries, ...more].join(', ')}.`
   }),
   'no-room': template(hostSample({}), (f) => {
     const names = f.hosts.map(({ hostname }) => toPrintable(hostname))
-    const hosts = [...names, ...(f.more > 0 ? [`${f.more} more hosts`] : [])].join(', ')
-    return `INCOMPLETE: ${hosts}: more rows than one answer has room for: not all are shown. Ask for one host alone.`
+    const hosts = [...names, ...(f.more > 0 ? [pluralize(f.more, 'more host')] : [])].join(', ')
+    return `INCOMPLETE: the result is too large; rows were omitted for ${hosts}. Query one host at a time.`
   }),
-  'left-out': template(hostSample({ table: safeName, rows: numberFact }), (f) => {
-    const each = (one: { readonly table: string; readonly rows: number }) =>
-      `${one.rows} more of ${toPrintable(one.table)}`
-    return `INCOMPLETE: on ${formatHosts(f, each)}: not collected; the limit is \`rows_per_table\` in netq.yml there.`
-  }),
+  'left-out': template(
+    hostSample({ table: safeName, rows: numberFact }),
+    (f) =>
+      `INCOMPLETE: rows not collected on ${formatHosts(f, ({ table, rows }) => `${rows} in ${toPrintable(table)}`)}. The limit is \`rows_per_table\` in the node's netq.yml.`,
+  ),
   /** Another agent asks for the name of a host that is known. */
   'name-asked-for': template(
     { hostname: safeName, seconds: numberFact, address: optional(safeText), fingerprint: optional(safeText) },
     (f) => {
-      const from = f.address === undefined ? '' : `at ${f.address} as it says, `
-      const source =
-        f.fingerprint === undefined ? 'without a secret' : `with the fingerprint ${f.fingerprint}`
+      const from = f.address === undefined ? '' : `self-reported address ${f.address}, `
+      const identity = f.fingerprint === undefined ? 'no secret' : `fingerprint ${f.fingerprint}`
       return (
-        `ASKING: another agent calls itself ${toPrintable(f.hostname)}, ${from}${source}, for ${formatSeconds(f.seconds)}; nothing of it ` +
-        `is taken. If that node was reinstalled: netq config ts accept agent ${toPrintable(f.hostname)}`
+        `ASKING: another agent (${from}${identity}) has been claiming the hostname ${toPrintable(f.hostname)} for ${formatSeconds(f.seconds)}; ` +
+        `its data is rejected. If that node was reinstalled: netq config ts accept agent ${toPrintable(f.hostname)}`
       )
     },
   ),
   'more-names-asked-for': template(
     { agents: numberFact },
-    (f) => `ASKING: and ${f.agents} more: netq config ts show enrolment`,
+    (f) => `ASKING: and ${f.agents} more. To list them: netq config ts show enrollment`,
   ),
   'new-hosts-wait': template(
     { hosts: numberFact },
     (f) =>
-      `ASKING: ${pluralize(f.hosts, 'new host waits', 'new hosts wait')} to be let in: netq config ts show enrolment`,
+      `ASKING: ${pluralize(f.hosts, 'new host is', 'new hosts are')} waiting for approval. For details: netq config ts show enrollment`,
   ),
   limited: template(
     { hostname: safeName, seconds: numberFact, why: quotaReasons.schema },
     (f) =>
-      `LIMITED: nothing more is taken of ${toPrintable(f.hostname)} for ${formatSeconds(f.seconds)}: ` +
-      `${quotaReasons.format(f.why)}; its agent keeps what changes. The limits: netq config ts show limits`,
+      `LIMITED: updates from ${toPrintable(f.hostname)} have been rejected for ${formatSeconds(f.seconds)}: ${quotaReasons.format(f.why)}. The agent is spooling them. To see the limits: netq config ts show limits`,
   ),
-  'more-limited': template({ hosts: numberFact }, (f) => `LIMITED: and ${f.hosts} more`),
+  'more-limited': template({ hosts: numberFact }, (f) => `LIMITED: and ${pluralize(f.hosts, 'more host')}`),
   'hellos-late': template(
     { hellos: numberFact, seconds: numberFact },
     (f) =>
-      `LIMITED: ${pluralize(f.hellos, 'hello')} of new hosts had to come later, the last ` +
-      `${formatSeconds(f.seconds)} ago. The limits hosts and new-hosts: netq config ts show limits`,
+      `LIMITED: ${pluralize(f.hellos, 'connection attempt')} by new hosts ${f.hellos === 1 ? 'was' : 'were'} deferred, most recently ${formatSeconds(f.seconds)} ago. See the limits hosts and new-hosts: netq config ts show limits`,
   ),
 
   // What was asked for.
   'not-asked': template(
     { hosts: numberFact, of: numberFact },
-    (f) => `LEFT OUT: ${f.hosts} of ${f.of} hosts were not asked about, and were not judged.`,
+    (f) =>
+      `LEFT OUT: ${f.hosts} of ${f.of} hosts did not match the host filter and ${f.hosts === 1 ? 'was' : 'were'} not checked.`,
   ),
   'unknown-host': template(
     { hostname: safeText },
-    (f) => `UNKNOWN: no agent called ${truncatePrintable(f.hostname)} has ever reported to these servers.`,
+    (f) => `UNKNOWN: no agent named ${truncatePrintable(f.hostname)} has ever reported to these servers.`,
   ),
   /** A server that was replaced, or left alone when HA was turned off, has nothing and is in order. */
   'no-agents': fixedText(
-    'NO AGENTS: none has reported to this server, so nothing is known of the network here. Which servers ' +
-      'belong together: netq config ts show server',
+    'NO AGENTS: no agent has reported to this server, so it has no network data. To check its cluster membership: netq config ts show server',
   ),
   'unknown-state': template(
     { state: safeText, states: textList },
-    (f) => `UNKNOWN: there is no state ${truncatePrintable(f.state)}; the states are ${f.states.join(', ')}.`,
+    (f) =>
+      `UNKNOWN: ${truncatePrintable(f.state)} is not a valid state. Valid states: ${f.states.join(', ')}.`,
   ),
   /** `instead`: what there is, unless that is a long list. */
   'unknown-value': template({ what: safeText, value: safeText, instead: textList, more: numberFact }, (f) => {
@@ -265,41 +261,43 @@ export const queryWarnings = defineCatalog({
     const instead =
       f.instead.length === 0
         ? ''
-        : `; there are: ${f.instead.map((value) => truncatePrintable(value)).join(', ')}${more}`
-    return `UNKNOWN: none of these hosts has the ${f.what} ${truncatePrintable(f.value)}${instead}.`
+        : `; known values: ${f.instead.map((value) => truncatePrintable(value)).join(', ')}${more}`
+    return `UNKNOWN: ${f.what} ${truncatePrintable(f.value)} was not found on the selected hosts${instead}.`
   }),
 
   'no-validation': template(
     { name: safeText, instead: textList },
     (f) =>
-      `UNKNOWN: there is no validation ${truncatePrintable(f.name)}; there are: ${f.instead.join(', ')}.`,
+      `UNKNOWN: there is no validation named ${truncatePrintable(f.name)}. Available validations: ${f.instead.join(', ')}.`,
   ),
 
   'no-blueprint': fixedText(
-    'NO BLUEPRINT: nobody has said how the cables should be. To do it: netq config ts add blueprint <file>',
+    'NO BLUEPRINT: the expected topology is not defined. To define it: netq config ts add blueprint <file>',
   ),
   'no-own-checks': fixedText(
-    'NO CHECKS: no operator has written one. They are files in /etc/netq/checks.d of any server.',
+    'NO CHECKS: no custom checks are defined. Add them as files in /etc/netq/checks.d on any server.',
   ),
 
   // Queries.
-  'read-as-netql': template({ sql: safeText }, (f) => `NETQL: this was read as the SQL \`${f.sql}\`.`),
+  'read-as-netql': template(
+    { sql: safeText },
+    (f) => `NETQL: the query was translated to the SQL \`${f.sql}\`.`,
+  ),
   'query-cut': template(
     { rows: numberFact },
-    (f) => `INCOMPLETE: one answer has room for ${pluralize(f.rows, 'row')} of these only. Ask for less.`,
+    (f) => `INCOMPLETE: the result was truncated to ${pluralize(f.rows, 'row')}. Narrow the query.`,
   ),
 
   // Interface statistics.
   'samples-late': template(
     { seconds: numberFact },
     (f) =>
-      `BEHIND: samples of the last ${formatSeconds(f.seconds)} are not in this server's InfluxDB yet; its netq-stats-pushd writes them.`,
+      `BEHIND: netq-stats-pushd has not yet written the last ${formatSeconds(f.seconds)} of samples to this server's InfluxDB.`,
   ),
   'statistics-off': template(
     { hostname: optional(safeText) },
     (f) =>
-      `OFF: ${f.hostname === undefined ? 'no agent collects' : `${truncatePrintable(f.hostname)} does not collect`} interface statistics now. ` +
-      'To turn them on, type on the node: netq config add stats, and: netq config restart agent',
+      `OFF: ${f.hostname === undefined ? 'no agent is collecting' : `${truncatePrintable(f.hostname)} is not collecting`} interface statistics. To enable them, run netq config add stats on the node, then: netq config restart agent`,
   ),
 })
 
@@ -315,9 +313,9 @@ const NOT_FOUND_CODES: readonly Warning['code'][] = [
 ]
 
 /** As people read them, a line each. */
-export const formatWarnings = (all: readonly Warning[]) =>
-  all.map((note) => queryWarnings.format(note)).join('\n')
+export const formatWarnings = (warnings: readonly Warning[]) =>
+  warnings.map((warning) => queryWarnings.format(warning)).join('\n')
 
 /** As programs read them: no list where there is nothing to know. */
-export const warningsToJson = (all: readonly Warning[]) =>
-  all.length > 0 ? { notes: all.map(queryWarnings.toMessage) } : {}
+export const warningsToJson = (warnings: readonly Warning[]) =>
+  warnings.length > 0 ? { notes: warnings.map(queryWarnings.toMessage) } : {}

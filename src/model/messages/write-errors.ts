@@ -3,8 +3,8 @@
  * Undefined: it is another error. Those of another server come here with its words.
  */
 export function explainWriteRejection(message: string): string | undefined {
-  if (message.startsWith('NOREPLICAS')) return 'no replica is connected to it'
+  if (message.startsWith('NOREPLICAS')) return 'no replica is connected'
   if (message.startsWith('MISCONF')) return 'it cannot write to its disk'
-  if (message.startsWith('READONLY')) return 'it has just become a replica'
+  if (message.startsWith('READONLY')) return 'it was just demoted to a replica'
   return undefined
 }

@@ -182,12 +182,6 @@ export const EXIT_NEEDS_CONFIRMATION = 10
 export const WARNING_HEADER = 'x-netq-note'
 export const EXIT_HEADER = 'x-netq-exit'
 
-/**
- * The HTTP status of an answer that has to be asked for once more: cts-auth restarts with what it was
- * told.
- */
-export const HTTP_RETRY_STATUS = 425
-
 /** The line that ends a streamed answer; the CLI takes its exit status from it and does not show it. */
 export const EXIT_LINE_PREFIX = '\u0000exit '
 

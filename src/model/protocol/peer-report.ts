@@ -20,7 +20,8 @@ import {
   serverListSchema,
   serverOrderSchema,
   uncheckedField,
-} from './primitives.ts'
+} from '../schemas.ts'
+import { formatLegacyReason, parseLegacyReason } from './legacy-reasons.ts'
 import { PROTOCOL, resolveProtocol } from './version.ts'
 
 /** The report of a server (report.ts) as it goes over the wire, also to and from other versions. */
@@ -31,7 +32,7 @@ import { PROTOCOL, resolveProtocol } from './version.ts'
  */
 function decodeReason({ sentence, reason }: { sentence: string; reason?: unknown }): ControllerReason {
   const known = controllerReasons.schema.safeParse(reason)
-  return known.data ?? controllerReasons.ofWords(sentence) ?? controllerReasons.create('said', { sentence })
+  return known.data ?? parseLegacyReason(sentence)
 }
 
 const proposal = z.object({
@@ -182,7 +183,7 @@ export function encodeServerReport({ doing, refusal, ...rest }: ServerReport): o
     ...rest,
     // Protocol 2 servers treat a peer without `ownAdmin` as protocol 1.
     ...(rest.protocol >= PROTOCOL.localAdministration ? { ownAdmin: true } : {}),
-    doing: controllerReasons.format(doing),
+    doing: formatLegacyReason(doing),
     reason: doing,
     ...(refusal
       ? {

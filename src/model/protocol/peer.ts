@@ -2,13 +2,13 @@ import { z } from 'zod'
 import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import { type DeliveryRecord, type Event, SEVERITIES } from '../events/notifications.ts'
 import { safeName, safeText as sentence } from '../messages/catalog.ts'
+import { counterSchema, idSchema, ipv4Schema, type SchemaShape } from '../schemas.ts'
 import { TOKEN_NAME_PATTERN, TOKEN_OUTCOMES, type TokenEdit } from '../settings/api-token.ts'
 import { ENROLLMENT_MODES, type EnrollmentEdit, type EnrollmentOutcome } from '../settings/enrollment.ts'
 import { type LimitEdit, type LimitName, limitNames, MAX_LIMIT_VALUE } from '../settings/limits.ts'
 import { MIN_VALIDATION_INTERVAL_MS } from '../settings/validation.ts'
 import { serverReportSchema } from './peer-report.ts'
-import { counterSchema, idSchema, ipv4Schema, type SchemaShape } from './primitives.ts'
-import { STAGE_STEPS, STAGE_WRITE_COMMANDS } from './stage.ts'
+import { STAGE_STEPS, STAGE_WRITE_COMMANDS } from './restore-stage.ts'
 
 /**
  * What servers say to each other on port 9001, and how much of it. A server of another version may say more

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { safeName } from '../messages/catalog.ts'
-import { ipv4Schema, serverListSchema } from './primitives.ts'
+import { ipv4Schema, serverListSchema } from '../schemas.ts'
 import { resolveProtocol } from './version.ts'
 
 /**

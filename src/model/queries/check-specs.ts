@@ -5,50 +5,54 @@ import type { QuerySpec } from '../../tables/core/table.ts'
  * may not know of a store, has their grammar from here.
  */
 export const checkSpecs = {
-  agents: defineCheckSpec('agents', 'Whether every agent is heard of'),
-  bgp: defineCheckSpec('bgp', 'Whether every BGP session is established', '[vrf <vrf>] '),
+  agents: defineCheckSpec('agents', 'Check that every agent is sending heartbeats'),
+  bgp: defineCheckSpec('bgp', 'Check that every BGP session is established', '[vrf <vrf>] '),
   ospf: defineCheckSpec(
     'ospf',
-    'Whether OSPF has its neighbors, and both ends agree on timers, area, type and MTU',
+    'Check OSPF adjacencies, and that both ends agree on timers, area, type and MTU',
   ),
-  bfd: defineCheckSpec('bfd', 'Whether every BFD session is up', '[vrf <vrf>] '),
+  bfd: defineCheckSpec('bfd', 'Check that every BFD session is up', '[vrf <vrf>] '),
   evpn: defineCheckSpec(
     'evpn',
-    'Whether VNIs are the same everywhere, known to the kernel, and without duplicates',
+    'Check that EVPN VNIs are consistent, present in the kernel and free of duplicates',
     '[mac-consistency] ',
   ),
-  clag: defineCheckSpec(
-    'clag',
-    'Whether the switches of each MLAG pair see each other, and keep no bond down',
-  ),
+  clag: defineCheckSpec('clag', 'Check that MLAG peers see each other and hold no bond down'),
   interfaces: defineCheckSpec(
     'interfaces',
-    'Whether both ends of each cable agree on state, speed and autonegotiation',
+    'Check that both ends of each link agree on state, speed and autonegotiation',
   ),
-  mtu: defineCheckSpec('mtu', 'Whether the MTU agrees at both ends of each cable, and within each bridge'),
+  mtu: defineCheckSpec('mtu', 'Check that the MTU matches on both ends of each link and within each bridge'),
   vlan: defineCheckSpec(
     'vlan',
-    'Whether both ends of each cable have the same VLANs, and the same network untagged',
+    'Check that both ends of each link have the same VLANs and the same untagged network',
   ),
-  vxlan: defineCheckSpec('vxlan', 'Whether each VNI has one VLAN, and every VTEP floods to all others of it'),
-  addresses: defineCheckSpec('addresses', 'Whether an IP address is on two nodes', '[vrf <vrf>] '),
-  ntp: defineCheckSpec('ntp', 'Whether every clock is in sync'),
-  sensors: defineCheckSpec('sensors', 'Whether temperatures, fans and power supplies are as they should be'),
-  topology: defineCheckSpec('topology', 'Whether the cables are where the blueprint has them'),
-  os: defineCheckSpec('os', 'Whether all switches of one system have the same release of it'),
-  license: defineCheckSpec('license', 'Whether every switch that needs a license has a valid one'),
-  own: defineCheckSpec('own', 'What operators have written themselves: files in /etc/netq/checks.d'),
+  vxlan: defineCheckSpec(
+    'vxlan',
+    'Check that each VNI maps to one VLAN and that VTEP flood lists are complete',
+  ),
+  addresses: defineCheckSpec(
+    'addresses',
+    'Check for IP addresses assigned to more than one node',
+    '[vrf <vrf>] ',
+  ),
+  ntp: defineCheckSpec('ntp', 'Check that every clock is synchronized'),
+  sensors: defineCheckSpec('sensors', 'Check temperatures, fans and power supplies'),
+  topology: defineCheckSpec('topology', 'Check the cabling against the blueprint'),
+  os: defineCheckSpec('os', 'Check that switches with the same OS run the same version'),
+  license: defineCheckSpec('license', 'Check that every switch that needs a license has a valid one'),
+  own: defineCheckSpec('own', 'Run the custom checks in /etc/netq/checks.d'),
   coverage: defineCheckSpec(
     'coverage',
-    'What the checks cannot judge: silent agents, unread tables, nodes without one',
+    'Check for blind spots: silent agents, unreadable tables and nodes without an agent',
   ),
   cluster: {
     name: 'check-cluster',
     usage: 'check cluster [include <tests>|exclude <tests>] [json|numbered [json]]',
-    summary: 'Whether the telemetry servers are in order: copies, disks, certificates, backups, clocks',
+    summary: 'Check the telemetry servers: replication, disks, certificates, backups and clocks',
     queryClass: 'compared',
   },
-  all: defineCheckSpec('all', 'All checks, a line each'),
+  all: defineCheckSpec('all', 'Run all checks and print one line per check'),
 } as const satisfies Readonly<Record<string, QuerySpec>>
 
 /** What operators call a check: `bgp`. */

@@ -7,9 +7,9 @@ export const ENROLLMENT_MODES = ['open', 'token', 'approve'] as const
 export type EnrollmentMode = (typeof ENROLLMENT_MODES)[number]
 
 export const ENROLLMENT_MODE_DESCRIPTIONS: Readonly<Record<EnrollmentMode, string>> = {
-  open: 'New hosts are let in by themselves.',
-  token: 'New hosts are let in with a token, or by an operator.',
-  approve: 'New hosts wait until an operator lets them in.',
+  open: 'New hosts enroll automatically.',
+  token: 'New hosts need an enrollment token or operator approval.',
+  approve: 'New hosts need operator approval.',
 }
 
 /** An agent that asks for a host name which it may not have; times are by the master's clock, ms. */

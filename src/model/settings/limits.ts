@@ -29,6 +29,12 @@ export type LimitName = keyof typeof LIMITS
 export const limitNames = Object.keys(LIMITS) as readonly LimitName[]
 export const MAX_LIMIT_VALUE = 1_000_000_000
 
+const SCOPE_LABELS = { 'a host': 'per host', all: 'cluster-wide' } as const
+export const formatLimitScope = (name: LimitName) => SCOPE_LABELS[LIMITS[name].of]
+
+/** The CLI spelling of a limit: `past-days` is stored and sent under that name, and typed as `history-days`. */
+export const toLimitLabel = (name: string) => name.replace(/^past-/, 'history-')
+
 /** What stands behind its amount. */
 export const formatLimitUnit = (name: LimitName) => (LIMITS[name].unit === '' ? '' : ` ${LIMITS[name].unit}`)
 
@@ -36,7 +42,7 @@ export const formatLimitUnit = (name: LimitName) => (LIMITS[name].unit === '' ? 
 export const LIMITS_HELP_TEXT = (['a host', 'all'] as const)
   .map((of) => {
     const names = limitNames.filter((name) => LIMITS[name].of === of)
-    return `of ${of}: ${names.map((name) => name + formatLimitUnit(name)).join(', ')}`
+    return `${SCOPE_LABELS[of]}: ${names.map((name) => toLimitLabel(name) + formatLimitUnit(name)).join(', ')}`
   })
   .join('; ')
 

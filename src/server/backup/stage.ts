@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import type { RestoreStage, StageStep, StageWrite } from '../../model/protocol/stage.ts'
+import type { RestoreStage, StageStep, StageWrite } from '../../model/protocol/restore-stage.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import { scanKeys } from './inspect.ts'
 
@@ -38,7 +38,7 @@ export class LocalStagingArea implements RestoreStage {
     await this.master.call('FCALL', 'netq_restore', 0, step, id)
     if (this.hasReplicas && Number(await this.master.call('WAIT', 1, STAGING_REPLICA_TIMEOUT_MS)) < 1)
       throw new Error(
-        `no replica has what was read of the backup within ${STAGING_REPLICA_TIMEOUT_MS / 1000} s`,
+        `no replica acknowledged the staged backup within ${STAGING_REPLICA_TIMEOUT_MS / 1000} s`,
       )
   }
 
@@ -107,7 +107,8 @@ class Stager {
     else if (type === 'hash') await this.copyCollection(['HSCAN', key], ['HSET', target])
     else if (type === 'set') await this.copyCollection(['SSCAN', key], ['SADD', target])
     else if (type === 'stream') await this.copyStream(key, target)
-    else if (type !== 'none') throw new Error(`the backup holds ${key.slice(prefix.length)} as a ${type}`)
+    else if (type !== 'none')
+      throw new Error(`key ${key.slice(prefix.length)} in the backup has the unsupported type ${type}`)
   }
 
   private async copyCollection(

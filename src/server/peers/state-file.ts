@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { serverOrderSchema } from '../../model/protocol/primitives.ts'
+import { serverOrderSchema } from '../../model/schemas.ts'
 import { parseJsonObject } from '../../platform/versioned-files.ts'
 
 const schema = z.object({

@@ -6,7 +6,7 @@ import type { ClusterMembership } from '../../model/cluster/report.ts'
 import { unreachableReasons } from '../../model/messages/unreachable.ts'
 import { MAX_PEER_RESPONSE_BYTES, MEMBERSHIPS_HEADER, PEER_PORT } from '../../model/protocol/peer.ts'
 import { membershipListSchema } from '../../model/protocol/peer-report.ts'
-import { parseJsonWithSchema } from '../../model/protocol/primitives.ts'
+import { parseJsonWithSchema } from '../../model/schemas.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { parseProblem } from '../../text/parse/problem.ts'
 import type { ServerIdentity } from '../pki/identity.ts'
@@ -112,9 +112,11 @@ export class PeerTransport {
       const text = await readResponseBody(incoming, maxBytes, ip)
       const listsHeader = headers[MEMBERSHIPS_HEADER]
       if (typeof listsHeader === 'string')
-        onLists?.(parseJsonWithSchema(membershipListSchema, listsHeader, `${ip} told lists that are none`))
+        onLists?.(
+          parseJsonWithSchema(membershipListSchema, listsHeader, `${ip} sent an invalid membership header`),
+        )
       if (incoming.statusCode !== 200) throw toPeerError(ip, incoming, text)
-      const value = parseJsonWithSchema(schema, text, `${ip} answered something that is no ${description}`)
+      const value = parseJsonWithSchema(schema, text, `${ip} sent an invalid ${description}`)
       this.watchForClose(socket)
       return value
     } catch (error) {
@@ -145,9 +147,9 @@ function toPeerError(ip: string, { statusCode }: IncomingMessage, text: string):
   // It does not know the question: what it refuses has a code.
   if (statusCode === 404 && code === 'said')
     return new Error(`${ip} runs an older version of netq: upgrade it first`)
-  const sentence =
-    toPrintable(detail).slice(0, MAX_REASON_CHARS) || `${ip} answered with status ${statusCode}`
-  if (statusCode !== 403) return new Error(sentence)
+  const message =
+    toPrintable(detail).slice(0, MAX_REASON_CHARS) || `${ip} responded with HTTP status ${statusCode}`
+  if (statusCode !== 403) return new Error(message)
   const reason = unreachableReasons.schema.safeParse({ code, facts }).data
-  return new NotAMemberError(reason ?? unreachableReasons.create('said', { sentence }))
+  return new NotAMemberError(reason ?? unreachableReasons.create('said', { sentence: message }))
 }

@@ -38,7 +38,8 @@ export class InfluxClient {
       results: { error?: string; series?: InfluxSeries[] }[]
     }
     return results.map(({ error, series }) => {
-      if (error !== undefined) throw new Error(`InfluxDB (${this.endpoint.socket}) answers: ${error}`)
+      if (error !== undefined)
+        throw new Error(`InfluxDB (${this.endpoint.socket}) returned an error: ${error}`)
       return series ?? []
     })
   }
@@ -69,9 +70,9 @@ export class InfluxClient {
     if (status >= 200 && status < 300) return text
     if (status === 401)
       throw new Error(
-        `InfluxDB (${socket}) refuses the log-in of netq, whose password was in ${passwordFile}: put the file back; or stop netq-influxdb, remove the folder and start it, and the samples come from the other servers`,
+        `InfluxDB (${socket}) rejected the credentials of user netq. Restore the password file ${passwordFile}, or stop netq-influxdb, delete its data directory and start it again to backfill the samples from the other servers`,
       )
-    const message = `InfluxDB (${socket}) answers: ${parseErrorBody(text) ?? `status ${status}`}`
+    const message = `InfluxDB (${socket}) returned an error: ${parseErrorBody(text) ?? `status ${status}`}`
     throw status === 400 ? new InfluxBadRequestError(message) : new Error(message)
   }
 }
@@ -120,7 +121,7 @@ function parseErrorBody(text: string): string | undefined {
 function describeConnectionError(error: unknown): string {
   const { name, message, code } = error as NodeJS.ErrnoException
   if (name === 'AbortError' || name === 'TimeoutError')
-    return `did not answer within ${REQUEST_TIMEOUT_MS / 1000} s`
+    return `did not respond within ${REQUEST_TIMEOUT_MS / 1000} s`
   if (code === 'ECONNREFUSED' || code === 'ENOENT') return 'is not running'
-  return `cannot be asked: ${message}`
+  return `is unreachable: ${message}`
 }

@@ -44,15 +44,15 @@ export class InfluxReadProxy {
   private async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { pathname, searchParams } = new URL(request.url ?? '/', 'http://localhost')
     if (pathname === '/ping') return void response.writeHead(204, { 'x-influxdb-version': '1' }).end()
-    if (pathname !== '/query') return sendError(response, 404, 'only /query is answered here')
+    if (pathname !== '/query') return sendError(response, 404, 'not found: only /query and /ping are served')
     const form = new URLSearchParams(await readBody(request))
     const param = (name: string) => form.get(name) ?? searchParams.get(name)
     const query = param('q') ?? ''
     if (!/^\s*(SELECT|SHOW)\s/i.test(query))
-      return sendError(response, 403, 'only SELECT and SHOW are answered here')
+      return sendError(response, 403, 'only SELECT and SHOW statements are allowed')
     const { authorization } = request.headers
     if (authorization === undefined && param('u') === null)
-      return sendError(response, 401, 'a log-in is needed: docs/operations.md says which')
+      return sendError(response, 401, 'authentication required: see docs/operations.md for the credentials')
     const forwarded = new URLSearchParams({ q: query })
     for (const name of FORWARDED_PARAMS) {
       const value = param(name)
@@ -77,7 +77,7 @@ async function readBody(request: IncomingMessage): Promise<string> {
   let bytes = 0
   for await (const chunk of request as AsyncIterable<Buffer>) {
     bytes += chunk.length
-    if (bytes > MAX_BODY_BYTES) throw new Error('the question is too long')
+    if (bytes > MAX_BODY_BYTES) throw new Error('request body too large')
     chunks.push(chunk)
   }
   return Buffer.concat(chunks).toString()

@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { EXIT_LINE_PREFIX, HTTP_RETRY_STATUS } from '../../../src/model/protocol/local-api.ts'
+import { HTTP_RETRY_STATUS } from '../../../src/model/messages/problem.ts'
+import { EXIT_LINE_PREFIX } from '../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'

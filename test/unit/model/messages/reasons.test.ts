@@ -14,7 +14,7 @@ import {
 import { unreachableReasons } from '../../../../src/model/messages/unreachable.ts'
 import { peerResponseSchemas } from '../../../../src/model/protocol/peer.ts'
 import { encodeServerReport } from '../../../../src/model/protocol/peer-report.ts'
-import { parseJsonWithSchema } from '../../../../src/model/protocol/primitives.ts'
+import { parseJsonWithSchema } from '../../../../src/model/schemas.ts'
 import { A, B, C, member } from '../../../support/server/model/reports.ts'
 
 const overWire = (report: object) =>

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { toPrintable } from '../../text/format/table.ts'
+import { toPrintable } from '../text/format/table.ts'
 
 /** What the schemas of the wires are made of, and how a text is read by one. */
 
@@ -42,6 +42,6 @@ export function validateWithSchema<T>(schema: z.ZodType<T>, value: unknown, desc
   const result = schema.safeParse(value)
   if (result.success) return result.data
   const [issue] = result.error.issues
-  const location = issue?.path.join('.') || 'all of it'
+  const location = issue?.path.join('.') || 'top level'
   throw new Error(toPrintable(`${description} (${location}: ${issue?.message})`).slice(0, 300))
 }
