@@ -11,25 +11,23 @@ import { type Usage, usageOf } from './usage.ts'
 
 const ROUTES = 10_000
 const CHANGES_A_SECOND = 100
-/** How often routes are changed, in milliseconds: a batch of `ip` each time. */
+/** Each interval sends one batch of commands to `ip`. */
 const CHURN_MS = 100
-/**
- * How long one number is measured, in seconds: as long as the agent's periodic readings take to come twice.
- */
+/** Length of one sample: two periods of the agent's slow polls. */
 const WINDOW = 30
 
 export const agent: Bench = {
   usage:
-    '  agent [--minutes N]   memory and processor of a real agent: at rest, and with 10,000 routes of which 100/s change',
+    '  agent [--minutes N]   memory and CPU of a real agent: idle, and with 10,000 routes changing at 100/s',
   async run({ minutes = 2 }, findings) {
     const windows = Math.max(1, Math.round((minutes * 60) / WINDOW))
     await withFormedInNamespaces(async (cluster, _network, inside) => {
       const ip = await withPort(inside, '10.200.0.1/24')
       await withNodeAgent(inside, cluster.folder, cluster.addresses, async (pid) => {
-        // The full readings of the start are no rest.
+        // Skip the initial full sync.
         await delay(10_000)
-        await measure('at rest', pid, windows, findings)
-        findings.aim('at rest, median', findings.at('processor at rest', 0.5), 0.5, '% of a core')
+        await measure('idle', pid, windows, findings)
+        findings.aim('idle, median', findings.at('CPU idle', 0.5), 0.5, '% of a core')
 
         await ip(Array.from({ length: ROUTES }, (_, i) => routeLine('add', i, 1)))
         await until('all routes are shown', async () => {
@@ -42,16 +40,16 @@ export const agent: Bench = {
         } finally {
           await churn.stop()
         }
-        findings.fact(`${churn.changes} routes were changed meanwhile`)
+        findings.fact(`${churn.changes} route changes`)
         findings.aim(
-          'resident, 10,000 routes, 100/s change, max',
-          findings.at('resident 10,000 routes, 100/s change', 1),
+          'RSS, 10,000 routes, 100/s change, max',
+          findings.at('RSS 10,000 routes, 100/s change', 1),
           100,
           'MB',
         )
         findings.aim(
-          'processor, 10,000 routes, 100/s change, median',
-          findings.at('processor 10,000 routes, 100/s change', 0.5),
+          'CPU, 10,000 routes, 100/s change, median',
+          findings.at('CPU 10,000 routes, 100/s change', 0.5),
           5,
           '% of a core',
         )
@@ -71,8 +69,8 @@ async function measure(when: string, pid: number, windows: number, findings: Fin
       most = Math.max(most, after.residentBytes)
     }
     const seconds = (performance.now() - begun) / 1000
-    findings.add(`processor ${when}`, '% of a core', (100 * (after.cpuSeconds - before.cpuSeconds)) / seconds)
-    findings.add(`resident ${when}`, 'MB', most / 1e6)
+    findings.add(`CPU ${when}`, '% of a core', (100 * (after.cpuSeconds - before.cpuSeconds)) / seconds)
+    findings.add(`RSS ${when}`, 'MB', most / 1e6)
   }
 }
 
@@ -84,7 +82,7 @@ async function routesOn(socket: string): Promise<number> {
 const routeLine = (verb: string, i: number, via: number) =>
   `route ${verb} 10.${100 + (i >> 8)}.${i & 255}.0/24 via 10.200.0.${via + 1} dev swp1`
 
-/** Routes that get another gateway, one after the other, through an `ip` that stays. */
+/** Changes the gateway of one route after another, through a long-running `ip -batch`. */
 class Churn {
   changes = 0
   private readonly ip

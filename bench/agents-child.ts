@@ -5,7 +5,6 @@ import type { Agent } from '../src/agent/agent.ts'
 import { isRowChange, parsePayload } from '../src/model/protocol/batch.ts'
 import { type MadeUp, madeUp } from './made-up.ts'
 
-/** What a process of agents is to do. */
 export interface Spec {
   readonly hosts: readonly string[]
   readonly folder: string
@@ -14,20 +13,20 @@ export interface Spec {
   readonly what: MadeUp
 }
 
-/** What it tells its parent, ten times a second; counts are of all its agents since it began. */
+/** Totals of all agents in the process since it started. */
 export interface Told {
-  /** ms since the epoch. */
+  /** Milliseconds since the epoch. */
   readonly time: number
   readonly made: number
   readonly acknowledged: number
   readonly acknowledgedBytes: number
-  /** Batches that were sent a second time. */
+  /** Batches that were resent. */
   readonly replayed: number
 }
 
 const TELL_MS = 100
 
-/** The real agent code, spool and all, over made-up nodes. Ends at a signal, or when its parent is gone. */
+/** Runs real agents over synthetic nodes until a signal arrives or the parent exits. */
 export async function runMadeUpNodes(json: string): Promise<number> {
   const spec = JSON.parse(json) as Spec
   const nodes = spec.hosts.map((host) => new Counted(host, spec))
@@ -43,7 +42,7 @@ export async function runMadeUpNodes(json: string): Promise<number> {
     }
     process.send?.(told)
   }, TELL_MS)
-  // The parent says so when there is to be no more change: what was made is still pushed.
+  // Any message stops the changes; spooled ones are still pushed.
   process.on('message', () => {
     for (const node of nodes) node.quiet()
   })
@@ -53,7 +52,7 @@ export async function runMadeUpNodes(json: string): Promise<number> {
   return 0
 }
 
-/** One agent, and how many changes of it are made and acknowledged. */
+/** An agent with counters of generated and acknowledged changes. */
 class Counted {
   readonly agent: Agent
   made = 0
@@ -85,7 +84,7 @@ class Counted {
     })
   }
 
-  /** Batches that were made and are not acknowledged. */
+  /** Returns the number of unacknowledged batches. */
   onTheWay(): number {
     return this.waiting.length - this.head
   }

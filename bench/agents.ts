@@ -4,14 +4,14 @@ import { endChild } from '../lab/util/child.ts'
 import { until } from '../lab/util/until.ts'
 import type { Spec, Told } from './agents-child.ts'
 
-/** A process with agents over made-up nodes. */
+/** A child process that runs agents over synthetic nodes. */
 export class AgentProcess {
   private readonly child: ChildProcess
-  /** What it told last; undefined before the first. */
+  /** The latest report; undefined before the first. */
   told: Told | undefined
 
   constructor(spec: Spec) {
-    const argv = [join(import.meta.dirname, 'bench.js'), 'made-up-nodes', JSON.stringify(spec)]
+    const argv = [join(import.meta.dirname, 'bench.js'), 'synthetic-nodes', JSON.stringify(spec)]
     this.child = spawn(process.execPath, argv, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
     this.child.on('message', (told: Told) => {
       this.told = told
@@ -22,7 +22,7 @@ export class AgentProcess {
     return this.child.pid!
   }
 
-  /** No more changes are made. */
+  /** Stops generating changes. */
   quiet(): void {
     this.child.send('quiet')
   }
@@ -32,7 +32,7 @@ export class AgentProcess {
   }
 }
 
-/** Agents spread over processes, for as long as `run` takes. */
+/** Spreads agents over child processes for the duration of `run`. */
 export async function withAgents<T>(
   spec: Spec,
   processes: number,
@@ -43,7 +43,7 @@ export async function withAgents<T>(
     (_, n) => new AgentProcess({ ...spec, hosts: spec.hosts.filter((_, i) => i % processes === n) }),
   )
   try {
-    await until('the agents have begun', () => agents.every(({ told }) => (told?.acknowledged ?? 0) > 0))
+    await until('the agents have started', () => agents.every(({ told }) => (told?.acknowledged ?? 0) > 0))
     return await run(agents)
   } finally {
     await Promise.all(agents.map((agent) => agent.stop()))
@@ -51,8 +51,8 @@ export async function withAgents<T>(
 }
 
 /**
- * Ends the changes, and waits until all that was made is acknowledged.
- * @returns how many changes that were
+ * Stops the changes and waits until all are acknowledged.
+ * @returns the number of acknowledged changes
  */
 export async function finish(agents: readonly AgentProcess[]): Promise<number> {
   for (const agent of agents) agent.quiet()

@@ -33,7 +33,7 @@ const benches: Record<string, Bench> = {
   console: consoles,
 }
 
-const usage = `Usage: npm run bench -- <what> [part...] [trials] [--minutes N] [--agents N]
+const usage = `Usage: npm run bench -- <benchmark> [part...] [trials] [--minutes N] [--agents N]
 ${Object.values(benches)
   .map((bench) => bench.usage)
   .join('\n')}
@@ -41,8 +41,8 @@ ${Object.values(benches)
 
 async function main(words: readonly string[]): Promise<number> {
   const [what = '', ...rest] = words
-  // What the benches start of themselves: agents in a process of their own.
-  if (what === 'made-up-nodes') return runMadeUpNodes(rest[0]!)
+  // The entry point of the child processes of bench/agents.ts.
+  if (what === 'synthetic-nodes') return runMadeUpNodes(rest[0]!)
   const bench = Object.hasOwn(benches, what) ? benches[what] : undefined
   const asked = askedFor(rest)
   if (!bench || !asked) {
@@ -53,13 +53,13 @@ async function main(words: readonly string[]): Promise<number> {
   try {
     await bench.run(asked, findings)
   } catch (error) {
-    findings.wrong(`it could not be measured to its end: ${errorMessage(error)}`)
+    findings.wrong(`the benchmark was aborted: ${errorMessage(error)}`)
   }
   process.stdout.write(findings.summary(`npm run bench -- ${words.join(' ')}`))
   return findings.failed ? 1 : 0
 }
 
-/** The words after the name of the bench; undefined if they are none that can be. */
+/** Parses the arguments after the benchmark's name; undefined if they are invalid. */
 function askedFor(words: readonly string[]): Asked | undefined {
   const asked: { -readonly [K in keyof Asked]: Asked[K] } & { parts: string[] } = { parts: [] }
   for (let i = 0; i < words.length; i++) {

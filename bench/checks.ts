@@ -9,8 +9,8 @@ import type { Bench, Findings } from './frame.ts'
 import { pushed } from './stored.ts'
 import { pidOf, usageOf } from './usage.ts'
 
-const LIMITS = { bytes: 2 ** 26 }
-/** Checks that have nothing to judge in this network. */
+const LIMITS = { maxBytes: 2 ** 26 }
+/** Checks that do not apply to this network. */
 const WITHOUT = ['ospf', 'bfd', 'clag', 'license', 'topology', 'own']
 const [ALL, TRACE] = ['netq check all', 'netq trace, through a tunnel over five stages']
 
@@ -22,25 +22,26 @@ export const checks: Bench = {
       await server!.start()
       const clos = new Clos()
       const rows = await pushed(server!, clos.told())
-      findings.fact(`${rows} rows of ${clos.leaves.length} leaves and what is above them`)
+      findings.fact(`${rows} rows of ${clos.leaves.length} leaves and their spines`)
       const netqd = pidOf(server!, 'netqd')
-      /** An answer, and how long it took: on the wall, and of a core, which others' work changes less. */
+      /** Records a query's latency and its CPU time in netqd, which is less sensitive to other load. */
       const timed = async (what: string, question: string, args: ShowRequest['args'] = {}) => {
         const [begun, before] = [performance.now(), usageOf(netqd).cpuSeconds]
         const answer = await answered(server!, { question, args: { ...args, json: true } })
         findings.add(what, 'ms', performance.now() - begun)
-        findings.add(`${what}, processor of netqd`, 'ms', 1000 * (usageOf(netqd).cpuSeconds - before))
+        findings.add(`${what}, netqd CPU`, 'ms', 1000 * (usageOf(netqd).cpuSeconds - before))
         return answer
       }
-      // The first one starts the thread that answers them.
+      // The first check starts the worker thread.
       await answered(server!, { question: checkSpecs.agents.name, args: { json: true } })
       const [first, last] = [clos.leaves[0]!, clos.leaves.length - 1]
       const way = { ip: clos.hostOn(last), source: first.name, vrf: 'red' }
       for (let n = 0; n < trials; n++) {
         const { verdict, pathCount, paths } = await timed(TRACE, 'trace', way)
-        if (verdict !== 'delivered') findings.wrong(`the trace says ${JSON.stringify((paths as Way[])[0])}`)
+        if (verdict !== 'delivered')
+          findings.wrong(`the trace returned ${JSON.stringify((paths as Way[])[0])}`)
         if (n === 0)
-          findings.fact(`the trace has ${pathCount} ways, of ${(paths as Way[])[0]?.hops.length} nodes each`)
+          findings.fact(`the trace has ${pathCount} paths of ${(paths as Way[])[0]?.hops.length} nodes each`)
       }
       for (const name of ['bgp', 'mtu', 'vxlan', 'addresses'] as const)
         await timed(`netq check ${name}`, checkSpecs[name].name)
@@ -51,7 +52,7 @@ export const checks: Bench = {
       const status = readFileSync(`/proc/${netqd}/status`, 'utf8')
       const peak = Number(/^VmHWM:\s+(\d+)/m.exec(status)?.[1]) / 1024
       findings.aim(`${ALL}, median`, findings.at(ALL, 0.5), 10_000, 'ms')
-      findings.aim('memory of netqd, the most that it had', peak, 500, 'MiB')
+      findings.aim('peak memory of netqd', peak, 500, 'MiB')
       findings.aim(`${TRACE}, median`, findings.at(TRACE, 0.5), 300, 'ms')
     })
   },
@@ -70,10 +71,10 @@ function answered({ paths }: LabServer, request: ShowRequest): Promise<Record<st
   return callDaemon(paths.netqdSocket, '/v1/show', request, 60_000, LIMITS)
 }
 
-/** A network that is in order has to be called so, or the figures are of something else. */
+/** The network is healthy, so a failing check means that the wrong code path was measured. */
 function healthy(lines: readonly Line[], findings: Findings): void {
   const judged = lines.filter(({ check }) => check !== 'cluster' && !WITHOUT.includes(check))
   for (const { check, verdict } of judged)
-    if (verdict !== 'passed') findings.wrong(`check ${check} says ${verdict} of a network that is in order`)
-  findings.fact(`judged: ${judged.map(({ check, judged: things }) => `${things} by ${check}`).join(', ')}`)
+    if (verdict !== 'passed') findings.wrong(`check ${check} is ${verdict} on a healthy network`)
+  findings.fact(`checked: ${judged.map(({ check, judged: things }) => `${things} by ${check}`).join(', ')}`)
 }

@@ -5,7 +5,7 @@ import type { Bench } from './frame.ts'
 
 export const cli: Bench = {
   usage:
-    '  cli [trials]          the whole of `netq show agents`, in turns with `node -e 0`; completion of names',
+    '  cli [trials]          `netq show agents` end to end, alternating with `node -e 0`; name completion',
   async run({ trials = 40 }, findings) {
     await withFormed(async (cluster) => {
       const { NETQ_ROOT: _, ...environment } = process.env
@@ -19,7 +19,7 @@ export const cli: Bench = {
       const bare = () => took([process.execPath, '-e', '0'])
       const shell = join(dirname(PROGRAM), '../bin/netq')
       const completed = (...words: string[]) => took([process.execPath, PROGRAM, '__complete', ...words])
-      // The first of each brings the files into memory.
+      // Trial 0 warms the page cache.
       for (let n = 0; n <= trials; n++) {
         const direct = [took([process.execPath, PROGRAM, 'show', 'agents']), bare()] as const
         const shelled = [took([shell, 'show', 'agents']), bare()] as const

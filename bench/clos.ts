@@ -2,25 +2,25 @@ import type { Row } from '../src/tables/core/table.ts'
 import { tables } from '../src/tables/index.ts'
 
 /**
- * A 5-stage Clos network with EVPN, as its agents would tell it: pods of leaves and spines, joined by
- * superspines in as many planes as a pod has spines. Every VLAN of a pod is on all of its leaves; each leaf
- * has a network of its own besides, which all others reach by an L3 VNI.
+ * A 5-stage Clos network with EVPN: pods of leaves and spines, joined by one superspine plane per spine.
+ * Every VLAN of a pod is on all its leaves. Each leaf also has its own subnet, which the others reach through
+ * an L3 VNI.
  */
 const SIZE = { pods: 24, leaves: 36, spines: 4, supers: 10 } as const
 const VLANS = 20
 const L3VNI = 4001
 const ACCESS = 16
-/** MAC addresses and neighbours that a leaf has learned in each VLAN of its pod. */
+/** MAC addresses and neighbors that a leaf has learned per VLAN. */
 const LEARNED = 10
 
 export type Told = readonly (readonly [table: string, rows: readonly Row[]])[]
 
 interface Node {
   readonly name: string
-  /** Tells it from every other node. */
+  /** Unique in the network. */
   readonly id: number
   readonly asn: number
-  /** The other ends of its cables, by its own ports. */
+  /** The remote ends of its links, by local port. */
   readonly cables: Map<string, { readonly node: Node; readonly port: string }>
 }
 
@@ -28,15 +28,15 @@ const loopback = ({ id }: Node) => `10.0.${id >> 8}.${id & 255}`
 const macOf = (kind: number, id: number, n = 0) =>
   `02:0${kind}:${[id >> 8, id & 255, n >> 8, n & 255].map((byte) => byte.toString(16).padStart(2, '0')).join(':')}`
 const linkLocal = ({ id }: Node, port: string) => `fe80::${id.toString(16)}:${port.slice(3)}`
-/** The network that one leaf alone has, without its last number. */
+/** The first three octets of a leaf's own subnet. */
 const ownNetwork = ({ id }: Node) => `172.${16 + (id >> 8)}.${id & 255}`
 
-/** 1,000 nodes, each with what its agent would have told, one after the other. */
+/** Generates the tables that the agents of 1,000 nodes would report. */
 export class Clos {
   readonly leaves: readonly Node[]
   private readonly nodes: Node[] = []
 
-  /** @param pods fewer of them, for a smaller one: each has 40 nodes, and 40 are above them */
+  /** @param pods each pod has 40 nodes; 40 superspines are added */
   constructor(pods: number = SIZE.pods) {
     const { leaves, spines, supers } = SIZE
     const top = Array.from({ length: spines * supers }, (_, i) => this.node(`super${i + 1}`, 65000))
@@ -55,7 +55,7 @@ export class Clos {
     }).flat()
   }
 
-  /** A host address on a leaf, in the VRF `red`, that every other leaf has a way to. */
+  /** Returns an address on a leaf, in VRF `red`, that every other leaf can reach. */
   hostOn(leaf: number): string {
     return `${ownNetwork(this.leaves[leaf]!)}.1`
   }
@@ -167,7 +167,7 @@ export class Clos {
     ]
   }
 
-  /** What a leaf has besides: a bridge with its VLANs and VNIs, the L3 VNI, and what was learned. */
+  /** A leaf's additional rows: the bridge with its VLANs and VNIs, the L3 VNI, and learned entries. */
   private leaf(node: Node): Told {
     const pod = Math.floor(this.leaves.indexOf(node) / SIZE.leaves)
     const inPod = this.leaves.slice(pod * SIZE.leaves, (pod + 1) * SIZE.leaves)
@@ -296,7 +296,7 @@ function join(one: Node, port: string, other: Node, otherPort: string): void {
   other.cables.set(otherPort, { node: one, port })
 }
 
-/** By the cable that leads there, by the node above which it is, or else up by all. */
+/** Routes down if the destination is a neighbor or below one, otherwise up over all uplinks. */
 function waysTo(node: Node, to: Node, up: readonly string[]): string[] {
   const leads = ([, { node: next }]: readonly [string, { node: Node }]) =>
     next === to || (next.id > node.id && [...next.cables.values()].some((end) => end.node === to))
@@ -331,6 +331,6 @@ const routeRow = (vrf: string, prefix: string, nexthops: string[], type = 'unica
 
 const fieldsOf = new Map(tables.map(({ name, fields }) => [name, fields]))
 
-/** As an agent sends it: with all fields of its table, in their order. */
+/** Fills in all fields of the table in their order, as an agent does. */
 const whole = (table: string, row: Row): Row =>
   Object.fromEntries(fieldsOf.get(table)!.map((field) => [field, row[field] ?? null]))

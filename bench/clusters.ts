@@ -17,15 +17,15 @@ import { buildStoreKeys } from '../src/store/client/keys.ts'
 import type { Findings } from './frame.ts'
 
 export const ADDRESSES = ['127.0.44.5', '127.0.44.6', '127.0.44.7']
-/** The bundled command, which is beside this bundle. */
+/** The CLI bundle, next to this one. */
 export const PROGRAM = join(import.meta.dirname, 'netq.cjs')
 
-/** Three servers that are started, not formed; whatever happens, they are gone after. */
+/** Provides three servers that are not yet started, and stops them afterward. */
 export async function withCluster(run: (cluster: LabCluster) => Promise<void>): Promise<void> {
   await inFolder((folder) => running(new LabCluster(folder, ADDRESSES, PROGRAM), run))
 }
 
-/** Three servers that are a cluster and show it. */
+/** Provides a healthy cluster of three servers. */
 export async function withFormed(run: (cluster: LabCluster) => Promise<void>): Promise<void> {
   await withCluster(async (cluster) => {
     await form(cluster)
@@ -34,15 +34,15 @@ export async function withFormed(run: (cluster: LabCluster) => Promise<void>): P
   })
 }
 
-/** What is measured is how fast it can be, with the same counting, and not how fast one host may be. */
+/** Raises the quotas, to measure throughput with quota accounting on but never limiting. */
 async function unlimited(cluster: LabCluster): Promise<void> {
   for (const name of ['changes', 'new-hosts', 'hosts', 'rows'])
     await cluster.netq('ts01', 'config', 'ts', 'set', 'limit', name, '1000000000')
 }
 
 /**
- * A formed cluster in network namespaces, and what a command has to be behind to run on the agents' host
- * there. Throws a sentence where there can be no namespaces.
+ * Provides a cluster in network namespaces and the command prefix that enters the agents' host. Throws if
+ * namespaces are unavailable.
  */
 export async function withFormedInNamespaces(
   run: (cluster: LabCluster, network: LabNetwork, inside: string[]) => Promise<void>,
@@ -64,29 +64,29 @@ export async function withFormedInNamespaces(
   })
 }
 
-/** All servers show all servers as ok. */
+/** Waits until all servers show all servers as ok. */
 export function settled(cluster: LabCluster, ms = 60_000): Promise<void> {
   return until(
-    'all agree',
+    'the servers converge',
     async () => (await Promise.all(cluster.servers.map((server) => cluster.allOk(server)))).every(Boolean),
     ms,
   )
 }
 
 /**
- * Has netq-history run on each server, with a tenth of the weight that Redis has for the processor, as their
- * units have it. Says so where the kernel does not take that.
+ * Starts netq-history on each server with a tenth of Redis's CPU weight, as in their units. Reports it if the
+ * kernel rejects the weight.
  */
 export async function keepPast(cluster: LabCluster, findings: Findings): Promise<void> {
   for (const server of cluster.servers) {
     server.extras = ['netq-history']
     await server.services.start('netq-history')
     if (!(await server.setCpuWeight('netq-history', 10)))
-      findings.fact(`netq-history of ${server.name} has as much of the processor as Redis`)
+      findings.fact(`netq-history on ${server.name} has the same CPU weight as Redis`)
   }
 }
 
-/** A connection to a server's Redis with all rights, and the names of its keys. The caller disconnects it. */
+/** Returns an admin connection and the store's key names. The caller must disconnect. */
 export async function adminOf(
   server: LabServer,
 ): Promise<{ redis: Redis; keys: ReturnType<typeof buildStoreKeys> }> {
@@ -94,7 +94,6 @@ export async function adminOf(
   return { redis, keys: buildStoreKeys(readSecrets(server.paths)!.prefix) }
 }
 
-/** How many changes of master there were so far. */
 export async function changesOfMaster(server: LabServer): Promise<number> {
   const { redis, keys } = await adminOf(server)
   try {
@@ -104,7 +103,6 @@ export async function changesOfMaster(server: LabServer): Promise<number> {
   }
 }
 
-/** A folder of its own that is gone after. */
 export async function inFolder(run: (folder: string) => Promise<void>): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'bench-'))
   const remove = () => rmSync(folder, { recursive: true, force: true })

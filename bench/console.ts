@@ -15,10 +15,10 @@ import { pushed } from './stored.ts'
 import { pidOf, usageOf } from './usage.ts'
 
 const [HOSTS, MACS] = [50, 1000]
-const [VIEW, FRAME] = ['50,000 rows, until they are seen', '50,000 rows, a frame of scrolling']
-const DRAWN = '280 nodes, until they are seen'
-const RIGHT = 'master killed, until a console is right'
-/** Frames of a scroll, and how far each goes, in pixels: faster than anybody reads. */
+const [VIEW, FRAME] = ['50,000 rows, time to render', '50,000 rows, scroll frame time']
+const DRAWN = '280 nodes, time to render'
+const RIGHT = 'master killed, until a console is correct'
+/** Frames per scroll and pixels per frame; faster than reading speed. */
 const [FRAMES, STEP] = [200, 300]
 
 export const consoles: Bench = {
@@ -33,7 +33,7 @@ export const consoles: Bench = {
       const browser = await openBrowser(join(cluster.folder, 'browser'))
       try {
         const [server] = cluster.servers
-        // One server is enough to be asked.
+        // These parts need only one server.
         for (const [part, measure] of Object.entries({ nodes, rows })) {
           if (parts.length > 0 && !parts.includes(part)) continue
           await server!.start()
@@ -66,7 +66,7 @@ async function rows(server: LabServer, browser: Browser, trials: number, finding
   const page = await visitor(browser, server)
   const devTools = await page.context().newCDPSession(page)
   await devTools.send('Performance.enable')
-  /** Seconds of a core: of the page, which draws in one thread, and of the two that answer it. */
+  /** Returns the CPU seconds of the page's main thread, netqd and netq-gui. */
   const used = async () => {
     const { metrics } = await devTools.send('Performance.getMetrics')
     const inPage = metrics.find(({ name }) => name === 'ThreadTime')?.value ?? 0
@@ -81,10 +81,10 @@ async function rows(server: LabServer, browser: Browser, trials: number, finding
     await page.goto(`https://${server.address}:${CONSOLE_PORT}/network/macs`)
     findings.add(VIEW, 'ms', (await page.evaluate('window.seen')) as number)
     const after = await used()
-    // A page may get a process of its own, which begins with nothing.
+    // Navigation may start a new renderer process, whose counter starts at zero.
     for (const [i, who] of ['the page', 'netqd', 'netq-gui'].entries())
       findings.add(
-        `${VIEW}, processor of ${who}`,
+        `${VIEW}, CPU of ${who}`,
         'ms',
         1000 * (after[i]! - (before[i]! > after[i]! ? 0 : before[i]!)),
       )
@@ -93,7 +93,7 @@ async function rows(server: LabServer, browser: Browser, trials: number, finding
     frames.sort((a, b) => a - b)
     findings.add(FRAME, 'ms', frames[frames.length / 2]!)
     findings.add(`${FRAME}, p95`, 'ms', frames[Math.floor(0.95 * frames.length)]!)
-    findings.add(`${FRAME}, processor of the page`, 'ms', (1000 * (scrolled! - after[0]!)) / frames.length)
+    findings.add(`${FRAME}, CPU of the page`, 'ms', (1000 * (scrolled! - after[0]!)) / frames.length)
   }
   findings.aim(`${VIEW}, median`, findings.at(VIEW, 0.5), 1500, 'ms')
   findings.aim(`${FRAME}, median`, findings.at(FRAME, 0.5), 20, 'ms')
@@ -129,7 +129,7 @@ function* macs(): Generator<readonly [hostname: string, told: Told]> {
   }
 }
 
-/** In the page: how long it took until the first of these had been drawn. */
+/** Browser script: resolves to the time at which the first matching element was painted. */
 const seen = (selector: string) => `window.seen = new Promise((resolve, reject) => {
   setTimeout(() => reject(new Error('Not drawn after 30 s: ' + document.body.innerText.slice(0, 500))), 30000)
   const look = () => {
@@ -139,7 +139,7 @@ const seen = (selector: string) => `window.seen = new Promise((resolve, reject) 
   look()
 })`
 
-/** In the page: how long each frame took while somebody scrolled. */
+/** Browser script: resolves to the frame times of a scroll. */
 const SCROLL = `new Promise((resolve) => {
   const table = document.querySelector('.table')
   const took = []
@@ -154,7 +154,7 @@ const SCROLL = `new Promise((resolve) => {
   requestAnimationFrame(frame)
 })`
 
-/** All three are looked at; that of the killed server must not tell its role as if it were so now. */
+/** Watches all three consoles. The killed server's console must not show its old role as current. */
 async function killed(
   cluster: LabCluster,
   browser: Browser,
@@ -170,7 +170,7 @@ async function killed(
     })
     const begun = performance.now()
     const right = pages.map(async (page) => {
-      // What is of before is no master: it says so.
+      // The killed server's console marks its data as stale, so it shows no master.
       const isOwn = page === pages[cluster.servers.indexOf(master)]
       const others = isOwn ? [undefined] : cluster.addresses.filter((address) => address !== master.address)
       await page.evaluate(masterIs(others))
@@ -184,10 +184,10 @@ async function killed(
   findings.aim(`${RIGHT}, max`, findings.at(RIGHT, 1), 5000, 'ms')
 }
 
-/** In the page: the address of the server that it shows as the master of now. */
+/** Browser expression: the address shown as the current master. */
 const MASTER = `document.querySelector('.server.master:not(.old) h2')?.textContent.trim().split(' ')[0]`
 
-/** In the page: is there once that is one of these. */
+/** Browser script: resolves once the master shown is one of `expected`. */
 function masterIs(expected: readonly (string | undefined)[]): string {
   const all = expected.map((one) => (one === undefined ? 'undefined' : `'${one}'`)).join()
   return `new Promise((resolve) => {

@@ -9,23 +9,19 @@ import type { Asked, Bench, Findings } from './frame.ts'
 import { quietFailovers } from './quiet.ts'
 import { stock } from './stock.ts'
 
-/** From when all agree to the next trial, in milliseconds. */
+/** Pause between convergence and the next trial. */
 const FAILOVER_PAUSE_MS = 1500
 const SWITCHOVER_PAUSE_MS = 200
-/** A word beside the parts: each server keeps the past meanwhile. */
+/** An option among the parts: run netq-history during the trials. */
 const PAST = 'past'
-/** Agents, and changes a second of each. */
 const AGENTS = 5
 const CHANGES = 60
 
-/**
- * A way to lose the master, or to change it: does it, and gives the longest time without an acknowledgement,
- * in ms.
- */
+/** One kind of master change. `trial` performs it and returns the write gap in milliseconds. */
 interface Mode {
   readonly name: string
   readonly pauseMs: number
-  /** The p99 that is wanted, in ms. */
+  /** The p99 target, in milliseconds. */
   readonly aim: number
   trial(cluster: LabCluster, history: WriteRecorder, n: number, findings: Findings): Promise<number>
 }
@@ -81,15 +77,15 @@ const measuring = (part: string, usage: string): Bench => ({
 
 export const failover: Bench = {
   usage: `  failover [part...] [trials] [--minutes N]   the longest time without an acknowledged write, 50 trials each:
-      server, process, switchover     everything of the master's server, or its Redis, killed; a planned change
-      stock, stock-defaults           three stock Redis and Sentinel, with usual tuning and without, and ioredis' Sentinel mode
-      quiet-failovers                 whether busy processors and short pauses cause a change of master
-      past                            with any of the first three: netq-history is at work on each server`,
+      server, process, switchover     kill the master's whole server, kill its Redis, or switch over
+      stock, stock-defaults           three stock Redis and Sentinel, tuned or with defaults, and ioredis in Sentinel mode
+      quiet-failovers                 spurious failovers under CPU load and short pauses
+      past                            with any of the first three: run netq-history on each server`,
   async run(asked, findings) {
     const named = asked.parts.filter((part) => part !== PAST)
     const chosen = named.length > 0 ? named : ['server', 'process', 'switchover', 'stock']
     for (const part of chosen) {
-      if (!parts[part]) throw new Error(`there is no part ${part}: ${Object.keys(parts).join(', ')}`)
+      if (!parts[part]) throw new Error(`unknown part ${part}: ${Object.keys(parts).join(', ')}`)
       await parts[part](asked, findings)
     }
   },
@@ -97,10 +93,7 @@ export const failover: Bench = {
 export const switchover = measuring('switchover', '  switchover [trials]   failover switchover')
 export const processLost = measuring('process', '  process [trials]      failover process')
 
-/**
- * Runs trials one after the other on one cluster under load, and at the end has every server checked for all
- * of it.
- */
+/** Runs the trials on one cluster under load, then verifies every server. */
 async function underLoad(mode: Mode, { parts, trials = 50 }: Asked, findings: Findings): Promise<void> {
   await withFormed(async (cluster) => {
     if (parts.includes(PAST)) await keepPast(cluster, findings)
@@ -120,12 +113,12 @@ async function underLoad(mode: Mode, { parts, trials = 50 }: Asked, findings: Fi
       const replayed = agents.reduce((sum, { agent }) => sum + agent.replayed, 0)
       for (const one of cluster.servers) {
         const { acknowledged, lost, duplicated, faults } = await history.check(one)
-        const held = `${one.name} has of ${acknowledged} acknowledged changes: ${lost} lost, ${duplicated} doubled`
+        const held = `${one.name}: ${acknowledged} acknowledged, ${lost} lost, ${duplicated} duplicated`
         if (lost + duplicated + faults.length > 0)
           findings.wrong(`${mode.name}: ${held} ${faults.join('; ')}`)
         else findings.fact(`${mode.name}: ${held}`)
       }
-      findings.fact(`${mode.name}: ${replayed} batches sent again`)
+      findings.fact(`${mode.name}: ${replayed} batches resent`)
       findings.aim(`${mode.name}, p99`, findings.at(mode.name, 0.99), mode.aim, 'ms')
     } finally {
       await Promise.all(agents.map(({ agent }) => agent.stop()))
@@ -133,12 +126,12 @@ async function underLoad(mode: Mode, { parts, trials = 50 }: Asked, findings: Fi
   })
 }
 
-/** The longest time without an acknowledgement that came of it. */
+/** Returns the write gap caused by `lose`. */
 async function gapAfter(history: WriteRecorder, lose: () => Promise<void>): Promise<number> {
   const begun = Date.now()
   await lose()
   const dead = Date.now()
-  await until('writes are taken', () => history.acknowledgedSince(dead + 50))
+  await until('writes are accepted', () => history.acknowledgedSince(dead + 50))
   return history.longestGap(begun - 200, Date.now())
 }
 

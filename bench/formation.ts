@@ -12,8 +12,7 @@ const ORDERS = [
 ]
 
 export const formation: Bench = {
-  usage:
-    '  formation [trials]    three fresh servers until all agree, in all six orders of running the command',
+  usage: '  formation [trials]    time to form a cluster, for all six orders of running the command',
   async run({ trials = 20 }, findings) {
     for (let n = 0; n < trials; n++) {
       await withCluster(async (cluster) => {
@@ -21,14 +20,14 @@ export const formation: Bench = {
         const answers = () =>
           Promise.all(cluster.servers.map(({ name }) => cluster.netq(name, 'config', 'ts', 'show', 'server')))
         await until(
-          'all answer',
+          'all servers respond',
           async () => (await answers()).every(({ status, out }) => status === 0 && / ok /.test(out)),
           20_000,
         )
         const begun = Date.now()
         const names = ORDERS[n % ORDERS.length]!.map((i) => cluster.servers[i]!.name)
         const add = (name: string) => cluster.netq(name, 'config', 'ts', 'add', 'server', ...ADDRESSES)
-        // Every second round of the six orders starts the three commands at once.
+        // Every second pass through the six orders runs the three commands concurrently.
         if (Math.floor(n / ORDERS.length) % 2 === 1) await Promise.all(names.map(add))
         else for (const name of names) await add(name)
         await settled(cluster, 30_000)

@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os'
 
-/** What was asked for on the command line; a bench has its own default for what is not there. */
+/** Command-line options. Each benchmark has its own defaults. */
 export interface Asked {
-  /** Words after the name of the bench: which parts of it. */
+  /** The parts of the benchmark to run. */
   readonly parts: readonly string[]
   readonly trials?: number
   readonly minutes?: number
@@ -12,7 +12,6 @@ export interface Asked {
 }
 
 export interface Bench {
-  /** Lines of the usage: what it takes, and what it measures. */
   readonly usage: string
   run(asked: Asked, findings: Findings): Promise<void>
 }
@@ -23,8 +22,8 @@ interface Series {
 }
 
 /**
- * What one bench found: series of numbers, a line printed for each as it comes, sentences beside them, and
- * what was wrong. The summary is what docs/benchmarks.md takes.
+ * Collects and prints a benchmark's samples, notes and correctness failures. The summary is the format of
+ * docs/benchmarks.md.
  */
 export class Findings {
   private readonly series = new Map<string, Series>()
@@ -33,7 +32,7 @@ export class Findings {
   private readonly loadBefore = loadavg()[0]!
   private wrongs = 0
 
-  /** One number of a series, e.g. `add('write gap, server lost', 'ms', 1873)`. */
+  /** Adds a sample, for example `add('write gap, server lost', 'ms', 1873)`. */
   add(name: string, unit: string, value: number, remark = ''): void {
     const series = this.series.get(name) ?? { unit, values: [] }
     this.series.set(name, series)
@@ -41,23 +40,20 @@ export class Findings {
     say(`${name} ${series.values.length}: ${shown(value)} ${unit}${remark ? ` ${remark}` : ''}`)
   }
 
-  /**
-   * A pair that was measured one beside the other: both, and their ratio, which is what counts on a busy
-   * machine.
-   */
+  /** Adds two samples measured side by side and their ratio, which is more stable on a loaded machine. */
   pair(name: string, value: number, beside: string, other: number, unit: string): void {
     this.add(name, unit, value)
     this.add(beside, unit, other)
     this.add(`${name} / ${beside}`, 'x', value / other)
   }
 
-  /** A sentence for the summary. */
+  /** Adds a line to the summary. */
   fact(text: string): void {
     this.facts.push(text)
     say(text)
   }
 
-  /** Whether a number is as good as it is to be. To fall short is told, and is no failure of the bench. */
+  /** Reports a value against its target. A missed target does not fail the benchmark. */
   aim(
     what: string,
     value: number | undefined,
@@ -68,32 +64,27 @@ export class Findings {
     if (value === undefined) return
     const reached = better === 'less' ? value <= bound : value >= bound
     const sign = better === 'less' ? '<=' : '>='
-    this.fact(
-      `aim: ${what} ${sign} ${bound} ${unit}: ${shown(value)}, ${reached ? 'reached' : 'NOT reached'}`,
-    )
+    this.fact(`target: ${what} ${sign} ${bound} ${unit}: ${shown(value)}, ${reached ? 'met' : 'NOT met'}`)
   }
 
-  /** Something that must never be: the bench fails, whatever its figures. */
+  /** Records a correctness failure, which fails the benchmark. */
   wrong(sentence: string): void {
     this.wrongs++
-    this.facts.push(`WRONG ${sentence}`)
-    say(`WRONG ${sentence}`)
+    this.facts.push(`FAILURE ${sentence}`)
+    say(`FAILURE ${sentence}`)
   }
 
   get failed(): boolean {
     return this.wrongs > 0
   }
 
-  /**
-   * The value below which this share of a series is, by the nearest rank; undefined of a series that is not
-   * there.
-   */
+  /** Returns the nearest-rank quantile of a series, or undefined if it has no samples. */
   at(name: string, share: number): number | undefined {
     const values = [...(this.series.get(name)?.values ?? [])].sort((a, b) => a - b)
     return values[Math.max(0, Math.ceil(share * values.length) - 1)]
   }
 
-  /** Markdown. @param command as it was typed */
+  /** Returns the results as Markdown. */
   summary(command: string): string {
     const rows = [...this.series].map(([name, { unit, values }]) => {
       const at = [0, 0.5, 0.9, 0.99, 1].map((share) => shown(this.at(name, share)!))
@@ -102,24 +93,28 @@ export class Findings {
     const table =
       rows.length === 0
         ? []
-        : ['| what | n | min | median | p90 | p99 | max |', '|---|---|---|---|---|---|---|', ...rows, '']
+        : [
+            '| measurement | n | min | median | p90 | p99 | max |',
+            '|---|---|---|---|---|---|---|',
+            ...rows,
+            '',
+          ]
     return `${[
       '',
       `\`${command}\`, ${this.begun.toISOString().slice(0, 16).replace('T', ' ')} UTC, on ${machine()}; load ${this.loadBefore.toFixed(1)} before, ${loadavg()[0]!.toFixed(1)} after:`,
       '',
       ...table,
       ...this.facts.map((fact) => `- ${fact}`),
-      `- wrong: ${this.wrongs}`,
+      `- failures: ${this.wrongs}`,
     ].join('\n')}\n`
   }
 }
 
-/** A line of what is going on. */
 export function say(line: string): void {
   process.stdout.write(`  ${line}\n`)
 }
 
-/** Three figures that count, and whole numbers whole. */
+/** Formats with three significant digits; integers stay exact. */
 function shown(value: number): string {
   if (Number.isInteger(value) || Math.abs(value) >= 1000) return String(Math.round(value))
   return String(Number(value.toPrecision(3)))

@@ -9,7 +9,6 @@ import { usageOf } from './usage.ts'
 
 const ROUTES = 1_000_000
 const AT_ONCE = 50_000
-/** How long a neighbour may take to be told of before the bench gives up, in milliseconds. */
 const LIMIT_MS = 300_000
 
 export const fullTable: Bench = {
@@ -17,7 +16,7 @@ export const fullTable: Bench = {
   async run(_asked, findings) {
     await withFormedInNamespaces(async (cluster, _network, inside) => {
       const ip = await withPort(inside, '10.200.0.1/16')
-      // `ip` keeps 4 kB of memory for each line until it ends.
+      // `ip` holds 4 kB per line until it exits.
       for (let from = 0; from < ROUTES; from += AT_ONCE)
         await ip(
           Array.from(
@@ -27,7 +26,7 @@ export const fullTable: Bench = {
         )
       const server = cluster.servers[1]!
       const { redis, keys } = await adminOf(server)
-      /** Once the rows are told that there is room for, the agent says how many more there are. */
+      /** After sending all rows within its quota, the agent reports how many it left out. */
       const isComplete = async () => {
         const request: ShowRequest = { question: 'agents', hostname: HOST, args: { json: true } }
         const { notes = [] } = await callDaemon<{ notes?: { code: string }[] }>(
@@ -44,18 +43,18 @@ export const fullTable: Bench = {
           await ip([`neigh add ${address} lladdr 02:00:00:00:00:02 dev swp1`])
           const isTold = async () =>
             (await redis.hvals(keys.state('neighbor', HOST))).some((row) => row.includes(`"${address}"`))
-          await until('a new neighbour is told of', isTold, LIMIT_MS)
-          findings.add('a new neighbour is told of meanwhile', 'ms', performance.now() - added)
+          await until('a new neighbor is reported', isTold, LIMIT_MS)
+          findings.add('new neighbor reported during the sync', 'ms', performance.now() - added)
           await delay(1000)
         }
         const { cpuSeconds, mostResidentBytes } = usageOf(pid)
-        findings.add('processor', 's', cpuSeconds)
+        findings.add('CPU', 's', cpuSeconds)
         findings.aim('first report complete', (performance.now() - begun) / 1000, 60, 's')
-        findings.aim('resident, most', mostResidentBytes / 1e6, 250, 'MB')
+        findings.aim('peak RSS', mostResidentBytes / 1e6, 250, 'MB')
       }).finally(() => redis.disconnect())
     })
   },
 }
 
-/** 11.0.0.0/24 and so on. */
+/** Returns the i-th /24, starting at 11.0.0.0/24. */
 const networkOf = (i: number) => `${11 + (i >> 16)}.${(i >> 8) & 255}.${i & 255}.0/24`

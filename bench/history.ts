@@ -10,25 +10,22 @@ import { rateOf } from './ingest.ts'
 import { DAYS, plainBytes, writeMonth } from './month.ts'
 import { pidOf, usageOf } from './usage.ts'
 
-/** Of each host in those days: 333 a day. */
+/** Changes per host and month: 333 a day. */
 const CHANGES = 10_000
-/** By then it has packed a flood, and Node has given back what it does not need; milliseconds. */
+/** Time for netq-history to compact the backlog and for Node to release memory. */
 const REST_MS = 90_000
-const [AT_REST, AT_MOST] = [
-  'netq-history at rest after such work, resident',
-  'resident at most, netq-history',
-]
+const [AT_REST, AT_MOST] = ['netq-history idle RSS after the load', 'netq-history peak RSS']
 
 export const history: Bench = {
   usage:
-    '  history [follow|ask] [trials] [--agents N]   the past: what it costs to keep, how large it is, and how long a question takes',
+    '  history [follow|ask] [trials] [--agents N]   history: ingest cost (follow), size and query latency (ask)',
   async run({ parts, trials, agents = 1000 }, findings) {
     if (parts.length === 0 || parts.includes('ask')) await asked(agents, trials ?? 10, findings)
     if (parts.length === 0 || parts.includes('follow')) await followed(trials ?? 3, findings)
   },
 }
 
-/** Agents at full speed, with netq-history on each server and without it in turns. */
+/** Measures ingest at full speed, alternating with and without netq-history. */
 async function followed(trials: number, findings: Findings): Promise<void> {
   await withFormed(async (cluster) => {
     const master = await cluster.master()
@@ -37,7 +34,7 @@ async function followed(trials: number, findings: Findings): Promise<void> {
       for (const isKept of [true, false]) {
         if (isKept) {
           await keepPast(cluster, findings)
-          // Else it would work off the trial before, which it has missed, during this one.
+          // Otherwise it would process the previous trial's backlog during this one.
           if (n > 0) await caughtUp(cluster)
         } else for (const { services } of cluster.servers) await services.stop('netq-history')
         const spec = {
@@ -56,22 +53,16 @@ async function followed(trials: number, findings: Findings): Promise<void> {
         if (!isKept) continue
         await caughtUp(cluster)
         findings.add(
-          'changes/s that all three histories took in',
+          'changes/s consumed by all three histories',
           '1/s',
           (changes / (performance.now() - begun)) * 1000,
         )
         const { cpuSeconds, mostResidentBytes } = usageOf(pidOf(master, 'netq-history'))
-        findings.add('processor a change, netq-history', 'us', ((cpuSeconds - used) / changes) * 1e6)
+        findings.add('netq-history CPU per change', 'us', ((cpuSeconds - used) / changes) * 1e6)
         findings.add(AT_MOST, 'MB', mostResidentBytes / 1e6)
       }
       const [kept = 0, not = 0] = rates
-      findings.pair(
-        'changes/s that agents get acknowledged, with the past kept',
-        kept,
-        'without it',
-        not,
-        '1/s',
-      )
+      findings.pair('acknowledged changes/s with netq-history', kept, 'without it', not, '1/s')
     }
     await keepPast(cluster, findings)
     await caughtUp(cluster)
@@ -81,14 +72,14 @@ async function followed(trials: number, findings: Findings): Promise<void> {
       findings.add(AT_MOST, 'MB', mostResidentBytes / 1e6)
       findings.add(AT_REST, 'MB', residentBytes / 1e6)
       const past = new HistoryDb(server.paths.history, true)
-      for (const { why } of past.readGaps()) findings.wrong(`the past of ${server.name} has a gap: ${why}`)
+      for (const { why } of past.readGaps()) findings.wrong(`the history of ${server.name} has a gap: ${why}`)
       past.close()
     }
     findings.aim(`${AT_REST}, max`, findings.at(AT_REST, 1), 150, 'MB')
     findings.aim(`${AT_MOST}, max`, findings.at(AT_MOST, 1), 300, 'MB')
     findings.aim(
-      'changes/s that all three histories took in, median',
-      findings.at('changes/s that all three histories took in', 0.5),
+      'changes/s consumed by all three histories, median',
+      findings.at('changes/s consumed by all three histories', 0.5),
       20_000,
       '1/s',
       'more',
@@ -96,21 +87,21 @@ async function followed(trials: number, findings: Findings): Promise<void> {
   })
 }
 
-/** Resolves once every server's past has what the log had when this was called. */
+/** Waits until every server's history has reached the current end of the log. */
 async function caughtUp(cluster: LabCluster): Promise<void> {
   const { redis, keys } = await adminOf(await cluster.master())
   const [[last] = []] = await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)
   redis.disconnect()
   const pasts = cluster.servers.map(({ paths }) => new HistoryDb(paths.history, true))
   await until(
-    'all of the log is in the past',
+    'history has consumed the log',
     () => pasts.every((past) => !isEntryBefore(past.readCheckpoint()!.cursor, last!)),
     300_000,
   )
   for (const past of pasts) past.close()
 }
 
-/** A month of made-up changes, and whole commands that ask for what was two weeks ago. */
+/** Times CLI queries two weeks back in a month of synthetic history. */
 async function asked(hosts: number, trials: number, findings: Findings): Promise<void> {
   await withCluster(async (cluster) => {
     await cluster.start()
@@ -120,20 +111,20 @@ async function asked(hosts: number, trials: number, findings: Findings): Promise
     const ofHost = writeMonth(paths.history, hosts, CHANGES, Date.now())
     const changes = hosts * CHANGES
     findings.fact(
-      `${hosts} hosts, ${changes} changes in ${DAYS} days, made in ${((performance.now() - begun) / 1000).toFixed(0)} s`,
+      `${hosts} hosts, ${changes} changes in ${DAYS} days, generated in ${((performance.now() - begun) / 1000).toFixed(0)} s`,
     )
-    findings.add('the past on the disk, a change', 'bytes', ofHost / CHANGES)
-    findings.add('a plain table of the same changes, a change', 'bytes', plainBytes(100_000))
+    findings.add('history size per change', 'bytes', ofHost / CHANGES)
+    findings.add('plain table size per change', 'bytes', plainBytes(100_000))
     for (const size of [50, 250, 1000]) {
       const ofYear = (ofHost * size * 365) / DAYS
-      findings.add(`${size} such hosts: years in a GB`, 'years', 1e9 / ofYear)
+      findings.add(`${size} hosts: years per GB`, 'years', 1e9 / ofYear)
     }
     const one = `leaf${Math.ceil(hosts / 2)}`
     for (const { what, words, aim, says = one } of questions(one)) {
       for (let n = 0; n < trials; n++) {
         const since = performance.now()
         const { out, err } = await cluster.spawnNetq(name, ...words).done
-        if (!out.includes(says)) throw new Error(`${what}: ${err || out || 'there is no answer'}`)
+        if (!out.includes(says)) throw new Error(`${what}: ${err || out || 'no output'}`)
         findings.add(what, 'ms', performance.now() - since)
       }
       findings.aim(`${what}, median`, findings.at(what, 0.5), aim, 'ms')
@@ -141,16 +132,16 @@ async function asked(hosts: number, trials: number, findings: Findings): Promise
   })
 }
 
-/** How often each interface has changed in each hour, over all changes that there are. */
+/** Changes per interface and hour, over the whole history. */
 const FLAPS = `select hostname, interface, substr(lastChanged, 1, 13) as hour, count(*) as flaps
   from link_changes group by 1, 2, 3 order by flaps desc limit 20`
 
 interface Typed {
   readonly what: string
   readonly words: readonly string[]
-  /** Milliseconds. */
+  /** The target, in milliseconds. */
   readonly aim: number
-  /** What is in its answer, if not the name of the host: of large ones it has a part. */
+  /** Text expected in the output; default the hostname. */
   readonly says?: string
 }
 

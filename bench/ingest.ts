@@ -10,16 +10,16 @@ import { ADDRESSES, adminOf, withFormed } from './clusters.ts'
 import { type Bench, say } from './frame.ts'
 import { pidOf, shares, sinceNow } from './usage.ts'
 
-/** Seconds that a trial is measured, after as many that are not. */
+/** Measured duration of a trial, after a warm-up of the same length. */
 const SECONDS = 5
-/** Changes a batch: each by itself, a burst, and a table that changes as a whole. */
+/** Changes per batch. */
 const SIZES: Readonly<Record<string, number>> = { single: 1, burst: 50, table: 500 }
-/** How deep redis-benchmark pipelines: as many batches as an agent sends at once. */
+/** Pipeline depth of redis-benchmark, equal to the agent's. */
 const DEPTH = 64
 
 export const ingest: Bench = {
   usage:
-    '  ingest [single|burst|table] [trials] [--agents N]   changes a second that agents get acknowledged, in turns with raw XADD',
+    '  ingest [single|burst|table] [trials] [--agents N]   acknowledged changes per second, alternating with raw XADD',
   async run({ parts, trials = 5, agents: count = 4 }, findings) {
     await withFormed(async (cluster) => {
       const master = await cluster.master()
@@ -33,7 +33,7 @@ export const ingest: Bench = {
       try {
         await redis.call('ACL', 'SETUSER', 'bench', 'on', 'nopass', '~bench:*', '-@all', '+xadd')
         for (const size of sizesOf(parts)) {
-          const name = `changes/s, ${size} a batch`
+          const name = `changes/s, ${size} per batch`
           let [bytes, replayed] = [0, 0]
           for (let n = 0; n < trials; n++) {
             const folder = `${cluster.folder}/${size}-${n}`
@@ -54,18 +54,18 @@ export const ingest: Bench = {
               return rate
             })
             bytes = measured.bytesAChange
-            // In the background: to free a million entries at once holds Redis up for so long that a Sentinel
-            // acts.
+            // UNLINK, because freeing a million entries synchronously blocks Redis long enough to cause a
+            // failover.
             await redis.unlink(keys.log)
             const raw = await rawRate(master.address, count, 'x'.repeat(Math.round(bytes)), measured.rate)
             await redis.unlink('bench:raw')
-            findings.pair(name, Math.round(measured.rate), `raw XADD/s beside ${size} a batch`, raw, '1/s')
+            findings.pair(name, Math.round(measured.rate), `raw XADD/s beside ${size} per batch`, raw, '1/s')
           }
           findings.fact(
-            `${size} a batch: ${bytes.toFixed(0)} bytes a change, one XADD each in the raw run; ${replayed} batches sent again`,
+            `${size} per batch: ${bytes.toFixed(0)} bytes per change, one XADD each in the raw run; ${replayed} batches resent`,
           )
-          const ratio = findings.at(`${name} / raw XADD/s beside ${size} a batch`, 0.5)
-          findings.aim(`ingest / raw, ${size} a batch, median`, ratio, size === 1 ? 0.12 : 0.5, 'x', 'more')
+          const ratio = findings.at(`${name} / raw XADD/s beside ${size} per batch`, 0.5)
+          findings.aim(`ingest / raw, ${size} per batch, median`, ratio, size === 1 ? 0.12 : 0.5, 'x', 'more')
         }
       } finally {
         redis.disconnect()
@@ -76,11 +76,11 @@ export const ingest: Bench = {
 
 function sizesOf(parts: readonly string[]): number[] {
   const unknown = parts.find((part) => SIZES[part] === undefined)
-  if (unknown !== undefined) throw new Error(`there is no part ${unknown}: ${Object.keys(SIZES).join(', ')}`)
+  if (unknown !== undefined) throw new Error(`unknown part ${unknown}: ${Object.keys(SIZES).join(', ')}`)
   return parts.length === 0 ? Object.values(SIZES) : parts.map((part) => SIZES[part]!)
 }
 
-/** Changes acknowledged a second, and how many bytes each was in its batch. */
+/** Measures acknowledged changes per second and bytes per change. */
 export async function rateOf(agents: readonly AgentProcess[], servers: ReadonlyMap<string, number>) {
   await delay(SECONDS * 1000)
   const before = agents.map(({ told }) => told!)
@@ -97,13 +97,12 @@ export async function rateOf(agents: readonly AgentProcess[], servers: ReadonlyM
     changes += told!.acknowledged - from.acknowledged
     bytes += told!.acknowledgedBytes - from.acknowledgedBytes
   }
-  say(`processors: ${shares(usage)}`)
+  say(`CPU: ${shares(usage)}`)
   return { rate, usage, bytesAChange: bytes / changes }
 }
 
 /**
- * XADDs a second that redis-benchmark gets, with the same number of connections, for about as long as a
- * trial.
+ * Measures XADDs per second with redis-benchmark, with as many connections and about the duration of a trial.
  */
 async function rawRate(host: string, clients: number, value: string, guess: number): Promise<number> {
   const requests = Math.max(100_000, Math.round(guess * SECONDS))
@@ -115,7 +114,7 @@ async function rawRate(host: string, clients: number, value: string, guess: numb
   return Number(/","([\d.]+)"/.exec(stdout.split('\n').find((line) => line.startsWith('"XADD')) ?? '')?.[1])
 }
 
-/** How many changes the log has of these hosts; it also holds what the servers saw themselves. */
+/** Counts the logged changes of these hosts; the log also has the servers' own entries. */
 async function linesInLog(redis: Redis, log: string, hosts: ReadonlySet<string>): Promise<number> {
   let lines = 0
   for await (const { host, text } of iterateLog(redis, log))

@@ -7,10 +7,6 @@ import { withFormedInNamespaces } from './clusters.ts'
 import type { Bench } from './frame.ts'
 import { HOST, withNodeAgent } from './node-agent.ts'
 
-/**
- * The interface that goes down and up, and how long it is left alone between, in milliseconds, and a random
- * part more.
- */
 const INTERFACE = 'swp1'
 const REST_MS = 700
 
@@ -18,7 +14,7 @@ const exec = promisify(execFile)
 
 export const latency: Bench = {
   usage:
-    '  latency [trials]      `ip link set swp1 down` on a node until a netqd shows it, the three servers in turns',
+    '  latency [trials]      `ip link set swp1 down` on a node until netqd shows it, on each server in turn',
   async run({ trials = 60 }, findings) {
     await withFormedInNamespaces(async (cluster, _network, inside) => {
       const ip = (...words: string[]) => exec(inside[0]!, [...inside.slice(1), 'ip', ...words])
@@ -37,7 +33,7 @@ export const latency: Bench = {
             await delay(2)
           }
           const shown = performance.now()
-          // ip itself takes some milliseconds, within which the interface changes.
+          // The sample includes the few milliseconds that `ip` itself takes.
           findings.add(
             'link changed until shown',
             'ms',
@@ -51,7 +47,7 @@ export const latency: Bench = {
   },
 }
 
-/** What `netq leaf01 show interfaces swp1 json` asks; undefined while the interface is not there. */
+/** Sends the query of `netq leaf01 show interfaces swp1 json`; undefined while the interface is unknown. */
 async function stateOn(socket: string): Promise<string | undefined> {
   const request: ShowRequest = {
     question: 'interfaces',

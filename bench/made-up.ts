@@ -2,25 +2,18 @@ import type { RowSource } from '../src/agent/agent.ts'
 import type { Row, Table } from '../src/tables/core/table.ts'
 import { findTable } from '../src/tables/index.ts'
 
-/** How one made-up node looks to its agent, and how it changes. */
+/** The tables of a synthetic node and how they change. */
 export type MadeUp =
-  /**
-   * Routes that all change with every reading, and the next reading comes as soon as not too much is on its
-   * way.
-   */
+  /** Every route changes in every poll, as fast as the store acknowledges. */
   | { readonly kind: 'flood'; readonly changesABatch: number }
-  /** 200 objects of several tables, and one interface that changes every second. */
+  /** 200 objects in several tables; one interface changes per second. */
   | { readonly kind: 'node' }
 
-/**
- * Changes that may be on their way to the store before the flood waits, and the least and the most batches of
- * them.
- */
+/** The flood pauses at this many unacknowledged changes, clamped to a range of batches. */
 const ON_THE_WAY = 10_000
 const BATCHES = { least: 16, most: 256 } as const
-/** How often the flood looks, in milliseconds. */
 const LOOK_MS = 2
-/** The objects of a node, by table. */
+/** Objects per table. */
 export const OBJECTS = { link: 20, route: 100, neighbor: 40, mac: 40 } as const
 export type Objects = keyof typeof OBJECTS
 
@@ -77,7 +70,7 @@ class Node implements RowSource {
 
   start(): void {
     this.readAll()
-    // Agents of a fabric do not change in the same millisecond.
+    // Real agents do not all change in the same millisecond.
     this.timer = setTimeout(() => {
       this.tick()
       this.timer = setInterval(() => this.tick(), 1000)
@@ -106,7 +99,7 @@ class Node implements RowSource {
   }
 }
 
-/** An object of a made-up node, as it is after so many changes; of a link that is its MTU. */
+/** Returns an object's row after `round` changes. For a link, `round` is the MTU. */
 export function objectRow(name: Objects, i: number, round: number): Row {
   const values = ROWS[name](i, round)
   return Object.fromEntries(findTable(name)!.fields.map((field) => [field, values[field] ?? null]))

@@ -11,12 +11,11 @@ import { OBJECTS, type Objects, objectRow } from './made-up.ts'
 
 const DAY_MS = 86_400_000
 export const DAYS = 30
-/** Changes of an entry of the log: most come by themselves, some with others. */
 const TOGETHER = 5
-/** What of a fabric changes: mostly routes. */
+/** The tables that change, weighted toward routes. */
 const NEWS: readonly Objects[] = ['route', 'route', 'route', 'neighbor', 'mac', 'link']
 
-/** So many hosts have a past of their own; those of the others are like theirs. */
+/** Hosts with distinct history; the others are copies. */
 const MADE = 100
 
 const agent = (begin: number): StoredAgent => ({
@@ -33,9 +32,9 @@ const agent = (begin: number): StoredAgent => ({
 })
 
 /**
- * A month of the past, host by host, a day at a time, as netq-history packs it. @returns how many
- * bytes a host takes
- * @param changes of each host
+ * Writes a month of history, compacted daily as netq-history does.
+ * @param changes per host
+ * @returns bytes per host
  */
 export function writeMonth(path: string, hosts: number, changes: number, now: number): number {
   mkdirSync(dirname(path), { recursive: true })
@@ -48,7 +47,7 @@ export function writeMonth(path: string, hosts: number, changes: number, now: nu
     file.addAgent(host, begin, JSON.stringify(agent(begin)))
     if (n <= MADE) {
       writeHost(file, host, changes, begin)
-      // Copies leave less room between them than what grows day by day.
+      // Measure before copying: copies pack more tightly than data that grows day by day.
       bytes = file.bytes() / n
     } else
       file.run(
@@ -93,7 +92,7 @@ function writeHost(file: HistoryDb, host: string, changes: number, begin: number
   }
 }
 
-/** Writes such changes into a plain table, by which one can look up a row of then. @returns bytes a change */
+/** Baseline: writes the same kind of changes into an indexed plain table. @returns bytes per change */
 export function plainBytes(changes: number): number {
   const plain = new DatabaseSync(':memory:')
   plain.exec(
@@ -112,7 +111,7 @@ export function plainBytes(changes: number): number {
   return bytes / changes
 }
 
-/** Some objects change often, most hardly ever. */
+/** Returns a random change. A few objects change often and most rarely. */
 export function somethingNew(): string {
   const name = NEWS[Math.floor(Math.random() * NEWS.length)]!
   return put(name, Math.floor(OBJECTS[name] * Math.random() ** 3), Math.floor(Math.random() * 8))

@@ -5,10 +5,9 @@ import { promisify } from 'node:util'
 import { until } from '../lab/util/until.ts'
 import { resolvePaths } from '../src/platform/paths.ts'
 
-/** What the node on the agents' host calls itself. */
 export const HOST = 'leaf01'
 
-/** A real netq-agent on the agents' host, until `run` ends. @param run is given its pid */
+/** Runs a real netq-agent on the agents' host for the duration of `run`, which receives its PID. */
 export async function withNodeAgent(
   inside: readonly string[],
   folder: string,
@@ -40,7 +39,7 @@ export async function withNodeAgent(
   }
 }
 
-/** Gives the agents' host a port, swp1, with this address. @returns what runs lines of `ip -batch` there */
+/** Adds port swp1 with this address to the agents' host. @returns a function that runs `ip -batch` there */
 export async function withPort(inside: readonly string[], address: string) {
   const ip = ipIn(inside)
   await ip([

@@ -13,13 +13,13 @@ import { pidOf } from './usage.ts'
 
 const PAUSES_SECONDS = 60
 const PAUSE_MS = 2000
-/** Between two pauses, in milliseconds: what was paused catches up. */
+/** Time for a paused process to catch up. */
 const REST_MS = 1000
 const PAUSED: readonly ServiceName[] = ['sentinel', 'cts-auth', 'redis']
 
 /**
- * Whether what is no loss causes a change of master: both processors busy for minutes, then pauses of one
- * process after the other, the master's own Redis too.
+ * Counts spurious failovers: first with all cores busy, then while pausing one process after another,
+ * including the master's Redis.
  */
 export async function quietFailovers({ minutes = 10 }: Asked, findings: Findings): Promise<void> {
   await withFormed(async (cluster) => {
@@ -41,10 +41,8 @@ export async function quietFailovers({ minutes = 10 }: Asked, findings: Findings
       const begun = Date.now()
       await withBusyProcessors(() => delay(minutes * 60_000))
       await settled(cluster)
-      judge(`${minutes} minutes with all processors busy`, (await count()) - before, findings)
-      findings.fact(
-        `longest time without an acknowledged write meanwhile: ${history.longestGap(begun, Date.now())} ms`,
-      )
+      judge(`${minutes} minutes with all cores busy`, (await count()) - before, findings)
+      findings.fact(`longest write gap: ${history.longestGap(begun, Date.now())} ms`)
 
       const calm = await count()
       const pauses = await pauseInTurn(cluster)
@@ -57,11 +55,11 @@ export async function quietFailovers({ minutes = 10 }: Asked, findings: Findings
 }
 
 function judge(what: string, changes: number, findings: Findings): void {
-  if (changes > 0) findings.wrong(`${what}: ${changes} changes of master`)
-  else findings.fact(`${what}: 0 changes of master`)
+  if (changes > 0) findings.wrong(`${what}: ${changes} failovers`)
+  else findings.fact(`${what}: 0 failovers`)
 }
 
-/** A loop of nothing on every processor, at the priority of everything else. */
+/** Runs a busy loop on every core at normal priority. */
 async function withBusyProcessors(run: () => Promise<void>): Promise<void> {
   const loops: ChildProcess[] = Array.from({ length: availableParallelism() }, () =>
     spawn(process.execPath, ['-e', 'for (;;);'], { stdio: 'ignore' }),
@@ -73,7 +71,7 @@ async function withBusyProcessors(run: () => Promise<void>): Promise<void> {
   }
 }
 
-/** @returns how many pauses there were */
+/** @returns the number of pauses */
 async function pauseInTurn(cluster: LabCluster): Promise<number> {
   const end = Date.now() + PAUSES_SECONDS * 1000
   let n = 0

@@ -10,20 +10,19 @@ import { ADDRESSES, adminOf, withFormed } from './clusters.ts'
 import { type Bench, type Findings, say } from './frame.ts'
 import { pidOf, shares, sinceNow, usageOf } from './usage.ts'
 
-/** As configured by default; an agent is rotten after three of them. */
+/** The default; an agent is Rotten after three missed heartbeats. */
 const HEARTBEAT_MS = 30_000
 const OBJECTS = 200
 const PROCESSES = 4
-/** The most that a screen may have, in bytes: 100,000 routes have some 50 MB. */
+/** 100,000 routes are about 50 MB. */
 const ANSWER_BYTES = 2 ** 28
-/** How often each screen is asked for. */
 const ASKED = 10
 
 const SCREENS = ['agents', 'interfaces', 'ip-routes', 'ip-neighbors', 'macs'] as const
 
 export const scale: Bench = {
   usage:
-    '  scale [--agents N] [--minutes N]   1,000 agents with 200 objects each, a change a second each, for 5 minutes',
+    '  scale [--agents N] [--minutes N]   1,000 agents with 200 objects each, each changing once per second, for 5 minutes',
   async run({ agents: count = 1000, minutes = 5 }, findings) {
     await withFormed(async (cluster) => {
       const master = await cluster.master()
@@ -52,8 +51,8 @@ export const scale: Bench = {
         const changes = await redis.xlen(keys.log)
         const perAgent = await bytesOf(redis, keys.agent('*'))
         findings.fact(
-          `in Redis: ${(state / count / OBJECTS).toFixed(0)} bytes an object, ${(perAgent / count).toFixed(0)} an agent beside them, ` +
-            `${(log / 2 ** 20).toFixed(0)} MB of log (${changes} batches, with the first full readings; kept for a day); ${((await memoryOf(redis)) - empty) >> 20} MB more than empty`,
+          `in Redis: ${(state / count / OBJECTS).toFixed(0)} bytes per object, ${(perAgent / count).toFixed(0)} more per agent, ` +
+            `${(log / 2 ** 20).toFixed(0)} MB of log (${changes} batches, including the initial full syncs; retained for a day); ${((await memoryOf(redis)) - empty) >> 20} MB more than empty`,
         )
       } finally {
         redis.disconnect()
@@ -90,15 +89,13 @@ async function underLoad(
     findings.add('changes not acknowledged yet', '', behind)
   }
   const rate = ((sum(agents, 'acknowledged') - before) * 1000) / (Date.now() - begun)
-  findings.fact(
-    `${rate.toFixed(0)} changes/s acknowledged over ${minutes} minutes, of one core: ${shares(used())}`,
-  )
+  findings.fact(`${rate.toFixed(0)} changes/s acknowledged over ${minutes} minutes; CPU: ${shares(used())}`)
   findings.fact(`the agents: ${shares(ofAgents())}`)
   const resident = (pid: number) => (usageOf(pid).residentBytes / 1e6).toFixed(0)
-  findings.fact(`resident: ${[...pids].map(([name, pid]) => `${name} ${resident(pid)} MB`).join(', ')}`)
+  findings.fact(`RSS: ${[...pids].map(([name, pid]) => `${name} ${resident(pid)} MB`).join(', ')}`)
 }
 
-/** Every screen of all hosts, and filtered to one host, by a replica's netqd: the whole answer, in text. */
+/** Times each query on a replica's netqd, for all hosts and for one, including the whole response. */
 async function screens(
   cluster: LabCluster,
   replica: LabServer,
@@ -154,8 +151,8 @@ async function memoryOf(redis: Redis): Promise<number> {
 }
 
 /**
- * Bytes of the keys that match. All entries count: the first of the log, full readings, are larger than the
- * rest.
+ * Returns the memory of the matching keys. It samples all entries, because the initial full syncs are larger
+ * than the rest of the log.
  */
 async function bytesOf(redis: Redis, pattern: string): Promise<number> {
   const keys = await redis.keys(pattern)

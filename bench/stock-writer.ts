@@ -1,19 +1,18 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Redis } from 'ioredis'
 
-/** Writes a second of each writer, as of each agent beside which it is measured. */
+/** The same rate as each agent in the failover benchmark. */
 const PER_SECOND = 60
-/** How long writes that are under way are waited for at the end, in milliseconds. */
+/** Time allowed for writes in flight at the end. */
 const LAST_MS = 10_000
 
 /**
- * A writer as an application would be that trusts ioredis' Sentinel mode with its defaults: numbered writes
- * at a fixed rate, each counted as acknowledged when its promise says so. What fails is counted as failed,
- * not written again.
+ * A typical application: numbered writes at a fixed rate through ioredis in Sentinel mode with its defaults.
+ * A write counts as acknowledged when its promise resolves; failed writes are not retried.
  */
 export class StockWriter {
   readonly acknowledged = new Set<string>()
-  /** When something was acknowledged, ms since the epoch. */
+  /** Acknowledgment times, in milliseconds since the epoch. */
   readonly times: number[] = []
   private readonly name: string
   private readonly sentinels: { host: string; port: number }[]
@@ -34,7 +33,7 @@ export class StockWriter {
     return (this.times.at(-1) ?? 0) > time
   }
 
-  /** What an operator would do with an application that hangs. */
+  /** Simulates an operator restarting a hung application. */
   async connectAnew(): Promise<void> {
     this.redis.disconnect()
     this.redis = this.connect()
@@ -52,7 +51,7 @@ export class StockWriter {
 
   private connect(): Redis {
     const redis = new Redis({ sentinels: this.sentinels, name: 'mymaster' })
-    // What it cannot do is told by the writes that fail.
+    // Errors surface as failed writes.
     redis.on('error', () => {})
     return redis
   }

@@ -10,7 +10,7 @@ import { inFolder } from './clusters.ts'
 import type { Asked, Findings } from './frame.ts'
 import { StockWriter } from './stock-writer.ts'
 
-/** Sentinel's settings in milliseconds: what its documentation ships, and what is usually made of it. */
+/** Sentinel timeouts in milliseconds: the documented defaults, and common tuning. */
 const SETTINGS = {
   defaults: { downAfter: 30_000, failoverTimeout: 180_000, trials: 5 },
   tuned: { downAfter: 1000, failoverTimeout: 5000, trials: 50 },
@@ -20,13 +20,12 @@ const STOCK_ADDRESSES = ['127.0.45.5', '127.0.45.6', '127.0.45.7']
 const REDIS = 6379
 const SENTINEL = 26379
 const WRITERS = 5
-/** A writer that has no acknowledgement for this long after a loss is held for dead. */
+/** A writer without an acknowledgment for this long after a failover counts as hung. */
 const DEAD_MS = 120_000
 
 /**
- * What one gets without this project: three redis-servers and three Sentinels with their own defaults, and
- * writers through ioredis' Sentinel mode. The master's server is killed (Redis and Sentinel) and started
- * again, as often as asked.
+ * The baseline: three stock Redis servers and Sentinels, with ioredis writers. Each trial kills and restarts
+ * the master's Redis and Sentinel.
  */
 export async function stock(
   kind: keyof typeof SETTINGS,
@@ -51,7 +50,7 @@ export async function stock(
       let dead = 0
       for (let n = 0; n < trials; n++) {
         await until(
-          'writes are taken',
+          'writes are accepted',
           () => writers.every((writer) => writer.acknowledgedSince(Date.now() - 500)),
           30_000,
         )
@@ -60,7 +59,7 @@ export async function stock(
         await master.kill()
         const lost = Date.now()
         const back = () => writers.filter((writer) => writer.acknowledgedSince(lost + 50))
-        await until('writers go on', () => back().length === writers.length, DEAD_MS).catch(() => {})
+        await until('the writers resume', () => back().length === writers.length, DEAD_MS).catch(() => {})
         const alive = back()
         dead += writers.length - alive.length
         findings.add(name, 'ms', gapOf(writers, begun - 200))
@@ -78,7 +77,7 @@ export async function stock(
   })
 }
 
-/** The longest time, in ms, in which none of them got an acknowledgement, since then (ms since the epoch). */
+/** Returns the longest time since `from` in which no writer got an acknowledgment. */
 const gapOf = (writers: readonly StockWriter[], from: number) =>
   findLongestGap(
     writers.flatMap(({ times }) => times),
@@ -101,17 +100,14 @@ async function tell(
     const lost = acknowledged.filter((id) => !counts.has(id)).length
     const doubled = [...counts.values()].reduce((sum, count) => sum + count - 1, 0)
     findings.fact(
-      `${name}: of ${acknowledged.length} acknowledged writes ${lost} lost, ${doubled} doubled; ${dead} writers never came back by themselves within ${DEAD_MS / 1000} s`,
+      `${name}: of ${acknowledged.length} acknowledged writes ${lost} lost, ${doubled} duplicated; ${dead} writers did not recover within ${DEAD_MS / 1000} s`,
     )
   } finally {
     redis.disconnect()
   }
 }
 
-/**
- * One redis-server and one redis-sentinel, whose configuration says where they are and nothing that is not
- * needed.
- */
+/** One Redis and one Sentinel with a minimal configuration. */
 class StockServer {
   readonly address: string
   private readonly folder: string
@@ -136,7 +132,7 @@ class StockServer {
     )
   }
 
-  /** Both with the configuration as they have written it themselves. */
+  /** Starts both from the configuration files, which they rewrite themselves. */
   start(): void {
     this.run('redis.conf')
     this.run('sentinel.conf', '--sentinel')
@@ -152,7 +148,7 @@ class StockServer {
     return redis
   }
 
-  /** `master`, `slave online` ...: what it says of itself; '' if it says nothing. */
+  /** Returns for example `master 2` or `slave up`; '' if Redis does not respond. */
   async role(): Promise<string> {
     const redis = this.client()
     try {
@@ -171,7 +167,7 @@ class StockServer {
   }
 }
 
-/** One master with two replicas that are linked. */
+/** Waits for one master with two connected replicas. */
 async function settled(servers: readonly StockServer[]): Promise<void> {
   await until(
     'the stock servers are one master and two replicas',

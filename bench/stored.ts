@@ -6,27 +6,26 @@ import { findTable } from '../src/tables/index.ts'
 import type { Told } from './clos.ts'
 import { adminOf } from './clusters.ts'
 
-/** Longer than a bench takes: these agents say nothing again. */
+/** Longer than a benchmark, because these agents send no heartbeats. */
 const HEARTBEAT_MS = 3_600_000
-/** The network has been so for a while: of what changed lately a check looks into the past. */
+/** Age of the rows. Checks query history for recently changed rows. */
 const SINCE_MS = 2 * 3_600_000
 
 /**
- * Writes the rows of all nodes into the store of a server, as if their agents had pushed them; returns how
- * many those are.
+ * Writes the rows directly into a server's store, as if agents had pushed them. @returns the number of rows
  */
 export async function pushed(
   server: LabServer,
   nodes: Iterable<readonly [hostname: string, told: Told]>,
 ): Promise<number> {
-  await until('the store answers', async () => {
+  await until('the store responds', async () => {
     await callDaemon(server.paths.netqdSocket, '/v1/show', { question: 'agents', args: { json: true } })
     return true
   })
   const { redis, keys } = await adminOf(server)
   try {
-    // A server by itself begins as a replica of nobody.
-    await until('the store takes data', async () => /role:master/.test(await redis.info('replication')))
+    // A standalone server starts as a fenced replica.
+    await until('the store accepts writes', async () => /role:master/.test(await redis.info('replication')))
     let rows = 0
     const now = Date.now()
     const info = JSON.stringify({ version: '0.1.0', systemStart: now, agentStart: now })

@@ -13,14 +13,12 @@ import type { Bench } from './frame.ts'
 import { rateOf } from './ingest.ts'
 import { pidOf, sinceNow } from './usage.ts'
 
-/** Connections that are made one after the other to see what one costs. */
 const HANDSHAKES = 500
-/** Changes a batch: a burst, as in the bench of ingest. */
+/** Changes per batch, as in `ingest burst`. */
 const CHANGES = 50
 
 export const tls: Bench = {
-  usage:
-    "  tls [trials] [--agents N]   what TLS costs: changes a second, the master's processor, and a connection, with and without in turns",
+  usage: '  tls [trials] [--agents N]   cost of TLS: throughput, master CPU per change and per connection',
   async run({ trials = 5, agents: count = 4 }, findings) {
     await withFormed(async (cluster) => {
       const master = await cluster.master()
@@ -52,19 +50,19 @@ export const tls: Bench = {
         type Measured = (typeof measured)[0]
         const [over, clear, only] = measured as [Measured, Measured, Measured]
         findings.pair('changes/s over TLS', over.rate, 'in clear text', clear.rate, '1/s')
-        const cost = ["master's processor a change over TLS", 'that in clear text'] as const
+        const cost = ['master CPU per change over TLS', 'that in clear text'] as const
         findings.add('changes/s with clear text refused, replicas over TLS too', '1/s', only.rate)
-        findings.add("master's processor a change then", 'us', only.processor)
+        findings.add('master CPU per change with clear text refused', 'us', only.processor)
         findings.pair(cost[0], over.processor, cost[1], clear.processor, 'us')
         const secure = await connecting(createAgentDialer(known, REDIS_PORT, undefined), master)
         const plain = await connecting(dialPlaintext, master)
-        findings.pair("master's processor a connection over TLS", secure, 'one in clear text', plain, 'us')
+        findings.pair('master CPU per connection over TLS', secure, 'one in clear text', plain, 'us')
       }
     })
   },
 }
 
-/** What a connection and a first question cost the Redis, in microseconds of its processor. */
+/** Returns Redis's CPU time for one connection and its first command, in microseconds. */
 async function connecting(dial: Dialer, master: LabServer): Promise<number> {
   const used = sinceNow(new Map([['redis', pidOf(master, 'redis')]]))
   const begun = performance.now()
@@ -76,7 +74,7 @@ async function connecting(dial: Dialer, master: LabServer): Promise<number> {
   return (used().get('redis')! * (performance.now() - begun) * 1000) / HANDSHAKES
 }
 
-/** Resolves once it is so everywhere. */
+/** Sets the clear-text mode and waits until all servers have applied it. */
 async function refuse(cluster: LabCluster, choice: 'refused' | 'allowed'): Promise<void> {
   await listen(cluster.servers, toTlsPort(REDIS_PORT))
   await expectSuccess(cluster.netq('ts01', 'config', 'ts', 'set', 'clear-text', choice))

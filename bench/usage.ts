@@ -3,20 +3,17 @@ import { join } from 'node:path'
 import type { LabServer } from '../lab/cluster/server.ts'
 import type { ServiceName } from '../src/platform/daemon/supervisor.ts'
 
-/**
- * What a process has used: seconds of processor time, with what its ended children used, and resident bytes,
- * now and at most.
- */
+/** A process's CPU time, including exited children, and its current and peak RSS. */
 export interface Usage {
   readonly cpuSeconds: number
   readonly residentBytes: number
   readonly mostResidentBytes: number
 }
 
-/** Ticks a second in which the kernel tells processor times, on every Linux that Node runs on. */
+/** USER_HZ on every Linux architecture that Node supports. */
 const TICKS = 100
 
-/** Throws if there is no such process. */
+/** Throws if the process does not exist. */
 export function usageOf(pid: number): Usage {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
@@ -27,15 +24,12 @@ export function usageOf(pid: number): Usage {
   return { cpuSeconds: ticks / TICKS, residentBytes: bytes('VmRSS'), mostResidentBytes: bytes('VmHWM') }
 }
 
-/** The process of a service of a lab server. Throws if it was never started. */
+/** Throws if the service was never started. */
 export function pidOf(server: LabServer, service: ServiceName): number {
   return Number(readFileSync(join(server.paths.pids, service), 'utf8').split(' ')[0])
 }
 
-/**
- * Measures what processes use from now on: the returned function gives, by name, shares of one core since
- * then.
- */
+/** Starts measuring CPU. The returned function gives each process's fraction of a core since this call. */
 export function sinceNow(pids: ReadonlyMap<string, number>): () => Map<string, number> {
   const begun = performance.now()
   const before = new Map([...pids].map(([name, pid]) => [name, usageOf(pid).cpuSeconds]))
@@ -47,7 +41,6 @@ export function sinceNow(pids: ReadonlyMap<string, number>): () => Map<string, n
   }
 }
 
-/** `12 %, ...` of shares by name. */
 export function shares(used: ReadonlyMap<string, number>): string {
   return [...used]
     .map(([name, share]) => `${name} ${(share * 100).toFixed(share < 0.1 ? 1 : 0)} %`)

@@ -1,6 +1,6 @@
 /**
- * Bundles the programs: src/cmd/<name>.ts, those of lab and bench/bench.ts to dist/<name>.js (netq.cjs), each
- * with all that it imports; and the pages of the console, web/, to dist/web.
+ * Bundles src/cmd/<name>.ts, the lab and the benchmarks into dist/<name>.js (netq.cjs for the CLI), and the
+ * web console into dist/web.
  */
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -9,7 +9,7 @@ import { step } from './progress.mjs'
 import { Sentence } from './sentence.mjs'
 
 /**
- * Whether the bundles are those of the sources as they are now.
+ * True if the bundles match the current sources.
  * @param {string} root
  */
 export function bundlesAreCurrent(root) {
@@ -19,8 +19,8 @@ export function bundlesAreCurrent(root) {
 }
 
 /**
- * Makes the bundles. A running program keeps the one it was started with, and none is ever seen half written.
- * Throws a Sentence if the sources cannot be bundled; the bundles are then as they were.
+ * Builds the bundles and replaces them atomically, so running programs are unaffected. On a build error it
+ * throws a SetupError and leaves the bundles unchanged.
  * @param {string} root
  */
 export async function build(root) {
@@ -57,7 +57,7 @@ export async function build(root) {
             ...(asScript
               ? {
                   format: 'cjs',
-                  // They are for few of its commands, and each reads all of the bundle.
+                  // Few commands need npm packages, and every command parses the whole bundle.
                   packages: 'external',
                   outExtension: { '.js': '.cjs' },
                   define: { 'import.meta.dirname': '__dirname' },
@@ -69,7 +69,7 @@ export async function build(root) {
                   external: UNBUNDLED,
                 }),
             target: 'node24',
-            // Where node_modules is a link: the same sources give the same bytes.
+            // Keeps the output reproducible when node_modules is a symlink.
             preserveSymlinks: true,
             metafile: true,
             loader: { '.lua': 'text' },
@@ -93,11 +93,9 @@ export async function build(root) {
         color: process.stderr.isTTY === true,
       })
       process.stderr.write(`\n${said.join('')}`)
-      throw new Sentence(
-        'The sources cannot be bundled, for the reasons above. The programs in dist/ are as they were.',
-      )
+      throw new Sentence('The build failed; see the errors above. The programs in dist/ were not changed.')
     } finally {
-      // Its service would stay for as long as the demo runs.
+      // Otherwise the esbuild service would run as long as the demo.
       await esbuild.stop()
     }
   })
@@ -106,18 +104,17 @@ export async function build(root) {
 }
 
 /**
- * Packages that bundles leave to Node to load: koffi has a binary, and a browser is of use to nobody but
- * developers. With the others in its bundle a daemon starts in 0.7 to 0.8 of the time, and takes 12 to 17 MB
- * less (decision 04): their files were looked for, read and compiled one by one.
+ * Packages loaded at run time: koffi has a native binary, and only developers need the browser driver.
+ * Bundling the rest cuts a daemon's start time by 20-30% and its memory by 12-17 MB (decision 04).
  */
 const UNBUNDLED = ['koffi', 'playwright-core']
 
-/** What packages in the older form call. */
+/** CommonJS packages need `require` in an ES module bundle. */
 const REQUIRE = "import { createRequire } from 'node:module'\nconst require = createRequire(import.meta.url)"
 
 /**
- * An `import` of node:http reads all that it exports, and so loads what no program here uses: fetch and
- * WebSocket, a fifteenth of a daemon's start. `require` does not.
+ * Loads node:http with `require`. An `import` evaluates all its exports, including fetch and WebSocket, which
+ * costs a fifteenth of a daemon's start time.
  * @type {import('esbuild').Plugin}
  */
 const httpAsNeeded = {
@@ -134,7 +131,7 @@ const httpAsNeeded = {
 }
 
 /**
- * zod brings its messages in 60 languages, 400 kB in each program, and none but English is ever asked for.
+ * Drops zod's 60 other locales, which add 400 kB to each bundle.
  * @type {import('esbuild').Plugin}
  */
 const englishOnly = {
@@ -147,16 +144,16 @@ const englishOnly = {
 }
 
 /**
- * One letter beyond Latin-1, and V8 keeps all of a program's text with two bytes a letter. esbuild leaves
- * such letters in comments and regular expressions only, where an escape means the same.
+ * Escapes non-ASCII characters: a single one beyond Latin-1 makes V8 store the whole source with two bytes
+ * per character. esbuild leaves them only in comments and regular expressions, where escapes are equivalent.
  * @param {string} text
  */
 const inAscii = (text) =>
   text.replace(/[\x80-\uffff]/g, (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`)
 
 /**
- * The npm packages that are in each bundle, as folders below the checkout, and the names of those that its
- * sources leave to Node to load.
+ * Lists for each bundle the directories of the npm packages it contains and the names of those it loads at
+ * run time.
  * @param {import('esbuild').Metafile} metafile
  */
 function packagesIn({ inputs, outputs }) {
@@ -175,7 +172,7 @@ function packagesIn({ inputs, outputs }) {
   })
 }
 
-/** What a browser asks for; the others are in console.tsx. */
+/** The files that a browser requests. */
 const pages = ['index.html', 'icon.svg', 'styles/style.css', 'console.tsx']
 
 /** @param {string} root */
@@ -188,8 +185,7 @@ const stampIn = (root) => join(root, 'dist/.built-from')
 const bundleOf = (root, entry) => join(root, 'dist', bundleName(entry) + (isScript(entry) ? '.cjs' : '.js'))
 
 /**
- * The command is typed by people and by loops: as a CommonJS script it starts in 1.4 times the time of an
- * empty program, as a module in 1.7 times.
+ * The CLI is CommonJS, which starts in 1.4 times the time of an empty program, against 1.7 for an ES module.
  * @param {string} entry
  */
 const isScript = (entry) => entry === 'src/cmd/netq.ts'
@@ -220,7 +216,7 @@ function entriesIn(root) {
 }
 
 /**
- * Bundles of programs that are no more.
+ * Deletes bundles whose entry point no longer exists.
  * @param {string} root
  * @param {readonly string[]} entries
  */
@@ -236,7 +232,7 @@ function removeOthers(root, entries) {
 }
 
 /**
- * Of all that a bundle depends on: the sources, the packages (esbuild among them), and how this file bundles.
+ * Hashes all inputs of the build: the sources, the lock file and this script.
  * @param {string} root
  */
 function digestOf(root) {

@@ -4,13 +4,13 @@ import { environment, node24 } from './modules.mjs'
 
 const checks = [
   { what: 'Types', argv: ['tsc', '--noEmit'] },
-  { what: 'Types of the pages', argv: ['tsc', '--noEmit', '--project', 'web'] },
+  { what: 'Types of the web console', argv: ['tsc', '--noEmit', '--project', 'web'] },
   { what: 'Format and lint', argv: ['biome', 'check'] },
-  { what: 'What is used', argv: ['knip', '--no-progress'] },
+  { what: 'Unused code', argv: ['knip', '--no-progress'] },
 ]
 
 /**
- * Runs all checks at once and reports each, with what it said if it failed.
+ * Runs all checks concurrently and prints the output of those that fail.
  * @param {string} root
  * @returns {Promise<number>} the exit status: 1 if any failed
  */
@@ -19,7 +19,7 @@ export async function check(root) {
   for (const [index, { what, argv }] of checks.entries()) {
     const { ok, output } = results[index] ?? { ok: false, output: '' }
     process.stdout.write(
-      ok ? `${what}: right (${argv[0]})\n` : `${output}\n${what}: wrong, see above (${argv[0]})\n`,
+      ok ? `${what}: passed (${argv[0]})\n` : `${output}\n${what}: FAILED, see above (${argv[0]})\n`,
     )
   }
   return results.every(({ ok }) => ok) ? 0 : 1

@@ -4,16 +4,15 @@ import { constants } from 'node:os'
 import { environment, node24 } from './modules.mjs'
 
 /**
- * Within this many milliseconds, the same signal again is the same signal: npm and `timeout` pass on what the
- * group got.
+ * A repeat within this time is a duplicate: npm and `timeout` forward signals that the group also received.
  */
 const SAME_SIGNAL_MS = 1000
 
 /**
- * Runs a script of the project with Node 24, in place of this process: same terminal, its exit status, and
- * each signal once. The last needs care, as a second SIGINT means "now" to many programs. In the foreground
- * of a terminal, Ctrl-C reaches the child from the terminal; npm sends this process another, which is
- * dropped. Elsewhere the child gets a process group of its own, so that it gets signals from here only.
+ * Runs a project script with Node 24 on this terminal and delivers each signal exactly once, because many
+ * programs treat a second SIGINT as a forced exit. In the foreground the child gets Ctrl-C from the terminal,
+ * and npm's copy is dropped. Otherwise the child gets its own process group and receives signals only from
+ * here.
  * @param {string} root
  * @param {readonly string[]} argv the script and its arguments
  * @returns {Promise<number>} the exit status, 128 + N after signal N
@@ -38,7 +37,7 @@ export function runHere(root, argv) {
   })
 }
 
-/** Whether the terminal sends its signals to this process's group (fields 5 and 8 of the stat file). */
+/** True if this process is in the terminal's foreground group (fields 5 and 8 of /proc/self/stat). */
 function inForeground() {
   if (!process.stdin.isTTY) return false
   const stat = readFileSync('/proc/self/stat', 'utf8')

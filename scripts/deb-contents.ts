@@ -1,4 +1,4 @@
-/** What is where in the Debian packages. */
+/** The file layout of the Debian packages. */
 import { spawnSync } from 'node:child_process'
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -15,25 +15,23 @@ import { type Cpu, copyModule, licencesIn, modulesOf, packageFolder } from './de
 import { node24 } from './modules.mjs'
 
 interface Build {
-  /** The checkout. */
   readonly root: string
   readonly version: string
   readonly arch: 'amd64' | 'arm64'
-  /** The same in Node's words. */
+  /** The architecture as Node names it. */
   readonly cpu: Cpu
-  /** Of the last change: the packages are the same whenever they are built. */
+  /** The time of the last commit, for reproducible builds. */
   readonly time: Date
   readonly cache: string
 }
 
-/** Where the programs are on an installed machine. */
 const LIB = 'usr/lib/netq'
 
 export const packages = ['netq-agent', 'netq-ts'] as const
 export type Package = (typeof packages)[number]
 
 const servicesOf = (name: Package) => filterServices((declared) => declared.package === name)
-/** What netq-agent has; every other program of src/cmd is the telemetry server's, and in netq-ts. */
+/** All other programs of src/cmd belong to netq-ts. */
 const agentPrograms = ['netq.cjs', ...servicesOf('netq-agent').map((name) => `${name}.js`)]
 const agentUnits = unitsOf(servicesOf('netq-agent'))
 
@@ -41,7 +39,7 @@ function unitsOf(names: readonly ServiceName[]): string[] {
   return names.map((name) => `${getServiceDeclaration(name).unit}.service`)
 }
 
-/** A text of a package, with its services where it asks for them: `@units@` and the like. */
+/** Expands placeholders such as `@units@` to the package's services. */
 export function withServices(name: Package, text: string): string {
   const all = servicesOf(name)
   const those = (fits: (declared: ReturnType<typeof getServiceDeclaration>) => boolean) =>
@@ -51,9 +49,9 @@ export function withServices(name: Package, text: string): string {
     names.map((one) => `/${getServiceDeclaration(one).log}`).join('\n')
   const lists: Record<string, string> = {
     units: unitsOf(all).join(' '),
-    // By systemd, with the machine.
+    // Started by systemd at boot.
     enabled: unitsOf(those(({ supervisedByCtsAuth }) => !supervisedByCtsAuth)).join(' '),
-    // By netq-appliance, and without it.
+    // `together` units are part of netq-appliance; `apart` units are not.
     together: unitsOf(
       those(({ supervisedByCtsAuth, standalone }) => !supervisedByCtsAuth && !standalone),
     ).join(' '),
@@ -61,7 +59,7 @@ export function withServices(name: Package, text: string): string {
     stopped: unitsOf(
       name === 'netq-ts' ? listServicesInStopOrder().filter((one) => all.includes(one)) : all,
     ).join(' '),
-    // With an upgrade: all that cts-auth does not restart by itself, InfluxDB with its settings too.
+    // Restarted on upgrade: all units that cts-auth does not restart, including InfluxDB.
     restarted: unitsOf(those(({ supervisedByCtsAuth }) => !supervisedByCtsAuth)).join(' '),
     programs: toLog.map((one) => `"${one}"`).join(', '),
     logs: logs(toLog),
@@ -70,7 +68,7 @@ export function withServices(name: Package, text: string): string {
   return text.replace(/@([a-z-]+)@/g, (mark, list) => lists[list] ?? mark)
 }
 
-/** Fills the folder `place` with the files of a package, but for its control folder. */
+/** Writes a package's files, except for DEBIAN/, into a staging directory. */
 export function fill(name: Package, place: string, build: Build): void {
   const { root, cpu, cache } = build
   const all = readdirSync(join(root, 'src/cmd')).map((file) =>
@@ -83,8 +81,7 @@ export function fill(name: Package, place: string, build: Build): void {
       files.map((file) => join(root, 'dist', file)),
       cpu,
     )
-  // Both packages have their modules in one folder, which Node looks through once: each has what the other
-  // has not.
+  // Both packages share one node_modules, so netq-ts ships only what netq-agent lacks.
   const shared = modules(agentPrograms)
   const own = name === 'netq-agent' ? shared : modules(programs).filter((folder) => !shared.includes(folder))
   for (const folder of own) copyModule(root, folder, join(place, LIB), cache)
@@ -105,7 +102,7 @@ function common(name: Package, place: string, { root, version, time }: Build): v
   put(place, `usr/share/doc/${name}/copyright`, readFileSync(join(root, 'packaging/copyright')))
   const entry = [
     `${name} (${version}) unstable; urgency=medium\n`,
-    '  * What changed is in CHANGELOG.md of this folder.\n',
+    '  * See CHANGELOG.md in this directory.\n',
     ` -- The netq maintainers <maintainers@netq.example.org>  ${time.toUTCString().replace('GMT', '+0000')}\n`,
   ]
   put(place, `usr/share/doc/${name}/changelog.gz`, zipped(entry.join('\n')))
@@ -116,7 +113,7 @@ function common(name: Package, place: string, { root, version, time }: Build): v
   }
 }
 
-/** A unit with the lines of hardened.conf where it asks for them. */
+/** Expands `@hardened@` to the contents of hardened.conf. */
 function unitText(root: string, unit: string): string {
   const read = (file: string) => readFileSync(join(root, 'packaging/units', file), 'utf8')
   return read(unit).replace('@hardened@\n', () => read('hardened.conf'))
@@ -131,7 +128,7 @@ function agent(place: string, { root, version, cpu, cache, time }: Build): void 
   put(place, 'usr/share/doc/netq-agent/node-license.gz', zipped(readFileSync(join(node, 'LICENSE'))))
   put(place, 'usr/share/netq/netq.yml', from('netq.yml'))
   put(place, 'etc/sudoers.d/netq-agent', from('sudoers'))
-  // By a conffile in it, dpkg leaves etc/netq to this package until it is purged.
+  // With a conffile in it, dpkg keeps etc/netq until the package is purged.
   put(
     place,
     'etc/netq/config.d/README',
@@ -170,7 +167,7 @@ function put(place: string, path: string, content: string | Uint8Array, mode = 0
   chmodSync(join(place, path), mode)
 }
 
-/** The same bytes for the same text: gzip's header has no time and no name. */
+/** Reproducible: the gzip header has no time or file name. */
 function zipped(content: string | Uint8Array): Uint8Array {
   return gzipSync(content, { level: 9 })
 }

@@ -1,7 +1,6 @@
 /**
  * `npm run deb [-- --arch amd64|arm64]` builds dist/deb/netq-agent_<version>_<arch>.deb and
- * netq-ts_<version>_<arch>.deb from the bundles. The same sources give the same bytes, whenever and wherever
- * they are built.
+ * netq-ts_<version>_<arch>.deb from the bundles. The build is reproducible.
  */
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -75,20 +74,14 @@ function archOf(words: string[]): Arch {
   throw new Sentence('Usage: npm run deb [-- --arch amd64|arm64]\nNothing was built.')
 }
 
-/**
- * The time that the files get: SOURCE_DATE_EPOCH, or that of the last commit; where there is no git, a fixed
- * one.
- */
+/** Returns the file timestamp: SOURCE_DATE_EPOCH, else the last commit's time, else a fixed date. */
 function timeOfSources(): Date {
   const log = spawnSync('git', ['-C', root, 'log', '-1', '--format=%ct'], { encoding: 'utf8' })
   const seconds = Number(process.env.SOURCE_DATE_EPOCH || (log.status === 0 && log.stdout) || 1_767_225_600)
   return new Date(seconds * 1000)
 }
 
-/**
- * The control folder: who the package is, what runs when it is installed, its configuration, and its files'
- * sums.
- */
+/** Writes DEBIAN/: the control file, maintainer scripts, conffiles and checksums. */
 function control(name: Package, place: string, { version, arch }: { version: string; arch: Arch }): void {
   const source = join(root, 'packaging', name)
   const folder = join(place, 'DEBIAN')
@@ -117,12 +110,12 @@ function md5(path: string): string {
   return createHash('md5').update(readFileSync(path)).digest('hex')
 }
 
-/** Whether a file is a program: packages of npm have the bit on files of all kinds. */
+/** npm packages set the executable bit on all kinds of files, so it is ignored there. */
 function runs(path: string): boolean {
   return (lstatSync(path).mode & 0o111) !== 0 && !path.includes('/node_modules/')
 }
 
-/** Modes and times that do not tell who built it, or when. */
+/** Normalizes modes and timestamps for a reproducible build. */
 function even(place: string, time: Date): void {
   for (const item of readdirSync(place, { withFileTypes: true })) {
     const path = join(place, item.name)
@@ -137,7 +130,7 @@ function even(place: string, time: Date): void {
 
 function pack(place: string, file: string, time: Date): void {
   const env = { ...process.env, SOURCE_DATE_EPOCH: String(time.getTime() / 1000) }
-  // Level 1: 9 s and 34 MB against 60 s and 28 MB at the default level (2 cores).
+  // xz level 1 takes 9 s for 34 MB; the default takes 60 s for 28 MB (2 cores).
   const argv = ['--root-owner-group', '-Zxz', '-z1', '--build', place, file]
   const { error, status, stderr } = spawnSync('dpkg-deb', argv, { env, encoding: 'utf8' })
   if (error) {
@@ -145,10 +138,10 @@ function pack(place: string, file: string, time: Date): void {
       `dpkg-deb cannot be run (${error.message}): the packages are built on Debian. Nothing was built.`,
     )
   }
-  if (status !== 0) throw new Sentence(`dpkg-deb ended with status ${status}: ${stderr.trim()}`)
+  if (status !== 0) throw new Sentence(`dpkg-deb exited with status ${status}: ${stderr.trim()}`)
 }
 
-/** Relative to the folder, sorted. */
+/** Returns sorted relative paths. */
 function filesBelow(folder: string, prefix = ''): string[] {
   return readdirSync(join(folder, prefix), { withFileTypes: true })
     .flatMap((item) => {

@@ -1,7 +1,6 @@
 /**
- * What a run of the tests has left behind. A run is known by a marker in the environment of all that it
- * starts, and by a folder for its temporary files: Redis writes its title over its environment, but it works
- * in that folder.
+ * Finds what a test run has left behind. A run is identified by an environment marker and by its temporary
+ * directory: Redis overwrites its environment with its process title, but works in that directory.
  */
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs'
@@ -10,10 +9,9 @@ import { fileURLToPath } from 'node:url'
 /** @typedef {{ pid: number, command: string }} Process */
 
 /**
- * The processes that carry `marker` (`NAME=value`) in their environment, have their working folder or an open
- * file in `folder`, or are in a control group `nqt-<value>...`, as a machine is: of what runs inside one
- * nothing else tells whose it is, and it goes on where its systemd-nspawn was killed. Not among them: this
- * process, those it descends from, and the children of `vitest` (its workers).
+ * Lists the processes that have `marker` (`NAME=value`) in their environment, a working directory or open
+ * file under `folder`, or a cgroup `nqt-<value>...`. Only the cgroup identifies the processes of a machine,
+ * which survive its systemd-nspawn. This process, its ancestors and the Vitest workers are excluded.
  * @param {string} marker
  * @param {string} folder
  * @param {number} vitest its pid
@@ -31,23 +29,19 @@ export function leftProcesses(marker, folder, vitest = process.pid) {
   return found
 }
 
-/**
- * Ends the processes at once: whoever left them behind has had its chance to end them well.
- * @param {readonly Process[]} processes
- */
+/** @param {readonly Process[]} processes */
 export function endProcesses(processes) {
   for (const { pid } of processes) {
     try {
       process.kill(pid, 'SIGKILL')
     } catch {
-      // It has ended by itself since it was listed.
+      // The process has already exited.
     }
   }
 }
 
 /**
- * Removes a folder with all that is in it, also what is mounted there: the fault harness gives each server a
- * small disk of its own, and a run that is killed leaves them.
+ * Removes a directory, including the tmpfs mounts that a killed fault injection run leaves in it.
  * @param {string} folder
  */
 export function removeFolder(folder) {
@@ -55,7 +49,7 @@ export function removeFolder(folder) {
     .split('\n')
     .map((line) => line.split(' ')[4] ?? '')
     .filter((place) => place.startsWith(`${folder}/`))
-  // What was mounted last may lie in what was mounted before.
+  // Unmount in reverse order, because mounts can be nested.
   for (const place of mounts.reverse())
     orNothing(() => execFileSync('umount', ['--lazy', place], { stdio: 'ignore' }))
   rmSync(folder, { recursive: true, force: true })
@@ -69,7 +63,7 @@ function ancestors() {
 }
 
 /**
- * The parent, or undefined where the process is gone or dead (a zombie holds nothing).
+ * Returns undefined for a process that is gone or a zombie, which holds no resources.
  * @param {number} pid
  */
 function parentOf(pid) {
@@ -78,7 +72,7 @@ function parentOf(pid) {
 }
 
 /**
- * The fields of /proc/<pid>/stat after the name, which is the only one that may hold spaces.
+ * Returns the fields of /proc/<pid>/stat after the name, which may contain spaces.
  * @param {number} pid
  */
 function afterName(pid) {
@@ -127,7 +121,7 @@ function commandOf(pid) {
 }
 
 /**
- * Processes come and go while they are looked at, and others' may not be looked at: both are "nothing seen".
+ * Ignores errors: a process may exit during the scan or belong to another user.
  * @template T
  * @param {() => T} read
  * @returns {T | undefined}
@@ -140,11 +134,11 @@ function orNothing(read) {
   }
 }
 
-// `node leftovers.mjs <marker> <folder>`: ends what is left, removes the folder, says what it ended.
+// `node leftovers.mjs <marker> <folder>` kills and lists the leftover processes and removes the directory.
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const [marker = '', folder = ''] = process.argv.slice(2)
   const left = leftProcesses(marker, folder)
-  for (const { pid, command } of left) console.log(`Ended process ${pid}, which was left behind: ${command}`)
+  for (const { pid, command } of left) console.log(`Killed leftover process ${pid}: ${command}`)
   endProcesses(left)
   removeFolder(folder)
 }

@@ -4,13 +4,11 @@ import { dirname } from 'node:path'
 import { Sentence } from './sentence.mjs'
 
 /**
- * Does the work while no other process of this machine holds the lock file. The kernel's lock on the open
- * file is what counts, so that a holder which was killed leaves nothing stale; the number in it only tells
- * who to wait for.
+ * Runs `work` under an exclusive flock, so a killed holder leaves no stale lock. The PID in the file is only
+ * informational.
  * @template T
  * @param {string} file
- * @param {(fd: number) => Promise<T>} work a child that inherits `fd` holds the lock as well, for as long as
- * it lives
+ * @param {(fd: number) => Promise<T>} work a child that inherits `fd` also holds the lock while it lives
  * @returns {Promise<T>}
  */
 export async function withLock(file, work) {
@@ -18,9 +16,8 @@ export async function withLock(file, work) {
   const fd = openSync(file, 'a+')
   try {
     if (!lock(fd, '--nonblock')) {
-      process.stderr.write(`Waiting for the set-up that process ${readFileSync(file, 'utf8')} is doing\n`)
-      if (!lock(fd))
-        throw new Sentence(`The lock ${file} could not be taken. Nothing was changed; try again.`)
+      process.stderr.write(`Waiting for process ${readFileSync(file, 'utf8')} to finish its setup\n`)
+      if (!lock(fd)) throw new Sentence(`Cannot lock ${file}. Nothing was changed; try again.`)
     }
     ftruncateSync(fd)
     writeSync(fd, String(process.pid))
@@ -31,7 +28,7 @@ export async function withLock(file, work) {
 }
 
 /**
- * Locks the open file that this process and flock(1) share; the lock outlives flock.
+ * Locks the descriptor shared with flock(1); the lock outlives that process.
  * @param {number} fd
  * @param {...string} options
  */
@@ -39,9 +36,6 @@ function lock(fd, ...options) {
   const { error, status } = spawnSync('flock', [...options, '3'], {
     stdio: ['ignore', 'inherit', 'inherit', fd],
   })
-  if (error)
-    throw new Sentence(
-      `flock (of Debian's package util-linux) is needed, and cannot be run: ${error.message}`,
-    )
+  if (error) throw new Sentence(`Cannot run flock (Debian package util-linux): ${error.message}`)
   return status === 0
 }

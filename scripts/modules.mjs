@@ -1,4 +1,4 @@
-/** The packages of npm, among them Node 24, which all that is run here runs with. */
+/** Installs the npm packages, including the Node 24 that runs everything else. */
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
@@ -13,9 +13,8 @@ import { runWaiting } from './waiting.mjs'
  */
 
 /**
- * The folder of the Node 24 among these packages: an optional dependency that has the binary in it (the
- * package `node` fetches it with an install script, which npm is told not to run). Not node_modules/.bin,
- * where npm 9 does not link it.
+ * Node 24 comes from an optional dependency that contains the binary; the `node` package would need an
+ * install script. npm 9 does not link it into node_modules/.bin.
  * @param {string} root
  */
 const node24Folder = (root) => join(root, `node_modules/node-linux-${process.arch}/bin`)
@@ -24,8 +23,8 @@ const node24Folder = (root) => join(root, `node_modules/node-linux-${process.arc
 export const node24 = (root) => join(node24Folder(root), 'node')
 
 /**
- * The environment in which the project's programs run: its own Node and tools come first; last, where Debian
- * has the programs that are not on everyone's PATH.
+ * Returns the environment for project programs: the project's Node and tools first in PATH, the sbin
+ * directories last.
  * @param {string} root
  */
 export function environment(root) {
@@ -34,8 +33,7 @@ export function environment(root) {
 }
 
 /**
- * Whether what is installed is what the lock file says: npm keeps its own account of what it has installed,
- * which it writes last.
+ * Compares the lock file with node_modules/.package-lock.json, which npm writes after a complete install.
  * @param {string} root
  */
 export function modulesAreCurrent(root) {
@@ -53,8 +51,8 @@ export function modulesAreCurrent(root) {
 }
 
 /**
- * Whether an optional package is made for this kind of machine. One that says nothing of machines belongs to
- * another optional package, and goes with it.
+ * True if an optional package targets this platform. One without platform constraints is a dependency of
+ * another optional package.
  * @param {LockedPackage} entry
  */
 function isForThisMachine({ os, cpu, libc }) {
@@ -77,15 +75,14 @@ const CI_OPTIONS = [
   '--no-dry-run',
 ]
 
-/** How long the registry may take to answer at all, and how long all packages may take, in milliseconds. */
+/** Timeouts of the registry ping and of the whole install. */
 const limits = { answerMs: 10_000, installMs: 900_000 }
 
 /**
- * Installs the packages of the lock file. Throws a Sentence if that is not possible. The registry is asked
- * first whether it is there: npm itself tries in silence for minutes. Where it is not, what npm has in its
- * cache may be all that is needed.
+ * Runs `npm ci`, or throws a SetupError. The registry is pinged first, because npm retries silently for
+ * minutes. If it is unreachable, npm's cache may still suffice.
  * @param {string} root
- * @param {number} lock the open lock file, which npm keeps locked should it outlive this process
+ * @param {number} lock the lock's descriptor, which npm inherits in case it outlives this process
  */
 export async function installModules(root, lock, { answerMs, installMs } = limits) {
   if (process.platform !== 'linux' || !['x64', 'arm64'].includes(process.arch)) {
@@ -97,7 +94,7 @@ export async function installModules(root, lock, { answerMs, installMs } = limit
     const ping = ['ping', '--json', `--fetch-timeout=${answerMs}`, '--fetch-retries=0']
     const silence = silenceIn((await npm(root, ping, answerMs + 20_000)).output)
     const waitsFor = `the npm registry ${registry}`
-    // Of one package, the largest has 30 MB.
+    // The largest package has 30 MB.
     const fetching = silence ? ['--offline'] : ['--fetch-timeout=120000', '--fetch-retries=1']
     const argv = ['ci', ...CI_OPTIONS, ...fetching]
     const run = await npm(root, argv, installMs, waitsFor, [lock])
@@ -105,24 +102,24 @@ export async function installModules(root, lock, { answerMs, installMs } = limit
     if (silence) {
       throw new Sentence(
         `The npm registry ${registry} cannot be reached (${silence}), and npm's cache does not have all packages. ` +
-          'Run this again when the registry can be reached; another one is set with: npm config set registry <address>',
+          'Try again when it is reachable, or select another registry: npm config set registry <address>',
       )
     }
     process.stderr.write(`\n${run.output}`)
     throw new Sentence(
-      `npm ci ${run.why}; what it said is above. The packages are not complete: run this again when the cause is gone.`,
+      `npm ci ${run.why}; see its output above. The installation is incomplete. Fix the cause and try again.`,
     )
   })
   if (!modulesAreCurrent(root)) {
     throw new Sentence(
-      'npm did not install what package-lock.json says: either that file does not fit package.json, or the registry ' +
-        'lacks a package. `npm ls` tells which.',
+      'The installed packages differ from package-lock.json: either it does not match package.json, or the registry ' +
+        'lacks a package. Run `npm ls` for details.',
     )
   }
   const { stdout, error } = spawnSync(node24(root), ['--version'], { encoding: 'utf8' })
   if (stdout?.startsWith('v24.')) return
-  const said = error ? error.message : `it says it is ${stdout?.trim() || 'nothing'}`
-  throw new Sentence(`${node24(root)} is not the Node 24 that was to be installed: ${said}.`)
+  const said = error ? error.message : `it reports ${stdout?.trim() || 'no version'}`
+  throw new Sentence(`${node24(root)} is not the expected Node 24: ${said}.`)
 }
 
 /**
@@ -146,7 +143,7 @@ async function npm(root, words, limitMs, waitsFor = 'the npm registry', files = 
 }
 
 /**
- * Why nobody answered `npm ping --json`, in a few words; undefined if somebody did, be it with a refusal.
+ * Returns the network error of `npm ping --json`, or undefined if the registry responded, even with an error.
  * @param {string} output
  */
 function silenceIn(output) {
@@ -158,7 +155,7 @@ function silenceIn(output) {
 }
 
 /**
- * npm is not to run with the Node that it replaces.
+ * npm must not run on the Node that it is replacing.
  * @param {string} root
  */
 function npmEnvironment(root) {

@@ -1,6 +1,6 @@
 /**
- * Does one step of a set-up, and says so in one line on standard error: on a terminal the line is finished
- * with the time that the step took; elsewhere it is written whole before the step begins.
+ * Runs one setup step and prints a line to standard error. On a terminal the line ends with the step's
+ * duration.
  * @template T
  * @param {string} what e.g. `Bundling the programs`
  * @param {() => T | Promise<T>} work

@@ -1,6 +1,6 @@
 /**
- * `node scripts/run.mjs <what> [arguments...]`, with any Node from 18 on: sets up what is missing (the
- * system's programs, the npm packages with Node 24, the bundles), then does it with Node 24.
+ * `node scripts/run.mjs <target> [arguments...]` works with Node 18 or later. It installs what is missing
+ * (system packages, npm packages with Node 24, bundles), then runs the target with Node 24.
  */
 import { execFileSync } from 'node:child_process'
 import { delimiter, dirname, join } from 'node:path'
@@ -73,7 +73,7 @@ const targets = {
   deb: { needs: ['bundles'], run: runs('scripts/deb.ts') },
 }
 
-/** Of the programs here: where the `--` before them is left out, npm keeps them, and what runs lacks them. */
+/** npm consumes these options silently if the `--` before them is missing. */
 const OPTIONS = ['check', 'fabric', 'fresh', 'start', 'minutes', 'seed', 'kernel', 'bare']
 
 try {
@@ -86,13 +86,11 @@ try {
 
 /** @param {string[]} argv */
 async function main([first = '', ...rest]) {
-  // What needs no machines is set up without them.
+  // A two-word target may need less setup than its first word.
   const own = `${first} ${rest[0]}`
   const [name, args] = Object.hasOwn(targets, own) ? [own, rest.slice(1)] : [first, rest]
   if (Number.parseInt(process.versions.node, 10) < 18) {
-    throw new Sentence(
-      `Node 18 or newer is needed to set netq up, and this is ${process.version}. Nothing was changed.`,
-    )
+    throw new Sentence(`Node 18 or newer is required, and this is ${process.version}. Nothing was changed.`)
   }
   // Before any set-up, as even a target without needs installs the npm packages.
   if (name === 'prepare') return preparePackage()
@@ -102,7 +100,7 @@ async function main([first = '', ...rest]) {
   const taken = OPTIONS.find((option) => process.env[`npm_config_${option}`] !== undefined)
   if (taken)
     throw new Sentence(
-      `npm took --${taken} for an option of its own. Nothing was started. Put -- before it: npm run ${first} -- --${taken}`,
+      `npm consumed the option --${taken}. Nothing was started. Put -- before it: npm run ${first} -- --${taken}`,
     )
   await setUp(target.needs)
   return target.run(args)
@@ -127,8 +125,8 @@ async function preparePackage() {
 }
 
 /**
- * Looks first without the lock, so that nothing is waited for when nothing is to do; and again with it, as
- * whoever held it may have done the work.
+ * Checks without the lock first, to avoid waiting when nothing is missing, and again under it, because the
+ * previous holder may have done the work.
  * @param {readonly Need[]} needs
  */
 async function setUp(needs) {
@@ -147,5 +145,5 @@ async function setUp(needs) {
     })
   }
   if (needs.includes('packages') && (await runs('scripts/deb.ts')([])) !== 0)
-    throw new Sentence('The Debian packages could not be built, for the reason above. Nothing was started.')
+    throw new Sentence('The Debian packages could not be built; see the error above. Nothing was started.')
 }

@@ -1,4 +1,4 @@
-/** The programs of the system that the demo and the tests run, and the Debian packages that have them. */
+/** Installs the Debian packages that the demo and the tests need. */
 import { spawnSync } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
 import { delimiter, join } from 'node:path'
@@ -15,38 +15,37 @@ const needed = [
 ]
 
 /**
- * What the interface statistics are kept in: without it there are none, and all else works.
+ * Optional: stores interface statistics.
  * @type {readonly [program: string, debianPackage: string]}
  */
 const influx = ['influxd', 'influxdb']
 
 /**
- * What limits how much a host may send to the store: without it nothing does, and all else works.
+ * Optional: rate-limits each host's traffic to the store.
  * @type {typeof influx}
  */
 const nftables = ['nft', 'nftables']
 
 /**
- * What sets the clock of one server of the fault harness: without it there are no jumps of clocks, and all
- * else works.
+ * Optional: clock jumps in fault injection.
  * @type {typeof influx}
  */
 const faketime = ['faketime', 'faketime']
 
 /**
- * The shell whose completion is tested beside bash's: the tests, as the fault harness, ask for `clocks`.
+ * Optional: tests of zsh completion. Installed with the `clocks` need, like the next two.
  * @type {typeof influx}
  */
 const zsh = ['zsh', 'zsh']
 
 /**
- * The browser in which the console is tested.
+ * Optional: tests of the web console.
  * @type {typeof influx}
  */
 const chromium = ['chromium-headless-shell', 'chromium-headless-shell']
 
 /**
- * The routing and the discovery of neighbours of the nodes of the lab's fabric, and what sends packets there.
+ * Routing, LLDP and probes of the lab fabric.
  * @type {typeof needed}
  */
 const neededForFabric = [
@@ -57,7 +56,7 @@ const neededForFabric = [
 ]
 
 /**
- * What booting machines takes on top of that. Only root can boot them, so it is asked for only then.
+ * Needed to boot machines, which only root can do.
  * @type {typeof needed}
  */
 const neededForMachines = [
@@ -67,8 +66,7 @@ const neededForMachines = [
 ]
 
 /**
- * What a machine with a kernel of its own takes: Debian has User-mode Linux for Intel's and AMD's processors
- * only.
+ * Packages for User-mode Linux, which Debian builds for x86 only.
  * @param {string} arch
  * @returns {typeof needed}
  */
@@ -78,18 +76,17 @@ function kernel(arch) {
     ['linux.uml', 'user-mode-linux'],
     ['mke2fs', 'e2fsprogs'],
     ['gcc', 'gcc'],
-    // The headers come with it.
+    // Stands in for the C headers.
     ['gencat', 'libc6-dev'],
   ]
 }
 
 /**
- * What the decision depends on.
  * @typedef {object} Probes
- * @property {(program: string) => boolean} has whether the program can be run
+ * @property {(program: string) => boolean} has true if the program can be run
  * @property {boolean} root
- * @property {boolean} terminal whether someone could type a password
- * @property {() => boolean} freeSudo whether sudo asks for none
+ * @property {boolean} terminal true if the user could enter a password
+ * @property {() => boolean} freeSudo true if sudo needs no password
  */
 
 /**
@@ -99,7 +96,7 @@ function kernel(arch) {
  */
 
 /**
- * Decides what is to be done about the system's programs; `as` is what to put before the command.
+ * Plans the installation of required programs. `as` is the command prefix for root privileges.
  * @param {Probes} probes
  * @param {typeof needed} wanted
  * @returns {Plan}
@@ -110,7 +107,7 @@ export function planSystem({ has, root, terminal, freeSudo }, wanted = needed) {
   const programs = missing.map(([program]) => program).join(', ')
   const packages = missing.map(([, debianPackage]) => debianPackage)
   if (!has('apt-get')) {
-    const sentence = `${programs} must be installed, and this system has no apt-get to do it with (Debian 12 is what is tested).`
+    const sentence = `${programs} must be installed, and this system has no apt-get (netq is tested on Debian 12).`
     return { act: 'refuse', sentence: `${sentence} Nothing was changed. Install them, then run this again.` }
   }
   if (root) return { act: 'install', packages, as: [] }
@@ -126,8 +123,7 @@ export function planSystem({ has, root, terminal, freeSudo }, wanted = needed) {
 }
 
 /**
- * Decides whether something that is good to have is to be installed: only where that takes no password and
- * the system offers it.
+ * Plans an optional package: it is installed only if it is available and no password is needed.
  * @param {Pick<Probes, 'has' | 'root' | 'freeSudo'> & { offers: (debianPackage: string) => boolean }} probes
  * @returns {Exclude<Plan, { act: 'refuse' }>}
  */
@@ -138,10 +134,7 @@ export function planExtra({ has, root, freeSudo, offers }, [program, debianPacka
   return { act: 'nothing' }
 }
 
-/**
- * Installs what is missing; nothing is said or done when nothing is. Throws a Sentence if that is not
- * possible.
- */
+/** Installs missing programs, or throws a SetupError. Prints nothing if none is missing. */
 export async function ensureSystem({ extras = true, machines = false, clocks = false, fabric = false } = {}) {
   const probes = {
     has: onPath,
@@ -149,7 +142,7 @@ export async function ensureSystem({ extras = true, machines = false, clocks = f
     terminal: process.stdin.isTTY === true,
     freeSudo: () => spawnSync('sudo', ['-n', 'true'], { stdio: 'ignore' }).status === 0,
   }
-  // Only root can boot machines and make a fabric.
+  // Only root can boot machines and create a fabric.
   const more = probes.root ? [...(machines ? neededForMachines : []), ...(fabric ? neededForFabric : [])] : []
   const plan = planSystem(probes, [...needed, ...more])
   if (plan.act === 'refuse') throw new Sentence(plan.sentence)
@@ -163,18 +156,17 @@ export async function ensureSystem({ extras = true, machines = false, clocks = f
       console.error(`${error.message} ${without}`)
     })
   }
-  await ensureExtra(influx, 'There will be no interface statistics.')
-  await ensureExtra(nftables, 'One host will be able to take all of the processor.')
+  await ensureExtra(influx, 'Interface statistics are disabled.')
+  await ensureExtra(nftables, 'Traffic to the store is not rate-limited.')
   if (!clocks) return
-  await ensureExtra(faketime, 'There will be no jumps of clocks.')
-  await ensureExtra(zsh, 'The completion for zsh cannot be tested.')
+  await ensureExtra(faketime, 'Clock jump faults are disabled.')
+  await ensureExtra(zsh, 'zsh completion cannot be tested.')
   await ensureExtra(chromium, 'The console cannot be tested.')
-  for (const one of neededForFabric) await ensureExtra(one, 'There will be no tests on the fabric.')
+  for (const one of neededForFabric) await ensureExtra(one, 'The fabric tests cannot run.')
 }
 
 /**
- * Whether the lists of packages have this one, as far as they are there: lists that lack Redis too are no
- * lists.
+ * True if apt knows the package. Lists that lack even Redis are taken as not yet downloaded.
  * @param {string} debianPackage
  */
 function offers(debianPackage) {
@@ -185,32 +177,31 @@ function offers(debianPackage) {
   return known(debianPackage) || !known('redis-server')
 }
 
-/** How long apt may wait for others that install, and for its servers all in all, in milliseconds. */
+/** Includes waiting for the dpkg lock and for downloads. */
 const LIMIT_MS = 900_000
 
-/** Whether the lists of packages are fresh: one refreshing serves all that one set-up installs. */
+/** One `apt-get update` serves all installations of a run. */
 let refreshed = false
 
 /** @param {{ packages: string[], as: readonly string[] }} plan */
 async function install({ packages, as }) {
   await step(`Installing Debian's ${packages.join(', ')}${as.length > 0 ? ' with sudo' : ''}`, async () => {
     const argv = [...as, 'sh', '-c', installation, refreshed ? 'fresh' : 'sh', ...packages]
-    // A password is asked for on the terminal itself, so the output can be kept for the case that it is of
-    // interest.
+    // sudo prompts on the terminal directly, so the output can be captured and shown only on failure.
     const input = as.length > 0 ? 'inherit' : 'ignore'
-    const waitsFor = "apt-get and the servers of Debian's packages"
+    const waitsFor = 'apt-get and the Debian mirrors'
     const { output, why } = await runWaiting(argv, { waitsFor, limitMs: LIMIT_MS, input })
     refreshed = true
     if (!why) return
     process.stderr.write(`\n${output}`)
     throw new Sentence(
-      `apt-get could not install ${packages.join(', ')} (${reasonIn(output) ?? why}); what it said is above.`,
+      `apt-get could not install ${packages.join(', ')} (${reasonIn(output) ?? why}); see its output above.`,
     )
   })
 }
 
 /**
- * What apt-get names as the cause: the first server that could not be reached, else its first error.
+ * Returns apt-get's first download failure, or else its first error.
  * @param {string} output
  */
 export function reasonIn(output) {
@@ -222,11 +213,9 @@ export function reasonIn(output) {
 }
 
 /**
- * Run as root by sh; its arguments are the packages. Debian starts a service that it installs, and at every
- * boot: a Redis or an InfluxDB that nobody asked for. The policy keeps it from starting, unless the machine
- * has a policy of its own; it holds only while this shell lives, so that it does no harm should it be left
- * behind. Lists that cannot be refreshed may still be good enough. A server that does not answer is given up
- * after 20 s and one more try.
+ * A root shell script that installs its arguments. Debian would start and enable Redis and InfluxDB. A
+ * temporary policy-rc.d prevents the start unless the machine has its own; it applies only while this shell
+ * lives, so a leftover is harmless. A failed `apt update` is ignored, because old lists may suffice.
  */
 const installation = `
 policy=/usr/sbin/policy-rc.d
@@ -246,7 +235,7 @@ done
 `
 
 /**
- * Whether a program is on the PATH, or where Debian has those for root.
+ * Also searches the sbin directories.
  * @param {string} program
  */
 function onPath(program) {

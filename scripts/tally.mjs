@@ -1,6 +1,6 @@
 /**
- * `node tally.mjs (<vitest's results.json> <vitest's exit status>)...` prints `N passed, N failed, N skipped`
- * on a line. What failed is named before it: of a long log often only the end is kept.
+ * `node tally.mjs (<Vitest results.json> <exit status>)...` prints `N passed, N failed, N skipped`. Failures
+ * are listed just before it, because often only the end of a long log is kept.
  */
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
@@ -9,10 +9,9 @@ import { fileURLToPath } from 'node:url'
  * @typedef {{ status: string, title?: string, failureMessages?: readonly string[] }} TestResult
  * @typedef {{ status: string, name?: string, message?: string, assertionResults: readonly TestResult[] }}
  * FileResult
- * @param {{ testResults: readonly FileResult[] } | undefined} results undefined: vitest did not come to write
- * them
+ * @param {{ testResults: readonly FileResult[] } | undefined} results undefined if Vitest wrote none
  * @param {number} status vitest's exit status
- * @returns {string[]} the lines to print, the tally last. It never says `0 failed` of a run that failed.
+ * @returns {string[]} the lines to print, the tally last. A failed run never shows `0 failed`.
  */
 export function tally(results, status) {
   const count = { passed: 0, failed: 0, skipped: 0 }
@@ -21,23 +20,21 @@ export function tally(results, status) {
       if (test.status === 'passed' || test.status === 'failed') count[test.status]++
       else count.skipped++
     }
-    // It could not be loaded, so its tests are not known: one failure.
+    // A file that failed to load counts as one failure.
     if (file.status === 'failed' && !file.assertionResults.some((test) => test.status === 'failed'))
       count.failed++
   }
   const lines = []
   if (status !== 0 && count.failed === 0) {
-    const what = results ? 'though no test failed' : 'and left no results'
-    lines.push(
-      `The run itself ended with status ${status} ${what}, see above; that is counted as one failure.`,
-    )
+    const what = results ? 'although no test failed' : 'and wrote no results'
+    lines.push(`Vitest exited with status ${status} ${what}; counted as one failure.`)
     count.failed = 1
   }
   return [...lines, `${count.passed} passed, ${count.failed} failed, ${count.skipped} skipped`]
 }
 
 /**
- * The lines of several runs as one: their sentences, and the sums.
+ * Merges the results of several runs: their messages, then the totals.
  * @param {readonly string[][]} tallies as tally gives them
  * @returns {string[]}
  */
@@ -52,11 +49,10 @@ export function together(tallies) {
   ]
 }
 
-/** How many failures are named, and how many characters of each are shown. */
 const NAMED = { failures: 10, characters: 500 }
 
 /**
- * The first failure of each file, with where it was: those after it are mostly its consequences.
+ * Lists the first failure of each file; later ones are usually its consequences.
  * @param {{ testResults: readonly FileResult[] } | undefined} results
  * @returns {string[]}
  */

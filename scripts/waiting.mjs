@@ -1,18 +1,17 @@
 import { spawn } from 'node:child_process'
 
-/** How often it is said that something still runs, in milliseconds. */
 const SAY_MS = 15_000
 
 /**
  * @typedef {object} Ended
  * @property {number | null} status
- * @property {string} output what it wrote to standard output and standard error
- * @property {string} why why it did not end with status 0, in a few words; '' if it did
+ * @property {string} output standard output and standard error
+ * @property {string} why the reason for a failure; '' on success
  */
 
 /**
- * Runs a program that may have to wait for others, e.g. a registry: says every 15 s for how long already and
- * for whom, and ends it at the limit, with all that it has started. Its output is kept, not shown.
+ * Runs a slow command with its output captured. Prints a progress line every 15 s, and kills the command and
+ * its children at the timeout.
  * @param {readonly string[]} argv
  * @param {object} how
  * @param {string} how.waitsFor e.g. `the npm registry https://...`
@@ -25,8 +24,8 @@ const SAY_MS = 15_000
  */
 export function runWaiting(argv, { waitsFor, limitMs, env, cwd, input = 'ignore', files = [] }) {
   const [command = '', ...rest] = argv
-  // Who may be asked for a password stays in the terminal's foreground; all else is a group, which can be
-  // ended as one.
+  // A command that may prompt for a password stays in the foreground. Others get a process group, which can
+  // be killed as a whole.
   const detached = input === 'ignore'
   const child = spawn(command, rest, { stdio: [input, 'pipe', 'pipe', ...files], env, cwd, detached })
   let output = ''
@@ -40,7 +39,7 @@ export function runWaiting(argv, { waitsFor, limitMs, env, cwd, input = 'ignore'
     try {
       if (child.pid !== undefined) process.kill(detached ? -child.pid : child.pid, 'SIGTERM')
     } catch {
-      // It has just ended by itself.
+      // The process has already exited.
     }
   }
   const stop = () => {
@@ -51,10 +50,10 @@ export function runWaiting(argv, { waitsFor, limitMs, env, cwd, input = 'ignore'
   const start = performance.now()
   const say = setInterval(() => {
     const seconds = Math.round((performance.now() - start) / 1000)
-    process.stderr.write(`\n  ${seconds} s so far, waiting for ${waitsFor}; Ctrl-C ends it\n`)
+    process.stderr.write(`\n  ${seconds} s elapsed, waiting for ${waitsFor}; press Ctrl-C to cancel\n`)
   }, SAY_MS)
   const limit = setTimeout(() => {
-    why = `was ended after ${limitMs / 1000} s`
+    why = `timed out after ${limitMs / 1000} s`
     end()
   }, limitMs)
   return new Promise((resolve) => {
@@ -69,7 +68,7 @@ export function runWaiting(argv, { waitsFor, limitMs, env, cwd, input = 'ignore'
       done(null)
     })
     child.once('close', (code, signal) => {
-      if (code !== 0) why ||= `ended with ${signal ?? `status ${code}`}`
+      if (code !== 0) why ||= `exited with ${signal ?? `status ${code}`}`
       done(code)
     })
   })

@@ -37,7 +37,7 @@ export interface SyntheticAgent {
 }
 
 const INTERFACES = 40
-export const FINE_GRAINED = { everyMs: 20 }
+export const FINE_GRAINED = { intervalMs: 20 }
 
 /** Creates the real agent, including its spool, in this process and with a fake row source. */
 export function createLabAgent(
@@ -114,7 +114,7 @@ class FakeInterfaces implements RowSource {
       intervalMs = 100,
       from = 0,
       flapping = false,
-    }: Pick<SyntheticAgentOptions, 'changesPerSecond' | 'everyMs' | 'from' | 'flapping'>,
+    }: Pick<SyntheticAgentOptions, 'changesPerSecond' | 'intervalMs' | 'from' | 'flapping'>,
     onRows: (table: Table, rows: readonly Row[]) => void,
   ) {
     this.perSecond = changesPerSecond

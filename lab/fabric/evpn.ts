@@ -190,9 +190,9 @@ function listExpectations(topology: Topology, node: Node): Expectation[] {
   const neighbors = listNeighbors(topology, node.name)
   const peers = listPeers(node, neighbors)
   const sessions = {
-    what: `${peers.length} BGP sessions for three families each`,
+    description: `${peers.length} BGP sessions for three families each`,
     argv: ['vtysh', '-c', 'show bgp summary established json'],
-    holds: (output: string) => countMatches(output, /"state":"Established"/g) === 3 * peers.length,
+    isMet: (output: string) => countMatches(output, /"state":"Established"/g) === 3 * peers.length,
   }
   if (node.role !== 'leaf') return [sessions]
   const count = (role: Node['role']) => topology.nodes.filter((one) => one.role === role).length
@@ -211,9 +211,9 @@ function listExpectations(topology: Topology, node: Node): Expectation[] {
     ...(speaksOspf(node) && neighbors.some(({ peer }) => peer.role === 'leaf')
       ? [
           {
-            what: 'an OSPF neighbor',
+            description: 'an OSPF neighbor',
             argv: ['vtysh', '-c', 'show ip ospf neighbor'],
-            holds: (output: string) => /\bFull\b/.test(output),
+            isMet: (output: string) => /\bFull\b/.test(output),
           },
         ]
       : []),

@@ -95,7 +95,7 @@ export class FabricNetwork {
   get configured(): ConfiguredNode[] {
     return this.topology.nodes.map((node) => ({
       node,
-      neighbours: listNeighbors(this.topology, node.name),
+      neighbors: listNeighbors(this.topology, node.name),
       configuration: this.configurations.get(node.name)!,
       followsTime: this.chrony !== undefined,
       others: [...this.configurations].flatMap(([name, one]) => (name === node.name ? [] : [one])),

@@ -25,9 +25,9 @@ export const ospf: Scenario = {
     const routers = listNeighbors(topology, node.name).filter(({ peer }) => peer.role !== 'server')
     if (node.role === 'server') return []
     const full = (version: string) => ({
-      what: `${routers.length} OSPFv${version} neighbors`,
+      description: `${routers.length} OSPFv${version} neighbors`,
       argv: ['vtysh', '-c', `show ip${version === '3' ? 'v6 ospf6' : ' ospf'} neighbor`],
-      holds: (output: string) => countMatches(output, /\bFull\b/g) === routers.length,
+      isMet: (output: string) => countMatches(output, /\bFull\b/g) === routers.length,
     })
     return [full('2'), full('3')]
   },

@@ -67,7 +67,7 @@ export async function probePairs(
     return all.flatMap((one, i) => {
       const mismatch = findMismatch(fabric, one, outputs[i]!.out)
       const reason = `${from} to ${one.ip}: ${mismatch}; netq trace reports ${formatPaths(one.forward)}`
-      return mismatch === undefined ? [] : [{ from, ip: one.ip, why: reason }]
+      return mismatch === undefined ? [] : [{ from, ip: one.ip, reason }]
     })
   })
   return (await Promise.all(found)).flat()

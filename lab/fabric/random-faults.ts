@@ -61,9 +61,9 @@ async function expectHealed(fault: string, node: LabNode, before: string): Promi
 }
 
 /**
- * Has so many faults strike the network, any of them anywhere, and heals them all. Rejects with the first
- * that leaves its node configured in another way than before.
- * @param print is told of each as it begins, e.g. `link-down leaf01 swp51`
+ * Injects `count` random faults and heals them all. Rejects if healing does not restore a node's
+ * configuration.
+ * @param print receives a line per fault, such as `link-down leaf01 swp51`
  */
 export async function injectRandomFaults(
   fabric: FabricNetwork,

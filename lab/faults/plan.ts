@@ -54,9 +54,8 @@ export function planRound(
     const alone = injections.some(
       ({ kind }) => faults.find((fault) => fault.kind === kind)!.exclusive !== undefined,
     )
-    if (attacks.length === 0 || attacker.next() >= ATTACK_PROBABILITY || alone)
-      return { calm: quietMs, strikes: injections }
-    return { calm: quietMs, strikes: [...injections, planInjection(attacker, attacker.pick(attacks), 0)] }
+    if (attacks.length === 0 || attacker.next() >= ATTACK_PROBABILITY || alone) return { quietMs, injections }
+    return { quietMs, injections: [...injections, planInjection(attacker, attacker.pick(attacks), 0)] }
   })
 }
 
@@ -71,12 +70,12 @@ function planInjection(random: Random, { kind, hold: [min, max] }: FaultSpec, at
 }
 
 function planEpisode(random: Random, faults: readonly FaultSpec[]): Episode {
-  const calm = random.between(1500, 4000)
+  const quietMs = random.between(1500, 4000)
   const first = random.pickWeighted(faults, ({ weight }) => weight)
   const one = planInjection(random, first, 0)
   const others = faults.filter(({ kind, exclusive }) => kind !== first.kind && exclusive === undefined)
   if (first.exclusive !== undefined || others.length === 0 || random.next() >= PAIR_PROBABILITY)
-    return { quietMs: calm, injections: [one] }
+    return { quietMs, injections: [one] }
   const second = random.pickWeighted(others, ({ weight }) => weight)
-  return { quietMs: calm, injections: [one, planInjection(random, second, random.between(0, one.hold))] }
+  return { quietMs, injections: [one, planInjection(random, second, random.between(0, one.hold))] }
 }

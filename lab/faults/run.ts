@@ -76,7 +76,7 @@ async function openTestbed(round: number, print: (line: string) => void): Promis
   }
 }
 
-/** @param saveTo where to put what there is of it, if it is to be looked at */
+/** @param saveTo directory in which to save journals, logs and data for inspection */
 async function close({ testbed, liveness }: NonNullable<Session>, saveTo?: string): Promise<void> {
   liveness.stop()
   await testbed.end(saveTo)

@@ -6,9 +6,9 @@ export function hasEnded({ exitCode, signalCode }: ChildProcess): boolean {
 }
 
 /**
- * Ends a child, and resolves once it is gone.
- * @param requestStop has it end by itself; who has not after `graceMs` is killed. Without it the child is killed at
- * once
+ * Stops a child process and waits until it has exited.
+ * @param requestStop asks it to exit; it is killed after `graceMs`. Without it the child is killed
+ *   immediately
  */
 export async function endChild(
   child: ChildProcess,

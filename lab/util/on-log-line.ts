@@ -2,11 +2,7 @@ import { closeSync, openSync, readSync, statSync, watch } from 'node:fs'
 
 export type CancelWatch = () => void
 
-/**
- * Strikes once, at the moment in which a text that matches is written to the end of this file. A millisecond
- * or two pass until then (inotify).
- * @param onMatch is given what matched
- */
+/** Calls `onMatch` once, when matching text is appended to the file. inotify adds a delay of 1-2 ms. */
 export function onLogLine(
   path: string,
   pattern: RegExp,

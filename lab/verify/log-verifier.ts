@@ -61,12 +61,10 @@ export interface AppliedBatch {
 }
 
 /**
- * Walks along an agent's entries of the log, from batch to batch, and has a model carry out what the agent
- * made: every entry has to be exactly what the function keeps of that batch, each number has to come once,
- * after those before it, and a number that is not there has to be of a batch that changed nothing, or in a
- * gap that says so and was permitted.
- *
- * @param appliedSeq of the agent in the store
+ * Verifies an agent's log entries against a model that applies its journal. Each entry must equal the model's
+ * output for that batch. Sequence numbers must be unique and ascending. A missing number must belong to a
+ * no-op batch or to an allowed gap.
+ * @param appliedSeq the agent's last applied sequence number in the store
  */
 export function verifyLog(
   journal: AgentJournal,

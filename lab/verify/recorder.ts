@@ -67,9 +67,8 @@ export class WriteRecorder {
   }
 
   /**
-   * Holds one server's log and state against what was made.
-   * @param trimmed the log may begin later than the agents did: what came before is held against the state
-   * alone
+   * Verifies one server's log and state.
+   * @param trimmed the log may have been trimmed; earlier batches are then verified only through the state
    */
   async check(server: LabServer, trimmed = false): Promise<VerificationResult> {
     const prefix = readSecrets(server.paths)!.prefix

@@ -190,7 +190,7 @@ export class RoundChecker {
       acknowledged,
       lost: sum((one) => one.lost),
       duplicated: sum((one) => one.duplicated),
-      forgotten: sum((one) => one.rolledBack),
+      rolledBack: sum((one) => one.rolledBack),
     }
   }
 

@@ -36,8 +36,8 @@ export class MemoryDisks {
   }
 
   /**
-   * Unmounts all of them, which deletes what is in them.
-   * @param saveTo where to put it before, if it is to be looked at
+   * Unmounts all disks, which deletes their contents.
+   * @param saveTo directory to copy the contents to first
    */
   remove(saveTo?: string): void {
     for (const folder of this.folders) {

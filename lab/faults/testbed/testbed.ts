@@ -120,10 +120,7 @@ export class Testbed {
     return { server, label: `${server.name} (${chosen === ip ? 'master' : 'replica'})` }
   }
 
-  /**
-   * Waits until the servers agree. @returns on what
-   * @param onPending is told what they said while they did not
-   */
+  /** @param onPending receives each disagreement while waiting */
   async waitForConvergence(
     ms: number,
     onPending: (message: string) => void = () => {},
@@ -195,7 +192,7 @@ export class Testbed {
     }
   }
 
-  /** Ends everything. @param saveTo where to put what there is of the servers and agents */
+  /** Stops everything. @param saveTo directory in which to save the files of servers and agents */
   async end(saveTo?: string): Promise<void> {
     for (const server of this.servers) await this.signal(server, 'SIGCONT').catch(() => {})
     await Promise.all([
