@@ -4,52 +4,52 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { until } from '../lab/util/until.ts'
 import type { ShowRequest } from '../src/model/protocol/local-api.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
-import { withFormedInNamespaces } from './clusters.ts'
-import type { Bench, Findings } from './frame.ts'
-import { HOST, withNodeAgent, withPort } from './node-agent.ts'
-import { type Usage, usageOf } from './usage.ts'
+import { withNamespacedCluster } from './clusters.ts'
+import type { Bench, BenchReport } from './frame.ts'
+import { addPort, HOST, withNodeAgent } from './node-agent.ts'
+import { type ProcessUsage, readUsage } from './usage.ts'
 
 const ROUTES = 10_000
-const CHANGES_A_SECOND = 100
+const CHANGES_PER_SECOND = 100
 /** Each interval sends one batch of commands to `ip`. */
-const CHURN_MS = 100
+const CHURN_INTERVAL_MS = 100
 /** Length of one sample: two periods of the agent's slow polls. */
-const WINDOW = 30
+const WINDOW_S = 30
 
 export const agent: Bench = {
   usage:
     '  agent [--minutes N]   memory and CPU of a real agent: idle, and with 10,000 routes changing at 100/s',
-  async run({ minutes = 2 }, findings) {
-    const windows = Math.max(1, Math.round((minutes * 60) / WINDOW))
-    await withFormedInNamespaces(async (cluster, _network, inside) => {
-      const ip = await withPort(inside, '10.200.0.1/24')
+  async run({ minutes = 2 }, report) {
+    const windows = Math.max(1, Math.round((minutes * 60) / WINDOW_S))
+    await withNamespacedCluster(async (cluster, _network, inside) => {
+      const ip = await addPort(inside, '10.200.0.1/24')
       await withNodeAgent(inside, cluster.folder, cluster.addresses, async (pid) => {
         // Skip the initial full sync.
         await delay(10_000)
-        await measure('idle', pid, windows, findings)
-        findings.aim('idle, median', findings.at('CPU idle', 0.5), 0.5, '% of a core')
+        await measure('idle', pid, windows, report)
+        report.target('idle, median', report.quantile('CPU idle', 0.5), 0.5, '% of a core')
 
         await ip(Array.from({ length: ROUTES }, (_, i) => routeLine('add', i, 1)))
         await until('all routes are shown', async () => {
-          return (await routesOn(cluster.servers[1]!.paths.netqdSocket)) >= ROUTES
+          return (await countRoutes(cluster.servers[1]!.paths.netqdSocket)) >= ROUTES
         })
-        await measure('10,000 routes', pid, 1, findings)
+        await measure('10,000 routes', pid, 1, report)
         const churn = new Churn(inside)
         try {
-          await measure('10,000 routes, 100/s change', pid, windows, findings)
+          await measure('10,000 routes, 100/s change', pid, windows, report)
         } finally {
           await churn.stop()
         }
-        findings.fact(`${churn.changes} route changes`)
-        findings.aim(
+        report.note(`${churn.changes} route changes`)
+        report.target(
           'RSS, 10,000 routes, 100/s change, max',
-          findings.at('RSS 10,000 routes, 100/s change', 1),
+          report.quantile('RSS 10,000 routes, 100/s change', 1),
           100,
           'MB',
         )
-        findings.aim(
+        report.target(
           'CPU, 10,000 routes, 100/s change, median',
-          findings.at('CPU 10,000 routes, 100/s change', 0.5),
+          report.quantile('CPU 10,000 routes, 100/s change', 0.5),
           5,
           '% of a core',
         )
@@ -58,23 +58,23 @@ export const agent: Bench = {
   },
 }
 
-async function measure(when: string, pid: number, windows: number, findings: Findings): Promise<void> {
+async function measure(phase: string, pid: number, windows: number, report: BenchReport): Promise<void> {
   for (let n = 0; n < windows; n++) {
-    const [before, begun] = [usageOf(pid), performance.now()]
-    let most = before.residentBytes
-    let after: Usage = before
-    while (performance.now() - begun < WINDOW * 1000) {
+    const [before, startedAt] = [readUsage(pid), performance.now()]
+    let peakBytes = before.residentBytes
+    let after: ProcessUsage = before
+    while (performance.now() - startedAt < WINDOW_S * 1000) {
       await delay(500)
-      after = usageOf(pid)
-      most = Math.max(most, after.residentBytes)
+      after = readUsage(pid)
+      peakBytes = Math.max(peakBytes, after.residentBytes)
     }
-    const seconds = (performance.now() - begun) / 1000
-    findings.add(`CPU ${when}`, '% of a core', (100 * (after.cpuSeconds - before.cpuSeconds)) / seconds)
-    findings.add(`RSS ${when}`, 'MB', most / 1e6)
+    const seconds = (performance.now() - startedAt) / 1000
+    report.add(`CPU ${phase}`, '% of a core', (100 * (after.cpuSeconds - before.cpuSeconds)) / seconds)
+    report.add(`RSS ${phase}`, 'MB', peakBytes / 1e6)
   }
 }
 
-async function routesOn(socket: string): Promise<number> {
+async function countRoutes(socket: string): Promise<number> {
   const request: ShowRequest = { question: 'ip-routes', hostname: HOST, args: { count: true, json: true } }
   return (await callDaemon<{ count: number }>(socket, '/v1/show', request)).count
 }
@@ -93,18 +93,18 @@ class Churn {
     this.ip = spawn(inside[0]!, [...inside.slice(1), 'ip', '-batch', '-'], {
       stdio: ['pipe', 'ignore', 'inherit'],
     })
-    this.timer = setInterval(() => this.change(), CHURN_MS)
+    this.timer = setInterval(() => this.change(), CHURN_INTERVAL_MS)
   }
 
   async stop(): Promise<void> {
     clearInterval(this.timer)
-    const gone = once(this.ip, 'exit')
+    const exited = once(this.ip, 'exit')
     this.ip.stdin.end()
-    await gone
+    await exited
   }
 
   private change(): void {
-    const due = Math.floor(((performance.now() - this.begun) / 1000) * CHANGES_A_SECOND)
+    const due = Math.floor(((performance.now() - this.begun) / 1000) * CHANGES_PER_SECOND)
     for (; this.changes < due; this.changes++) {
       const gateway = 1 + (Math.floor(this.changes / ROUTES) % 2 === 0 ? 1 : 2)
       this.ip.stdin.write(`${routeLine('replace', this.changes % ROUTES, gateway)}\n`)

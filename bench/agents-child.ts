@@ -3,18 +3,18 @@ import { createLabAgent } from '../lab/cluster/synthetic-agent.ts'
 import { waitForStopSignal } from '../lab/util/wait-signal.ts'
 import type { Agent } from '../src/agent/agent.ts'
 import { isRowChange, parsePayload } from '../src/model/protocol/batch.ts'
-import { type MadeUp, madeUp } from './made-up.ts'
+import { createSyntheticSource, type NodeProfile } from './made-up.ts'
 
-export interface Spec {
+export interface AgentGroupSpec {
   readonly hosts: readonly string[]
   readonly folder: string
   readonly servers: readonly string[]
   readonly heartbeatMs: number
-  readonly what: MadeUp
+  readonly profile: NodeProfile
 }
 
 /** Totals of all agents in the process since it started. */
-export interface Told {
+export interface AgentReport {
   /** Milliseconds since the epoch. */
   readonly time: number
   readonly made: number
@@ -24,77 +24,78 @@ export interface Told {
   readonly replayed: number
 }
 
-const TELL_MS = 100
+const REPORT_INTERVAL_MS = 100
 
 /** Runs real agents over synthetic nodes until a signal arrives or the parent exits. */
-export async function runMadeUpNodes(json: string): Promise<number> {
-  const spec = JSON.parse(json) as Spec
-  const nodes = spec.hosts.map((host) => new Counted(host, spec))
+export async function runSyntheticNodes(json: string): Promise<number> {
+  const spec = JSON.parse(json) as AgentGroupSpec
+  const nodes = spec.hosts.map((host) => new CountingAgent(host, spec))
   for (const node of nodes) node.agent.start()
-  const sum = (count: (node: Counted) => number) => nodes.reduce((total, node) => total + count(node), 0)
-  const telling = setInterval(() => {
-    const told: Told = {
+  const sum = (count: (node: CountingAgent) => number) =>
+    nodes.reduce((total, node) => total + count(node), 0)
+  const reporting = setInterval(() => {
+    const report: AgentReport = {
       time: Date.now(),
       made: sum((node) => node.made),
       acknowledged: sum((node) => node.acknowledged),
       acknowledgedBytes: sum((node) => node.bytes),
       replayed: sum((node) => node.agent.replayed),
     }
-    process.send?.(told)
-  }, TELL_MS)
+    process.send?.(report)
+  }, REPORT_INTERVAL_MS)
   // Any message stops the changes; spooled ones are still pushed.
   process.on('message', () => {
-    for (const node of nodes) node.quiet()
+    for (const node of nodes) node.pause()
   })
   await Promise.race([waitForStopSignal(), new Promise((resolve) => process.once('disconnect', resolve))])
-  clearInterval(telling)
+  clearInterval(reporting)
   await Promise.all(nodes.map(({ agent }) => agent.stop()))
   return 0
 }
 
 /** An agent with counters of generated and acknowledged changes. */
-class Counted {
+class CountingAgent {
   readonly agent: Agent
   made = 0
   acknowledged = 0
   bytes = 0
-  quiet: () => void = () => {}
-  private readonly waiting: { seq: number; changes: number; bytes: number }[] = []
+  pause: () => void = () => {}
+  private readonly inFlight: { seq: number; changes: number; bytes: number }[] = []
   private head = 0
 
-  constructor(host: string, { folder, servers, heartbeatMs, what }: Spec) {
+  constructor(host: string, { folder, servers, heartbeatMs, profile }: AgentGroupSpec) {
     this.agent = createLabAgent({
       host,
       root: join(folder, 'agents', host),
       servers,
       heartbeatMs,
       createSource: (onRows) => {
-        const readings = madeUp(what, onRows, () => this.onTheWay())
-        this.quiet = () => void readings.stop()
-        return readings
+        const source = createSyntheticSource(profile, onRows, () => this.countInFlight())
+        this.pause = () => void source.stop()
+        return source
       },
       observer: {
         spooled: ({ seq, payload }) => {
           const changes = parsePayload(payload).filter(isRowChange).length
           this.made += changes
-          this.waiting.push({ seq, changes, bytes: payload.length })
+          this.inFlight.push({ seq, changes, bytes: payload.length })
         },
-        acknowledged: (seq) => this.took(seq),
+        acknowledged: (seq) => this.onAcknowledged(seq),
       },
     })
   }
 
   /** Returns the number of unacknowledged batches. */
-  onTheWay(): number {
-    return this.waiting.length - this.head
+  countInFlight(): number {
+    return this.inFlight.length - this.head
   }
 
-  private took(seq: number): void {
-    for (; (this.waiting[this.head]?.seq ?? Number.POSITIVE_INFINITY) <= seq; this.head++) {
-      this.acknowledged += this.waiting[this.head]!.changes
-      this.bytes += this.waiting[this.head]!.bytes
+  private onAcknowledged(seq: number): void {
+    for (; (this.inFlight[this.head]?.seq ?? Number.POSITIVE_INFINITY) <= seq; this.head++) {
+      this.acknowledged += this.inFlight[this.head]!.changes
+      this.bytes += this.inFlight[this.head]!.bytes
     }
-    if (this.head > 1000) this.waiting.splice(0, this.head)
+    if (this.head > 1000) this.inFlight.splice(0, this.head)
     if (this.head > 1000) this.head = 0
   }
 }

@@ -2,19 +2,19 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { endChild } from '../lab/util/child.ts'
 import { until } from '../lab/util/until.ts'
-import type { Spec, Told } from './agents-child.ts'
+import type { AgentGroupSpec, AgentReport } from './agents-child.ts'
 
 /** A child process that runs agents over synthetic nodes. */
-export class AgentProcess {
+export class AgentGroup {
   private readonly child: ChildProcess
   /** The latest report; undefined before the first. */
-  told: Told | undefined
+  report: AgentReport | undefined
 
-  constructor(spec: Spec) {
+  constructor(spec: AgentGroupSpec) {
     const argv = [join(import.meta.dirname, 'bench.js'), 'synthetic-nodes', JSON.stringify(spec)]
     this.child = spawn(process.execPath, argv, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
-    this.child.on('message', (told: Told) => {
-      this.told = told
+    this.child.on('message', (report: AgentReport) => {
+      this.report = report
     })
   }
 
@@ -23,7 +23,7 @@ export class AgentProcess {
   }
 
   /** Stops generating changes. */
-  quiet(): void {
+  pause(): void {
     this.child.send('quiet')
   }
 
@@ -34,16 +34,18 @@ export class AgentProcess {
 
 /** Spreads agents over child processes for the duration of `run`. */
 export async function withAgents<T>(
-  spec: Spec,
+  spec: AgentGroupSpec,
   processes: number,
-  run: (agents: AgentProcess[]) => Promise<T>,
+  run: (agents: AgentGroup[]) => Promise<T>,
 ): Promise<T> {
   const agents = Array.from(
     { length: Math.min(processes, spec.hosts.length) },
-    (_, n) => new AgentProcess({ ...spec, hosts: spec.hosts.filter((_, i) => i % processes === n) }),
+    (_, n) => new AgentGroup({ ...spec, hosts: spec.hosts.filter((_, i) => i % processes === n) }),
   )
   try {
-    await until('the agents have started', () => agents.every(({ told }) => (told?.acknowledged ?? 0) > 0))
+    await until('the agents have started', () =>
+      agents.every(({ report }) => (report?.acknowledged ?? 0) > 0),
+    )
     return await run(agents)
   } finally {
     await Promise.all(agents.map((agent) => agent.stop()))
@@ -54,11 +56,11 @@ export async function withAgents<T>(
  * Stops the changes and waits until all are acknowledged.
  * @returns the number of acknowledged changes
  */
-export async function finish(agents: readonly AgentProcess[]): Promise<number> {
-  for (const agent of agents) agent.quiet()
-  const quietAt = Date.now()
+export async function drainAgents(agents: readonly AgentGroup[]): Promise<number> {
+  for (const agent of agents) agent.pause()
+  const pausedAt = Date.now()
   await until('everything is acknowledged', () =>
-    agents.every(({ told }) => told!.time > quietAt + 200 && told!.acknowledged === told!.made),
+    agents.every(({ report }) => report!.time > pausedAt + 200 && report!.acknowledged === report!.made),
   )
-  return agents.reduce((sum, { told }) => sum + told!.acknowledged, 0)
+  return agents.reduce((sum, { report }) => sum + report!.acknowledged, 0)
 }

@@ -13,8 +13,8 @@ import { type Paths, resolvePaths } from '../src/platform/paths.ts'
 import { findHistoryBackups, stageHistory } from '../src/server/backup/history.ts'
 import { buildStoreKeys, computeStoreDigest } from '../src/store/client/keys.ts'
 import { type HistoryBackup, sumFileSizes } from '../src/store/history-backup.ts'
-import type { Bench, Findings } from './frame.ts'
-import { somethingNew, writeMonth } from './month.ts'
+import type { Bench, BenchReport } from './frame.ts'
+import { generateChange, writeMonth } from './month.ts'
 
 const PREFIX = `nq:${'0'.repeat(24)}:`
 const INTERVAL_MS = 300_000
@@ -28,7 +28,7 @@ const log = createLog('bench', 'warning')
 export const backup: Bench = {
   usage:
     '  backup [restore] [trials] [--agents N]       full and incremental backups of a month of history, and their import',
-  async run({ parts, agents: hosts = 3000, trials = 10 }, findings) {
+  async run({ parts, agents: hosts = 3000, trials = 10 }, report) {
     const root = mkdtempSync(join(tmpdir(), 'netq-bench-'))
     try {
       const paths = resolvePaths(join(root, 'lost'))
@@ -36,14 +36,14 @@ export const backup: Bench = {
       writeMonth(paths.history, hosts, CHANGES_PER_HOST, startMs)
       using file = open(paths)
       file.setCheckpoint({ ...file.readCheckpoint()!, store: computeStoreDigest(buildStoreKeys(PREFIX)) })
-      findings.add('history database', 'MB', file.bytes() / 1e6)
-      let previous = await measureBackup('full backup', paths, undefined, findings)
+      report.add('history database', 'MB', file.bytes() / 1e6)
+      let previous = await measureBackup('full backup', paths, undefined, report)
       for (let trial = 1; trial <= trials; trial++) {
         recordInterval(file, hosts, trial, startMs + trial * INTERVAL_MS)
-        previous = await measureBackup('incremental backup', paths, previous, findings)
+        previous = await measureBackup('incremental backup', paths, previous, report)
       }
       if (parts.includes('restore'))
-        await measureRestore(paths, file, resolvePaths(join(root, 'new')), findings)
+        await measureRestore(paths, file, resolvePaths(join(root, 'new')), report)
     } finally {
       rmSync(root, { recursive: true, force: true })
     }
@@ -59,7 +59,7 @@ function open({ history }: Paths): HistoryDb & Disposable {
 /** Writes five minutes of changes on every host, at the rate of the month before. */
 function recordInterval(file: HistoryDb, hosts: number, interval: number, nowMs: number): void {
   for (let n = 1; n <= hosts; n++) {
-    const text = Array.from({ length: CHANGES_PER_INTERVAL }, somethingNew).join('\n')
+    const text = Array.from({ length: CHANGES_PER_INTERVAL }, generateChange).join('\n')
     file.appendEntry({ id: `${nowMs}-${n}`, host: `leaf${n}`, seq: interval, changed: nowMs, text })
     if ((n + interval) % COMPACTION_INTERVALS === 0)
       compactHost(file, `leaf${n}`, nowMs - COMPACTION_INTERVALS * INTERVAL_MS)
@@ -71,14 +71,14 @@ async function measureBackup(
   name: string,
   { history: source, historyBackups: root }: Paths,
   previous: HistoryBackup | undefined,
-  findings: Findings,
+  report: BenchReport,
 ): Promise<HistoryBackup> {
   const startMs = performance.now()
   const readSpareBytes = async (): Promise<number> => Number.MAX_SAFE_INTEGER
   const made = (await backUpHistory({ source, root, log, expireBeforeMs: 0, readSpareBytes }))!
-  findings.add(name, 's', (performance.now() - startMs) / 1000)
+  report.add(name, 's', (performance.now() - startMs) / 1000)
   const existing = new Set(previous?.manifest.files.map(({ sha256 }) => sha256))
-  findings.add(
+  report.add(
     `${name}, written`,
     'MB',
     sumFileSizes(made.manifest.files.filter(({ sha256 }) => !existing.has(sha256))) / 1e6,
@@ -91,7 +91,7 @@ async function measureRestore(
   from: Paths,
   original: HistoryDb,
   to: Paths,
-  findings: Findings,
+  report: BenchReport,
 ): Promise<void> {
   using file = open(to)
   const untilMs = original.readCheckpoint()!.until
@@ -99,14 +99,14 @@ async function measureRestore(
   file.setCheckpoint({ ...original.readCheckpoint()!, until: Date.now(), restored: 'bench' })
   const startMs = performance.now()
   await stageHistory(to, findHistoryBackups(to, join(from.backup, 'store.gz'), PREFIX).backups, 'bench')
-  findings.add('restore: copy and verify', 's', (performance.now() - startMs) / 1000)
+  report.add('restore: copy and verify', 's', (performance.now() - startMs) / 1000)
   const importer = new HistoryImporter(dirname(to.history), log, async () => {})
   for (let waitMs = await importer.step(file); waitMs !== undefined; waitMs = await importer.step(file))
     await delay(waitMs)
-  findings.add('restore: until imported', 's', (performance.now() - startMs) / 1000)
+  report.add('restore: until imported', 's', (performance.now() - startMs) / 1000)
   for (const at of [untilMs, untilMs - 14 * 86_400_000])
     if (
       !isDeepStrictEqual(readStateAt(file, 'leaf7', 'route', at), readStateAt(original, 'leaf7', 'route', at))
     )
-      findings.wrong(`the restored routes of leaf7 differ at ${new Date(at).toISOString()}`)
+      report.fail(`the restored routes of leaf7 differ at ${new Date(at).toISOString()}`)
 }

@@ -1,13 +1,13 @@
 import { errorMessage } from '../src/platform/log.ts'
 import { agent } from './agent.ts'
-import { runMadeUpNodes } from './agents-child.ts'
+import { runSyntheticNodes } from './agents-child.ts'
 import { backup } from './backup.ts'
 import { checks } from './checks.ts'
 import { cli } from './cli.ts'
 import { consoles } from './console.ts'
 import { failover, processLost, switchover } from './failover.ts'
 import { formation } from './formation.ts'
-import { type Asked, type Bench, Findings } from './frame.ts'
+import { type Bench, type BenchOptions, BenchReport } from './frame.ts'
 import { fullTable } from './full-table.ts'
 import { history } from './history.ts'
 import { ingest } from './ingest.ts'
@@ -39,37 +39,39 @@ ${Object.values(benches)
   .join('\n')}
 `
 
-async function main(words: readonly string[]): Promise<number> {
-  const [what = '', ...rest] = words
+async function main(args: readonly string[]): Promise<number> {
+  const [name = '', ...rest] = args
   // The entry point of the child processes of bench/agents.ts.
-  if (what === 'synthetic-nodes') return runMadeUpNodes(rest[0]!)
-  const bench = Object.hasOwn(benches, what) ? benches[what] : undefined
-  const asked = askedFor(rest)
-  if (!bench || !asked) {
+  if (name === 'synthetic-nodes') return runSyntheticNodes(rest[0]!)
+  const bench = Object.hasOwn(benches, name) ? benches[name] : undefined
+  const options = parseOptions(rest)
+  if (!bench || !options) {
     process.stderr.write(usage)
     return 2
   }
-  const findings = new Findings()
+  const report = new BenchReport()
   try {
-    await bench.run(asked, findings)
+    await bench.run(options, report)
   } catch (error) {
-    findings.wrong(`the benchmark was aborted: ${errorMessage(error)}`)
+    report.fail(`the benchmark was aborted: ${errorMessage(error)}`)
   }
-  process.stdout.write(findings.summary(`npm run bench -- ${words.join(' ')}`))
-  return findings.failed ? 1 : 0
+  process.stdout.write(report.summary(`npm run bench -- ${args.join(' ')}`))
+  return report.failed ? 1 : 0
 }
 
 /** Parses the arguments after the benchmark's name; undefined if they are invalid. */
-function askedFor(words: readonly string[]): Asked | undefined {
-  const asked: { -readonly [K in keyof Asked]: Asked[K] } & { parts: string[] } = { parts: [] }
-  for (let i = 0; i < words.length; i++) {
-    const option = /^--(minutes|agents)$/.exec(words[i]!)?.[1] as 'minutes' | 'agents' | undefined
-    const number = Number(option ? words[++i] : words[i])
-    if (Number.isNaN(number) && !option && /^[a-z]/.test(words[i]!)) asked.parts.push(words[i]!)
-    else if (!(number > 0)) return undefined
-    else asked[option ?? 'trials'] = number
+function parseOptions(args: readonly string[]): BenchOptions | undefined {
+  const options: { -readonly [K in keyof BenchOptions]: BenchOptions[K] } & { parts: string[] } = {
+    parts: [],
   }
-  return asked
+  for (let i = 0; i < args.length; i++) {
+    const option = /^--(minutes|agents)$/.exec(args[i]!)?.[1] as 'minutes' | 'agents' | undefined
+    const number = Number(option ? args[++i] : args[i])
+    if (Number.isNaN(number) && !option && /^[a-z]/.test(args[i]!)) options.parts.push(args[i]!)
+    else if (!(number > 0)) return undefined
+    else options[option ?? 'trials'] = number
+  }
+  return options
 }
 
 main(process.argv.slice(2)).then(

@@ -5,76 +5,78 @@ import { checkSpecs } from '../src/model/queries/check-specs.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { Clos } from './clos.ts'
 import { withCluster } from './clusters.ts'
-import type { Bench, Findings } from './frame.ts'
-import { pushed } from './stored.ts'
-import { pidOf, usageOf } from './usage.ts'
+import type { Bench, BenchReport } from './frame.ts'
+import { seedStore } from './stored.ts'
+import { readPid, readUsage } from './usage.ts'
 
 const LIMITS = { maxBytes: 2 ** 26 }
 /** Checks that do not apply to this network. */
-const WITHOUT = ['ospf', 'bfd', 'clag', 'license', 'topology', 'own']
+const NOT_APPLICABLE = ['ospf', 'bfd', 'clag', 'license', 'topology', 'own']
 const [ALL, TRACE] = ['netq check all', 'netq trace, through a tunnel over five stages']
 
 export const checks: Bench = {
   usage: '  checks [trials]       all checks, and traces, of a Clos network of 1,000 nodes with EVPN',
-  async run({ trials = 10 }, findings) {
+  async run({ trials = 10 }, report) {
     await withCluster(async (cluster) => {
       const [server] = cluster.servers
       await server!.start()
       const clos = new Clos()
-      const rows = await pushed(server!, clos.told())
-      findings.fact(`${rows} rows of ${clos.leaves.length} leaves and their spines`)
-      const netqd = pidOf(server!, 'netqd')
+      const rows = await seedStore(server!, clos.generateTables())
+      report.note(`${rows} rows of ${clos.leaves.length} leaves and their spines`)
+      const netqd = readPid(server!, 'netqd')
       /** Records a query's latency and its CPU time in netqd, which is less sensitive to other load. */
-      const timed = async (what: string, question: string, args: ShowRequest['args'] = {}) => {
-        const [begun, before] = [performance.now(), usageOf(netqd).cpuSeconds]
-        const answer = await answered(server!, { question, args: { ...args, json: true } })
-        findings.add(what, 'ms', performance.now() - begun)
-        findings.add(`${what}, netqd CPU`, 'ms', 1000 * (usageOf(netqd).cpuSeconds - before))
-        return answer
+      const timed = async (label: string, query: string, args: ShowRequest['args'] = {}) => {
+        const [startedAt, before] = [performance.now(), readUsage(netqd).cpuSeconds]
+        const response = await sendQuery(server!, { question: query, args: { ...args, json: true } })
+        report.add(label, 'ms', performance.now() - startedAt)
+        report.add(`${label}, netqd CPU`, 'ms', 1000 * (readUsage(netqd).cpuSeconds - before))
+        return response
       }
       // The first check starts the worker thread.
-      await answered(server!, { question: checkSpecs.agents.name, args: { json: true } })
+      await sendQuery(server!, { question: checkSpecs.agents.name, args: { json: true } })
       const [first, last] = [clos.leaves[0]!, clos.leaves.length - 1]
-      const way = { ip: clos.hostOn(last), source: first.name, vrf: 'red' }
+      const traceArgs = { ip: clos.getHostAddress(last), source: first.name, vrf: 'red' }
       for (let n = 0; n < trials; n++) {
-        const { verdict, pathCount, paths } = await timed(TRACE, 'trace', way)
+        const { verdict, pathCount, paths } = await timed(TRACE, 'trace', traceArgs)
         if (verdict !== 'delivered')
-          findings.wrong(`the trace returned ${JSON.stringify((paths as Way[])[0])}`)
+          report.fail(`the trace returned ${JSON.stringify((paths as TracePath[])[0])}`)
         if (n === 0)
-          findings.fact(`the trace has ${pathCount} paths of ${(paths as Way[])[0]?.hops.length} nodes each`)
+          report.note(
+            `the trace has ${pathCount} paths of ${(paths as TracePath[])[0]?.hops.length} nodes each`,
+          )
       }
       for (const name of ['bgp', 'mtu', 'vxlan', 'addresses'] as const)
         await timed(`netq check ${name}`, checkSpecs[name].name)
       for (let n = 0; n < trials; n++) {
         const { checks } = await timed(ALL, checkSpecs.all.name)
-        if (n === 0) healthy(checks as Line[], findings)
+        if (n === 0) expectHealthy(checks as CheckRow[], report)
       }
       const status = readFileSync(`/proc/${netqd}/status`, 'utf8')
       const peak = Number(/^VmHWM:\s+(\d+)/m.exec(status)?.[1]) / 1024
-      findings.aim(`${ALL}, median`, findings.at(ALL, 0.5), 10_000, 'ms')
-      findings.aim('peak memory of netqd', peak, 500, 'MiB')
-      findings.aim(`${TRACE}, median`, findings.at(TRACE, 0.5), 300, 'ms')
+      report.target(`${ALL}, median`, report.quantile(ALL, 0.5), 10_000, 'ms')
+      report.target('peak memory of netqd', peak, 500, 'MiB')
+      report.target(`${TRACE}, median`, report.quantile(TRACE, 0.5), 300, 'ms')
     })
   },
 }
 
-interface Line {
+interface CheckRow {
   readonly check: string
   readonly verdict: string
   readonly judged: number
 }
-interface Way {
+interface TracePath {
   readonly hops: readonly unknown[]
 }
 
-function answered({ paths }: LabServer, request: ShowRequest): Promise<Record<string, unknown>> {
+function sendQuery({ paths }: LabServer, request: ShowRequest): Promise<Record<string, unknown>> {
   return callDaemon(paths.netqdSocket, '/v1/show', request, 60_000, LIMITS)
 }
 
 /** The network is healthy, so a failing check means that the wrong code path was measured. */
-function healthy(lines: readonly Line[], findings: Findings): void {
-  const judged = lines.filter(({ check }) => check !== 'cluster' && !WITHOUT.includes(check))
+function expectHealthy(lines: readonly CheckRow[], report: BenchReport): void {
+  const judged = lines.filter(({ check }) => check !== 'cluster' && !NOT_APPLICABLE.includes(check))
   for (const { check, verdict } of judged)
-    if (verdict !== 'passed') findings.wrong(`check ${check} is ${verdict} on a healthy network`)
-  findings.fact(`checked: ${judged.map(({ check, judged: things }) => `${things} by ${check}`).join(', ')}`)
+    if (verdict !== 'passed') report.fail(`check ${check} is ${verdict} on a healthy network`)
+  report.note(`checked: ${judged.map(({ check, judged: count }) => `${count} by ${check}`).join(', ')}`)
 }

@@ -9,11 +9,11 @@ import { tables } from '../src/tables/index.ts'
 const SIZE = { pods: 24, leaves: 36, spines: 4, supers: 10 } as const
 const VLANS = 20
 const L3VNI = 4001
-const ACCESS = 16
+const ACCESS_PORTS = 16
 /** MAC addresses and neighbors that a leaf has learned per VLAN. */
-const LEARNED = 10
+const LEARNED_PER_VLAN = 10
 
-export type Told = readonly (readonly [table: string, rows: readonly Row[]])[]
+export type NodeTables = readonly (readonly [table: string, rows: readonly Row[]])[]
 
 interface Node {
   readonly name: string
@@ -25,11 +25,11 @@ interface Node {
 }
 
 const loopback = ({ id }: Node) => `10.0.${id >> 8}.${id & 255}`
-const macOf = (kind: number, id: number, n = 0) =>
+const buildMac = (kind: number, id: number, n = 0) =>
   `02:0${kind}:${[id >> 8, id & 255, n >> 8, n & 255].map((byte) => byte.toString(16).padStart(2, '0')).join(':')}`
 const linkLocal = ({ id }: Node, port: string) => `fe80::${id.toString(16)}:${port.slice(3)}`
 /** The first three octets of a leaf's own subnet. */
-const ownNetwork = ({ id }: Node) => `172.${16 + (id >> 8)}.${id & 255}`
+const leafSubnet = ({ id }: Node) => `172.${16 + (id >> 8)}.${id & 255}`
 
 /** Generates the tables that the agents of 1,000 nodes would report. */
 export class Clos {
@@ -46,29 +46,29 @@ export class Clos {
       )
       for (const [plane, spine] of above.entries())
         for (let i = 0; i < supers; i++)
-          join(spine, `swp${51 + i}`, top[plane * supers + i]!, `swp${pod + 1}`)
+          addLink(spine, `swp${51 + i}`, top[plane * supers + i]!, `swp${pod + 1}`)
       return Array.from({ length: leaves }, (_, i) => {
         const leaf = this.node(`leaf${pod + 1}-${i + 1}`, 4_200_000_000 + this.nodes.length)
-        for (const [plane, spine] of above.entries()) join(leaf, `swp${51 + plane}`, spine, `swp${i + 1}`)
+        for (const [plane, spine] of above.entries()) addLink(leaf, `swp${51 + plane}`, spine, `swp${i + 1}`)
         return leaf
       })
     }).flat()
   }
 
   /** Returns an address on a leaf, in VRF `red`, that every other leaf can reach. */
-  hostOn(leaf: number): string {
-    return `${ownNetwork(this.leaves[leaf]!)}.1`
+  getHostAddress(leaf: number): string {
+    return `${leafSubnet(this.leaves[leaf]!)}.1`
   }
 
-  *told(): Generator<readonly [hostname: string, told: Told]> {
+  *generateTables(): Generator<readonly [hostname: string, told: NodeTables]> {
     for (const node of this.nodes) {
       const isLeaf = node.name.startsWith('leaf')
-      const own = this.common(node)
-      const all = isLeaf ? Map.groupBy([...own, ...this.leaf(node)], ([table]) => table) : undefined
-      const told = all
+      const commonTables = this.common(node)
+      const all = isLeaf ? Map.groupBy([...commonTables, ...this.leaf(node)], ([table]) => table) : undefined
+      const nodeTables = all
         ? [...all].map(([name, some]) => [name, some.flatMap(([, rows]) => rows)] as const)
-        : own
-      yield [node.name, told.map(([name, rows]) => [name, rows.map((row) => whole(name, row))])]
+        : commonTables
+      yield [node.name, nodeTables.map(([name, rows]) => [name, rows.map((row) => completeRow(name, row))])]
     }
   }
 
@@ -78,7 +78,7 @@ export class Clos {
     return node
   }
 
-  private common(node: Node): Told {
+  private common(node: Node): NodeTables {
     const cables = [...node.cables]
     const vrf = 'default'
     const peers = cables.map(([port, { node: peer }]) => ({
@@ -133,7 +133,7 @@ export class Clos {
             `${loopback(other)}/32`,
             other === node
               ? ['lo']
-              : waysTo(
+              : listNexthops(
                   node,
                   other,
                   up.map(([port]) => port),
@@ -168,7 +168,7 @@ export class Clos {
   }
 
   /** A leaf's additional rows: the bridge with its VLANs and VNIs, the L3 VNI, and learned entries. */
-  private leaf(node: Node): Told {
+  private leaf(node: Node): NodeTables {
     const pod = Math.floor(this.leaves.indexOf(node) / SIZE.leaves)
     const inPod = this.leaves.slice(pod * SIZE.leaves, (pod + 1) * SIZE.leaves)
     const vlans = Array.from({ length: VLANS }, (_, i) => 100 + i)
@@ -186,31 +186,35 @@ export class Clos {
         pvid: vlan,
         vni: id,
         vtep,
-        macAddress: macOf(5, node.id, vlan),
+        macAddress: buildMac(5, node.id, vlan),
       })
     const learned = vlans.flatMap((vlan) =>
-      Array.from({ length: LEARNED }, (_, i) => ({ vlan, i, at: inPod[i * 3]! })),
+      Array.from({ length: LEARNED_PER_VLAN }, (_, i) => ({ vlan, i, at: inPod[i * 3]! })),
     )
     const routers = this.leaves.filter((one) => one !== node)
     return [
       [
         'link',
         [
-          portRow('bridge', { type: 'bridge', vlans: ['1'], pvid: 1, macAddress: macOf(1, node.id) }),
-          portRow('red', { type: 'vrf', mtu: 65536, macAddress: macOf(2, node.id) }),
-          ...Array.from({ length: ACCESS }, (_, i) =>
+          portRow('bridge', { type: 'bridge', vlans: ['1'], pvid: 1, macAddress: buildMac(1, node.id) }),
+          portRow('red', { type: 'vrf', mtu: 65536, macAddress: buildMac(2, node.id) }),
+          ...Array.from({ length: ACCESS_PORTS }, (_, i) =>
             portRow(`swp${i + 1}`, {
               master: 'bridge',
               vlans: all,
               pvid: 100 + i,
-              macAddress: macOf(3, node.id, i),
+              macAddress: buildMac(3, node.id, i),
             }),
           ),
           ...vlans.flatMap((vlan) => [
-            svi(vlan, macOf(4, 0, vlan)),
+            svi(vlan, buildMac(4, 0, vlan)),
             vni(`vni${vniOf(vlan)}`, vlan, vniOf(vlan)),
           ]),
-          ...[svi(500, macOf(6, node.id)), svi(L3VNI, macOf(7, node.id)), vni(`vni${L3VNI}`, L3VNI, L3VNI)],
+          ...[
+            svi(500, buildMac(6, node.id)),
+            svi(L3VNI, buildMac(7, node.id)),
+            vni(`vni${L3VNI}`, L3VNI, L3VNI),
+          ],
         ],
       ],
       [
@@ -221,7 +225,7 @@ export class Clos {
             interface: `vlan${vlan}`,
             vrf,
           })),
-          { address: `${ownNetwork(node)}.1/24`, interface: 'vlan500', vrf },
+          { address: `${leafSubnet(node)}.1/24`, interface: 'vlan500', vrf },
         ],
       ],
       [
@@ -255,22 +259,22 @@ export class Clos {
         'route',
         [
           ...vlans.map((vlan) => routeRow(vrf, `10.${100 + pod}.${vlan}.0/24`, [`vlan${vlan}`])),
-          routeRow(vrf, `${ownNetwork(node)}.0/24`, ['vlan500']),
-          routeRow(vrf, `${ownNetwork(node)}.1/32`, ['vlan500'], 'local'),
+          routeRow(vrf, `${leafSubnet(node)}.0/24`, ['vlan500']),
+          routeRow(vrf, `${leafSubnet(node)}.1/32`, ['vlan500'], 'local'),
           ...routers.map((one) =>
-            routeRow(vrf, `${ownNetwork(one)}.0/24`, [`${loopback(one)}: vlan${L3VNI}`]),
+            routeRow(vrf, `${leafSubnet(one)}.0/24`, [`${loopback(one)}: vlan${L3VNI}`]),
           ),
         ],
       ],
       [
         'neighbor',
         [
-          ...routers.map((one) => neighborRow(`vlan${L3VNI}`, loopback(one), macOf(7, one.id), true)),
+          ...routers.map((one) => neighborRow(`vlan${L3VNI}`, loopback(one), buildMac(7, one.id), true)),
           ...learned.map(({ vlan, i, at }) =>
             neighborRow(
               `vlan${vlan}`,
               `10.${100 + pod}.${vlan}.${10 + i}`,
-              macOf(8, pod, vlan * 100 + i),
+              buildMac(8, pod, vlan * 100 + i),
               at !== node,
             ),
           ),
@@ -279,11 +283,11 @@ export class Clos {
       [
         'mac',
         [
-          ...routers.map((one) => macRow(macOf(7, one.id), L3VNI, `vni${L3VNI}`, loopback(one))),
+          ...routers.map((one) => macRow(buildMac(7, one.id), L3VNI, `vni${L3VNI}`, loopback(one))),
           ...learned.map(({ vlan, i, at }) =>
             at === node
-              ? macRow(macOf(8, pod, vlan * 100 + i), vlan, 'swp1', null)
-              : macRow(macOf(8, pod, vlan * 100 + i), vlan, `vni${vniOf(vlan)}`, loopback(at)),
+              ? macRow(buildMac(8, pod, vlan * 100 + i), vlan, 'swp1', null)
+              : macRow(buildMac(8, pod, vlan * 100 + i), vlan, `vni${vniOf(vlan)}`, loopback(at)),
           ),
         ],
       ],
@@ -291,13 +295,13 @@ export class Clos {
   }
 }
 
-function join(one: Node, port: string, other: Node, otherPort: string): void {
+function addLink(one: Node, port: string, other: Node, otherPort: string): void {
   one.cables.set(port, { node: other, port: otherPort })
   other.cables.set(otherPort, { node: one, port })
 }
 
 /** Routes down if the destination is a neighbor or below one, otherwise up over all uplinks. */
-function waysTo(node: Node, to: Node, up: readonly string[]): string[] {
+function listNexthops(node: Node, to: Node, up: readonly string[]): string[] {
   const leads = ([, { node: next }]: readonly [string, { node: Node }]) =>
     next === to || (next.id > node.id && [...next.cables.values()].some((end) => end.node === to))
   const direct = [...node.cables].filter(leads).map(([port]) => port)
@@ -309,7 +313,7 @@ function waysTo(node: Node, to: Node, up: readonly string[]): string[] {
   )
 }
 
-const portMac = ({ id }: Node, port: string) => macOf(9, id, Number(port.slice(3)))
+const portMac = ({ id }: Node, port: string) => buildMac(9, id, Number(port.slice(3)))
 
 const portRow = (name: string, changed: Row): Row => ({
   ...{ interface: name, type: 'swp', state: 'up', adminState: 'up', vrf: 'default', mtu: 9216 },
@@ -329,8 +333,8 @@ const routeRow = (vrf: string, prefix: string, nexthops: string[], type = 'unica
   ...{ vrf, prefix, type, nexthops, metric: 20, origin: type === 'local', protocol: 'bgp' },
 })
 
-const fieldsOf = new Map(tables.map(({ name, fields }) => [name, fields]))
+const fieldsByTable = new Map(tables.map(({ name, fields }) => [name, fields]))
 
 /** Fills in all fields of the table in their order, as an agent does. */
-const whole = (table: string, row: Row): Row =>
-  Object.fromEntries(fieldsOf.get(table)!.map((field) => [field, row[field] ?? null]))
+const completeRow = (table: string, row: Row): Row =>
+  Object.fromEntries(fieldsByTable.get(table)!.map((field) => [field, row[field] ?? null]))

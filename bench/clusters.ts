@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Redis } from 'ioredis'
-import { asAdmin } from '../lab/cluster/admin-connection.ts'
+import { openAdminConnection } from '../lab/cluster/admin-connection.ts'
 import { LabCluster } from '../lab/cluster/cluster.ts'
 import {
   AGENTS_ADDRESS,
@@ -14,7 +14,7 @@ import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import { readSecrets } from '../src/config/secrets.ts'
 import { buildStoreKeys } from '../src/store/client/keys.ts'
-import type { Findings } from './frame.ts'
+import type { BenchReport } from './frame.ts'
 
 export const ADDRESSES = ['127.0.44.5', '127.0.44.6', '127.0.44.7']
 /** The CLI bundle, next to this one. */
@@ -22,20 +22,20 @@ export const PROGRAM = join(import.meta.dirname, 'netq.cjs')
 
 /** Provides three servers that are not yet started, and stops them afterward. */
 export async function withCluster(run: (cluster: LabCluster) => Promise<void>): Promise<void> {
-  await inFolder((folder) => running(new LabCluster(folder, ADDRESSES, PROGRAM), run))
+  await withTempDirectory((folder) => runAndStop(new LabCluster(folder, ADDRESSES, PROGRAM), run))
 }
 
 /** Provides a healthy cluster of three servers. */
-export async function withFormed(run: (cluster: LabCluster) => Promise<void>): Promise<void> {
+export async function withFormedCluster(run: (cluster: LabCluster) => Promise<void>): Promise<void> {
   await withCluster(async (cluster) => {
     await form(cluster)
-    await unlimited(cluster)
+    await raiseQuotas(cluster)
     await run(cluster)
   })
 }
 
 /** Raises the quotas, to measure throughput with quota accounting on but never limiting. */
-async function unlimited(cluster: LabCluster): Promise<void> {
+async function raiseQuotas(cluster: LabCluster): Promise<void> {
   for (const name of ['changes', 'new-hosts', 'hosts', 'rows'])
     await cluster.netq('ts01', 'config', 'ts', 'set', 'limit', name, '1000000000')
 }
@@ -44,18 +44,18 @@ async function unlimited(cluster: LabCluster): Promise<void> {
  * Provides a cluster in network namespaces and the command prefix that enters the agents' host. Throws if
  * namespaces are unavailable.
  */
-export async function withFormedInNamespaces(
+export async function withNamespacedCluster(
   run: (cluster: LabCluster, network: LabNetwork, inside: string[]) => Promise<void>,
 ): Promise<void> {
-  const why = findNetworkBlocker()
-  if (why) throw new Error(`${why}; nothing was measured`)
-  await inFolder(async (folder) => {
+  const blocker = findNetworkBlocker()
+  if (blocker) throw new Error(`${blocker}; nothing was measured`)
+  await withTempDirectory(async (folder) => {
     const { cluster, network } = createNamespacedCluster(`nqb-${process.pid}-`, folder, PROGRAM)
     network.create()
     try {
-      await running(cluster, async () => {
+      await runAndStop(cluster, async () => {
         await form(cluster)
-        await unlimited(cluster)
+        await raiseQuotas(cluster)
         await run(cluster, network, network.inside(AGENTS_ADDRESS))
       })
     } finally {
@@ -65,7 +65,7 @@ export async function withFormedInNamespaces(
 }
 
 /** Waits until all servers show all servers as ok. */
-export function settled(cluster: LabCluster, ms = 60_000): Promise<void> {
+export function waitUntilHealthy(cluster: LabCluster, ms = 60_000): Promise<void> {
   return until(
     'the servers converge',
     async () => (await Promise.all(cluster.servers.map((server) => cluster.allOk(server)))).every(Boolean),
@@ -77,25 +77,25 @@ export function settled(cluster: LabCluster, ms = 60_000): Promise<void> {
  * Starts netq-history on each server with a tenth of Redis's CPU weight, as in their units. Reports it if the
  * kernel rejects the weight.
  */
-export async function keepPast(cluster: LabCluster, findings: Findings): Promise<void> {
+export async function startHistory(cluster: LabCluster, report: BenchReport): Promise<void> {
   for (const server of cluster.servers) {
     server.extras = ['netq-history']
     await server.services.start('netq-history')
     if (!(await server.setCpuWeight('netq-history', 10)))
-      findings.fact(`netq-history on ${server.name} has the same CPU weight as Redis`)
+      report.note(`netq-history on ${server.name} has the same CPU weight as Redis`)
   }
 }
 
 /** Returns an admin connection and the store's key names. The caller must disconnect. */
-export async function adminOf(
+export async function connectToStore(
   server: LabServer,
 ): Promise<{ redis: Redis; keys: ReturnType<typeof buildStoreKeys> }> {
-  const redis = await asAdmin(server)
+  const redis = await openAdminConnection(server)
   return { redis, keys: buildStoreKeys(readSecrets(server.paths)!.prefix) }
 }
 
-export async function changesOfMaster(server: LabServer): Promise<number> {
-  const { redis, keys } = await adminOf(server)
+export async function countFailovers(server: LabServer): Promise<number> {
+  const { redis, keys } = await connectToStore(server)
   try {
     return await redis.xlen(keys.events)
   } finally {
@@ -103,7 +103,7 @@ export async function changesOfMaster(server: LabServer): Promise<number> {
   }
 }
 
-export async function inFolder(run: (folder: string) => Promise<void>): Promise<void> {
+export async function withTempDirectory(run: (folder: string) => Promise<void>): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'bench-'))
   const remove = () => rmSync(folder, { recursive: true, force: true })
   process.once('exit', remove)
@@ -118,10 +118,10 @@ export async function inFolder(run: (folder: string) => Promise<void>): Promise<
 async function form(cluster: LabCluster): Promise<void> {
   await cluster.start()
   await cluster.addServers()
-  await settled(cluster)
+  await waitUntilHealthy(cluster)
 }
 
-async function running(cluster: LabCluster, run: (cluster: LabCluster) => Promise<void>): Promise<void> {
+async function runAndStop(cluster: LabCluster, run: (cluster: LabCluster) => Promise<void>): Promise<void> {
   const stop = () => cluster.stop().then(() => process.exit(130))
   process.once('SIGINT', stop)
   process.once('SIGTERM', stop)

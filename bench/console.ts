@@ -8,23 +8,23 @@ import { until } from '../lab/util/until.ts'
 import { CONSOLE_PORT } from '../src/model/protocol/console.ts'
 import type { Row } from '../src/tables/core/table.ts'
 import { macTable } from '../src/tables/l2/mac.ts'
-import { Clos, type Told } from './clos.ts'
-import { settled, withCluster } from './clusters.ts'
-import type { Bench, Findings } from './frame.ts'
-import { pushed } from './stored.ts'
-import { pidOf, usageOf } from './usage.ts'
+import { Clos, type NodeTables } from './clos.ts'
+import { waitUntilHealthy, withCluster } from './clusters.ts'
+import type { Bench, BenchReport } from './frame.ts'
+import { seedStore } from './stored.ts'
+import { readPid, readUsage } from './usage.ts'
 
 const [HOSTS, MACS] = [50, 1000]
 const [VIEW, FRAME] = ['50,000 rows, time to render', '50,000 rows, scroll frame time']
 const DRAWN = '280 nodes, time to render'
-const RIGHT = 'master killed, until a console is correct'
+const CORRECT = 'master killed, until a console is correct'
 /** Frames per scroll and pixels per frame; faster than reading speed. */
 const [FRAMES, STEP] = [200, 300]
 
 export const consoles: Bench = {
   usage: `  console [rows] [nodes] [killed] [trials]
                         in Chromium: 50,000 rows, a topology of 280 nodes, and the consoles while the master is killed`,
-  async run({ parts, trials = 10 }, findings) {
+  async run({ parts, trials = 10 }, report) {
     await withCluster(async (cluster) => {
       for (const server of cluster.servers) {
         installFakePam(PASSWORD, server.paths)
@@ -34,17 +34,17 @@ export const consoles: Bench = {
       try {
         const [server] = cluster.servers
         // These parts need only one server.
-        for (const [part, measure] of Object.entries({ nodes, rows })) {
+        for (const [part, measure] of Object.entries({ nodes: measureTopology, rows: measureRows })) {
           if (parts.length > 0 && !parts.includes(part)) continue
           await server!.start()
-          await measure(server!, browser, trials, findings)
+          await measure(server!, browser, trials, report)
           await server!.stop()
         }
         if (parts.length === 0 || parts.includes('killed')) {
           await cluster.start()
           await cluster.addServers()
-          await settled(cluster)
-          await killed(cluster, browser, trials, findings)
+          await waitUntilHealthy(cluster)
+          await measureFailover(cluster, browser, trials, report)
         }
       } finally {
         await browser.close()
@@ -53,7 +53,7 @@ export const consoles: Bench = {
   },
 }
 
-async function visitor(browser: Browser, { address }: LabServer): Promise<Page> {
+async function openConsole(browser: Browser, { address }: LabServer): Promise<Page> {
   const { page } = await openPage(browser, `https://${address}:${CONSOLE_PORT}`)
   page.on('pageerror', (error) => console.error(error))
   await logIn(page, 'root', PASSWORD)
@@ -61,61 +61,71 @@ async function visitor(browser: Browser, { address }: LabServer): Promise<Page> 
   return page
 }
 
-async function rows(server: LabServer, browser: Browser, trials: number, findings: Findings): Promise<void> {
-  findings.fact(`${await pushed(server, macs())} MAC addresses of ${HOSTS} hosts`)
-  const page = await visitor(browser, server)
+async function measureRows(
+  server: LabServer,
+  browser: Browser,
+  trials: number,
+  report: BenchReport,
+): Promise<void> {
+  report.note(`${await seedStore(server, generateMacs())} MAC addresses of ${HOSTS} hosts`)
+  const page = await openConsole(browser, server)
   const devTools = await page.context().newCDPSession(page)
   await devTools.send('Performance.enable')
   /** Returns the CPU seconds of the page's main thread, netqd and netq-gui. */
-  const used = async () => {
+  const readCpuSeconds = async () => {
     const { metrics } = await devTools.send('Performance.getMetrics')
     const inPage = metrics.find(({ name }) => name === 'ThreadTime')?.value ?? 0
     return [
       inPage,
-      ...(['netqd', 'netq-gui'] as const).map((name) => usageOf(pidOf(server, name)).cpuSeconds),
+      ...(['netqd', 'netq-gui'] as const).map((name) => readUsage(readPid(server, name)).cpuSeconds),
     ]
   }
-  await page.addInitScript(seen('td'))
+  await page.addInitScript(buildPaintTimer('td'))
   for (let n = 0; n < trials; n++) {
-    const before = await used()
+    const before = await readCpuSeconds()
     await page.goto(`https://${server.address}:${CONSOLE_PORT}/network/macs`)
-    findings.add(VIEW, 'ms', (await page.evaluate('window.seen')) as number)
-    const after = await used()
+    report.add(VIEW, 'ms', (await page.evaluate('window.seen')) as number)
+    const after = await readCpuSeconds()
     // Navigation may start a new renderer process, whose counter starts at zero.
-    for (const [i, who] of ['the page', 'netqd', 'netq-gui'].entries())
-      findings.add(
-        `${VIEW}, CPU of ${who}`,
+    for (const [i, name] of ['the page', 'netqd', 'netq-gui'].entries())
+      report.add(
+        `${VIEW}, CPU of ${name}`,
         'ms',
         1000 * (after[i]! - (before[i]! > after[i]! ? 0 : before[i]!)),
       )
     const frames = (await page.evaluate(SCROLL)) as number[]
-    const [scrolled] = await used()
+    const [scrolled] = await readCpuSeconds()
     frames.sort((a, b) => a - b)
-    findings.add(FRAME, 'ms', frames[frames.length / 2]!)
-    findings.add(`${FRAME}, p95`, 'ms', frames[Math.floor(0.95 * frames.length)]!)
-    findings.add(`${FRAME}, CPU of the page`, 'ms', (1000 * (scrolled! - after[0]!)) / frames.length)
+    report.add(FRAME, 'ms', frames[frames.length / 2]!)
+    report.add(`${FRAME}, p95`, 'ms', frames[Math.floor(0.95 * frames.length)]!)
+    report.add(`${FRAME}, CPU of the page`, 'ms', (1000 * (scrolled! - after[0]!)) / frames.length)
   }
-  findings.aim(`${VIEW}, median`, findings.at(VIEW, 0.5), 1500, 'ms')
-  findings.aim(`${FRAME}, median`, findings.at(FRAME, 0.5), 20, 'ms')
+  report.target(`${VIEW}, median`, report.quantile(VIEW, 0.5), 1500, 'ms')
+  report.target(`${FRAME}, median`, report.quantile(FRAME, 0.5), 20, 'ms')
 }
 
-async function nodes(server: LabServer, browser: Browser, trials: number, findings: Findings): Promise<void> {
-  const isDrawn = ([table]: Told[number]) => ['link', 'lldp', 'bgp'].includes(table)
-  await pushed(
+async function measureTopology(
+  server: LabServer,
+  browser: Browser,
+  trials: number,
+  report: BenchReport,
+): Promise<void> {
+  const isDrawn = ([table]: NodeTables[number]) => ['link', 'lldp', 'bgp'].includes(table)
+  await seedStore(
     server,
-    Array.from(new Clos(6).told(), ([host, told]) => [host, told.filter(isDrawn)]),
+    Array.from(new Clos(6).generateTables(), ([host, nodeTables]) => [host, nodeTables.filter(isDrawn)]),
   )
-  const page = await visitor(browser, server)
-  await page.addInitScript(seen('[aria-label=Nodes] a'))
+  const page = await openConsole(browser, server)
+  await page.addInitScript(buildPaintTimer('[aria-label=Nodes] a'))
   for (let n = 0; n < trials; n++) {
     await page.goto(`https://${server.address}:${CONSOLE_PORT}/topology`)
-    findings.add(DRAWN, 'ms', (await page.evaluate('window.seen')) as number)
+    report.add(DRAWN, 'ms', (await page.evaluate('window.seen')) as number)
   }
   await page.close()
-  findings.aim(`${DRAWN}, median`, findings.at(DRAWN, 0.5), 1500, 'ms')
+  report.target(`${DRAWN}, median`, report.quantile(DRAWN, 0.5), 1500, 'ms')
 }
 
-function* macs(): Generator<readonly [hostname: string, told: Told]> {
+function* generateMacs(): Generator<readonly [hostname: string, told: NodeTables]> {
   for (let host = 1; host <= HOSTS; host++) {
     const all = Array.from({ length: MACS }, (_, i): Row => {
       const macAddress = [2, 0, 0, host, i >> 8, i & 255].map((byte) => byte.toString(16).padStart(2, '0'))
@@ -130,7 +140,7 @@ function* macs(): Generator<readonly [hostname: string, told: Told]> {
 }
 
 /** Browser script: resolves to the time at which the first matching element was painted. */
-const seen = (selector: string) => `window.seen = new Promise((resolve, reject) => {
+const buildPaintTimer = (selector: string) => `window.seen = new Promise((resolve, reject) => {
   setTimeout(() => reject(new Error('Not drawn after 30 s: ' + document.body.innerText.slice(0, 500))), 30000)
   const look = () => {
     if (!document.querySelector('${selector}')) return requestAnimationFrame(look)
@@ -155,40 +165,40 @@ const SCROLL = `new Promise((resolve) => {
 })`
 
 /** Watches all three consoles. The killed server's console must not show its old role as current. */
-async function killed(
+async function measureFailover(
   cluster: LabCluster,
   browser: Browser,
   trials: number,
-  findings: Findings,
+  report: BenchReport,
 ): Promise<void> {
-  const pages = await Promise.all(cluster.servers.map((server) => visitor(browser, server)))
+  const pages = await Promise.all(cluster.servers.map((server) => openConsole(browser, server)))
   for (let n = 0; n < trials; n++) {
     const master = await cluster.master()
     await until('all consoles show it', async () => {
       const shown = await Promise.all(pages.map((page) => page.evaluate(MASTER)))
       return shown.every((address) => address === master.address)
     })
-    const begun = performance.now()
-    const right = pages.map(async (page) => {
+    const startedAt = performance.now()
+    const updated = pages.map(async (page) => {
       // The killed server's console marks its data as stale, so it shows no master.
       const isOwn = page === pages[cluster.servers.indexOf(master)]
       const others = isOwn ? [undefined] : cluster.addresses.filter((address) => address !== master.address)
-      await page.evaluate(masterIs(others))
-      return performance.now() - begun
+      await page.evaluate(buildMasterWait(others))
+      return performance.now() - startedAt
     })
     await master.kill()
-    for (const ms of await Promise.all(right)) findings.add(RIGHT, 'ms', ms)
+    for (const ms of await Promise.all(updated)) report.add(CORRECT, 'ms', ms)
     await master.restart()
-    await settled(cluster)
+    await waitUntilHealthy(cluster)
   }
-  findings.aim(`${RIGHT}, max`, findings.at(RIGHT, 1), 5000, 'ms')
+  report.target(`${CORRECT}, max`, report.quantile(CORRECT, 1), 5000, 'ms')
 }
 
 /** Browser expression: the address shown as the current master. */
 const MASTER = `document.querySelector('.server.master:not(.old) h2')?.textContent.trim().split(' ')[0]`
 
 /** Browser script: resolves once the master shown is one of `expected`. */
-function masterIs(expected: readonly (string | undefined)[]): string {
+function buildMasterWait(expected: readonly (string | undefined)[]): string {
   const all = expected.map((one) => (one === undefined ? 'undefined' : `'${one}'`)).join()
   return `new Promise((resolve) => {
     const look = () => ([${all}].includes(${MASTER}) ? resolve() : setTimeout(look, 20))

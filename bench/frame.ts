@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os'
 
 /** Command-line options. Each benchmark has its own defaults. */
-export interface Asked {
+export interface BenchOptions {
   /** The parts of the benchmark to run. */
   readonly parts: readonly string[]
   readonly trials?: number
@@ -13,7 +13,7 @@ export interface Asked {
 
 export interface Bench {
   readonly usage: string
-  run(asked: Asked, findings: Findings): Promise<void>
+  run(options: BenchOptions, report: BenchReport): Promise<void>
 }
 
 interface Series {
@@ -25,37 +25,39 @@ interface Series {
  * Collects and prints a benchmark's samples, notes and correctness failures. The summary is the format of
  * docs/benchmarks.md.
  */
-export class Findings {
+export class BenchReport {
   private readonly series = new Map<string, Series>()
-  private readonly facts: string[] = []
-  private readonly begun = new Date()
+  private readonly notes: string[] = []
+  private readonly startedAt = new Date()
   private readonly loadBefore = loadavg()[0]!
-  private wrongs = 0
+  private failures = 0
 
   /** Adds a sample, for example `add('write gap, server lost', 'ms', 1873)`. */
   add(name: string, unit: string, value: number, remark = ''): void {
     const series = this.series.get(name) ?? { unit, values: [] }
     this.series.set(name, series)
     series.values.push(value)
-    say(`${name} ${series.values.length}: ${shown(value)} ${unit}${remark ? ` ${remark}` : ''}`)
+    printProgress(
+      `${name} ${series.values.length}: ${formatNumber(value)} ${unit}${remark ? ` ${remark}` : ''}`,
+    )
   }
 
   /** Adds two samples measured side by side and their ratio, which is more stable on a loaded machine. */
-  pair(name: string, value: number, beside: string, other: number, unit: string): void {
+  pair(name: string, value: number, baseline: string, other: number, unit: string): void {
     this.add(name, unit, value)
-    this.add(beside, unit, other)
-    this.add(`${name} / ${beside}`, 'x', value / other)
+    this.add(baseline, unit, other)
+    this.add(`${name} / ${baseline}`, 'x', value / other)
   }
 
   /** Adds a line to the summary. */
-  fact(text: string): void {
-    this.facts.push(text)
-    say(text)
+  note(text: string): void {
+    this.notes.push(text)
+    printProgress(text)
   }
 
   /** Reports a value against its target. A missed target does not fail the benchmark. */
-  aim(
-    what: string,
+  target(
+    label: string,
     value: number | undefined,
     bound: number,
     unit: string,
@@ -64,30 +66,32 @@ export class Findings {
     if (value === undefined) return
     const reached = better === 'less' ? value <= bound : value >= bound
     const sign = better === 'less' ? '<=' : '>='
-    this.fact(`target: ${what} ${sign} ${bound} ${unit}: ${shown(value)}, ${reached ? 'met' : 'NOT met'}`)
+    this.note(
+      `target: ${label} ${sign} ${bound} ${unit}: ${formatNumber(value)}, ${reached ? 'met' : 'NOT met'}`,
+    )
   }
 
   /** Records a correctness failure, which fails the benchmark. */
-  wrong(sentence: string): void {
-    this.wrongs++
-    this.facts.push(`FAILURE ${sentence}`)
-    say(`FAILURE ${sentence}`)
+  fail(message: string): void {
+    this.failures++
+    this.notes.push(`FAILURE ${message}`)
+    printProgress(`FAILURE ${message}`)
   }
 
   get failed(): boolean {
-    return this.wrongs > 0
+    return this.failures > 0
   }
 
   /** Returns the nearest-rank quantile of a series, or undefined if it has no samples. */
-  at(name: string, share: number): number | undefined {
+  quantile(name: string, fraction: number): number | undefined {
     const values = [...(this.series.get(name)?.values ?? [])].sort((a, b) => a - b)
-    return values[Math.max(0, Math.ceil(share * values.length) - 1)]
+    return values[Math.max(0, Math.ceil(fraction * values.length) - 1)]
   }
 
   /** Returns the results as Markdown. */
   summary(command: string): string {
     const rows = [...this.series].map(([name, { unit, values }]) => {
-      const at = [0, 0.5, 0.9, 0.99, 1].map((share) => shown(this.at(name, share)!))
+      const at = [0, 0.5, 0.9, 0.99, 1].map((fraction) => formatNumber(this.quantile(name, fraction)!))
       return `| ${name}, ${unit} | ${values.length} | ${at.join(' | ')} |`
     })
     const table =
@@ -101,26 +105,26 @@ export class Findings {
           ]
     return `${[
       '',
-      `\`${command}\`, ${this.begun.toISOString().slice(0, 16).replace('T', ' ')} UTC, on ${machine()}; load ${this.loadBefore.toFixed(1)} before, ${loadavg()[0]!.toFixed(1)} after:`,
+      `\`${command}\`, ${this.startedAt.toISOString().slice(0, 16).replace('T', ' ')} UTC, on ${describeMachine()}; load ${this.loadBefore.toFixed(1)} before, ${loadavg()[0]!.toFixed(1)} after:`,
       '',
       ...table,
-      ...this.facts.map((fact) => `- ${fact}`),
-      `- failures: ${this.wrongs}`,
+      ...this.notes.map((fact) => `- ${fact}`),
+      `- failures: ${this.failures}`,
     ].join('\n')}\n`
   }
 }
 
-export function say(line: string): void {
+export function printProgress(line: string): void {
   process.stdout.write(`  ${line}\n`)
 }
 
 /** Formats with three significant digits; integers stay exact. */
-function shown(value: number): string {
+function formatNumber(value: number): string {
   if (Number.isInteger(value) || Math.abs(value) >= 1000) return String(Math.round(value))
   return String(Number(value.toPrecision(3)))
 }
 
-function machine(): string {
+function describeMachine(): string {
   const system = /^PRETTY_NAME="(.*)"$/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1] ?? 'Linux'
   const redis = /v=(\S+)/.exec(execFileSync('redis-server', ['--version'], { encoding: 'utf8' }))?.[1]
   const memory = Math.round(totalmem() / 2 ** 30)

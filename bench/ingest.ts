@@ -5,34 +5,34 @@ import type { Redis } from 'ioredis'
 import { iterateLog } from '../lab/verify/read-log.ts'
 import { splitPayload } from '../src/model/protocol/batch.ts'
 import { REDIS_PORT } from '../src/store/client/constants.ts'
-import { type AgentProcess, finish, withAgents } from './agents.ts'
-import { ADDRESSES, adminOf, withFormed } from './clusters.ts'
-import { type Bench, say } from './frame.ts'
-import { pidOf, shares, sinceNow } from './usage.ts'
+import { type AgentGroup, drainAgents, withAgents } from './agents.ts'
+import { ADDRESSES, connectToStore, withFormedCluster } from './clusters.ts'
+import { type Bench, printProgress } from './frame.ts'
+import { formatCpuUsage, readPid, startCpuMeter } from './usage.ts'
 
 /** Measured duration of a trial, after a warm-up of the same length. */
-const SECONDS = 5
+const TRIAL_S = 5
 /** Changes per batch. */
-const SIZES: Readonly<Record<string, number>> = { single: 1, burst: 50, table: 500 }
+const BATCH_SIZES: Readonly<Record<string, number>> = { single: 1, burst: 50, table: 500 }
 /** Pipeline depth of redis-benchmark, equal to the agent's. */
-const DEPTH = 64
+const PIPELINE_DEPTH = 64
 
 export const ingest: Bench = {
   usage:
     '  ingest [single|burst|table] [trials] [--agents N]   acknowledged changes per second, alternating with raw XADD',
-  async run({ parts, trials = 5, agents: count = 4 }, findings) {
-    await withFormed(async (cluster) => {
+  async run({ parts, trials = 5, agents: count = 4 }, report) {
+    await withFormedCluster(async (cluster) => {
       const master = await cluster.master()
-      const { redis, keys } = await adminOf(master)
+      const { redis, keys } = await connectToStore(master)
       const replicas = cluster.servers.filter((server) => server !== master)
       const servers = new Map([
-        ['master', pidOf(master, 'redis')],
-        ['replicas', pidOf(replicas[0]!, 'redis')],
+        ['master', readPid(master, 'redis')],
+        ['replicas', readPid(replicas[0]!, 'redis')],
       ])
       const hosts = Array.from({ length: count }, (_, i) => `flood${i + 1}`)
       try {
         await redis.call('ACL', 'SETUSER', 'bench', 'on', 'nopass', '~bench:*', '-@all', '+xadd')
-        for (const size of sizesOf(parts)) {
+        for (const size of selectBatchSizes(parts)) {
           const name = `changes/s, ${size} per batch`
           let [bytes, replayed] = [0, 0]
           for (let n = 0; n < trials; n++) {
@@ -45,27 +45,37 @@ export const ingest: Bench = {
               what: { kind: 'flood', changesABatch: size } as const,
             }
             const measured = await withAgents(spec, count, async (agents) => {
-              const rate = await rateOf(agents, servers)
-              const made = await finish(agents)
-              replayed += agents.reduce((sum, { told }) => sum + told!.replayed, 0)
-              const logged = await linesInLog(redis, keys.log, new Set(spec.hosts))
-              if (logged !== made)
-                findings.wrong(`${made} changes were acknowledged, and the log has ${logged}`)
+              const rate = await measureRate(agents, servers)
+              const made = await drainAgents(agents)
+              replayed += agents.reduce((sum, { report }) => sum + report!.replayed, 0)
+              const logged = await countLoggedChanges(redis, keys.log, new Set(spec.hosts))
+              if (logged !== made) report.fail(`${made} changes were acknowledged, and the log has ${logged}`)
               return rate
             })
             bytes = measured.bytesAChange
             // UNLINK, because freeing a million entries synchronously blocks Redis long enough to cause a
             // failover.
             await redis.unlink(keys.log)
-            const raw = await rawRate(master.address, count, 'x'.repeat(Math.round(bytes)), measured.rate)
+            const raw = await measureRawRate(
+              master.address,
+              count,
+              'x'.repeat(Math.round(bytes)),
+              measured.rate,
+            )
             await redis.unlink('bench:raw')
-            findings.pair(name, Math.round(measured.rate), `raw XADD/s beside ${size} per batch`, raw, '1/s')
+            report.pair(name, Math.round(measured.rate), `raw XADD/s beside ${size} per batch`, raw, '1/s')
           }
-          findings.fact(
+          report.note(
             `${size} per batch: ${bytes.toFixed(0)} bytes per change, one XADD each in the raw run; ${replayed} batches resent`,
           )
-          const ratio = findings.at(`${name} / raw XADD/s beside ${size} per batch`, 0.5)
-          findings.aim(`ingest / raw, ${size} per batch, median`, ratio, size === 1 ? 0.12 : 0.5, 'x', 'more')
+          const ratio = report.quantile(`${name} / raw XADD/s beside ${size} per batch`, 0.5)
+          report.target(
+            `ingest / raw, ${size} per batch, median`,
+            ratio,
+            size === 1 ? 0.12 : 0.5,
+            'x',
+            'more',
+          )
         }
       } finally {
         redis.disconnect()
@@ -74,40 +84,41 @@ export const ingest: Bench = {
   },
 }
 
-function sizesOf(parts: readonly string[]): number[] {
-  const unknown = parts.find((part) => SIZES[part] === undefined)
-  if (unknown !== undefined) throw new Error(`unknown part ${unknown}: ${Object.keys(SIZES).join(', ')}`)
-  return parts.length === 0 ? Object.values(SIZES) : parts.map((part) => SIZES[part]!)
+function selectBatchSizes(parts: readonly string[]): number[] {
+  const unknown = parts.find((part) => BATCH_SIZES[part] === undefined)
+  if (unknown !== undefined)
+    throw new Error(`unknown part ${unknown}: ${Object.keys(BATCH_SIZES).join(', ')}`)
+  return parts.length === 0 ? Object.values(BATCH_SIZES) : parts.map((part) => BATCH_SIZES[part]!)
 }
 
 /** Measures acknowledged changes per second and bytes per change. */
-export async function rateOf(agents: readonly AgentProcess[], servers: ReadonlyMap<string, number>) {
-  await delay(SECONDS * 1000)
-  const before = agents.map(({ told }) => told!)
-  const used = sinceNow(
+export async function measureRate(agents: readonly AgentGroup[], servers: ReadonlyMap<string, number>) {
+  await delay(TRIAL_S * 1000)
+  const before = agents.map(({ report }) => report!)
+  const used = startCpuMeter(
     new Map([...servers, ...agents.map(({ pid }, i) => [`agent ${i + 1}`, pid] as const)]),
   )
-  await delay(SECONDS * 1000)
+  await delay(TRIAL_S * 1000)
   const usage = used()
   let [rate, changes, bytes] = [0, 0, 0]
-  for (const [i, { told }] of agents.entries()) {
+  for (const [i, { report }] of agents.entries()) {
     const from = before[i]!
-    const seconds = (told!.time - from.time) / 1000
-    rate += (told!.acknowledged - from.acknowledged) / seconds
-    changes += told!.acknowledged - from.acknowledged
-    bytes += told!.acknowledgedBytes - from.acknowledgedBytes
+    const seconds = (report!.time - from.time) / 1000
+    rate += (report!.acknowledged - from.acknowledged) / seconds
+    changes += report!.acknowledged - from.acknowledged
+    bytes += report!.acknowledgedBytes - from.acknowledgedBytes
   }
-  say(`CPU: ${shares(usage)}`)
+  printProgress(`CPU: ${formatCpuUsage(usage)}`)
   return { rate, usage, bytesAChange: bytes / changes }
 }
 
 /**
  * Measures XADDs per second with redis-benchmark, with as many connections and about the duration of a trial.
  */
-async function rawRate(host: string, clients: number, value: string, guess: number): Promise<number> {
-  const requests = Math.max(100_000, Math.round(guess * SECONDS))
+async function measureRawRate(host: string, clients: number, value: string, guess: number): Promise<number> {
+  const requests = Math.max(100_000, Math.round(guess * TRIAL_S))
   const options = ['-h', host, '-p', String(REDIS_PORT), '--user', 'bench', '-a', 'none', '--csv']
-  const load = ['-c', String(clients), '-P', String(DEPTH), '-n', String(requests)]
+  const load = ['-c', String(clients), '-P', String(PIPELINE_DEPTH), '-n', String(requests)]
   const { stdout } = await promisify(execFile)('redis-benchmark', [
     ...[...options, ...load, 'XADD', 'bench:raw', '*', 'd', value],
   ])
@@ -115,7 +126,7 @@ async function rawRate(host: string, clients: number, value: string, guess: numb
 }
 
 /** Counts the logged changes of these hosts; the log also has the servers' own entries. */
-async function linesInLog(redis: Redis, log: string, hosts: ReadonlySet<string>): Promise<number> {
+async function countLoggedChanges(redis: Redis, log: string, hosts: ReadonlySet<string>): Promise<number> {
   let lines = 0
   for await (const { host, text } of iterateLog(redis, log))
     if (hosts.has(host)) lines += splitPayload(text).length

@@ -3,46 +3,52 @@ import type { Row, Table } from '../src/tables/core/table.ts'
 import { findTable } from '../src/tables/index.ts'
 
 /** The tables of a synthetic node and how they change. */
-export type MadeUp =
+export type NodeProfile =
   /** Every route changes in every poll, as fast as the store acknowledges. */
-  | { readonly kind: 'flood'; readonly changesABatch: number }
+  | { readonly kind: 'flood'; readonly changesPerBatch: number }
   /** 200 objects in several tables; one interface changes per second. */
   | { readonly kind: 'node' }
 
 /** The flood pauses at this many unacknowledged changes, clamped to a range of batches. */
-const ON_THE_WAY = 10_000
-const BATCHES = { least: 16, most: 256 } as const
-const LOOK_MS = 2
+const MAX_IN_FLIGHT_CHANGES = 10_000
+const BATCHES = { min: 16, max: 256 } as const
+const POLL_INTERVAL_MS = 2
 /** Objects per table. */
 export const OBJECTS = { link: 20, route: 100, neighbor: 40, mac: 40 } as const
-export type Objects = keyof typeof OBJECTS
+export type ObjectTable = keyof typeof OBJECTS
 
 type OnRows = (table: Table, rows: readonly Row[]) => void
 
-export function madeUp(what: MadeUp, onRows: OnRows, onTheWay: () => number): RowSource {
-  return what.kind === 'flood' ? new Flood(what.changesABatch, onRows, onTheWay) : new Node(onRows)
+export function createSyntheticSource(
+  profile: NodeProfile,
+  onRows: OnRows,
+  countInFlight: () => number,
+): RowSource {
+  return profile.kind === 'flood'
+    ? new FloodSource(profile.changesPerBatch, onRows, countInFlight)
+    : new NodeSource(onRows)
 }
 
-class Flood implements RowSource {
+class FloodSource implements RowSource {
   private readonly size: number
   private readonly onRows: OnRows
-  private readonly onTheWay: () => number
+  private readonly countInFlight: () => number
   private readonly table = findTable('route')!
   private timer: NodeJS.Timeout | undefined
   private round = 0
 
-  constructor(size: number, onRows: OnRows, onTheWay: () => number) {
+  constructor(size: number, onRows: OnRows, countInFlight: () => number) {
     this.size = size
     this.onRows = onRows
-    this.onTheWay = onTheWay
+    this.countInFlight = countInFlight
   }
 
   start(): void {
-    const enough = Math.max(BATCHES.least, Math.min(BATCHES.most, ON_THE_WAY / this.size))
+    const enough = Math.max(BATCHES.min, Math.min(BATCHES.max, MAX_IN_FLIGHT_CHANGES / this.size))
     this.readAll()
     this.timer = setInterval(() => {
-      while (this.onTheWay() < enough) this.readAll()
-    }, LOOK_MS)
+      while (this.countInFlight() < enough) this.readAll()
+    }, POLL_INTERVAL_MS)
   }
 
   readAll(): void {
@@ -58,7 +64,7 @@ class Flood implements RowSource {
   }
 }
 
-class Node implements RowSource {
+class NodeSource implements RowSource {
   private readonly onRows: OnRows
   private readonly mtus = Array.from({ length: OBJECTS.link }, () => 9216)
   private timer: NodeJS.Timeout | undefined
@@ -78,7 +84,7 @@ class Node implements RowSource {
   }
 
   readAll(): void {
-    for (const name of Object.keys(OBJECTS) as Objects[]) this.read(name)
+    for (const name of Object.keys(OBJECTS) as ObjectTable[]) this.read(name)
   }
 
   async stop(): Promise<void> {
@@ -91,7 +97,7 @@ class Node implements RowSource {
     this.read('link')
   }
 
-  private read(name: Objects): void {
+  private read(name: ObjectTable): void {
     const rows = Array.from({ length: OBJECTS[name] }, (_, i) =>
       objectRow(name, i, name === 'link' ? this.mtus[i]! : 0),
     )
@@ -100,12 +106,12 @@ class Node implements RowSource {
 }
 
 /** Returns an object's row after `round` changes. For a link, `round` is the MTU. */
-export function objectRow(name: Objects, i: number, round: number): Row {
+export function objectRow(name: ObjectTable, i: number, round: number): Row {
   const values = ROWS[name](i, round)
   return Object.fromEntries(findTable(name)!.fields.map((field) => [field, values[field] ?? null]))
 }
 
-const ROWS: Readonly<Record<Objects, (i: number, round: number) => Row>> = {
+const ROWS: Readonly<Record<ObjectTable, (i: number, round: number) => Row>> = {
   link: (i, round) => ({
     interface: `swp${i + 1}`,
     type: 'swp',
@@ -113,7 +119,7 @@ const ROWS: Readonly<Record<Objects, (i: number, round: number) => Row>> = {
     adminState: 'up',
     vrf: 'default',
     mtu: round,
-    macAddress: macOf(i),
+    macAddress: buildMac(i),
     members: [],
     vlans: [],
   }),
@@ -121,12 +127,12 @@ const ROWS: Readonly<Record<Objects, (i: number, round: number) => Row>> = {
   neighbor: (i, round) => ({
     ipAddress: `10.1.${i >> 8}.${i & 255}`,
     interface: `swp${round + 1}`,
-    macAddress: macOf(i),
+    macAddress: buildMac(i),
     vrf: 'default',
     remote: false,
   }),
   mac: (i, round) => ({
-    macAddress: macOf(i),
+    macAddress: buildMac(i),
     vlan: 10,
     bridge: 'bridge',
     origin: false,
@@ -148,6 +154,6 @@ function routeRow(i: number, round: number): Row {
   }
 }
 
-function macOf(i: number): string {
+function buildMac(i: number): string {
   return `02:00:00:00:${(i >> 8).toString(16).padStart(2, '0')}:${(i & 255).toString(16).padStart(2, '0')}`
 }

@@ -7,16 +7,16 @@ import { HistoryDb } from '../src/history/storage/history-db.ts'
 import { batchLines, parseBatchLine } from '../src/model/protocol/batch.ts'
 import { formatRowKey } from '../src/tables/core/table.ts'
 import { findTable } from '../src/tables/index.ts'
-import { OBJECTS, type Objects, objectRow } from './made-up.ts'
+import { OBJECTS, type ObjectTable, objectRow } from './made-up.ts'
 
 const DAY_MS = 86_400_000
 export const DAYS = 30
-const TOGETHER = 5
+const CHANGES_PER_ENTRY = 5
 /** The tables that change, weighted toward routes. */
-const NEWS: readonly Objects[] = ['route', 'route', 'route', 'neighbor', 'mac', 'link']
+const CHANGING_TABLES: readonly ObjectTable[] = ['route', 'route', 'route', 'neighbor', 'mac', 'link']
 
 /** Hosts with distinct history; the others are copies. */
-const MADE = 100
+const DISTINCT_HOSTS = 100
 
 const agent = (begin: number): StoredAgent => ({
   skew: 0,
@@ -45,14 +45,14 @@ export function writeMonth(path: string, hosts: number, changes: number, now: nu
   for (let n = 1; n <= hosts; n++) {
     const host = `leaf${n}`
     file.addAgent(host, begin, JSON.stringify(agent(begin)))
-    if (n <= MADE) {
+    if (n <= DISTINCT_HOSTS) {
       writeHost(file, host, changes, begin)
       // Measure before copying: copies pack more tightly than data that grows day by day.
       bytes = file.bytes() / n
     } else
       file.run(
         'insert into piece (host, tbl, ms, bytes) select ?, tbl, ms, bytes from piece where host = ?',
-        ...[host, `leaf${((n - 1) % MADE) + 1}`],
+        ...[host, `leaf${((n - 1) % DISTINCT_HOSTS) + 1}`],
       )
   }
   file.setCheckpoint({
@@ -75,17 +75,17 @@ function writeHost(file: HistoryDb, host: string, changes: number, begin: number
   }
   append(
     begin,
-    (Object.keys(OBJECTS) as Objects[]).flatMap((name) =>
+    (Object.keys(OBJECTS) as ObjectTable[]).flatMap((name) =>
       Array.from({ length: OBJECTS[name] }, (_, i) => put(name, i, 9216)),
     ),
   )
   for (let day = 0; day < DAYS; day++) {
-    const entries = changes / DAYS / TOGETHER
+    const entries = changes / DAYS / CHANGES_PER_ENTRY
     file.writeTransaction(() => {
       for (let i = 1; i <= entries; i++)
         append(
           begin + (day + i / (entries + 1)) * DAY_MS,
-          Array.from({ length: TOGETHER }, () => somethingNew()),
+          Array.from({ length: CHANGES_PER_ENTRY }, () => generateChange()),
         )
     })
     compactHost(file, host, begin + (day + 1) * DAY_MS)
@@ -93,7 +93,7 @@ function writeHost(file: HistoryDb, host: string, changes: number, begin: number
 }
 
 /** Baseline: writes the same kind of changes into an indexed plain table. @returns bytes per change */
-export function plainBytes(changes: number): number {
+export function measurePlainTable(changes: number): number {
   const plain = new DatabaseSync(':memory:')
   plain.exec(
     `create table change (host text, tbl text, key text, ms integer, row text);
@@ -101,23 +101,24 @@ export function plainBytes(changes: number): number {
   )
   const insert = plain.prepare('insert into change values (?, ?, ?, ?, ?)')
   for (let i = 0; i < changes; i++) {
-    const change = parseBatchLine(somethingNew())
-    if (change?.op === 'P') insert.run(`leaf${i % MADE}`, change.table, change.key, i * 1000, change.row)
+    const change = parseBatchLine(generateChange())
+    if (change?.op === 'P')
+      insert.run(`leaf${i % DISTINCT_HOSTS}`, change.table, change.key, i * 1000, change.row)
   }
   plain.exec('commit')
-  const of = (what: string) => Number(Object.values(plain.prepare(`pragma ${what}`).get()!)[0])
-  const bytes = of('page_count') * of('page_size')
+  const readPragma = (what: string) => Number(Object.values(plain.prepare(`pragma ${what}`).get()!)[0])
+  const bytes = readPragma('page_count') * readPragma('page_size')
   plain.close()
   return bytes / changes
 }
 
 /** Returns a random change. A few objects change often and most rarely. */
-export function somethingNew(): string {
-  const name = NEWS[Math.floor(Math.random() * NEWS.length)]!
+export function generateChange(): string {
+  const name = CHANGING_TABLES[Math.floor(Math.random() * CHANGING_TABLES.length)]!
   return put(name, Math.floor(OBJECTS[name] * Math.random() ** 3), Math.floor(Math.random() * 8))
 }
 
-function put(name: Objects, i: number, round: number): string {
+function put(name: ObjectTable, i: number, round: number): string {
   const row = objectRow(name, i, round)
   return batchLines.put(name, formatRowKey(findTable(name)!, row), JSON.stringify(row))
 }

@@ -25,7 +25,7 @@ export async function withNodeAgent(
     stdio: 'ignore',
     env: { ...process.env, NETQ_ROOT: paths.root },
   })
-  const gone = new Promise((resolve) => child.once('exit', resolve))
+  const exited = new Promise((resolve) => child.once('exit', resolve))
   try {
     await until(
       'the agent is connected',
@@ -35,13 +35,13 @@ export async function withNodeAgent(
     await run(child.pid!)
   } finally {
     child.kill('SIGTERM')
-    await gone
+    await exited
   }
 }
 
 /** Adds port swp1 with this address to the agents' host. @returns a function that runs `ip -batch` there */
-export async function withPort(inside: readonly string[], address: string) {
-  const ip = ipIn(inside)
+export async function addPort(inside: readonly string[], address: string) {
+  const ip = createIpRunner(inside)
   await ip([
     'link add swp1 type veth peer name peer1',
     'link set peer1 up',
@@ -51,7 +51,7 @@ export async function withPort(inside: readonly string[], address: string) {
   return ip
 }
 
-function ipIn(inside: readonly string[]): (lines: readonly string[]) => Promise<void> {
+function createIpRunner(inside: readonly string[]): (lines: readonly string[]) => Promise<void> {
   return async (lines) => {
     const call = promisify(execFile)(inside[0]!, [...inside.slice(1), 'ip', '-batch', '-'])
     call.child.stdin!.end(`${lines.join('\n')}\n`)

@@ -7,22 +7,25 @@ import { createSyntheticAgent, FINE_GRAINED } from '../lab/cluster/synthetic-age
 import { until } from '../lab/util/until.ts'
 import { WriteRecorder } from '../lab/verify/recorder.ts'
 import type { ServiceName } from '../src/platform/daemon/supervisor.ts'
-import { ADDRESSES, changesOfMaster, settled, withFormed } from './clusters.ts'
-import { type Asked, type Findings, say } from './frame.ts'
-import { pidOf } from './usage.ts'
+import { ADDRESSES, countFailovers, waitUntilHealthy, withFormedCluster } from './clusters.ts'
+import { type BenchOptions, type BenchReport, printProgress } from './frame.ts'
+import { readPid } from './usage.ts'
 
 const PAUSES_SECONDS = 60
 const PAUSE_MS = 2000
 /** Time for a paused process to catch up. */
-const REST_MS = 1000
+const RECOVERY_MS = 1000
 const PAUSED: readonly ServiceName[] = ['sentinel', 'cts-auth', 'redis']
 
 /**
  * Counts spurious failovers: first with all cores busy, then while pausing one process after another,
  * including the master's Redis.
  */
-export async function quietFailovers({ minutes = 10 }: Asked, findings: Findings): Promise<void> {
-  await withFormed(async (cluster) => {
+export async function measureSpuriousFailovers(
+  { minutes = 10 }: BenchOptions,
+  report: BenchReport,
+): Promise<void> {
+  await withFormedCluster(async (cluster) => {
     const history = new WriteRecorder()
     const root = join(cluster.folder, 'agents', 'load1')
     const { agent } = createSyntheticAgent({
@@ -36,31 +39,31 @@ export async function quietFailovers({ minutes = 10 }: Asked, findings: Findings
     agent.start()
     try {
       await until('changes are acknowledged', () => history.acknowledged() > 100, 20_000)
-      const count = () => changesOfMaster(cluster.servers[0]!)
+      const count = () => countFailovers(cluster.servers[0]!)
       const before = await count()
-      const begun = Date.now()
-      await withBusyProcessors(() => delay(minutes * 60_000))
-      await settled(cluster)
-      judge(`${minutes} minutes with all cores busy`, (await count()) - before, findings)
-      findings.fact(`longest write gap: ${history.longestGap(begun, Date.now())} ms`)
+      const startedAt = Date.now()
+      await withBusyCores(() => delay(minutes * 60_000))
+      await waitUntilHealthy(cluster)
+      reportFailovers(`${minutes} minutes with all cores busy`, (await count()) - before, report)
+      report.note(`longest write gap: ${history.longestGap(startedAt, Date.now())} ms`)
 
       const calm = await count()
       const pauses = await pauseInTurn(cluster)
-      await settled(cluster)
-      judge(`${pauses} pauses of ${PAUSE_MS / 1000} s`, (await count()) - calm, findings)
+      await waitUntilHealthy(cluster)
+      reportFailovers(`${pauses} pauses of ${PAUSE_MS / 1000} s`, (await count()) - calm, report)
     } finally {
       await agent.stop()
     }
   })
 }
 
-function judge(what: string, changes: number, findings: Findings): void {
-  if (changes > 0) findings.wrong(`${what}: ${changes} failovers`)
-  else findings.fact(`${what}: 0 failovers`)
+function reportFailovers(what: string, changes: number, report: BenchReport): void {
+  if (changes > 0) report.fail(`${what}: ${changes} failovers`)
+  else report.note(`${what}: 0 failovers`)
 }
 
 /** Runs a busy loop on every core at normal priority. */
-async function withBusyProcessors(run: () => Promise<void>): Promise<void> {
+async function withBusyCores(run: () => Promise<void>): Promise<void> {
   const loops: ChildProcess[] = Array.from({ length: availableParallelism() }, () =>
     spawn(process.execPath, ['-e', 'for (;;);'], { stdio: 'ignore' }),
   )
@@ -78,9 +81,9 @@ async function pauseInTurn(cluster: LabCluster): Promise<number> {
   for (; Date.now() < end; n++) {
     const victims = cluster.servers.flatMap((server) => PAUSED.map((name) => ({ server, name })))
     const { server, name } = victims[n % victims.length]!
-    say(`pausing ${name} on ${server.name}`)
-    await pause(pidOf(server, name))
-    await delay(REST_MS)
+    printProgress(`pausing ${name} on ${server.name}`)
+    await pause(readPid(server, name))
+    await delay(RECOVERY_MS)
   }
   return n
 }

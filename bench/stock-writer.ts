@@ -2,9 +2,9 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { Redis } from 'ioredis'
 
 /** The same rate as each agent in the failover benchmark. */
-const PER_SECOND = 60
+const WRITES_PER_SECOND = 60
 /** Time allowed for writes in flight at the end. */
-const LAST_MS = 10_000
+const DRAIN_TIMEOUT_MS = 10_000
 
 /**
  * A typical application: numbered writes at a fixed rate through ioredis in Sentinel mode with its defaults.
@@ -17,16 +17,16 @@ export class StockWriter {
   private readonly name: string
   private readonly sentinels: { host: string; port: number }[]
   private readonly timer: NodeJS.Timeout
-  private readonly begun = Date.now()
+  private readonly startedAt = Date.now()
   private redis: Redis
   private made = 0
-  private underWay = 0
+  private inFlight = 0
 
   constructor(name: string, sentinels: { host: string; port: number }[]) {
     this.name = name
     this.sentinels = sentinels
     this.redis = this.connect()
-    this.timer = setInterval(() => this.tick(), 1000 / PER_SECOND)
+    this.timer = setInterval(() => this.tick(), 1000 / WRITES_PER_SECOND)
   }
 
   acknowledgedSince(time: number): boolean {
@@ -34,14 +34,14 @@ export class StockWriter {
   }
 
   /** Simulates an operator restarting a hung application. */
-  async connectAnew(): Promise<void> {
+  async reconnect(): Promise<void> {
     this.redis.disconnect()
     this.redis = this.connect()
   }
 
-  async quiet(): Promise<void> {
+  async drain(): Promise<void> {
     clearInterval(this.timer)
-    for (const end = Date.now() + LAST_MS; this.underWay > 0 && Date.now() < end; ) await delay(50)
+    for (const end = Date.now() + DRAIN_TIMEOUT_MS; this.inFlight > 0 && Date.now() < end; ) await delay(50)
   }
 
   close(): void {
@@ -57,12 +57,12 @@ export class StockWriter {
   }
 
   private tick(): void {
-    const due = Math.floor(((Date.now() - this.begun) / 1000) * PER_SECOND)
+    const due = Math.floor(((Date.now() - this.startedAt) / 1000) * WRITES_PER_SECOND)
     for (; this.made < due; this.made++) this.write(`${this.name}-${this.made}`)
   }
 
   private write(id: string): void {
-    this.underWay++
+    this.inFlight++
     this.redis
       .xadd('log', '*', 'id', id)
       .then(
@@ -73,7 +73,7 @@ export class StockWriter {
         () => {},
       )
       .finally(() => {
-        this.underWay--
+        this.inFlight--
       })
   }
 }

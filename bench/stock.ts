@@ -6,8 +6,8 @@ import { Redis } from 'ioredis'
 import { endChild } from '../lab/util/child.ts'
 import { until } from '../lab/util/until.ts'
 import { findLongestGap } from '../lab/verify/write-gap.ts'
-import { inFolder } from './clusters.ts'
-import type { Asked, Findings } from './frame.ts'
+import { withTempDirectory } from './clusters.ts'
+import type { BenchOptions, BenchReport } from './frame.ts'
 import { StockWriter } from './stock-writer.ts'
 
 /** Sentinel timeouts in milliseconds: the documented defaults, and common tuning. */
@@ -21,24 +21,24 @@ const REDIS = 6379
 const SENTINEL = 26379
 const WRITERS = 5
 /** A writer without an acknowledgment for this long after a failover counts as hung. */
-const DEAD_MS = 120_000
+const HUNG_TIMEOUT_MS = 120_000
 
 /**
  * The baseline: three stock Redis servers and Sentinels, with ioredis writers. Each trial kills and restarts
  * the master's Redis and Sentinel.
  */
-export async function stock(
+export async function measureStockSentinel(
   kind: keyof typeof SETTINGS,
-  { trials = SETTINGS[kind].trials }: Asked,
-  findings: Findings,
+  { trials = SETTINGS[kind].trials }: BenchOptions,
+  report: BenchReport,
 ): Promise<void> {
   const name = `write gap, server lost, stock Sentinel (${kind})`
-  await inFolder(async (folder) => {
+  await withTempDirectory(async (folder) => {
     const servers = STOCK_ADDRESSES.map((address) => new StockServer(join(folder, address), address, kind))
     let writers: StockWriter[] = []
     try {
       for (const server of servers) server.start()
-      await settled(servers)
+      await waitUntilHealthy(servers)
       writers = Array.from(
         { length: WRITERS },
         (_, i) =>
@@ -54,22 +54,24 @@ export async function stock(
           () => writers.every((writer) => writer.acknowledgedSince(Date.now() - 500)),
           30_000,
         )
-        const master = await masterAmong(servers)
-        const begun = Date.now()
+        const master = await findMaster(servers)
+        const startedAt = Date.now()
         await master.kill()
         const lost = Date.now()
         const back = () => writers.filter((writer) => writer.acknowledgedSince(lost + 50))
-        await until('the writers resume', () => back().length === writers.length, DEAD_MS).catch(() => {})
+        await until('the writers resume', () => back().length === writers.length, HUNG_TIMEOUT_MS).catch(
+          () => {},
+        )
         const alive = back()
         dead += writers.length - alive.length
-        findings.add(name, 'ms', gapOf(writers, begun - 200))
-        for (const writer of writers) if (!alive.includes(writer)) await writer.connectAnew()
+        report.add(name, 'ms', findWriteGap(writers, startedAt - 200))
+        for (const writer of writers) if (!alive.includes(writer)) await writer.reconnect()
         master.start()
-        await settled(servers)
+        await waitUntilHealthy(servers)
         await delay(2 * SETTINGS[kind].failoverTimeout > 60_000 ? 1000 : 2 * SETTINGS[kind].failoverTimeout)
       }
-      await Promise.all(writers.map((writer) => writer.quiet()))
-      await tell(name, await masterAmong(servers), writers, dead, findings)
+      await Promise.all(writers.map((writer) => writer.drain()))
+      await reportLosses(name, await findMaster(servers), writers, dead, report)
     } finally {
       for (const writer of writers) writer.close()
       await Promise.all(servers.map((server) => server.kill()))
@@ -78,19 +80,19 @@ export async function stock(
 }
 
 /** Returns the longest time since `from` in which no writer got an acknowledgment. */
-const gapOf = (writers: readonly StockWriter[], from: number) =>
+const findWriteGap = (writers: readonly StockWriter[], from: number) =>
   findLongestGap(
     writers.flatMap(({ times }) => times),
     from,
     Date.now(),
   )
 
-async function tell(
+async function reportLosses(
   name: string,
   master: StockServer,
   writers: readonly StockWriter[],
   dead: number,
-  findings: Findings,
+  report: BenchReport,
 ): Promise<void> {
   const redis = master.client()
   try {
@@ -98,9 +100,9 @@ async function tell(
     for (const [, [, id]] of await redis.xrange('log', '-', '+')) counts.set(id!, (counts.get(id!) ?? 0) + 1)
     const acknowledged = writers.flatMap((writer) => [...writer.acknowledged])
     const lost = acknowledged.filter((id) => !counts.has(id)).length
-    const doubled = [...counts.values()].reduce((sum, count) => sum + count - 1, 0)
-    findings.fact(
-      `${name}: of ${acknowledged.length} acknowledged writes ${lost} lost, ${doubled} duplicated; ${dead} writers did not recover within ${DEAD_MS / 1000} s`,
+    const duplicated = [...counts.values()].reduce((sum, count) => sum + count - 1, 0)
+    report.note(
+      `${name}: of ${acknowledged.length} acknowledged writes ${lost} lost, ${duplicated} duplicated; ${dead} writers did not recover within ${HUNG_TIMEOUT_MS / 1000} s`,
     )
   } finally {
     redis.disconnect()
@@ -120,14 +122,14 @@ class StockServer {
     const { downAfter, failoverTimeout } = SETTINGS[kind]
     mkdirSync(folder, { recursive: true })
     const follows = address === first ? '' : `replicaof ${first} ${REDIS}\n`
-    const own = `bind ${address}\nprotected-mode no\ndir ${folder}\n`
+    const common = `bind ${address}\nprotected-mode no\ndir ${folder}\n`
     writeFileSync(
       join(folder, 'redis.conf'),
-      `${own}bind-source-addr ${address}\nport ${REDIS}\nreplica-announce-ip ${address}\n${follows}`,
+      `${common}bind-source-addr ${address}\nport ${REDIS}\nreplica-announce-ip ${address}\n${follows}`,
     )
     writeFileSync(
       join(folder, 'sentinel.conf'),
-      `${own}port ${SENTINEL}\nsentinel announce-ip ${address}\nsentinel monitor mymaster ${first} ${REDIS} 2\n` +
+      `${common}port ${SENTINEL}\nsentinel announce-ip ${address}\nsentinel monitor mymaster ${first} ${REDIS} 2\n` +
         `sentinel down-after-milliseconds mymaster ${downAfter}\nsentinel failover-timeout mymaster ${failoverTimeout}\n`,
     )
   }
@@ -168,7 +170,7 @@ class StockServer {
 }
 
 /** Waits for one master with two connected replicas. */
-async function settled(servers: readonly StockServer[]): Promise<void> {
+async function waitUntilHealthy(servers: readonly StockServer[]): Promise<void> {
   await until(
     'the stock servers are one master and two replicas',
     async () => {
@@ -179,7 +181,7 @@ async function settled(servers: readonly StockServer[]): Promise<void> {
   )
 }
 
-async function masterAmong(servers: readonly StockServer[]): Promise<StockServer> {
+async function findMaster(servers: readonly StockServer[]): Promise<StockServer> {
   for (const server of servers) if ((await server.role()).startsWith('master')) return server
   throw new Error('there is no master among the stock servers')
 }

@@ -7,75 +7,78 @@ import { createLog } from '../src/platform/log.ts'
 import { resolvePaths } from '../src/platform/paths.ts'
 import { REDIS_PORT, toTlsPort } from '../src/store/client/constants.ts'
 import { createAgentDialer, type Dialer, dialPlaintext } from '../src/store/ingest/dial.ts'
-import { finish, withAgents } from './agents.ts'
-import { ADDRESSES, adminOf, settled, withFormed } from './clusters.ts'
+import { drainAgents, withAgents } from './agents.ts'
+import { ADDRESSES, connectToStore, waitUntilHealthy, withFormedCluster } from './clusters.ts'
 import type { Bench } from './frame.ts'
-import { rateOf } from './ingest.ts'
-import { pidOf, sinceNow } from './usage.ts'
+import { measureRate } from './ingest.ts'
+import { readPid, startCpuMeter } from './usage.ts'
 
 const HANDSHAKES = 500
 /** Changes per batch, as in `ingest burst`. */
-const CHANGES = 50
+const CHANGES_PER_BATCH = 50
 
 export const tls: Bench = {
   usage: '  tls [trials] [--agents N]   cost of TLS: throughput, master CPU per change and per connection',
-  async run({ trials = 5, agents: count = 4 }, findings) {
-    await withFormed(async (cluster) => {
+  async run({ trials = 5, agents: count = 4 }, report) {
+    await withFormedCluster(async (cluster) => {
       const master = await cluster.master()
       const known = new KnownServers(resolvePaths(cluster.folder).agentServers, createLog('bench', 'error'))
       for (let n = 0; n < trials; n++) {
         const measured = []
-        for (const way of ['over', 'in-clear', 'only'] as const) {
-          if (way === 'only') await refuse(cluster, 'refused')
-          else await listen(cluster.servers, way === 'over' ? toTlsPort(REDIS_PORT) : 0)
+        for (const mode of ['over', 'in-clear', 'only'] as const) {
+          if (mode === 'only') await setClearText(cluster, 'refused')
+          else await listen(cluster.servers, mode === 'over' ? toTlsPort(REDIS_PORT) : 0)
           const spec = {
-            hosts: Array.from({ length: count }, (_, i) => `${way}-${n}-${i}`),
-            folder: `${cluster.folder}/${way}-${n}`,
+            hosts: Array.from({ length: count }, (_, i) => `${mode}-${n}-${i}`),
+            folder: `${cluster.folder}/${mode}-${n}`,
             servers: ADDRESSES,
             heartbeatMs: 30_000,
-            what: { kind: 'flood', changesABatch: CHANGES } as const,
+            what: { kind: 'flood', changesABatch: CHANGES_PER_BATCH } as const,
           }
           measured.push(
             await withAgents(spec, count, async (agents) => {
-              const { rate, usage } = await rateOf(agents, new Map([['master', pidOf(master, 'redis')]]))
-              await finish(agents)
+              const { rate, usage } = await measureRate(
+                agents,
+                new Map([['master', readPid(master, 'redis')]]),
+              )
+              await drainAgents(agents)
               return { rate, processor: (usage.get('master')! / rate) * 1e6 }
             }),
           )
-          const { redis, keys } = await adminOf(master)
+          const { redis, keys } = await connectToStore(master)
           await redis.unlink(keys.log)
           redis.disconnect()
         }
-        await refuse(cluster, 'allowed')
+        await setClearText(cluster, 'allowed')
         type Measured = (typeof measured)[0]
         const [over, clear, only] = measured as [Measured, Measured, Measured]
-        findings.pair('changes/s over TLS', over.rate, 'in clear text', clear.rate, '1/s')
+        report.pair('changes/s over TLS', over.rate, 'in clear text', clear.rate, '1/s')
         const cost = ['master CPU per change over TLS', 'that in clear text'] as const
-        findings.add('changes/s with clear text refused, replicas over TLS too', '1/s', only.rate)
-        findings.add('master CPU per change with clear text refused', 'us', only.processor)
-        findings.pair(cost[0], over.processor, cost[1], clear.processor, 'us')
-        const secure = await connecting(createAgentDialer(known, REDIS_PORT, undefined), master)
-        const plain = await connecting(dialPlaintext, master)
-        findings.pair('master CPU per connection over TLS', secure, 'one in clear text', plain, 'us')
+        report.add('changes/s with clear text refused, replicas over TLS too', '1/s', only.rate)
+        report.add('master CPU per change with clear text refused', 'us', only.processor)
+        report.pair(cost[0], over.processor, cost[1], clear.processor, 'us')
+        const secure = await measureConnectCost(createAgentDialer(known, REDIS_PORT, undefined), master)
+        const plain = await measureConnectCost(dialPlaintext, master)
+        report.pair('master CPU per connection over TLS', secure, 'one in clear text', plain, 'us')
       }
     })
   },
 }
 
 /** Returns Redis's CPU time for one connection and its first command, in microseconds. */
-async function connecting(dial: Dialer, master: LabServer): Promise<number> {
-  const used = sinceNow(new Map([['redis', pidOf(master, 'redis')]]))
-  const begun = performance.now()
+async function measureConnectCost(dial: Dialer, master: LabServer): Promise<number> {
+  const used = startCpuMeter(new Map([['redis', readPid(master, 'redis')]]))
+  const startedAt = performance.now()
   for (let i = 0; i < HANDSHAKES; i++) {
     const { redis } = await dial({ host: master.address, port: REDIS_PORT })
     await redis.call('ROLE')
     redis.disconnect()
   }
-  return (used().get('redis')! * (performance.now() - begun) * 1000) / HANDSHAKES
+  return (used().get('redis')! * (performance.now() - startedAt) * 1000) / HANDSHAKES
 }
 
 /** Sets the clear-text mode and waits until all servers have applied it. */
-async function refuse(cluster: LabCluster, choice: 'refused' | 'allowed'): Promise<void> {
+async function setClearText(cluster: LabCluster, choice: 'refused' | 'allowed'): Promise<void> {
   await listen(cluster.servers, toTlsPort(REDIS_PORT))
   await expectSuccess(cluster.netq('ts01', 'config', 'ts', 'set', 'clear-text', choice))
   await until(`clear text is ${choice} everywhere`, async () => {
@@ -83,12 +86,12 @@ async function refuse(cluster: LabCluster, choice: 'refused' | 'allowed'): Promi
     const { servers } = JSON.parse(out) as { servers: { clearText: string }[] }
     return servers.every(({ clearText }) => clearText === choice)
   })
-  await settled(cluster)
+  await waitUntilHealthy(cluster)
 }
 
 async function listen(servers: readonly LabServer[], port: number): Promise<void> {
   for (const server of servers) {
-    const { redis } = await adminOf(server)
+    const { redis } = await connectToStore(server)
     await redis.config('SET', 'tls-port', port)
     redis.disconnect()
   }

@@ -4,44 +4,48 @@ import type { LabServer } from '../lab/cluster/server.ts'
 import type { ServiceName } from '../src/platform/daemon/supervisor.ts'
 
 /** A process's CPU time, including exited children, and its current and peak RSS. */
-export interface Usage {
+export interface ProcessUsage {
   readonly cpuSeconds: number
   readonly residentBytes: number
-  readonly mostResidentBytes: number
+  readonly peakResidentBytes: number
 }
 
 /** USER_HZ on every Linux architecture that Node supports. */
-const TICKS = 100
+const TICKS_PER_SECOND = 100
 
 /** Throws if the process does not exist. */
-export function usageOf(pid: number): Usage {
+export function readUsage(pid: number): ProcessUsage {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   const ticks = [11, 12, 13, 14].reduce((sum, i) => sum + Number(fields[i]), 0)
   const status = readFileSync(`/proc/${pid}/status`, 'utf8')
   const bytes = (name: string) =>
     Number(new RegExp(`^${name}:\\s+(\\d+) kB$`, 'm').exec(status)?.[1] ?? 0) * 1024
-  return { cpuSeconds: ticks / TICKS, residentBytes: bytes('VmRSS'), mostResidentBytes: bytes('VmHWM') }
+  return {
+    cpuSeconds: ticks / TICKS_PER_SECOND,
+    residentBytes: bytes('VmRSS'),
+    peakResidentBytes: bytes('VmHWM'),
+  }
 }
 
 /** Throws if the service was never started. */
-export function pidOf(server: LabServer, service: ServiceName): number {
+export function readPid(server: LabServer, service: ServiceName): number {
   return Number(readFileSync(join(server.paths.pids, service), 'utf8').split(' ')[0])
 }
 
 /** Starts measuring CPU. The returned function gives each process's fraction of a core since this call. */
-export function sinceNow(pids: ReadonlyMap<string, number>): () => Map<string, number> {
-  const begun = performance.now()
-  const before = new Map([...pids].map(([name, pid]) => [name, usageOf(pid).cpuSeconds]))
+export function startCpuMeter(pids: ReadonlyMap<string, number>): () => Map<string, number> {
+  const startedAt = performance.now()
+  const before = new Map([...pids].map(([name, pid]) => [name, readUsage(pid).cpuSeconds]))
   return () => {
-    const seconds = (performance.now() - begun) / 1000
+    const seconds = (performance.now() - startedAt) / 1000
     return new Map(
-      [...pids].map(([name, pid]) => [name, (usageOf(pid).cpuSeconds - before.get(name)!) / seconds]),
+      [...pids].map(([name, pid]) => [name, (readUsage(pid).cpuSeconds - before.get(name)!) / seconds]),
     )
   }
 }
 
-export function shares(used: ReadonlyMap<string, number>): string {
+export function formatCpuUsage(used: ReadonlyMap<string, number>): string {
   return [...used]
     .map(([name, share]) => `${name} ${(share * 100).toFixed(share < 0.1 ? 1 : 0)} %`)
     .join(', ')

@@ -6,16 +6,16 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { step } from './progress.mjs'
-import { Sentence } from './sentence.mjs'
+import { SetupError } from './sentence.mjs'
 
 /**
  * True if the bundles match the current sources.
  * @param {string} root
  */
 export function bundlesAreCurrent(root) {
-  const stamp = stampIn(root)
-  if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== digestOf(root)) return false
-  return entriesIn(root).every((entry) => existsSync(bundleOf(root, entry)))
+  const stamp = stampPath(root)
+  if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== hashSources(root)) return false
+  return listEntries(root).every((entry) => existsSync(bundlePath(root, entry)))
 }
 
 /**
@@ -24,8 +24,8 @@ export function bundlesAreCurrent(root) {
  * @param {string} root
  */
 export async function build(root) {
-  const digest = digestOf(root)
-  const entries = entriesIn(root)
+  const digest = hashSources(root)
+  const entries = listEntries(root)
   await step('Bundling the programs', async () => {
     const esbuild = await import('esbuild')
     try {
@@ -80,27 +80,27 @@ export async function build(root) {
       ])
       mkdirSync(join(root, 'dist/web'), { recursive: true })
       for (const { path, contents, text } of outputs.flatMap(({ outputFiles }) => outputFiles)) {
-        writeFileSync(`${path}.new`, /\.c?js$/.test(path) ? inAscii(text) : contents)
+        writeFileSync(`${path}.new`, /\.c?js$/.test(path) ? escapeNonAscii(text) : contents)
         renameSync(`${path}.new`, path)
       }
-      const packages = outputs.flatMap(({ metafile }) => (metafile ? packagesIn(metafile) : []))
+      const packages = outputs.flatMap(({ metafile }) => (metafile ? listPackages(metafile) : []))
       writeFileSync(join(root, 'dist/packages.json'), JSON.stringify(Object.fromEntries(packages)))
     } catch (error) {
       const { errors } = /** @type {{ errors?: import('esbuild').Message[] }} */ (error)
       if (!errors) throw error
-      const said = await esbuild.formatMessages(errors, {
+      const messages = await esbuild.formatMessages(errors, {
         kind: 'error',
         color: process.stderr.isTTY === true,
       })
-      process.stderr.write(`\n${said.join('')}`)
-      throw new Sentence('The build failed; see the errors above. The programs in dist/ were not changed.')
+      process.stderr.write(`\n${messages.join('')}`)
+      throw new SetupError('The build failed; see the errors above. The programs in dist/ were not changed.')
     } finally {
       // Otherwise the esbuild service would run as long as the demo.
       await esbuild.stop()
     }
   })
-  removeOthers(root, entries)
-  writeFileSync(stampIn(root), digest)
+  removeStaleBundles(root, entries)
+  writeFileSync(stampPath(root), digest)
 }
 
 /**
@@ -148,26 +148,26 @@ const englishOnly = {
  * per character. esbuild leaves them only in comments and regular expressions, where escapes are equivalent.
  * @param {string} text
  */
-const inAscii = (text) =>
-  text.replace(/[\x80-\uffff]/g, (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`)
+const escapeNonAscii = (text) =>
+  text.replace(/[\x80-\uffff]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
 
 /**
  * Lists for each bundle the directories of the npm packages it contains and the names of those it loads at
  * run time.
  * @param {import('esbuild').Metafile} metafile
  */
-function packagesIn({ inputs, outputs }) {
-  const folderOf = (/** @type {string} */ path) =>
+function listPackages({ inputs, outputs }) {
+  const findPackageDirectory = (/** @type {string} */ path) =>
     /^.*\bnode_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/.exec(path)?.[0]
   return Object.entries(outputs).map(([path, output]) => {
     const files = Object.keys(output.inputs)
-    const own = files.filter((file) => folderOf(file) === undefined)
-    const loaded = own.flatMap((file) => inputs[file]?.imports ?? []).filter(({ external }) => external)
+    const sources = files.filter((file) => findPackageDirectory(file) === undefined)
+    const loaded = sources.flatMap((file) => inputs[file]?.imports ?? []).filter(({ external }) => external)
     // esbuild lists its own bundled helpers as an external `<runtime>`, for example in a file with `using`.
     const names = loaded
       .map((one) => one.path)
       .filter((name) => !name.startsWith('node:') && name !== '<runtime>')
-    const folders = files.map(folderOf).filter((folder) => folder !== undefined)
+    const folders = files.map(findPackageDirectory).filter((folder) => folder !== undefined)
     return [basename(path), { bundled: [...new Set(folders)].sort(), loaded: [...new Set(names)].sort() }]
   })
 }
@@ -176,13 +176,13 @@ function packagesIn({ inputs, outputs }) {
 const pages = ['index.html', 'icon.svg', 'styles/style.css', 'console.tsx']
 
 /** @param {string} root */
-const stampIn = (root) => join(root, 'dist/.built-from')
+const stampPath = (root) => join(root, 'dist/.built-from')
 
 /**
  * @param {string} root
  * @param {string} entry
  */
-const bundleOf = (root, entry) => join(root, 'dist', bundleName(entry) + (isScript(entry) ? '.cjs' : '.js'))
+const bundlePath = (root, entry) => join(root, 'dist', bundleName(entry) + (isScript(entry) ? '.cjs' : '.js'))
 
 /**
  * The CLI is CommonJS, which starts in 1.4 times the time of an empty program, against 1.7 for an ES module.
@@ -210,7 +210,7 @@ const LAB_PROGRAMS = {
 const bundleName = (entry) => LAB_PROGRAMS[entry] ?? basename(entry, '.ts')
 
 /** @param {string} root */
-function entriesIn(root) {
+function listEntries(root) {
   const programs = readdirSync(join(root, 'src/cmd')).filter((name) => name.endsWith('.ts'))
   return [...programs.sort().map((name) => `src/cmd/${name}`), ...Object.keys(LAB_PROGRAMS)]
 }
@@ -220,8 +220,8 @@ function entriesIn(root) {
  * @param {string} root
  * @param {readonly string[]} entries
  */
-function removeOthers(root, entries) {
-  const wanted = entries.map((entry) => bundleOf(root, entry))
+function removeStaleBundles(root, entries) {
+  const wanted = entries.map((entry) => bundlePath(root, entry))
   for (const name of readdirSync(join(root, 'dist'))) {
     const path = join(root, 'dist', name)
     if (/\.c?js$/.test(name) && !wanted.includes(path)) rmSync(path)
@@ -235,9 +235,9 @@ function removeOthers(root, entries) {
  * Hashes all inputs of the build: the sources, the lock file and this script.
  * @param {string} root
  */
-function digestOf(root) {
+function hashSources(root) {
   const hash = createHash('sha256')
-  const sources = ['src', 'lab', 'bench', 'web'].flatMap((top) => filesBelow(join(root, top))).sort()
+  const sources = ['src', 'lab', 'bench', 'web'].flatMap((top) => listFiles(join(root, top))).sort()
   for (const path of [...sources, join(root, 'package-lock.json'), join(root, 'scripts/build.mjs')]) {
     hash.update(`${path}\0`).update(readFileSync(path)).update('\0')
   }
@@ -248,10 +248,10 @@ function digestOf(root) {
  * @param {string} folder
  * @returns {string[]}
  */
-function filesBelow(folder) {
+function listFiles(folder) {
   return readdirSync(folder, { withFileTypes: true }).flatMap((item) => {
     const path = join(folder, item.name)
-    if (item.isDirectory()) return filesBelow(path)
+    if (item.isDirectory()) return listFiles(path)
     return item.isFile() ? [path] : []
   })
 }

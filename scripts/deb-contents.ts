@@ -11,7 +11,7 @@ import {
   type ServiceName,
 } from '../src/platform/service-catalog.ts'
 import { renderInfluxConfig } from '../src/stats/influx/config.ts'
-import { type Cpu, copyModule, licencesIn, modulesOf, packageFolder } from './deb-modules.ts'
+import { type Cpu, collectLicenses, copyModule, ensurePackage, listRuntimeModules } from './deb-modules.ts'
 import { node24 } from './modules.mjs'
 
 interface Build {
@@ -30,53 +30,53 @@ const LIB = 'usr/lib/netq'
 export const packages = ['netq-agent', 'netq-ts'] as const
 export type Package = (typeof packages)[number]
 
-const servicesOf = (name: Package) => filterServices((declared) => declared.package === name)
+const listServices = (name: Package) => filterServices((declared) => declared.package === name)
 /** All other programs of src/cmd belong to netq-ts. */
-const agentPrograms = ['netq.cjs', ...servicesOf('netq-agent').map((name) => `${name}.js`)]
-const agentUnits = unitsOf(servicesOf('netq-agent'))
+const agentPrograms = ['netq.cjs', ...listServices('netq-agent').map((name) => `${name}.js`)]
+const agentUnits = listUnits(listServices('netq-agent'))
 
-function unitsOf(names: readonly ServiceName[]): string[] {
+function listUnits(names: readonly ServiceName[]): string[] {
   return names.map((name) => `${getServiceDeclaration(name).unit}.service`)
 }
 
 /** Expands placeholders such as `@units@` to the package's services. */
-export function withServices(name: Package, text: string): string {
-  const all = servicesOf(name)
-  const those = (fits: (declared: ReturnType<typeof getServiceDeclaration>) => boolean) =>
-    all.filter((one) => fits(getServiceDeclaration(one)))
-  const toLog = those(({ writesOwnLog }) => !writesOwnLog)
+export function expandServices(name: Package, text: string): string {
+  const all = listServices(name)
+  const select = (predicate: (declared: ReturnType<typeof getServiceDeclaration>) => boolean) =>
+    all.filter((one) => predicate(getServiceDeclaration(one)))
+  const toLog = select(({ writesOwnLog }) => !writesOwnLog)
   const logs = (names: readonly ServiceName[]) =>
     names.map((one) => `/${getServiceDeclaration(one).log}`).join('\n')
   const lists: Record<string, string> = {
-    units: unitsOf(all).join(' '),
+    units: listUnits(all).join(' '),
     // Started by systemd at boot.
-    enabled: unitsOf(those(({ supervisedByCtsAuth }) => !supervisedByCtsAuth)).join(' '),
+    enabled: listUnits(select(({ supervisedByCtsAuth }) => !supervisedByCtsAuth)).join(' '),
     // `together` units are part of netq-appliance; `apart` units are not.
-    together: unitsOf(
-      those(({ supervisedByCtsAuth, standalone }) => !supervisedByCtsAuth && !standalone),
+    together: listUnits(
+      select(({ supervisedByCtsAuth, standalone }) => !supervisedByCtsAuth && !standalone),
     ).join(' '),
-    apart: unitsOf(those(({ standalone }) => standalone === true)).join(' '),
-    stopped: unitsOf(
+    apart: listUnits(select(({ standalone }) => standalone === true)).join(' '),
+    stopped: listUnits(
       name === 'netq-ts' ? listServicesInStopOrder().filter((one) => all.includes(one)) : all,
     ).join(' '),
     // Restarted on upgrade: all units that cts-auth does not restart, including InfluxDB.
-    restarted: unitsOf(those(({ supervisedByCtsAuth }) => !supervisedByCtsAuth)).join(' '),
+    restarted: listUnits(select(({ supervisedByCtsAuth }) => !supervisedByCtsAuth)).join(' '),
     programs: toLog.map((one) => `"${one}"`).join(', '),
     logs: logs(toLog),
-    'own-logs': logs(those(({ writesOwnLog }) => writesOwnLog === true)),
+    'own-logs': logs(select(({ writesOwnLog }) => writesOwnLog === true)),
   }
-  return text.replace(/@([a-z-]+)@/g, (mark, list) => lists[list] ?? mark)
+  return text.replace(/@([a-z-]+)@/g, (placeholder, list) => lists[list] ?? placeholder)
 }
 
 /** Writes a package's files, except for DEBIAN/, into a staging directory. */
-export function fill(name: Package, place: string, build: Build): void {
+export function stagePackage(name: Package, staging: string, build: Build): void {
   const { root, cpu, cache } = build
   const all = readdirSync(join(root, 'src/cmd')).map((file) =>
     file === 'netq.ts' ? 'netq.cjs' : file.replace(/\.ts$/, '.js'),
   )
   const programs = all.filter((file) => agentPrograms.includes(file) === (name === 'netq-agent')).sort()
   const modules = (files: string[]) =>
-    modulesOf(
+    listRuntimeModules(
       root,
       files.map((file) => join(root, 'dist', file)),
       cpu,
@@ -84,32 +84,33 @@ export function fill(name: Package, place: string, build: Build): void {
   // Both packages share one node_modules, so netq-ts ships only what netq-agent lacks.
   const shared = modules(agentPrograms)
   const own = name === 'netq-agent' ? shared : modules(programs).filter((folder) => !shared.includes(folder))
-  for (const folder of own) copyModule(root, folder, join(place, LIB), cache)
-  for (const file of programs) put(place, `${LIB}/${file}`, readFileSync(join(root, 'dist', file)))
+  for (const folder of own) copyModule(root, folder, join(staging, LIB), cache)
+  for (const file of programs) put(staging, `${LIB}/${file}`, readFileSync(join(root, 'dist', file)))
   const bundles = programs.map((file) => join(root, 'dist', file))
-  put(place, `usr/share/doc/${name}/licences.gz`, zipped(licencesIn(root, bundles)))
-  common(name, place, build)
-  if (name === 'netq-agent') agent(place, build)
-  else server(place, build)
+  put(staging, `usr/share/doc/${name}/licences.gz`, gzip(collectLicenses(root, bundles)))
+  stageCommon(name, staging, build)
+  if (name === 'netq-agent') stageAgent(staging, build)
+  else stageServer(staging, build)
 }
 
-function common(name: Package, place: string, { root, version, time }: Build): void {
-  const from = (file: string) => withServices(name, readFileSync(join(root, 'packaging', name, file), 'utf8'))
-  put(place, `etc/rsyslog.d/${name}.conf`, from('rsyslog.conf'))
-  put(place, `etc/logrotate.d/${name}`, from('logrotate.conf'))
-  put(place, `usr/lib/tmpfiles.d/${name}.conf`, from('tmpfiles.conf'))
-  put(place, `usr/share/lintian/overrides/${name}`, from('lintian-overrides'))
-  put(place, `usr/share/doc/${name}/copyright`, readFileSync(join(root, 'packaging/copyright')))
+function stageCommon(name: Package, staging: string, { root, version, time }: Build): void {
+  const from = (file: string) =>
+    expandServices(name, readFileSync(join(root, 'packaging', name, file), 'utf8'))
+  put(staging, `etc/rsyslog.d/${name}.conf`, from('rsyslog.conf'))
+  put(staging, `etc/logrotate.d/${name}`, from('logrotate.conf'))
+  put(staging, `usr/lib/tmpfiles.d/${name}.conf`, from('tmpfiles.conf'))
+  put(staging, `usr/share/lintian/overrides/${name}`, from('lintian-overrides'))
+  put(staging, `usr/share/doc/${name}/copyright`, readFileSync(join(root, 'packaging/copyright')))
   const entry = [
     `${name} (${version}) unstable; urgency=medium\n`,
     '  * See CHANGELOG.md in this directory.\n',
     ` -- The netq maintainers <maintainers@netq.example.org>  ${time.toUTCString().replace('GMT', '+0000')}\n`,
   ]
-  put(place, `usr/share/doc/${name}/changelog.gz`, zipped(entry.join('\n')))
-  put(place, `usr/share/doc/${name}/CHANGELOG.md.gz`, zipped(readFileSync(join(root, 'CHANGELOG.md'))))
+  put(staging, `usr/share/doc/${name}/changelog.gz`, gzip(entry.join('\n')))
+  put(staging, `usr/share/doc/${name}/CHANGELOG.md.gz`, gzip(readFileSync(join(root, 'CHANGELOG.md'))))
   for (const unit of readdirSync(join(root, 'packaging/units'))) {
     if (unit === 'hardened.conf' || agentUnits.includes(unit) !== (name === 'netq-agent')) continue
-    put(place, `lib/systemd/system/${unit}`, withServices(name, unitText(root, unit)))
+    put(staging, `lib/systemd/system/${unit}`, expandServices(name, unitText(root, unit)))
   }
 }
 
@@ -119,55 +120,55 @@ function unitText(root: string, unit: string): string {
   return read(unit).replace('@hardened@\n', () => read('hardened.conf'))
 }
 
-function agent(place: string, { root, version, cpu, cache, time }: Build): void {
-  const node = packageFolder(root, `node_modules/node-linux-${cpu}`, cache)
+function stageAgent(staging: string, { root, version, cpu, cache, time }: Build): void {
+  const node = ensurePackage(root, `node_modules/node-linux-${cpu}`, cache)
   const from = (file: string) => readFileSync(join(root, 'packaging/netq-agent', file), 'utf8')
-  put(place, `${LIB}/node`, readFileSync(join(node, 'bin/node')), 0o755)
-  put(place, `${LIB}/package.json`, `${JSON.stringify({ name: 'netq', version, type: 'module' })}\n`)
-  put(place, 'usr/bin/netq', from('netq'), 0o755)
-  put(place, 'usr/share/doc/netq-agent/node-license.gz', zipped(readFileSync(join(node, 'LICENSE'))))
-  put(place, 'usr/share/netq/netq.yml', from('netq.yml'))
-  put(place, 'etc/sudoers.d/netq-agent', from('sudoers'))
+  put(staging, `${LIB}/node`, readFileSync(join(node, 'bin/node')), 0o755)
+  put(staging, `${LIB}/package.json`, `${JSON.stringify({ name: 'netq', version, type: 'module' })}\n`)
+  put(staging, 'usr/bin/netq', from('netq'), 0o755)
+  put(staging, 'usr/share/doc/netq-agent/node-license.gz', gzip(readFileSync(join(node, 'LICENSE'))))
+  put(staging, 'usr/share/netq/netq.yml', from('netq.yml'))
+  put(staging, 'etc/sudoers.d/netq-agent', from('sudoers'))
   // With a conffile in it, dpkg keeps etc/netq until the package is purged.
   put(
-    place,
+    staging,
     'etc/netq/config.d/README',
     'Files here that end with .yml override ../netq.yml, in the order of their names.\n',
   )
   const completion = (shell: string) =>
     spawnSync(node24(root), [join(root, 'dist/netq.cjs'), 'completion', shell]).stdout
-  put(place, 'usr/share/bash-completion/completions/netq', completion('bash'))
-  put(place, 'usr/share/zsh/vendor-completions/_netq', completion('zsh'))
+  put(staging, 'usr/share/bash-completion/completions/netq', completion('bash'))
+  put(staging, 'usr/share/zsh/vendor-completions/_netq', completion('zsh'))
   const page = from('netq.1')
     .replace('@date@', time.toISOString().slice(0, 10))
     .replaceAll('@version@', version)
-  put(place, 'usr/share/man/man1/netq.1.gz', zipped(page))
+  put(staging, 'usr/share/man/man1/netq.1.gz', gzip(page))
 }
 
-function server(place: string, { root, version }: Build): void {
-  put(place, 'etc/netq/influxdb.conf', renderInfluxConfig(resolvePaths('/'), undefined))
+function stageServer(staging: string, { root, version }: Build): void {
+  put(staging, 'etc/netq/influxdb.conf', renderInfluxConfig(resolvePaths('/'), undefined))
   const release = readFileSync(join(root, 'packaging/netq-ts/app-release'), 'utf8')
-  put(place, 'etc/app-release', release.replace('@version@', version))
+  put(staging, 'etc/app-release', release.replace('@version@', version))
   for (const name of ['cts-backup', 'cts-support']) {
-    put(place, `usr/sbin/${name}`, `#!/bin/sh\nexec /${LIB}/node /${LIB}/${name}.js "$@"\n`, 0o755)
+    put(staging, `usr/sbin/${name}`, `#!/bin/sh\nexec /${LIB}/node /${LIB}/${name}.js "$@"\n`, 0o755)
   }
   const stepDown = readFileSync(join(root, 'packaging/netq-ts/step-down'))
-  put(place, `${LIB}/step-down`, stepDown, 0o755)
+  put(staging, `${LIB}/step-down`, stepDown, 0o755)
   for (const file of readdirSync(join(root, 'dist/web')))
-    put(place, `${LIB}/web/${file}`, readFileSync(join(root, 'dist/web', file)))
+    put(staging, `${LIB}/web/${file}`, readFileSync(join(root, 'dist/web', file)))
   const licence = readFileSync(join(root, 'node_modules/preact/LICENSE'))
-  put(place, 'usr/share/doc/netq-ts/preact-license.gz', zipped(licence))
-  put(place, 'etc/pam.d/netq', readFileSync(join(root, 'packaging/netq-ts/pam')))
-  put(place, 'usr/sbin/cts-backup', readFileSync(join(root, 'packaging/netq-ts/cts-backup')), 0o755)
+  put(staging, 'usr/share/doc/netq-ts/preact-license.gz', gzip(licence))
+  put(staging, 'etc/pam.d/netq', readFileSync(join(root, 'packaging/netq-ts/pam')))
+  put(staging, 'usr/sbin/cts-backup', readFileSync(join(root, 'packaging/netq-ts/cts-backup')), 0o755)
 }
 
-function put(place: string, path: string, content: string | Uint8Array, mode = 0o644): void {
-  mkdirSync(dirname(join(place, path)), { recursive: true })
-  writeFileSync(join(place, path), content)
-  chmodSync(join(place, path), mode)
+function put(staging: string, path: string, content: string | Uint8Array, mode = 0o644): void {
+  mkdirSync(dirname(join(staging, path)), { recursive: true })
+  writeFileSync(join(staging, path), content)
+  chmodSync(join(staging, path), mode)
 }
 
 /** Reproducible: the gzip header has no time or file name. */
-function zipped(content: string | Uint8Array): Uint8Array {
+function gzip(content: string | Uint8Array): Uint8Array {
   return gzipSync(content, { level: 9 })
 }

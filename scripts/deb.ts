@@ -19,9 +19,9 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { fill, type Package, packages, withServices } from './deb-contents.ts'
+import { expandServices, type Package, packages, stagePackage } from './deb-contents.ts'
 import { step } from './progress.mjs'
-import { Sentence } from './sentence.mjs'
+import { SetupError } from './sentence.mjs'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const cpus = { amd64: 'x64', arm64: 'arm64' } as const
@@ -30,24 +30,24 @@ type Arch = keyof typeof cpus
 try {
   await main(process.argv.slice(2))
 } catch (error) {
-  if (!(error instanceof Sentence)) throw error
+  if (!(error instanceof SetupError)) throw error
   console.error(error.message)
   process.exitCode = 1
 }
 
-async function main(words: string[]): Promise<void> {
-  const arch = archOf(words)
+async function main(args: string[]): Promise<void> {
+  const arch = parseArch(args)
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
-  const time = timeOfSources()
+  const time = readSourceTime()
   const folder = mkdtempSync(join(tmpdir(), 'netq-deb-'))
   const target = join(root, 'dist/deb')
   try {
     for (const name of packages) {
       const file = join(target, `${name}_${version}_${arch}.deb`)
       await step(`Building ${name}_${version}_${arch}.deb`, () => {
-        const place = join(folder, name)
-        mkdirSync(place, { recursive: true })
-        fill(name, place, {
+        const staging = join(folder, name)
+        mkdirSync(staging, { recursive: true })
+        stagePackage(name, staging, {
           root,
           version,
           arch,
@@ -55,10 +55,10 @@ async function main(words: string[]): Promise<void> {
           time,
           cache: join(root, 'dist/.npm'),
         })
-        control(name, place, { version, arch })
-        even(place, time)
+        writeControl(name, staging, { version, arch })
+        normalize(staging, time)
         mkdirSync(target, { recursive: true })
-        pack(place, file, time)
+        pack(staging, file, time)
       })
       process.stdout.write(`${file}\n`)
     }
@@ -67,33 +67,37 @@ async function main(words: string[]): Promise<void> {
   }
 }
 
-function archOf(words: string[]): Arch {
-  const [option, value = '', ...more] = words
+function parseArch(args: string[]): Arch {
+  const [option, value = '', ...more] = args
   if (option === undefined) return process.arch === 'arm64' ? 'arm64' : 'amd64'
   if (option === '--arch' && more.length === 0 && (value === 'amd64' || value === 'arm64')) return value
-  throw new Sentence('Usage: npm run deb [-- --arch amd64|arm64]\nNothing was built.')
+  throw new SetupError('Usage: npm run deb [-- --arch amd64|arm64]\nNothing was built.')
 }
 
 /** Returns the file timestamp: SOURCE_DATE_EPOCH, else the last commit's time, else a fixed date. */
-function timeOfSources(): Date {
+function readSourceTime(): Date {
   const log = spawnSync('git', ['-C', root, 'log', '-1', '--format=%ct'], { encoding: 'utf8' })
   const seconds = Number(process.env.SOURCE_DATE_EPOCH || (log.status === 0 && log.stdout) || 1_767_225_600)
   return new Date(seconds * 1000)
 }
 
 /** Writes DEBIAN/: the control file, maintainer scripts, conffiles and checksums. */
-function control(name: Package, place: string, { version, arch }: { version: string; arch: Arch }): void {
+function writeControl(
+  name: Package,
+  staging: string,
+  { version, arch }: { version: string; arch: Arch },
+): void {
   const source = join(root, 'packaging', name)
-  const folder = join(place, 'DEBIAN')
-  const files = filesBelow(place)
-  const size = files.reduce((sum, path) => sum + Math.ceil(lstatSync(join(place, path)).size / 1024), 0)
+  const folder = join(staging, 'DEBIAN')
+  const files = listFiles(staging)
+  const size = files.reduce((sum, path) => sum + Math.ceil(lstatSync(join(staging, path)).size / 1024), 0)
   const text = readFileSync(join(source, 'control'), 'utf8')
     .replaceAll('@version@', version)
     .replace('@arch@', arch)
     .replace('@size@', String(size))
   const sums = files
     .filter((path) => !path.startsWith('etc/'))
-    .map((path) => `${md5(join(place, path))}  ${path}\n`)
+    .map((path) => `${md5(join(staging, path))}  ${path}\n`)
   const conffiles = files.filter((path) => path.startsWith('etc/')).map((path) => `/${path}\n`)
   mkdirSync(folder)
   writeFileSync(join(folder, 'control'), text)
@@ -101,7 +105,7 @@ function control(name: Package, place: string, { version, arch }: { version: str
   writeFileSync(join(folder, 'md5sums'), sums.join(''))
   for (const script of ['preinst', 'postinst', 'prerm', 'postrm']) {
     if (!existsSync(join(source, script))) continue
-    writeFileSync(join(folder, script), withServices(name, readFileSync(join(source, script), 'utf8')))
+    writeFileSync(join(folder, script), expandServices(name, readFileSync(join(source, script), 'utf8')))
     chmodSync(join(folder, script), 0o755)
   }
 }
@@ -111,42 +115,42 @@ function md5(path: string): string {
 }
 
 /** npm packages set the executable bit on all kinds of files, so it is ignored there. */
-function runs(path: string): boolean {
+function isExecutable(path: string): boolean {
   return (lstatSync(path).mode & 0o111) !== 0 && !path.includes('/node_modules/')
 }
 
 /** Normalizes modes and timestamps for a reproducible build. */
-function even(place: string, time: Date): void {
-  for (const item of readdirSync(place, { withFileTypes: true })) {
-    const path = join(place, item.name)
-    if (item.isDirectory()) even(path, time)
-    else if (place.endsWith('/etc/sudoers.d')) chmodSync(path, 0o440)
-    else chmodSync(path, runs(path) ? 0o755 : 0o644)
+function normalize(staging: string, time: Date): void {
+  for (const item of readdirSync(staging, { withFileTypes: true })) {
+    const path = join(staging, item.name)
+    if (item.isDirectory()) normalize(path, time)
+    else if (staging.endsWith('/etc/sudoers.d')) chmodSync(path, 0o440)
+    else chmodSync(path, isExecutable(path) ? 0o755 : 0o644)
     lutimesSync(path, time, time)
   }
-  chmodSync(place, 0o755)
-  lutimesSync(place, time, time)
+  chmodSync(staging, 0o755)
+  lutimesSync(staging, time, time)
 }
 
-function pack(place: string, file: string, time: Date): void {
+function pack(staging: string, file: string, time: Date): void {
   const env = { ...process.env, SOURCE_DATE_EPOCH: String(time.getTime() / 1000) }
   // xz level 1 takes 9 s for 34 MB; the default takes 60 s for 28 MB (2 cores).
-  const argv = ['--root-owner-group', '-Zxz', '-z1', '--build', place, file]
+  const argv = ['--root-owner-group', '-Zxz', '-z1', '--build', staging, file]
   const { error, status, stderr } = spawnSync('dpkg-deb', argv, { env, encoding: 'utf8' })
   if (error) {
-    throw new Sentence(
+    throw new SetupError(
       `dpkg-deb cannot be run (${error.message}): the packages are built on Debian. Nothing was built.`,
     )
   }
-  if (status !== 0) throw new Sentence(`dpkg-deb exited with status ${status}: ${stderr.trim()}`)
+  if (status !== 0) throw new SetupError(`dpkg-deb exited with status ${status}: ${stderr.trim()}`)
 }
 
 /** Returns sorted relative paths. */
-function filesBelow(folder: string, prefix = ''): string[] {
+function listFiles(folder: string, prefix = ''): string[] {
   return readdirSync(join(folder, prefix), { withFileTypes: true })
     .flatMap((item) => {
       const path = prefix === '' ? item.name : `${prefix}/${item.name}`
-      return item.isDirectory() ? filesBelow(folder, path) : [path]
+      return item.isDirectory() ? listFiles(folder, path) : [path]
     })
     .sort()
 }

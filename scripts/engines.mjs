@@ -2,8 +2,8 @@
 import { existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { step } from './progress.mjs'
-import { Sentence } from './sentence.mjs'
-import { runWaiting } from './waiting.mjs'
+import { SetupError } from './sentence.mjs'
+import { runWithProgress } from './waiting.mjs'
 
 /** @type {Readonly<Record<string, string>>} */
 export const ENGINE_PACKAGES = { redis8: 'redis-server>=8', valkey: 'valkey-server>=9' }
@@ -43,10 +43,13 @@ export async function ensureEngine(root, name) {
       'conda-forge',
       spec,
     ]
-    const { output, why } = await runWaiting(argv, { waitsFor: 'conda-forge', limitMs: INSTALL_TIMEOUT_MS })
+    const { output, why } = await runWithProgress(argv, {
+      waitsFor: 'conda-forge',
+      limitMs: INSTALL_TIMEOUT_MS,
+    })
     if (!why) return
     process.stderr.write(output)
-    throw new Sentence(
+    throw new SetupError(
       `micromamba ${why}. No test was run. These tests need micromamba on the PATH; the other tiers do not.`,
     )
   })

@@ -3,7 +3,7 @@
  * the demo in this process. `bin/netq` passes all its arguments, starting with `demo`.
  */
 import { delimiter } from 'node:path'
-import { Sentence } from './sentence.mjs'
+import { SetupError } from './sentence.mjs'
 import { ensureSystem } from './system.mjs'
 
 process.argv.splice(2, 1)
@@ -15,7 +15,7 @@ try {
   if (!options.includes('--help') && !options.includes('-h'))
     await ensureSystem({ fabric: options.includes('--fabric') })
 } catch (error) {
-  if (!(error instanceof Sentence)) throw error
+  if (!(error instanceof SetupError)) throw error
   console.error(error.message)
   process.exit(1)
 }

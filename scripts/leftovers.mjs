@@ -17,20 +17,20 @@ import { fileURLToPath } from 'node:url'
  * @param {number} vitest its pid
  * @returns {Process[]}
  */
-export function leftProcesses(marker, folder, vitest = process.pid) {
+export function findLeftovers(marker, folder, vitest = process.pid) {
   const line = ancestors()
   const found = []
   for (const name of readdirSync('/proc')) {
     const pid = Number(name)
-    if (!pid || line.has(pid) || parentOf(pid) === vitest) continue
-    if (carries(pid, marker) || worksIn(pid, folder) || isGrouped(pid, marker))
-      found.push({ pid, command: commandOf(pid) })
+    if (!pid || line.has(pid) || readParentPid(pid) === vitest) continue
+    if (hasMarker(pid, marker) || usesDirectory(pid, folder) || isInCgroup(pid, marker))
+      found.push({ pid, command: readCommand(pid) })
   }
   return found
 }
 
 /** @param {readonly Process[]} processes */
-export function endProcesses(processes) {
+export function killProcesses(processes) {
   for (const { pid } of processes) {
     try {
       process.kill(pid, 'SIGKILL')
@@ -45,20 +45,20 @@ export function endProcesses(processes) {
  * @param {string} folder
  */
 export function removeFolder(folder) {
-  const mounts = (orNothing(() => readFileSync('/proc/self/mountinfo', 'utf8')) ?? '')
+  const mounts = (tryRead(() => readFileSync('/proc/self/mountinfo', 'utf8')) ?? '')
     .split('\n')
     .map((line) => line.split(' ')[4] ?? '')
-    .filter((place) => place.startsWith(`${folder}/`))
+    .filter((mount) => mount.startsWith(`${folder}/`))
   // Unmount in reverse order, because mounts can be nested.
-  for (const place of mounts.reverse())
-    orNothing(() => execFileSync('umount', ['--lazy', place], { stdio: 'ignore' }))
+  for (const mount of mounts.reverse())
+    tryRead(() => execFileSync('umount', ['--lazy', mount], { stdio: 'ignore' }))
   rmSync(folder, { recursive: true, force: true })
 }
 
 /** @returns {Set<number>} */
 function ancestors() {
   const line = new Set([process.pid])
-  for (let pid = process.ppid; pid > 1 && !line.has(pid); pid = parentOf(pid) ?? 0) line.add(pid)
+  for (let pid = process.ppid; pid > 1 && !line.has(pid); pid = readParentPid(pid) ?? 0) line.add(pid)
   return line
 }
 
@@ -66,8 +66,8 @@ function ancestors() {
  * Returns undefined for a process that is gone or a zombie, which holds no resources.
  * @param {number} pid
  */
-function parentOf(pid) {
-  const [state, parent] = afterName(pid)
+function readParentPid(pid) {
+  const [state, parent] = readStatFields(pid)
   return state === undefined || state === 'Z' ? undefined : Number(parent)
 }
 
@@ -75,8 +75,8 @@ function parentOf(pid) {
  * Returns the fields of /proc/<pid>/stat after the name, which may contain spaces.
  * @param {number} pid
  */
-function afterName(pid) {
-  const stat = orNothing(() => readFileSync(`/proc/${pid}/stat`, 'utf8')) ?? ''
+function readStatFields(pid) {
+  const stat = tryRead(() => readFileSync(`/proc/${pid}/stat`, 'utf8')) ?? ''
   return stat
     .slice(stat.lastIndexOf(')') + 2)
     .split(' ')
@@ -87,8 +87,8 @@ function afterName(pid) {
  * @param {number} pid
  * @param {string} marker
  */
-function carries(pid, marker) {
-  const environment = orNothing(() => readFileSync(`/proc/${pid}/environ`, 'utf8')) ?? ''
+function hasMarker(pid, marker) {
+  const environment = tryRead(() => readFileSync(`/proc/${pid}/environ`, 'utf8')) ?? ''
   return environment.split('\0').includes(marker)
 }
 
@@ -96,9 +96,9 @@ function carries(pid, marker) {
  * @param {number} pid
  * @param {string} marker
  */
-function isGrouped(pid, marker) {
+function isInCgroup(pid, marker) {
   const value = marker.slice(marker.indexOf('=') + 1)
-  const groups = orNothing(() => readFileSync(`/proc/${pid}/cgroup`, 'utf8')) ?? ''
+  const groups = tryRead(() => readFileSync(`/proc/${pid}/cgroup`, 'utf8')) ?? ''
   return value !== '' && groups.split('\n').some((line) => line.split(':')[2]?.startsWith(`/nqt-${value}`))
 }
 
@@ -106,17 +106,17 @@ function isGrouped(pid, marker) {
  * @param {number} pid
  * @param {string} folder
  */
-function worksIn(pid, folder) {
-  const files = orNothing(() => readdirSync(`/proc/${pid}/fd`)) ?? []
+function usesDirectory(pid, folder) {
+  const files = tryRead(() => readdirSync(`/proc/${pid}/fd`)) ?? []
   return ['cwd', ...files.map((file) => `fd/${file}`)].some((link) => {
-    const target = orNothing(() => readlinkSync(`/proc/${pid}/${link}`)) ?? ''
+    const target = tryRead(() => readlinkSync(`/proc/${pid}/${link}`)) ?? ''
     return target === folder || target.startsWith(`${folder}/`)
   })
 }
 
 /** @param {number} pid */
-function commandOf(pid) {
-  const text = orNothing(() => readFileSync(`/proc/${pid}/cmdline`, 'utf8')) ?? ''
+function readCommand(pid) {
+  const text = tryRead(() => readFileSync(`/proc/${pid}/cmdline`, 'utf8')) ?? ''
   return text.replace(/\0/g, ' ').trim().slice(0, 200)
 }
 
@@ -126,7 +126,7 @@ function commandOf(pid) {
  * @param {() => T} read
  * @returns {T | undefined}
  */
-function orNothing(read) {
+function tryRead(read) {
   try {
     return read()
   } catch {
@@ -137,8 +137,8 @@ function orNothing(read) {
 // `node leftovers.mjs <marker> <folder>` kills and lists the leftover processes and removes the directory.
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const [marker = '', folder = ''] = process.argv.slice(2)
-  const left = leftProcesses(marker, folder)
+  const left = findLeftovers(marker, folder)
   for (const { pid, command } of left) console.log(`Killed leftover process ${pid}: ${command}`)
-  endProcesses(left)
+  killProcesses(left)
   removeFolder(folder)
 }

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { closeSync, ftruncateSync, mkdirSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { Sentence } from './sentence.mjs'
+import { SetupError } from './sentence.mjs'
 
 /**
  * Runs `work` under an exclusive flock, so a killed holder leaves no stale lock. The PID in the file is only
@@ -17,7 +17,7 @@ export async function withLock(file, work) {
   try {
     if (!lock(fd, '--nonblock')) {
       process.stderr.write(`Waiting for process ${readFileSync(file, 'utf8')} to finish its setup\n`)
-      if (!lock(fd)) throw new Sentence(`Cannot lock ${file}. Nothing was changed; try again.`)
+      if (!lock(fd)) throw new SetupError(`Cannot lock ${file}. Nothing was changed; try again.`)
     }
     ftruncateSync(fd)
     writeSync(fd, String(process.pid))
@@ -36,6 +36,6 @@ function lock(fd, ...options) {
   const { error, status } = spawnSync('flock', [...options, '3'], {
     stdio: ['ignore', 'inherit', 'inherit', fd],
   })
-  if (error) throw new Sentence(`Cannot run flock (Debian package util-linux): ${error.message}`)
+  if (error) throw new SetupError(`Cannot run flock (Debian package util-linux): ${error.message}`)
   return status === 0
 }

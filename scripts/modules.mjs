@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { step } from './progress.mjs'
-import { Sentence } from './sentence.mjs'
-import { runWaiting } from './waiting.mjs'
+import { SetupError } from './sentence.mjs'
+import { runWithProgress } from './waiting.mjs'
 
 /**
  * @typedef {string | string[]} Names
@@ -38,14 +38,14 @@ export function environment(root) {
  */
 export function modulesAreCurrent(root) {
   if (!existsSync(node24(root))) return false
-  const account = join(root, 'node_modules/.package-lock.json')
-  if (!existsSync(account)) return false
-  const wanted = packagesOf(join(root, 'package-lock.json'))
-  const installed = packagesOf(account)
+  const installedList = join(root, 'node_modules/.package-lock.json')
+  if (!existsSync(installedList)) return false
+  const wanted = readPackages(join(root, 'package-lock.json'))
+  const installed = readPackages(installedList)
   return Object.entries(wanted).every(([path, entry]) => {
     const there = installed[path]
     // '' is the project itself.
-    if (path === '' || (!there && entry.optional && !isForThisMachine(entry))) return true
+    if (path === '' || (!there && entry.optional && !matchesPlatform(entry))) return true
     return there?.version === entry.version && there?.integrity === entry.integrity
   })
 }
@@ -55,7 +55,7 @@ export function modulesAreCurrent(root) {
  * another optional package.
  * @param {LockedPackage} entry
  */
-function isForThisMachine({ os, cpu, libc }) {
+function matchesPlatform({ os, cpu, libc }) {
   if (!os && !cpu) return false
   const fits = (/** @type {Names | undefined} */ names, /** @type {string} */ name) =>
     names === undefined || [names].flat().includes(name)
@@ -87,39 +87,39 @@ const limits = { answerMs: 10_000, installMs: 900_000 }
 export async function installModules(root, lock, { answerMs, installMs } = limits) {
   if (process.platform !== 'linux' || !['x64', 'arm64'].includes(process.arch)) {
     const machine = `${process.platform} on ${process.arch}`
-    throw new Sentence(`netq runs on Linux on x64 or arm64, and this is ${machine}. Nothing was installed.`)
+    throw new SetupError(`netq runs on Linux on x64 or arm64, and this is ${machine}. Nothing was installed.`)
   }
   await step('Installing the npm packages', async () => {
     const registry = (await npm(root, ['config', 'get', 'registry'], 60_000)).output.trim()
     const ping = ['ping', '--json', `--fetch-timeout=${answerMs}`, '--fetch-retries=0']
-    const silence = silenceIn((await npm(root, ping, answerMs + 20_000)).output)
+    const pingError = parsePingError((await npm(root, ping, answerMs + 20_000)).output)
     const waitsFor = `the npm registry ${registry}`
     // The largest package has 30 MB.
-    const fetching = silence ? ['--offline'] : ['--fetch-timeout=120000', '--fetch-retries=1']
+    const fetching = pingError ? ['--offline'] : ['--fetch-timeout=120000', '--fetch-retries=1']
     const argv = ['ci', ...CI_OPTIONS, ...fetching]
     const run = await npm(root, argv, installMs, waitsFor, [lock])
     if (!run.why) return
-    if (silence) {
-      throw new Sentence(
-        `The npm registry ${registry} cannot be reached (${silence}), and npm's cache does not have all packages. ` +
+    if (pingError) {
+      throw new SetupError(
+        `The npm registry ${registry} cannot be reached (${pingError}), and npm's cache does not have all packages. ` +
           'Try again when it is reachable, or select another registry: npm config set registry <address>',
       )
     }
     process.stderr.write(`\n${run.output}`)
-    throw new Sentence(
+    throw new SetupError(
       `npm ci ${run.why}; see its output above. The installation is incomplete. Fix the cause and try again.`,
     )
   })
   if (!modulesAreCurrent(root)) {
-    throw new Sentence(
+    throw new SetupError(
       'The installed packages differ from package-lock.json: either it does not match package.json, or the registry ' +
         'lacks a package. Run `npm ls` for details.',
     )
   }
   const { stdout, error } = spawnSync(node24(root), ['--version'], { encoding: 'utf8' })
   if (stdout?.startsWith('v24.')) return
-  const said = error ? error.message : `it reports ${stdout?.trim() || 'no version'}`
-  throw new Sentence(`${node24(root)} is not the expected Node 24: ${said}.`)
+  const detail = error ? error.message : `it reports ${stdout?.trim() || 'no version'}`
+  throw new SetupError(`${node24(root)} is not the expected Node 24: ${detail}.`)
 }
 
 /**
@@ -130,7 +130,7 @@ export async function installModules(root, lock, { answerMs, installMs } = limit
  * @param {readonly number[]} [files]
  */
 async function npm(root, words, limitMs, waitsFor = 'the npm registry', files = []) {
-  const run = await runWaiting(['npm', ...words], {
+  const run = await runWithProgress(['npm', ...words], {
     cwd: root,
     env: npmEnvironment(root),
     limitMs,
@@ -138,7 +138,7 @@ async function npm(root, words, limitMs, waitsFor = 'the npm registry', files = 
     files,
   })
   if (run.status === null && run.why.startsWith('cannot be run'))
-    throw new Sentence(`npm ${run.why}. Install it (Debian: apt-get install npm), then try again.`)
+    throw new SetupError(`npm ${run.why}. Install it (Debian: apt-get install npm), then try again.`)
   return run
 }
 
@@ -146,7 +146,7 @@ async function npm(root, words, limitMs, waitsFor = 'the npm registry', files = 
  * Returns the network error of `npm ping --json`, or undefined if the registry responded, even with an error.
  * @param {string} output
  */
-function silenceIn(output) {
+function parsePingError(output) {
   const [, code = ''] = /"code": *"([A-Z_]+)"/.exec(output) ?? []
   if (!/^(E(CONN|HOST|NET|NOTFOUND|AI_|TIMEDOUT|PIPE)|ERR_SOCKET|FETCH_ERROR|UND_ERR)/.test(code))
     return undefined
@@ -169,6 +169,6 @@ function npmEnvironment(root) {
  * @param {string} file
  * @returns {Record<string, LockedPackage>}
  */
-function packagesOf(file) {
+function readPackages(file) {
   return JSON.parse(readFileSync(file, 'utf8')).packages
 }

@@ -7,18 +7,18 @@ import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, bundlesAreCurrent } from './build.mjs'
 import { check } from './check.mjs'
-import { runHere } from './child.mjs'
+import { runWithNode24 } from './child.mjs'
 import { ENGINE_PACKAGES, ENGINE_PATHS, ensureEngine } from './engines.mjs'
 import { withLock } from './lock.mjs'
 import { installModules, modulesAreCurrent } from './modules.mjs'
-import { Sentence } from './sentence.mjs'
+import { SetupError } from './sentence.mjs'
 import { ensureSystem } from './system.mjs'
 import { DEFAULT_PATHS, planTests, TIERS } from './tiers.mjs'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
 /** @type {(script: string) => (args: string[]) => Promise<number>} */
-const runs = (script) => (args) => runHere(root, [join(root, script), ...args])
+const runs = (script) => (args) => runWithNode24(root, [join(root, script), ...args])
 
 /** @typedef {import('./tiers.mjs').Need} Need */
 /** @typedef {{ needs: Need[], run: (args: string[]) => Promise<number> }} Target */
@@ -34,7 +34,7 @@ const testTarget = (defaults) => ({
   async run(args) {
     const plan = planTests(args, defaults)
     await setUp(plan.needs)
-    return runHere(root, [join(root, 'node_modules/.bin/vitest'), 'run', '--root', root, ...plan.args])
+    return runWithNode24(root, [join(root, 'node_modules/.bin/vitest'), 'run', '--root', root, ...plan.args])
   },
 })
 
@@ -79,7 +79,7 @@ const OPTIONS = ['check', 'fabric', 'fresh', 'start', 'minutes', 'seed', 'kernel
 try {
   process.exitCode = await main(process.argv.slice(2))
 } catch (error) {
-  if (!(error instanceof Sentence)) throw error
+  if (!(error instanceof SetupError)) throw error
   console.error(error.message)
   process.exitCode = 1
 }
@@ -90,16 +90,16 @@ async function main([first = '', ...rest]) {
   const own = `${first} ${rest[0]}`
   const [name, args] = Object.hasOwn(targets, own) ? [own, rest.slice(1)] : [first, rest]
   if (Number.parseInt(process.versions.node, 10) < 18) {
-    throw new Sentence(`Node 18 or newer is required, and this is ${process.version}. Nothing was changed.`)
+    throw new SetupError(`Node 18 or newer is required, and this is ${process.version}. Nothing was changed.`)
   }
   // Before any set-up, as even a target without needs installs the npm packages.
   if (name === 'prepare') return preparePackage()
   const target = Object.hasOwn(targets, name) ? targets[name] : undefined
   if (!target)
-    throw new Sentence(`Usage: node scripts/run.mjs <${Object.keys(targets).join('|')}> [arguments...]`)
+    throw new SetupError(`Usage: node scripts/run.mjs <${Object.keys(targets).join('|')}> [arguments...]`)
   const taken = OPTIONS.find((option) => process.env[`npm_config_${option}`] !== undefined)
   if (taken)
-    throw new Sentence(
+    throw new SetupError(
       `npm consumed the option --${taken}. Nothing was started. Put -- before it: npm run ${first} -- --${taken}`,
     )
   await setUp(target.needs)
@@ -116,7 +116,7 @@ async function preparePackage() {
   // npm passes --global on to the install that prepares its temporary clone, which then replaces the
   // destination with a link to that clone.
   if (process.env._PACOTE_NO_PREPARE_ !== undefined && process.env.npm_config_global === 'true')
-    throw new Sentence(
+    throw new SetupError(
       'npm cannot install a package globally from git if it has to be built. netq was not installed. ' +
         'Run: npm pack <git URL> && npm install -g ./netq-*.tgz',
     )
@@ -145,5 +145,5 @@ async function setUp(needs) {
     })
   }
   if (needs.includes('packages') && (await runs('scripts/deb.ts')([])) !== 0)
-    throw new Sentence('The Debian packages could not be built; see the error above. Nothing was started.')
+    throw new SetupError('The Debian packages could not be built; see the error above. Nothing was started.')
 }

@@ -1,2 +1,2 @@
 /** An error whose message is printed without a stack trace, followed by exit status 1. */
-export class Sentence extends Error {}
+export class SetupError extends Error {}

@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { step } from './progress.mjs'
-import { Sentence } from './sentence.mjs'
-import { runWaiting } from './waiting.mjs'
+import { SetupError } from './sentence.mjs'
+import { runWithProgress } from './waiting.mjs'
 
 /** @type {readonly (readonly [program: string, debianPackage: string])[]} */
 const needed = [
@@ -137,7 +137,7 @@ export function planExtra({ has, root, freeSudo, offers }, [program, debianPacka
 /** Installs missing programs, or throws a SetupError. Prints nothing if none is missing. */
 export async function ensureSystem({ extras = true, machines = false, clocks = false, fabric = false } = {}) {
   const probes = {
-    has: onPath,
+    has: isOnPath,
     root: process.getuid?.() === 0,
     terminal: process.stdin.isTTY === true,
     freeSudo: () => spawnSync('sudo', ['-n', 'true'], { stdio: 'ignore' }).status === 0,
@@ -145,14 +145,14 @@ export async function ensureSystem({ extras = true, machines = false, clocks = f
   // Only root can boot machines and create a fabric.
   const more = probes.root ? [...(machines ? neededForMachines : []), ...(fabric ? neededForFabric : [])] : []
   const plan = planSystem(probes, [...needed, ...more])
-  if (plan.act === 'refuse') throw new Sentence(plan.sentence)
+  if (plan.act === 'refuse') throw new SetupError(plan.sentence)
   if (plan.act === 'install') await install(plan)
   if (!extras) return
   const ensureExtra = async (/** @type {typeof influx} */ extra, /** @type {string} */ without) => {
     const more = planExtra({ ...probes, offers }, extra)
     if (more.act !== 'install') return
     await install(more).catch((error) => {
-      if (!(error instanceof Sentence)) throw error
+      if (!(error instanceof SetupError)) throw error
       console.error(`${error.message} ${without}`)
     })
   }
@@ -178,7 +178,7 @@ function offers(debianPackage) {
 }
 
 /** Includes waiting for the dpkg lock and for downloads. */
-const LIMIT_MS = 900_000
+const APT_TIMEOUT_MS = 900_000
 
 /** One `apt-get update` serves all installations of a run. */
 let refreshed = false
@@ -186,16 +186,16 @@ let refreshed = false
 /** @param {{ packages: string[], as: readonly string[] }} plan */
 async function install({ packages, as }) {
   await step(`Installing Debian's ${packages.join(', ')}${as.length > 0 ? ' with sudo' : ''}`, async () => {
-    const argv = [...as, 'sh', '-c', installation, refreshed ? 'fresh' : 'sh', ...packages]
+    const argv = [...as, 'sh', '-c', INSTALL_SCRIPT, refreshed ? 'fresh' : 'sh', ...packages]
     // sudo prompts on the terminal directly, so the output can be captured and shown only on failure.
     const input = as.length > 0 ? 'inherit' : 'ignore'
     const waitsFor = 'apt-get and the Debian mirrors'
-    const { output, why } = await runWaiting(argv, { waitsFor, limitMs: LIMIT_MS, input })
+    const { output, why } = await runWithProgress(argv, { waitsFor, limitMs: APT_TIMEOUT_MS, input })
     refreshed = true
     if (!why) return
     process.stderr.write(`\n${output}`)
-    throw new Sentence(
-      `apt-get could not install ${packages.join(', ')} (${reasonIn(output) ?? why}); see its output above.`,
+    throw new SetupError(
+      `apt-get could not install ${packages.join(', ')} (${parseAptError(output) ?? why}); see its output above.`,
     )
   })
 }
@@ -204,7 +204,7 @@ async function install({ packages, as }) {
  * Returns apt-get's first download failure, or else its first error.
  * @param {string} output
  */
-export function reasonIn(output) {
+export function parseAptError(output) {
   const line =
     /^W: (Failed to fetch .*)$/m.exec(output) ??
     /^E: (Failed to fetch .*)$/m.exec(output) ??
@@ -217,7 +217,7 @@ export function reasonIn(output) {
  * temporary policy-rc.d prevents the start unless the machine has its own; it applies only while this shell
  * lives, so a leftover is harmless. A failed `apt update` is ignored, because old lists may suffice.
  */
-const installation = `
+const INSTALL_SCRIPT = `
 policy=/usr/sbin/policy-rc.d
 if [ ! -e $policy ]; then
   trap 'rm -f $policy' EXIT
@@ -238,7 +238,7 @@ done
  * Also searches the sbin directories.
  * @param {string} program
  */
-function onPath(program) {
+function isOnPath(program) {
   const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/sbin']
   return folders.some((folder) => {
     try {

@@ -38,7 +38,7 @@ export function tally(results, status) {
  * @param {readonly string[][]} tallies as tally gives them
  * @returns {string[]}
  */
-export function together(tallies) {
+export function mergeTallies(tallies) {
   const counts = tallies.map((lines) => (lines.at(-1)?.match(/\d+/g) ?? []).map(Number))
   const [passed, failed, skipped] = [0, 1, 2].map((column) =>
     counts.reduce((sum, count) => sum + (count[column] ?? 0), 0),
@@ -49,7 +49,7 @@ export function together(tallies) {
   ]
 }
 
-const NAMED = { failures: 10, characters: 500 }
+const MAX_SHOWN = { failures: 10, characters: 500 }
 
 /**
  * Lists the first failure of each file; later ones are usually its consequences.
@@ -58,17 +58,17 @@ const NAMED = { failures: 10, characters: 500 }
  */
 export function firstFailures(results) {
   const failed = (results?.testResults ?? []).filter(({ status }) => status === 'failed')
-  return failed.slice(0, NAMED.failures).map(({ name = '', message = '', assertionResults }) => {
+  return failed.slice(0, MAX_SHOWN.failures).map(({ name = '', message = '', assertionResults }) => {
     const test = assertionResults.find(({ status }) => status === 'failed')
     const text = test?.failureMessages?.[0] ?? message
     const [, line = ''] = /\.test\.ts(:\d+)/.exec(text) ?? []
     const [why = ''] = text.split(/\n(?:---|\s+at) /)
-    return `Failed: ${name}${line} ${test?.title ?? '(outside of its tests)'}\n  ${why.slice(0, NAMED.characters)}`
+    return `Failed: ${name}${line} ${test?.title ?? '(outside of its tests)'}\n  ${why.slice(0, MAX_SHOWN.characters)}`
   })
 }
 
 /** @param {string} file */
-function resultsIn(file) {
+function readResults(file) {
   try {
     return JSON.parse(readFileSync(file, 'utf8'))
   } catch {
@@ -79,7 +79,7 @@ function resultsIn(file) {
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const words = process.argv.slice(2)
   const runs = words.flatMap((file, index) => (index % 2 === 0 ? [[file, words[index + 1] ?? '']] : []))
-  const tallies = runs.map(([file = '', status = '']) => tally(resultsIn(file), Number(status)))
-  const failures = runs.flatMap(([file = '']) => firstFailures(resultsIn(file)))
-  for (const line of [...failures, ...together(tallies)]) console.log(line)
+  const tallies = runs.map(([file = '', status = '']) => tally(readResults(file), Number(status)))
+  const failures = runs.flatMap(([file = '']) => firstFailures(readResults(file)))
+  for (const line of [...failures, ...mergeTallies(tallies)]) console.log(line)
 }

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 
-const SAY_MS = 15_000
+const PROGRESS_INTERVAL_MS = 15_000
 
 /**
  * @typedef {object} Ended
@@ -22,7 +22,7 @@ const SAY_MS = 15_000
  * @param {readonly number[]} [how.files] further open files that it inherits, from 3 on
  * @returns {Promise<Ended>}
  */
-export function runWaiting(argv, { waitsFor, limitMs, env, cwd, input = 'ignore', files = [] }) {
+export function runWithProgress(argv, { waitsFor, limitMs, env, cwd, input = 'ignore', files = [] }) {
   const [command = '', ...rest] = argv
   // A command that may prompt for a password stays in the foreground. Others get a process group, which can
   // be killed as a whole.
@@ -48,17 +48,17 @@ export function runWaiting(argv, { waitsFor, limitMs, env, cwd, input = 'ignore'
   }
   for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM', 'SIGHUP'])) process.once(signal, stop)
   const start = performance.now()
-  const say = setInterval(() => {
+  const progress = setInterval(() => {
     const seconds = Math.round((performance.now() - start) / 1000)
     process.stderr.write(`\n  ${seconds} s elapsed, waiting for ${waitsFor}; press Ctrl-C to cancel\n`)
-  }, SAY_MS)
+  }, PROGRESS_INTERVAL_MS)
   const limit = setTimeout(() => {
     why = `timed out after ${limitMs / 1000} s`
     end()
   }, limitMs)
   return new Promise((resolve) => {
     const done = (/** @type {number | null} */ status) => {
-      clearInterval(say)
+      clearInterval(progress)
       clearTimeout(limit)
       for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.off(signal, stop)
       resolve({ status, output, why })

@@ -1,4 +1,4 @@
-import { asAdmin } from '../cluster/admin-connection.ts'
+import { openAdminConnection } from '../cluster/admin-connection.ts'
 import type { LabCluster } from '../cluster/cluster.ts'
 import type { AttackName } from './kinds/index.ts'
 
@@ -36,7 +36,7 @@ async function applyRedisConfig(
 ): Promise<Record<string, string>> {
   const previous: Record<string, string> = {}
   for (const server of servers) {
-    const redis = await asAdmin(server)
+    const redis = await openAdminConnection(server)
     try {
       const current = (await redis.config('GET', ...(Object.keys(settings) as [string]))) as string[]
       for (let i = 0; i < current.length; i += 2) previous[current[i]!] = current[i + 1]!

@@ -3,7 +3,7 @@ import { parseEntryTime } from '../../src/model/protocol/entry-id.ts'
 import { REDIS_PORT } from '../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { MasterFinder } from '../../src/store/ingest/master-discovery.ts'
-import { asAdmin } from '../cluster/admin-connection.ts'
+import { openAdminConnection } from '../cluster/admin-connection.ts'
 import type { LabCluster } from '../cluster/cluster.ts'
 import type { LabServer } from '../cluster/server.ts'
 import { until } from '../util/until.ts'
@@ -87,7 +87,7 @@ async function measureAttack(
   const peakBytes = { redis: 0, sentinel: 0 }
   const sampleMemory = async (service: 'redis' | 'sentinel') => {
     // Uses the product's short timeouts: a long wait here would miss health messages.
-    const connection = await asAdmin(master, service, {})
+    const connection = await openAdminConnection(master, service, {})
     try {
       const clients = (await connection.call('CLIENT', 'LIST')) as string
       const bytes = [...clients.matchAll(/ tot-mem=(\d+)/g)].reduce((sum, [, n]) => sum + Number(n), 0)
@@ -149,7 +149,7 @@ async function measureAttack(
 
 async function readStoreStats(master: LabServer): Promise<Pick<AttackResult, 'hosts' | 'logMs'>> {
   const keys = buildStoreKeys(readSecrets(master.paths)!.prefix)
-  const redis = await asAdmin(master)
+  const redis = await openAdminConnection(master)
   try {
     const [first] = await redis.xrange(keys.log, '-', '+', 'COUNT', 1)
     return {

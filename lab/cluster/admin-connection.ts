@@ -7,7 +7,7 @@ import type { LabServer } from './server.ts'
 export const LAB_TIMEOUTS = { connectMs: 30_000, commandMs: 60_000 }
 
 /** Connects to a server's Redis or Sentinel as administrator. The caller must disconnect. */
-export function asAdmin(
+export function openAdminConnection(
   { paths, address }: LabServer,
   service: 'redis' | 'sentinel' = 'redis',
   timeouts: Partial<typeof LAB_TIMEOUTS> = LAB_TIMEOUTS,

@@ -72,7 +72,7 @@ export class WriteRecorder {
    */
   async check(server: LabServer, trimmed = false): Promise<VerificationResult> {
     const prefix = readSecrets(server.paths)!.prefix
-    const redis = await readerOf(server)
+    const redis = await openReader(server)
     try {
       const dump = await dumpStore(server.name, redis, prefix, [...this.journals.keys()], '')
       const verdict = { acknowledged: this.changes, lost: 0, duplicated: 0, faults: [] as string[] }
@@ -93,6 +93,6 @@ export class WriteRecorder {
   }
 }
 
-function readerOf({ paths }: LabServer): Promise<Redis> {
+function openReader({ paths }: LabServer): Promise<Redis> {
   return connectAsReader({ paths, commandMs: 10_000 }, readSecrets(paths)!.reader)
 }

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { mkdtempSync, readdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { endProcesses, leftProcesses, removeFolder } from '../../scripts/leftovers.mjs'
+import { findLeftovers, killProcesses, removeFolder } from '../../scripts/leftovers.mjs'
 import { isOurs, namespaces, removeNamespace } from './namespaces.ts'
 
 /**
@@ -24,8 +24,8 @@ export default function setup(): () => Promise<void> {
   const namespacesBefore = namespaces()
 
   return async () => {
-    const processes = await settled(() => leftProcesses(`NETQ_TEST_RUN=${run}`, folder))
-    endProcesses(processes)
+    const processes = await settled(() => findLeftovers(`NETQ_TEST_RUN=${run}`, folder))
+    killProcesses(processes)
     const files = readdirSync(folder)
     removeFolder(folder)
     const left = namespaces().filter((name) => !namespacesBefore.includes(name) && mayBeOurs(name, run))

@@ -5,7 +5,7 @@
  */
 import { text } from 'node:stream/consumers'
 import { setTimeout } from 'node:timers/promises'
-import { endProcesses, leftProcesses, removeFolder } from '../../scripts/leftovers.mjs'
+import { findLeftovers, killProcesses, removeFolder } from '../../scripts/leftovers.mjs'
 import { groupsOf, isOurs, namespaces, removeGroups, removeNamespace } from './namespaces.ts'
 
 const [run = '', folder = ''] = process.argv.slice(2)
@@ -14,9 +14,9 @@ const vitest = Number(await text(process.stdin)) || undefined
 
 // What is ended first may have started something meanwhile.
 for (let looks = 0; looks < 20; looks++) {
-  const left = leftProcesses(`NETQ_TEST_RUN=${run}`, folder, vitest)
+  const left = findLeftovers(`NETQ_TEST_RUN=${run}`, folder, vitest)
   if (left.length === 0) break
-  endProcesses(left)
+  killProcesses(left)
   await setTimeout(50)
 }
 // They are empty a moment after their processes were killed.

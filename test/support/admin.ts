@@ -1,4 +1,4 @@
-import { asAdmin } from '../../lab/cluster/admin-connection.ts'
+import { openAdminConnection } from '../../lab/cluster/admin-connection.ts'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import { until } from './until.ts'
 
@@ -8,7 +8,7 @@ export async function adminOf(
   service: 'redis' | 'sentinel',
   ...words: [string, ...string[]]
 ): Promise<unknown> {
-  const redis = await asAdmin(server, service)
+  const redis = await openAdminConnection(server, service)
   try {
     return await redis.call(...words)
   } finally {

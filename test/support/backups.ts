@@ -1,6 +1,6 @@
 import { execFile, spawn } from 'node:child_process'
 import { join } from 'node:path'
-import { asAdmin } from '../../lab/cluster/admin-connection.ts'
+import { openAdminConnection } from '../../lab/cluster/admin-connection.ts'
 import type { CommandOutput } from '../../lab/cluster/run-cli.ts'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import { createSyntheticAgent, type SyntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
@@ -151,7 +151,7 @@ async function inStore<T>(
   look: (redis: Awaited<ReturnType<typeof connectRedis>>, prefix: string) => Promise<T>,
 ): Promise<T> {
   const { prefix } = readSecrets(server.paths)!
-  const redis = await asAdmin(server)
+  const redis = await openAdminConnection(server)
   try {
     return await look(redis, prefix)
   } finally {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { errorMessage } from '../../../src/platform/log.ts'
 import type { AttackName } from '../../attack/kinds/index.ts'
 import { type Attacker, startAttack } from '../../attack/spawn.ts'
-import { asAdmin } from '../../cluster/admin-connection.ts'
+import { openAdminConnection } from '../../cluster/admin-connection.ts'
 import type { LabCluster } from '../../cluster/cluster.ts'
 import {
   AGENTS_ADDRESS,
@@ -165,7 +165,7 @@ export class Testbed {
 
   /** Connects to a server's Redis as administrator. */
   redis(server: LabServer) {
-    return asAdmin(server)
+    return openAdminConnection(server)
   }
 
   /** Pauses or resumes all running processes of a server. */

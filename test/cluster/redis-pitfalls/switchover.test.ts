@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { asAdmin } from '../../../lab/cluster/admin-connection.ts'
+import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
 import { demoteMaster, promoteAtOffset } from '../../../src/server/redis/switchover.ts'
 import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { ground, groundForAll } from '../../support/grounds.ts'
@@ -55,7 +55,7 @@ test('trap 2: a hand-over whose controllers die in the middle ends with the serv
     )
     return known.every((replicas) => /^slave-priority\n1$/m.test(replicas))
   })
-  const [master, successor] = await Promise.all([a, b].map((ip) => asAdmin(ground.at(ip))))
+  const [master, successor] = await Promise.all([a, b].map((ip) => openAdminConnection(ground.at(ip))))
   await demoteMaster(master!, b, (offset) => promoteAtOffset(successor!, b, a, offset))
   for (const redis of [master, successor]) redis!.disconnect()
   expect(await ground.named(a)).toBe(a)

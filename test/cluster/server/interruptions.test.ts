@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { asAdmin } from '../../../lab/cluster/admin-connection.ts'
+import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
 import { demoteMaster, promoteAtOffset } from '../../../src/server/redis/switchover.ts'
 import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { adminOf } from '../../support/admin.ts'
@@ -98,7 +98,7 @@ describe('a change of master', () => {
     // No kill hits that moment for certain: it comes before, and the last step is taken in its name.
     await interrupted(at(next), /prioritize: this server is to be the next/, at(master), change, async () => {
       await until(`${master} has handed over`, async () => {
-        const [from, to] = await Promise.all([asAdmin(at(master)), asAdmin(at(next))])
+        const [from, to] = await Promise.all([openAdminConnection(at(master)), openAdminConnection(at(next))])
         try {
           if (((await from.role()) as string[])[0] === 'master') {
             const known = await adminOf(at(next), 'sentinel', 'SENTINEL', 'REPLICAS', SENTINEL_MASTER_NAME)

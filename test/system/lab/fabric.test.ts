@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { asAdmin } from '../../../lab/cluster/admin-connection.ts'
+import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
 import { expectMatchingState } from '../../../lab/fabric/compare.ts'
 import { fabricFaults } from '../../../lab/fabric/faults.ts'
 import { type FabricNetwork, findFabricBlocker } from '../../../lab/fabric/network.ts'
@@ -127,7 +127,7 @@ function story() {
    * @returns for each end the tables in the order in which they were in the log, and after how many ms
    */
   async function cut(port: string, ends: readonly [string, string], tables: readonly string[]) {
-    const redis = await asAdmin(server)
+    const redis = await openAdminConnection(server)
     try {
       const { log } = buildStoreKeys(readSecrets(server.paths)!.prefix)
       const [last] = await redis.xrevrange(log, '+', '-', 'COUNT', 1)

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { withServices } from '../../../scripts/deb-contents.ts'
+import { expandServices } from '../../../scripts/deb-contents.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import {
   filterServices,
@@ -38,10 +38,10 @@ test('what the packages do with a service, they take from its declaration', () =
   for (const name of ['netq-agent', 'netq-ts'] as const) {
     const own = filterServices((declared) => declared.package === name)
     const [postinst, prerm, postrm] = ['postinst', 'prerm', 'postrm'].map((file) =>
-      withServices(name, read(name, file)),
+      expandServices(name, read(name, file)),
     )
     const [logrotate, rsyslog] = ['logrotate.conf', 'rsyslog.conf'].map((file) =>
-      withServices(name, read(name, file)),
+      expandServices(name, read(name, file)),
     )
     for (const one of own) {
       const { unit, log, supervisedByCtsAuth, writesOwnLog } = getServiceDeclaration(one)
@@ -55,7 +55,7 @@ test('what the packages do with a service, they take from its declaration', () =
     for (const file of ['postinst', 'prerm', 'postrm', 'rsyslog.conf'])
       expect(read(name, file)).not.toMatch(/netq-(stats-pushd|influxdb|notifier)\.service|"netq-notifier"/)
   }
-  const appliance = withServices('netq-ts', read('units/netq-appliance.service'))
+  const appliance = expandServices('netq-ts', read('units/netq-appliance.service'))
   expect(appliance).toContain('netq-stats-pushd.service')
   expect(appliance).not.toContain('netq-gui')
 })

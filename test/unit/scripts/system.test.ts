@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { planExtra, planSystem, reasonIn } from '../../../scripts/system.mjs'
+import { parseAptError, planExtra, planSystem } from '../../../scripts/system.mjs'
 
 const debian = ['apt-get', 'redis-server', 'redis-sentinel', 'ip', 'openssl']
 
@@ -94,9 +94,11 @@ it('what apt-get could not reach is named as the cause', () => {
     'W: Failed to fetch http://127.0.0.1:9/dists/bookworm/InRelease  Could not connect to 127.0.0.1:9',
     'E: Unable to locate package redis-server',
   ].join('\n')
-  expect(reasonIn(output)).toBe(
+  expect(parseAptError(output)).toBe(
     'Failed to fetch http://127.0.0.1:9/dists/bookworm/InRelease  Could not connect to 127.0.0.1:9',
   )
-  expect(reasonIn('E: Unable to locate package redis-server\n')).toBe('Unable to locate package redis-server')
-  expect(reasonIn('')).toBeUndefined()
+  expect(parseAptError('E: Unable to locate package redis-server\n')).toBe(
+    'Unable to locate package redis-server',
+  )
+  expect(parseAptError('')).toBeUndefined()
 })

@@ -1,7 +1,7 @@
 import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { asAdmin } from '../../../../lab/cluster/admin-connection.ts'
+import { openAdminConnection } from '../../../../lab/cluster/admin-connection.ts'
 import type { LabServer } from '../../../../lab/cluster/server.ts'
 import { createSyntheticAgent, type SyntheticAgent } from '../../../../lab/cluster/synthetic-agent.ts'
 import { readLog } from '../../../../lab/verify/read-log.ts'
@@ -45,7 +45,7 @@ afterAll(async () => {
 /** What a server's store has of a host: its mark, its rows of links, its entries in the log. */
 async function held(server: LabServer, host: string) {
   const keys = buildStoreKeys(readSecrets(server.paths)!.prefix)
-  const redis = await asAdmin(server)
+  const redis = await openAdminConnection(server)
   try {
     const rows = Object.entries(await redis.hgetall(keys.state('link', host)))
     const entries = await readLog(redis, keys.log)

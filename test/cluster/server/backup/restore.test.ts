@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { asAdmin } from '../../../../lab/cluster/admin-connection.ts'
+import { openAdminConnection } from '../../../../lab/cluster/admin-connection.ts'
 import type { LabServer } from '../../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../../src/config/secrets.ts'
 import { replaceFile } from '../../../../src/platform/files.ts'
@@ -234,7 +234,7 @@ describe('a restore that is interrupted', () => {
 
 /** Writes so many entries of a host that no agent is of into the log of a master. */
 async function fill(server: LabServer, log: string, entries: number): Promise<void> {
-  const redis = await asAdmin(server)
+  const redis = await openAdminConnection(server)
   try {
     for (let done = 0; done < entries; done += 1000) {
       const pipeline = redis.pipeline()
