@@ -5,9 +5,9 @@ import { until } from '../lab/util/until.ts'
 import type { ShowRequest } from '../src/model/protocol/local-api.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { withNamespacedCluster } from './clusters.ts'
-import type { Bench, BenchReport } from './frame.ts'
 import { addPort, HOST, withNodeAgent } from './node-agent.ts'
-import { type ProcessUsage, readUsage } from './usage.ts'
+import { type ProcessUsage, readUsage } from './process-usage.ts'
+import type { Bench, BenchReport } from './report.ts'
 
 const ROUTES = 10_000
 const CHANGES_PER_SECOND = 100

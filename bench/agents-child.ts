@@ -3,7 +3,7 @@ import { createLabAgent } from '../lab/cluster/synthetic-agent.ts'
 import { waitForStopSignal } from '../lab/util/wait-signal.ts'
 import type { Agent } from '../src/agent/agent.ts'
 import { isRowChange, parsePayload } from '../src/model/protocol/batch.ts'
-import { createSyntheticSource, type NodeProfile } from './made-up.ts'
+import { createSyntheticSource, type NodeProfile } from './synthetic-node.ts'
 
 export interface AgentGroupSpec {
   readonly hosts: readonly string[]

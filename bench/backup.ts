@@ -13,8 +13,8 @@ import { type Paths, resolvePaths } from '../src/platform/paths.ts'
 import { findHistoryBackups, stageHistory } from '../src/server/backup/history.ts'
 import { buildStoreKeys, computeStoreDigest } from '../src/store/client/keys.ts'
 import { type HistoryBackup, sumFileSizes } from '../src/store/history-backup.ts'
-import type { Bench, BenchReport } from './frame.ts'
-import { generateChange, writeMonth } from './month.ts'
+import type { Bench, BenchReport } from './report.ts'
+import { generateChange, writeMonth } from './synthetic-history.ts'
 
 const PREFIX = `nq:${'0'.repeat(24)}:`
 const INTERVAL_MS = 300_000

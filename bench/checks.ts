@@ -5,9 +5,9 @@ import { checkSpecs } from '../src/model/queries/check-specs.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { Clos } from './clos.ts'
 import { withCluster } from './clusters.ts'
-import type { Bench, BenchReport } from './frame.ts'
-import { seedStore } from './stored.ts'
-import { readPid, readUsage } from './usage.ts'
+import { readPid, readUsage } from './process-usage.ts'
+import type { Bench, BenchReport } from './report.ts'
+import { seedStore } from './seed-store.ts'
 
 const LIMITS = { maxBytes: 2 ** 26 }
 /** Checks that do not apply to this network. */

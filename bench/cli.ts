@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { dirname, join } from 'node:path'
 import { PROGRAM, withFormedCluster } from './clusters.ts'
-import type { Bench } from './frame.ts'
+import type { Bench } from './report.ts'
 
 export const cli: Bench = {
   usage:

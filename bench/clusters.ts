@@ -14,7 +14,7 @@ import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import { readSecrets } from '../src/config/secrets.ts'
 import { buildStoreKeys } from '../src/store/client/keys.ts'
-import type { BenchReport } from './frame.ts'
+import type { BenchReport } from './report.ts'
 
 export const ADDRESSES = ['127.0.44.5', '127.0.44.6', '127.0.44.7']
 /** The CLI bundle, next to this one. */

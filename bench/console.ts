@@ -10,9 +10,9 @@ import type { Row } from '../src/tables/core/table.ts'
 import { macTable } from '../src/tables/l2/mac.ts'
 import { Clos, type NodeTables } from './clos.ts'
 import { waitUntilHealthy, withCluster } from './clusters.ts'
-import type { Bench, BenchReport } from './frame.ts'
-import { seedStore } from './stored.ts'
-import { readPid, readUsage } from './usage.ts'
+import { readPid, readUsage } from './process-usage.ts'
+import type { Bench, BenchReport } from './report.ts'
+import { seedStore } from './seed-store.ts'
 
 const [HOSTS, MACS] = [50, 1000]
 const [VIEW, FRAME] = ['50,000 rows, time to render', '50,000 rows, scroll frame time']

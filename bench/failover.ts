@@ -5,8 +5,8 @@ import { createSyntheticAgent, FINE_GRAINED, type SyntheticAgent } from '../lab/
 import { until } from '../lab/util/until.ts'
 import { WriteRecorder } from '../lab/verify/recorder.ts'
 import { ADDRESSES, startHistory, waitUntilHealthy, withFormedCluster } from './clusters.ts'
-import type { Bench, BenchOptions, BenchReport } from './frame.ts'
-import { measureSpuriousFailovers } from './quiet.ts'
+import type { Bench, BenchOptions, BenchReport } from './report.ts'
+import { measureSpuriousFailovers } from './spurious-failovers.ts'
 import { measureStockSentinel } from './stock.ts'
 
 /** Pause between convergence and the next trial. */

@@ -1,6 +1,6 @@
 import { until } from '../lab/util/until.ts'
 import { ADDRESSES, waitUntilHealthy, withCluster } from './clusters.ts'
-import type { Bench } from './frame.ts'
+import type { Bench } from './report.ts'
 
 const ORDERS = [
   [0, 1, 2],

@@ -3,9 +3,9 @@ import { until } from '../lab/util/until.ts'
 import type { ShowRequest } from '../src/model/protocol/local-api.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { connectToStore, withNamespacedCluster } from './clusters.ts'
-import type { Bench } from './frame.ts'
 import { addPort, HOST, withNodeAgent } from './node-agent.ts'
-import { readUsage } from './usage.ts'
+import { readUsage } from './process-usage.ts'
+import type { Bench } from './report.ts'
 
 const ROUTES = 1_000_000
 const ROUTES_PER_BATCH = 50_000

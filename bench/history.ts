@@ -5,10 +5,10 @@ import { HistoryDb } from '../src/history/storage/history-db.ts'
 import { isEntryBefore } from '../src/model/protocol/entry-id.ts'
 import { drainAgents, withAgents } from './agents.ts'
 import { ADDRESSES, connectToStore, startHistory, withCluster, withFormedCluster } from './clusters.ts'
-import type { Bench, BenchReport } from './frame.ts'
 import { measureRate } from './ingest.ts'
-import { DAYS, measurePlainTable, writeMonth } from './month.ts'
-import { readPid, readUsage } from './usage.ts'
+import { readPid, readUsage } from './process-usage.ts'
+import type { Bench, BenchReport } from './report.ts'
+import { DAYS, measurePlainTable, writeMonth } from './synthetic-history.ts'
 
 /** Changes per host and month: 333 a day. */
 const CHANGES_PER_HOST = 10_000

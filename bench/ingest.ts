@@ -7,8 +7,8 @@ import { splitPayload } from '../src/model/protocol/batch.ts'
 import { REDIS_PORT } from '../src/store/client/constants.ts'
 import { type AgentGroup, drainAgents, withAgents } from './agents.ts'
 import { ADDRESSES, connectToStore, withFormedCluster } from './clusters.ts'
-import { type Bench, printProgress } from './frame.ts'
-import { formatCpuUsage, readPid, startCpuMeter } from './usage.ts'
+import { formatCpuUsage, readPid, startCpuMeter } from './process-usage.ts'
+import { type Bench, printProgress } from './report.ts'
 
 /** Measured duration of a trial, after a warm-up of the same length. */
 const TRIAL_S = 5

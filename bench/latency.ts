@@ -4,8 +4,8 @@ import { promisify } from 'node:util'
 import type { ShowRequest } from '../src/model/protocol/local-api.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { withNamespacedCluster } from './clusters.ts'
-import type { Bench } from './frame.ts'
 import { HOST, withNodeAgent } from './node-agent.ts'
+import type { Bench } from './report.ts'
 
 const INTERFACE = 'swp1'
 const MIN_PAUSE_MS = 700

@@ -7,8 +7,8 @@ import type { ShowRequest } from '../src/model/protocol/local-api.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { type AgentGroup, withAgents } from './agents.ts'
 import { ADDRESSES, connectToStore, withFormedCluster } from './clusters.ts'
-import { type Bench, type BenchReport, printProgress } from './frame.ts'
-import { formatCpuUsage, readPid, readUsage, startCpuMeter } from './usage.ts'
+import { formatCpuUsage, readPid, readUsage, startCpuMeter } from './process-usage.ts'
+import { type Bench, type BenchReport, printProgress } from './report.ts'
 
 /** The default; an agent is Rotten after three missed heartbeats. */
 const HEARTBEAT_MS = 30_000

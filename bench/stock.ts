@@ -7,7 +7,7 @@ import { endChild } from '../lab/util/child.ts'
 import { until } from '../lab/util/until.ts'
 import { findLongestGap } from '../lab/verify/write-gap.ts'
 import { withTempDirectory } from './clusters.ts'
-import type { BenchOptions, BenchReport } from './frame.ts'
+import type { BenchOptions, BenchReport } from './report.ts'
 import { StockWriter } from './stock-writer.ts'
 
 /** Sentinel timeouts in milliseconds: the documented defaults, and common tuning. */

@@ -9,9 +9,9 @@ import { REDIS_PORT, toTlsPort } from '../src/store/client/constants.ts'
 import { createAgentDialer, type Dialer, dialPlaintext } from '../src/store/ingest/dial.ts'
 import { drainAgents, withAgents } from './agents.ts'
 import { ADDRESSES, connectToStore, waitUntilHealthy, withFormedCluster } from './clusters.ts'
-import type { Bench } from './frame.ts'
 import { measureRate } from './ingest.ts'
-import { readPid, startCpuMeter } from './usage.ts'
+import { readPid, startCpuMeter } from './process-usage.ts'
+import type { Bench } from './report.ts'
 
 const HANDSHAKES = 500
 /** Changes per batch, as in `ingest burst`. */

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { step } from './progress.mjs'
-import { SetupError } from './sentence.mjs'
+import { SetupError } from './setup-error.mjs'
 
 /**
  * True if the bundles match the current sources.

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { cpSync, existsSync, lstatSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
-import { SetupError } from './sentence.mjs'
+import { SetupError } from './setup-error.mjs'
 
 export type Cpu = 'x64' | 'arm64'
 

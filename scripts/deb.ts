@@ -21,7 +21,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expandServices, type Package, packages, stagePackage } from './deb-contents.ts'
 import { step } from './progress.mjs'
-import { SetupError } from './sentence.mjs'
+import { SetupError } from './setup-error.mjs'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const cpus = { amd64: 'x64', arm64: 'arm64' } as const

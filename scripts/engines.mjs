@@ -2,8 +2,8 @@
 import { existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { step } from './progress.mjs'
-import { SetupError } from './sentence.mjs'
-import { runWithProgress } from './waiting.mjs'
+import { SetupError } from './setup-error.mjs'
+import { runWithProgress } from './slow-command.mjs'
 
 /** @type {Readonly<Record<string, string>>} */
 export const ENGINE_PACKAGES = { redis8: 'redis-server>=8', valkey: 'valkey-server>=9' }

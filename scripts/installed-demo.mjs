@@ -3,7 +3,7 @@
  * the demo in this process. `bin/netq` passes all its arguments, starting with `demo`.
  */
 import { delimiter } from 'node:path'
-import { SetupError } from './sentence.mjs'
+import { SetupError } from './setup-error.mjs'
 import { ensureSystem } from './system.mjs'
 
 process.argv.splice(2, 1)

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { closeSync, ftruncateSync, mkdirSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { SetupError } from './sentence.mjs'
+import { SetupError } from './setup-error.mjs'
 
 /**
  * Runs `work` under an exclusive flock, so a killed holder leaves no stale lock. The PID in the file is only

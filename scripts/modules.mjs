@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { step } from './progress.mjs'
-import { SetupError } from './sentence.mjs'
-import { runWithProgress } from './waiting.mjs'
+import { SetupError } from './setup-error.mjs'
+import { runWithProgress } from './slow-command.mjs'
 
 /**
  * @typedef {string | string[]} Names

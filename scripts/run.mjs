@@ -11,7 +11,7 @@ import { runWithNode24 } from './child.mjs'
 import { ENGINE_PACKAGES, ENGINE_PATHS, ensureEngine } from './engines.mjs'
 import { withLock } from './lock.mjs'
 import { installModules, modulesAreCurrent } from './modules.mjs'
-import { SetupError } from './sentence.mjs'
+import { SetupError } from './setup-error.mjs'
 import { ensureSystem } from './system.mjs'
 import { DEFAULT_PATHS, planTests, TIERS } from './tiers.mjs'
 

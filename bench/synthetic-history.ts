@@ -7,7 +7,7 @@ import { HistoryDb } from '../src/history/storage/history-db.ts'
 import { batchLines, parseBatchLine } from '../src/model/protocol/batch.ts'
 import { formatRowKey } from '../src/tables/core/table.ts'
 import { findTable } from '../src/tables/index.ts'
-import { OBJECTS, type ObjectTable, objectRow } from './made-up.ts'
+import { OBJECTS, type ObjectTable, objectRow } from './synthetic-node.ts'
 
 const DAY_MS = 86_400_000
 export const DAYS = 30

@@ -8,8 +8,8 @@ import { until } from '../lab/util/until.ts'
 import { WriteRecorder } from '../lab/verify/recorder.ts'
 import type { ServiceName } from '../src/platform/daemon/supervisor.ts'
 import { ADDRESSES, countFailovers, waitUntilHealthy, withFormedCluster } from './clusters.ts'
-import { type BenchOptions, type BenchReport, printProgress } from './frame.ts'
-import { readPid } from './usage.ts'
+import { readPid } from './process-usage.ts'
+import { type BenchOptions, type BenchReport, printProgress } from './report.ts'
 
 const PAUSES_SECONDS = 60
 const PAUSE_MS = 2000
