@@ -254,7 +254,7 @@ export class Agent {
     const spool = this.spool!
     if (spool.problem !== undefined || spool.bytes > SAMPLES_SHARE * spool.capBytes) {
       this.reporter.warn(
-        'statistics are left out while the spool is short of room, so that no change is lost',
+        'skipping interface statistics while the spool is low on space, to leave room for state changes',
       )
       return
     }
@@ -262,7 +262,7 @@ export class Agent {
     try {
       for (const line of this.options.sample!.lines()) payloads.add(line)
     } catch (error) {
-      this.reporter.warn(`the counters of the interfaces cannot be read: ${errorMessage(error)}`)
+      this.reporter.warn(`cannot read the interface counters: ${errorMessage(error)}`)
       return
     }
     for (const payload of payloads.finish()) this.append(payload)
@@ -299,7 +299,9 @@ export class Agent {
 
   private clockWasSet(by: number): void {
     const how = `${formatAge(Math.abs(by))} ${by > 0 ? 'forward' : 'back'}`
-    this.options.log.warning(`the clock of this node was set ${how}: what is spooled is dated by it`)
+    this.options.log.warning(
+      `the system clock was stepped ${how}; adjusting the timestamps of spooled batches`,
+    )
     this.pusher?.onClockStep()
   }
 
@@ -308,14 +310,13 @@ export class Agent {
     const text = readFileIfExists(paths.agentState)
     const parsed = text === undefined ? undefined : memory.safeParse(parseJsonObject(text))
     if (parsed?.success) this.known = parsed.data
-    else if (parsed) log.warning(`${paths.agentState} is damaged; it is written again`)
+    else if (parsed) log.warning(`${paths.agentState} is corrupt; recreating it`)
     if (this.known.configured.join() !== servers.join()) {
       this.known = { ...this.known, configured: [...servers], learned: [], cluster: '' }
     }
     const machine = this.options.machineId ?? readMachineId()
     const isCopy = this.known.machine !== '' && machine !== '' && this.known.machine !== machine
-    if (isCopy)
-      log.warning('the files of this agent were made on another machine: it gets an identity of its own')
+    if (isCopy) log.warning('the agent state was copied from another machine; generating a new identity')
     const isNew = this.known.id === '' || isCopy
     this.known = {
       ...this.known,
@@ -339,7 +340,7 @@ export class Agent {
     if (certificates) this.certificates.applyClusterPins(certificates)
     const now = servers.length > 1 ? clusterId : ''
     if (servers.length === 0 || (now === cluster && servers.join() === learned.join())) return
-    if (servers.join() !== learned.join()) this.options.log.info(`the servers are ${servers.join(' ')}`)
+    if (servers.join() !== learned.join()) this.options.log.info(`server list updated: ${servers.join(' ')}`)
     this.known = { ...this.known, learned: [...servers], cluster: now }
     this.save()
   }
@@ -353,14 +354,14 @@ export class Agent {
     // The same servers may have turned HA off and on again while this agent was away.
     if (cluster !== '' && clusterId !== cluster && !previousClusterIds.includes(cluster)) {
       throw new Error(
-        `that server is not of this agent's cluster ${cluster}; if that is right: netq config add server`,
+        `the server does not belong to this agent's cluster ${cluster}; to use it anyway, run: netq config add server`,
       )
     }
     // An agent of a single server belongs to whatever cluster that one is in now.
     const isOther = servers.length > 1 && !servers.some((server) => learned.includes(server))
     if (cluster === '' && learned.length > 0 && isOther)
       throw new Error(
-        `that server is in no cluster with ${learned.join(', ')}; if that is right: netq config add server`,
+        `the server is not in a cluster with ${learned.join(', ')}; to use it anyway, run: netq config add server`,
       )
   }
 

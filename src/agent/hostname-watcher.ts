@@ -64,13 +64,11 @@ export class HostnameWatcher {
       .then(() => {
         if (this.stopped) return
         if (isName(before.name) && isName(name))
-          log.warning(
-            `this node was called ${before.name} and is called ${name}: it is reported under that name now`,
-          )
+          log.warning(`the hostname changed from ${before.name} to ${name}; reporting under the new name`)
         this.use(name)
       })
       .catch((error: unknown) => {
-        log.error(`the agent cannot go on as ${name}: ${errorMessage(error)}`)
+        log.error(`cannot restart the agent as ${name}: ${errorMessage(error)}`)
         this.current = { name: before.name, work: undefined }
       })
   }
@@ -79,14 +77,14 @@ export class HostnameWatcher {
     const { createAgent, log } = this.parts
     if (!isName(name)) {
       log.warning(
-        'this node has no host name yet: nothing is reported until it has one, or netq.yml has `hostname`',
+        'this node has no hostname yet; nothing is reported until it gets one or `hostname` is set in netq.yml',
       )
       this.current = { name, work: undefined }
       return
     }
     if (isDefaultHostname(name))
       log.warning(
-        `this node calls itself ${name}, as others may: of several of one name the servers take one; name it, or set \`hostname\` in netq.yml`,
+        `this node has the default hostname ${name}, and the servers accept only one agent per hostname; rename the node, or set \`hostname\` in netq.yml`,
       )
     const work = createAgent(name)
     work.start()

@@ -76,8 +76,8 @@ export class UserCommandRunner {
     else if (before?.status !== status)
       this.results.set(name, { status, since: Math.floor(Date.now() / 1000) })
     if (status === 'error' && outcome && before?.status !== status) {
-      const why = outcome.kind === 'failed' ? outcome.message : 'a program of it is not installed'
-      this.options.log.warning(`the command ${name} does not succeed: ${why}`)
+      const why = outcome.kind === 'failed' ? outcome.message : 'a program that it needs is not installed'
+      this.options.log.warning(`user command ${name} failed: ${why}`)
     }
     this.write()
   }
@@ -95,7 +95,7 @@ export class UserCommandRunner {
     try {
       replaceFile(file, `${JSON.stringify({ commands: all, backend: { server } })}\n`, OWN_ONLY)
     } catch (error) {
-      log.warning(`${file} cannot be written: ${errorMessage(error)}`)
+      log.warning(`cannot write ${file}: ${errorMessage(error)}`)
     }
   }
 }

@@ -25,7 +25,10 @@ export async function parseBlueprint(path: string, text: string): Promise<Expect
   if (mistakes.length > 0) throw new ConfigError(mistakes)
   if (found.cables.length === 0)
     throw new ConfigError([
-      { path, message: 'no cable is in it, such as "leaf01":"swp51" -- "spine01":"swp1"' },
+      {
+        path,
+        message: 'the file defines no links; expected edges such as "leaf01":"swp51" -- "spine01":"swp1"',
+      },
     ])
   return found.cables.map(({ cable }) => cable)
 }
@@ -56,7 +59,11 @@ function inGraph(path: string, text: string): Found {
         .filter((one) => one !== undefined)
       if (names) cables.push({ cable: names as unknown as ExpectedCable, at })
       else if (statement !== '' && !NO_CABLE.test(statement))
-        mistakes.push(at(`\`${statement}\` is no cable such as "leaf01":"swp51" -- "spine01":"swp1"`))
+        mistakes.push(
+          at(
+            `\`${statement}\` is not a valid link; expected an edge such as "leaf01":"swp51" -- "spine01":"swp1"`,
+          ),
+        )
     }
   }
   return { cables, mistakes }
@@ -69,10 +76,13 @@ async function inJson(path: string, text: string): Promise<Found> {
   const end = sectionSchema(
     z,
     { node: name('node'), interface: name('interface') },
-    'an end is {node, interface}',
+    'a link endpoint must be {node, interface}',
   )
-  const links = z.array(z.tuple([end, end], 'a link is a pair of ends'), '`links` must be a list of pairs')
-  const content = z.object({ links }, '`content` must have `links`')
+  const links = z.array(
+    z.tuple([end, end], 'a link must be a pair of endpoints'),
+    '`links` must be a list of pairs',
+  )
+  const content = z.object({ links }, '`content` must contain `links`')
   const isWrapped = 'content' in file.value
   const read = isWrapped ? z.object({ content }).safeParse(file.value) : content.safeParse(file.value)
   if (!read.success)
@@ -97,7 +107,7 @@ function doubled(cables: readonly Placed[]): ConfigIssue[] {
       [peer, peerPort],
     ].flatMap(([host, one]) => {
       const end = `${host} ${one}`
-      if (known.has(end)) return [at(`${end} has a cable already`)]
+      if (known.has(end)) return [at(`${end} is used by more than one link`)]
       known.add(end)
       return []
     }),

@@ -46,7 +46,9 @@ async function writeAgentKeys(paths: Paths, wanted: Readonly<Record<string, unkn
     if (Object.values(wanted).every((value) => value === undefined)) return false
     document.set(section, document.createNode({}))
   } else if (!isMap(before)) {
-    throw new ConfigError([{ path: paths.netqConfig, message: `\`${section}\` must be a section of keys` }])
+    throw new ConfigError([
+      { path: paths.netqConfig, message: `\`${section}\` must be a mapping of keys to values` },
+    ])
   }
   for (const [key, value] of Object.entries(wanted)) {
     if (value !== undefined) document.setIn([section, key], document.createNode(value))

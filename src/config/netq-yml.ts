@@ -5,13 +5,14 @@ import { readFileIfExists } from '../platform/files.ts'
 import type { LogLevel } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import { parseDuration } from '../text/parse/time.ts'
-import { configFileSchema, isNotifierSection } from './sections.ts'
 import { findServerListProblem } from './servers.ts'
 import { toUserCommands, type UserCommand, userCommandsSchema } from './user-commands.ts'
 import {
   ConfigError,
   type ConfigIssue,
+  configFileSchema,
   createConfigIssue,
+  isNotifierSection,
   type ParsedYamlFile,
   parseYamlFile,
   sectionSchema,
@@ -129,7 +130,9 @@ function settingsIn(folder: string): string[] {
 function misplaced(file: ParsedYamlFile, netqConfig: string): ConfigIssue[] {
   return Object.keys(file.value)
     .filter(isNotifierSection)
-    .map((key) => createConfigIssue(file, [key], `\`${key}\` is read from ${netqConfig} only: move it there`))
+    .map((key) =>
+      createConfigIssue(file, [key], `\`${key}\` is only allowed in ${netqConfig}: move it there`),
+    )
 }
 
 const DAY_MS = 86_400_000
@@ -163,21 +166,21 @@ function schemaOf(zod: typeof z) {
       ),
       heartbeat_seconds: whole(number, 'heartbeat_seconds', 1, 300),
       log_level: literal(levels, `\`log_level\` must be one of ${levels.join(', ')}`),
-      hostname: string('`hostname` must be a name').regex(
+      hostname: string('`hostname` must be a string').regex(
         /^[a-z\d][\w.-]{0,252}$/i,
-        '`hostname` must be letters, digits, dots, dashes and underscores',
+        '`hostname` may contain only letters, digits, dots, dashes and underscores',
       ),
       stats: boolean('`stats` must be true or false'),
       rows_per_table: whole(number, 'rows_per_table', 1000, 10_000_000),
     },
-    '`netq-agent` must be a section of keys',
+    '`netq-agent` must be a mapping of keys to values',
   ).partial()
-  const kept = '`retention` must be whole days, from 1d to 9999d, such as 30d or 26w'
+  const kept = '`retention` must be a whole number of days from 1d to 9999d, such as 30d or 26w'
   const canBeKept = (days: number) => Number.isInteger(days) && days >= 1 && days <= 9999
   const stats = sectionSchema(
     zod,
     { retention: string(kept).refine((text) => canBeKept(daysOf(text)), kept) },
-    '`netq-stats` must be a section of keys',
+    '`netq-stats` must be a mapping of keys to values',
   ).partial()
   return configFileSchema(zod, {
     'netq-agent': agent.nullish(),
@@ -190,8 +193,8 @@ function schemaOf(zod: typeof z) {
 function backupSchema(zod: typeof z) {
   const { string, number, literal } = zod
   const interval =
-    '`interval` must be a time of 5m or more, such as 1h: a backup is a copy of the whole store, and cts-backup looks every 5 minutes'
-  const age = '`max_age` must be a time such as 12h, 7d or 4w'
+    '`interval` must be a duration of at least 5m, such as 1h: each backup copies the whole store, and cts-backup runs every 5 minutes'
+  const age = '`max_age` must be a duration such as 12h, 7d or 4w'
   const spanOf = (sentence: string, least: number) =>
     string(sentence).refine((text) => (parseDuration(text) ?? 0) >= least, sentence)
   return sectionSchema(
@@ -202,7 +205,7 @@ function backupSchema(zod: typeof z) {
       keep: whole(number, 'keep', 1, 10_000),
       max_age: spanOf(age, 1),
     },
-    '`netq-backup` must be a section of keys',
+    '`netq-backup` must be a mapping of keys to values',
   ).partial()
 }
 
@@ -210,6 +213,6 @@ function backupSchema(zod: typeof z) {
 export const VRF_NAME_PATTERN = /^[^\s/:]{1,15}$/
 
 function whole(number: typeof z.number, key: string, low: number, high: number) {
-  const sentence = `\`${key}\` must be a whole number from ${low} to ${high}`
+  const sentence = `\`${key}\` must be an integer from ${low} to ${high}`
   return number(sentence).int(sentence).min(low, sentence).max(high, sentence)
 }

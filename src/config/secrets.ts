@@ -72,7 +72,7 @@ export function readSecrets(paths: Paths): ClusterSecrets | undefined {
   const key = keyIn(text)
   if (!key)
     throw new DamagedFileError(
-      `${paths.secrets} is damaged. It was left as it is: take it from a server of the same cluster, or from a backup of this one's files`,
+      `${paths.secrets} is corrupt. It was left unchanged: copy it from another server of the cluster, or restore it from a backup of this server's files`,
     )
   return deriveSecrets(key)
 }
@@ -103,7 +103,7 @@ export function repairSecrets(paths: Paths, tell: Tell): void {
     const aside = quarantineFile(secrets)
     replaceFile(secrets, copy!, 0o600)
     tell(
-      `${secrets} was damaged, and is as before again, from ${secretsCopy}; what was there is kept as ${aside}`,
+      `${secrets} was corrupt and has been restored from ${secretsCopy}; the corrupt file was moved to ${aside}`,
     )
   }
 }
@@ -132,9 +132,7 @@ export function readServiceSecrets(paths: Paths): ServiceSecrets | undefined {
   if (text === undefined) return undefined
   const secrets = parseServiceSecrets(text)
   if (!secrets)
-    throw new Error(
-      `${paths.serviceSecrets} is damaged; to have it written again: systemctl restart cts-auth`,
-    )
+    throw new Error(`${paths.serviceSecrets} is corrupt; to regenerate it, run: systemctl restart cts-auth`)
   return secrets
 }
 

@@ -9,7 +9,7 @@ export type ServerListKind = 'ts' | 'agent'
 
 const usage: Readonly<Record<ServerListKind, string>> = {
   ts: 'netq config ts add server <ip-master> <ip-replica> <ip-replica>',
-  agent: 'netq config add server <ip>, or all three of a cluster: netq config add server <ip> <ip> <ip>',
+  agent: 'netq config add server <ip>, or for a cluster: netq config add server <ip> <ip> <ip>',
 }
 
 /**
@@ -22,7 +22,7 @@ export function validateServers(
 ): { addresses: string[] } | { problem: string } {
   const wrong = findServerListProblem(words, servers)
   if (wrong === undefined) return { addresses: [...words] }
-  return { problem: `${wrong}. Nothing was changed. Type: ${usage[servers]}` }
+  return { problem: `${wrong}. Nothing was changed. Usage: ${usage[servers]}` }
 }
 
 /** What is wrong with the addresses, as a sentence without its full stop; undefined if nothing is. */
@@ -32,28 +32,28 @@ export function findServerListProblem(words: readonly string[], servers: ServerL
     if (wrong) return wrong
   }
   const twice = words.find((word, index) => words.indexOf(word) < index)
-  if (twice) return `${twice} is given twice: every server needs an address of its own`
+  if (twice) return `${twice} is listed twice: each server needs a different address`
   if (words.length === 3 || (servers === 'agent' && words.length === 1)) return undefined
   const given = words.length === 1 ? '1 address was given' : `${words.length} addresses were given`
   return servers === 'ts'
-    ? `${given}, and a cluster has exactly three: the master first, then both replicas`
-    : `${given}, and an agent reports to one server or to the three of a cluster`
+    ? `${given}, but a cluster needs exactly three: the master first, then both replicas`
+    : `${given}, but an agent needs either one server or all three servers of a cluster`
 }
 
 function whatIsWrongWith(word: string): string | undefined {
-  const shown = word === '' ? 'an empty word' : toPrintable(word).slice(0, 80)
+  const shown = word === '' ? 'an empty argument' : toPrintable(word).slice(0, 80)
   if (isIPv4(word)) {
     const first = Number(word.split('.')[0])
-    if (word === '255.255.255.255') return `${shown} is the broadcast address, not a server's`
-    if (first === 0) return `${shown} is not the address of a server`
-    if (first >= 224 && first < 240) return `${shown} is a multicast address, not a server's`
-    if (first >= 240) return `${shown} is a reserved address, not a server's`
+    if (word === '255.255.255.255') return `${shown} is the broadcast address, not a server address`
+    if (first === 0) return `${shown} is not a valid server address`
+    if (first >= 224 && first < 240) return `${shown} is a multicast address, not a server address`
+    if (first >= 240) return `${shown} is a reserved address, not a server address`
     return undefined
   }
-  if (isIPv6(word)) return `${shown} is an IPv6 address, and only IPv4 addresses can be used here`
-  if (word.includes(',')) return `${shown} holds a comma: put spaces between the addresses`
+  if (isIPv6(word)) return `${shown} is an IPv6 address; only IPv4 is supported here`
+  if (word.includes(',')) return `${shown} contains a comma: separate the addresses with spaces`
   if (/^[\d.]+(:\d+|\/\d+)$/.test(word))
-    return `${shown} is more than an IPv4 address: leave out what follows it`
-  if (/^[\d.]*$/.test(word)) return `${shown} is not an IPv4 address, which is four numbers from 0 to 255`
+    return `${shown} is not a plain IPv4 address: remove the port or prefix length`
+  if (/^[\d.]*$/.test(word)) return `${shown} is not an IPv4 address (four numbers from 0 to 255)`
   return `${shown} is not an IPv4 address. You cannot use DNS names here`
 }

@@ -23,11 +23,11 @@ const NAME = /^[\w.@-]{1,64}$/
 export function userCommandsSchema(zod: typeof z) {
   const { string, array, union, number, literal } = zod
   const named = (key: string) => {
-    const wrong = `\`${key}\` must be a name: letters, digits, dots, dashes, underscores, at most 64`
+    const wrong = `\`${key}\` must be 1 to 64 letters, digits, dots, dashes or underscores`
     return string(wrong).regex(NAME, wrong)
   }
-  const period = '`period` must be whole seconds, from 10 to 86400'
-  const command = '`command` must be a line for the shell, or a list of a program and its arguments'
+  const period = '`period` must be a whole number of seconds from 10 to 86400'
+  const command = '`command` must be a shell command line, or a list with a program and its arguments'
   const one = sectionSchema(
     zod,
     {
@@ -36,7 +36,7 @@ export function userCommandsSchema(zod: typeof z) {
         .refine((seconds) => Number.isInteger(seconds) && seconds >= 10 && seconds <= 86_400, period),
       key: named('key'),
       command: union([string().min(1, command), array(string().min(1, command)).min(1, command)], command),
-      run: literal('always', '`run` must be always, or be left out').optional(),
+      run: literal('always', '`run` must be `always` or omitted').optional(),
     },
     'a command must have the keys period, key and command',
   )
@@ -44,7 +44,7 @@ export function userCommandsSchema(zod: typeof z) {
   const service = sectionSchema(
     zod,
     { service: named('service'), commands: array(one, commands) },
-    'a list of services with their commands is expected',
+    'expected a list of services with their commands',
   )
   return array(service, '`user-commands` must be a list of services with their commands').superRefine(
     (services, context) => {
@@ -53,7 +53,11 @@ export function userCommandsSchema(zod: typeof z) {
         all.forEach(({ key }, j) => {
           const path = [i, 'commands', j, 'key']
           if (seen.has(`${of} ${key}`))
-            context.addIssue({ code: 'custom', path, message: `the service ${of} has two commands ${key}` })
+            context.addIssue({
+              code: 'custom',
+              path,
+              message: `service ${of} has more than one command with the key ${key}`,
+            })
           seen.add(`${of} ${key}`)
         })
       })

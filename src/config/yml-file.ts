@@ -1,6 +1,30 @@
 import type { Document, LineCounter, Node } from 'yaml'
 import type { z } from 'zod'
 
+const notifierSections = [
+  'netq-notifier',
+  'notifier-integrations',
+  'notifier-filters',
+  'notifier-silences',
+] as const
+
+/** The sections of netq.yml that say what the notifier does: the same on all the servers of a cluster. */
+export type NotifierSection = (typeof notifierSections)[number]
+
+export const isNotifierSection = (name: string): name is NotifierSection =>
+  notifierSections.some((known) => known === name)
+
+/** A file of sections: these are validated, the other known ones are left to whom they concern. */
+export function configFileSchema<Shape extends z.core.$ZodLooseShape>(zod: typeof z, mine: Shape) {
+  const known = Object.fromEntries(
+    ['netq-agent', ...notifierSections, 'netq-stats', 'netq-backup', 'user-commands'].map((name) => [
+      name,
+      zod.unknown().optional(),
+    ]),
+  )
+  return sectionSchema(zod, { ...known, ...mine } as Shape, 'expected sections such as `netq-agent:`')
+}
+
 /** What is wrong at one place of a configuration. */
 export interface ConfigIssue {
   readonly path: string
@@ -48,7 +72,7 @@ export async function parseYamlFile(path: string, text: string): Promise<ParsedY
     )
   }
   if (document.contents !== null && !isMap(document.contents)) {
-    throw new ConfigError([at(path, lines, document.range[0], 'a section such as `netq-agent:` is expected')])
+    throw new ConfigError([at(path, lines, document.range[0], 'expected a section such as `netq-agent:`')])
   }
   try {
     return { path, document, lines, value: document.toJS() ?? {} }
@@ -74,7 +98,7 @@ export function createConfigIssue(
 export function toConfigIssues(issue: z.core.$ZodIssue, file: ParsedYamlFile): ConfigIssue[] {
   if (issue.code !== 'unrecognized_keys') return [createConfigIssue(file, issue.path, issue.message)]
   return issue.keys.map((key) =>
-    createConfigIssue(file, [...issue.path, key], `the key \`${key}\` is not known (${issue.message})`),
+    createConfigIssue(file, [...issue.path, key], `unknown key \`${key}\` (${issue.message})`),
   )
 }
 
@@ -87,7 +111,7 @@ export function sectionSchema<Shape extends z.core.$ZodLooseShape>(
   shape: Shape,
   wrong: string,
 ): z.ZodObject<Shape, z.core.$strict> {
-  const known = `known: ${Object.keys(shape).join(', ')}`
+  const known = `valid keys: ${Object.keys(shape).join(', ')}`
   return strictObject(shape, { error: ({ code }) => (code === 'unrecognized_keys' ? known : wrong) })
 }
 

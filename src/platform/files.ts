@@ -125,9 +125,7 @@ export class DamagedFileError extends Error {}
 /** Not even a file. */
 class NoFile extends DamagedFileError {
   constructor(path: string) {
-    super(
-      `${path} is no file, and one belongs there. It was left as it is: move it away, or put the file back`,
-    )
+    super(`${path} is not a regular file. It was left unchanged: move it away, or restore the file`)
   }
 }
 
@@ -167,7 +165,7 @@ export function readIfRegularFile(path: string): string | undefined {
 /** Makes room for a file where a folder is: it gets another name, and stays whole. */
 export function quarantineIfDirectory(path: string, tell: (sentence: string) => void): void {
   if (!lstatSync(path, { throwIfNoEntry: false })?.isDirectory()) return
-  tell(`${path} was no file: it is written again, and what was there is kept as ${quarantineFile(path)}`)
+  tell(`${path} was a directory; recreating the file. The directory was moved to ${quarantineFile(path)}`)
 }
 
 /**

@@ -28,7 +28,7 @@ export function lockDirectory(folder: string, log: Log, owner: LockDescription):
     // A full or read-only disk is no reason to go blind: whoever holds the folder is known without writing.
     refuseIfOwned(folder, readFileIfExists(path), owner)
     log.warning(
-      `the lock of ${folder} cannot be written, so it does not keep a second process out: ${errorMessage(error)}`,
+      `cannot write the lock file in ${folder}, so a second process is not locked out: ${errorMessage(error)}`,
     )
     return () => {}
   }
@@ -38,7 +38,9 @@ export function lockDirectory(folder: string, log: Log, owner: LockDescription):
       const found = readFileIfExists(path)
       refuseIfOwned(folder, found, owner)
       if (tries > 20)
-        throw new Error(`${owner.label} ${folder} could not be locked, as others try too; ${owner.advice}`)
+        throw new Error(
+          `${owner.label} ${folder} could not be locked because other processes are competing for it; ${owner.advice}`,
+        )
       if (found !== undefined) removeStale(folder, path, `${draft}.old`, owner)
     }
   } finally {

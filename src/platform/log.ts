@@ -60,3 +60,17 @@ export function isStderrJournal({ JOURNAL_STREAM: named }: NodeJS.ProcessEnv = p
 export function errorMessage(error: unknown): string {
   return (error instanceof Error ? error.message : String(error)).replace(/\s*\n\s*/g, '; ')
 }
+
+/** Bounds the log line, and ends a cause chain that is circular. */
+const MAX_CAUSES = 5
+
+/** Formats an error that indicates a bug as one log line: its message, its stack and its chain of causes. */
+export function describeUnexpectedError(error: unknown): string {
+  const chain: string[] = []
+  for (let current = error; chain.length <= MAX_CAUSES; current = current.cause) {
+    const frames = (current instanceof Error && current.stack?.match(/(?<=^ {4})at .*$/gm)) || []
+    chain.push(errorMessage(current) + (frames.length > 0 ? ` [${frames.join(', ')}]` : ''))
+    if (!(current instanceof Error) || current.cause === undefined) break
+  }
+  return chain.join('; caused by: ')
+}

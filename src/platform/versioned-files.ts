@@ -13,11 +13,11 @@ export const FILES_BY_DAEMON = {
     identityKey: 'identity',
     identityCertificate: 'identity',
     identityCopy: 'identity',
-    door: 'identity',
+    httpsCertificate: 'identity',
     secrets: 'secrets',
     secretsCopy: 'secrets',
     serviceSecrets: 'service-secrets',
-    admin: 'admin-password',
+    adminPassword: 'admin-password',
     notifierAgreed: 'notifier-agreed',
   },
   'netq-agent': {

@@ -11,7 +11,7 @@ const ROOM_BYTES = 3000
 const LENGTHS = [120, 60, 20, 0]
 /** A clock that was set by more than this since the last look tells other times, in milliseconds. */
 const CLOCK_SET_MS = 1000
-const NOT_YET = 'it has not been read yet since the agent was started'
+const NOT_YET = 'not collected yet since the agent started'
 
 /** What is known of the readings of one table. Times are milliseconds of performance.now(). */
 interface Known {

@@ -2,9 +2,8 @@ import type { CollectionFailure } from '../../model/queries/store-reader.ts'
 import type { Log } from '../../platform/log.ts'
 import { newsSocketOf } from '../../tables/core/script.ts'
 import type { Row, Table, TableSource } from '../../tables/core/table.ts'
+import { ProcessWatch, SocketWatch } from '../sources/change-watch.ts'
 import { NetlinkMonitor, TRIGGER_BY_KIND, TRIGGER_NAMES } from '../sources/netlink-monitor.ts'
-import { ProcessWatch } from '../sources/process-watch.ts'
-import { SocketWatch } from '../sources/socket-watch.ts'
 import { CollectionHealth } from './collection-health.ts'
 import type { RowSink } from './incremental-table.ts'
 import { PollGroup } from './poll-group.ts'
@@ -70,7 +69,7 @@ export class Collector {
     for (const name of triggers) {
       if (!TRIGGER_NAMES.includes(name))
         throw new Error(
-          `a table names the trigger '${name}', which is not one of ${TRIGGER_NAMES.join(', ')}`,
+          `a table declares the unknown trigger '${name}'; valid triggers: ${TRIGGER_NAMES.join(', ')}`,
         )
     }
     for (const { lists } of sources) if (lists) triggers.add(TRIGGER_BY_KIND[lists.kind])
@@ -99,8 +98,8 @@ export class Collector {
       succession.recordEmitted(table, rows)
     }
     const options = {
-      ...{ timeoutMs, parts, kernel, emit, most: maxRows, succession },
-      ...{ reporter: new ThrottledLog(log), readability: this.readability },
+      ...{ timeoutMs, sink: parts, netlink: kernel, emit, maxRows, ordering: succession },
+      ...{ log: new ThrottledLog(log), health: this.readability },
     }
     this.kernel = kernel
     this.groups = groupsOf(tables).map((group) => new PollGroup(group, options))

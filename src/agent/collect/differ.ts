@@ -111,7 +111,7 @@ function usableKeyOf(table: Table, row: Row): string {
   const key = formatRowKey(table, row)
   if (key === '' || Buffer.byteLength(key) > MAX_KEY_BYTES)
     throw new Error(
-      `a row of table ${table.name} has a key of ${key.length} characters, which the store would refuse; the rows stay as they were`,
+      `a row of table ${table.name} has a key of ${key.length} characters, which the store would reject; the table was not updated`,
     )
   return key
 }
@@ -122,7 +122,7 @@ function rowText(table: Table, row: Row): string {
     const value = row[field]
     if (value === undefined || (typeof value === 'number' && !Number.isFinite(value)))
       throw new Error(
-        `a row of table ${table.name} has no usable ${field}: ${JSON.stringify(row)}; the rows stay as they were`,
+        `a row of table ${table.name} has a missing or invalid ${field}: ${JSON.stringify(row)}; the table was not updated`,
       )
   }
   let place = 0
@@ -132,7 +132,7 @@ function rowText(table: Table, row: Row): string {
     inOrder = false
     if (!fields.includes(field))
       throw new Error(
-        `a row of table ${table.name} has the undeclared field ${field}; the rows stay as they were`,
+        `a row of table ${table.name} has the undeclared field ${field}; the table was not updated`,
       )
   }
   // JSON text has no tab and no line end: inside of strings they are escaped.

@@ -17,7 +17,7 @@ export interface PollGroupOptions {
   emit(table: Table, rows: Row[]): void
   /** Takes followed tables. */
   readonly sink: RowSink
-  readonly netlink: Pick<NetlinkMonitor, 'listening' | 'fetch'>
+  readonly netlink: Pick<NetlinkMonitor, 'isListening' | 'drain'>
   readonly ordering: { waitForDependency(table: Table): Promise<void> }
 }
 
@@ -251,7 +251,9 @@ export class PollGroup {
   private failed(table: Table, began: number, error: unknown): void {
     // What was given of a followed table is not known any more: it is read again at the next period.
     if (this.follower) for (const reading of this.readings.values()) reading.state = 'unread'
-    this.options.log.warn(`table ${table.name} keeps its last rows: ${errorMessage(error)}`)
+    this.options.log.warn(
+      `table ${table.name} could not be collected; keeping its previous rows: ${errorMessage(error)}`,
+    )
     this.options.health.recordFailure(table, began, errorMessage(error))
   }
 

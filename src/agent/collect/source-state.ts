@@ -86,9 +86,9 @@ export class SourceState {
       this.state = this.seen ? 'missing' : 'absent'
       this.text = undefined
       if (this.seen) {
-        this.problem = `${program} was there and is missing now (if that is meant: netq config restart agent)`
-        reporter.warn(`${this.problem}; what it told before is kept`)
-      } else reporter.warn(`${program} is not installed: what it would tell is left out`)
+        this.problem = `${program} is no longer installed (if this is intended, run: netq config restart agent)`
+        reporter.warn(`${this.problem}; keeping the previous data`)
+      } else reporter.warn(`${program} is not installed; its data is not collected`)
       return
     }
     this.seen = true
@@ -98,7 +98,7 @@ export class SourceState {
       this.problem = undefined
       return
     }
-    reporter.warn(`${outcome.message}; what it told before is kept`)
+    reporter.warn(`${outcome.message}; keeping the previous data`)
     // The text may have been forgotten, so it cannot serve the parsing of another program's news.
     this.state = 'unread'
     this.problem = outcome.message

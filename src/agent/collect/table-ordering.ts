@@ -14,7 +14,7 @@ const FOLLOWED = { patienceMs: 1000, lookMs: 20 }
  */
 export class TableOrdering {
   private readonly tables: readonly Table[]
-  private readonly groups: () => readonly Pick<PollGroup, 'hasNewsOf' | 'changed'>[]
+  private readonly groups: () => readonly Pick<PollGroup, 'hasPendingChanges' | 'pollDependents'>[]
   private readonly fetch: () => void
   /** The rows, as JSON, of the tables on which others hang. */
   private readonly last = new Map<string, string>()
@@ -27,7 +27,7 @@ export class TableOrdering {
    */
   constructor(
     tables: readonly Table[],
-    groups: () => readonly Pick<PollGroup, 'hasNewsOf' | 'changed'>[],
+    groups: () => readonly Pick<PollGroup, 'hasPendingChanges' | 'pollDependents'>[],
     fetch: () => void,
   ) {
     this.tables = tables

@@ -38,7 +38,7 @@ export class AgentSecret {
       this.secret ??= this.made()
       return { secret: this.secret, token: readFileIfExists(this.paths.agentToken)?.trim() }
     } catch (error) {
-      this.log.debug(`the secret of this agent cannot be kept: ${errorMessage(error)}`)
+      this.log.debug(`cannot read or store the agent secret: ${errorMessage(error)}`)
       return {}
     }
   }
@@ -58,7 +58,7 @@ export class AgentSecret {
   private kept(): string | undefined {
     const text = readFileIfExists(this.paths.agentSecret)?.trim()
     if (text === undefined || FORM.test(text)) return text
-    this.log.warning(`${this.paths.agentSecret} is damaged; this agent has another secret from now on`)
+    this.log.warning(`${this.paths.agentSecret} is corrupt; generating a new agent secret`)
     return undefined
   }
 }

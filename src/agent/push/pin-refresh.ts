@@ -3,7 +3,7 @@ import { type ClusterInfo, fetchClusterInfo } from '../../store/ingest/cluster-i
 import type { Dialer } from '../../store/ingest/dial.ts'
 
 interface Parts {
-  readonly certificates: Pick<KnownServers, 'knows' | 'refuses' | 'acquitted'>
+  readonly certificates: Pick<KnownServers, 'isPinned' | 'hasRejectedAny' | 'acceptConfirmedPins'>
   readonly dial: Dialer
   /** Where the servers' Redis listens. */
   readonly port: number

@@ -189,7 +189,7 @@ export class Pusher {
         } else {
           this.status.report(
             'searching',
-            `lost the master ${found.ip}: ${errorMessage(error)}`,
+            `lost the connection to the master ${found.ip}: ${errorMessage(error)}`,
             tried(found.ip, error),
           )
           await this.pause(error instanceof RestoreInProgressError ? SEARCH_AT_MOST_MS : SEARCH_MS)
@@ -344,10 +344,10 @@ export class Pusher {
         if (!(error instanceof BatchRejectedError)) throw error
         // It would be refused for ever, and hold up all behind it: its loss is written down, and the state
         // read again.
-        log.error(`${errorMessage(error)}; it is recorded as a gap and everything is sent again`)
-        spool.replaceWithGap(error.seq, `refused: ${error.reason}`)
+        log.error(`${errorMessage(error)}; recording a gap and resending the full state`)
+        spool.replaceWithGap(error.seq, `rejected: ${error.reason}`)
         this.parts.onFullReadingDue()
-        throw new Error('a batch was refused')
+        throw new Error('a batch was rejected')
       }
     }
   }

@@ -51,12 +51,12 @@ export async function execCommand(
   sink?: OutputSink,
 ): Promise<SourceResult> {
   if (stuck.has(argv.join(' ')))
-    return { kind: 'failed', message: `${commandLine(argv)} was killed, and hangs in the kernel` }
+    return { kind: 'failed', message: `${commandLine(argv)} was killed but is stuck in the kernel` }
   try {
     const program = await spawnProcess(argv, commandEnvironment())
     return program ? await outcomeOf(program, argv, timeoutMs, signal, sink) : { kind: 'absent' }
   } catch (error) {
-    return { kind: 'failed', message: `${commandLine(argv)} cannot be run: ${errorMessage(error)}` }
+    return { kind: 'failed', message: `${commandLine(argv)} could not be started: ${errorMessage(error)}` }
   }
 }
 
@@ -88,7 +88,7 @@ async function outcomeOf(
     }, KILLED_MS)
   }
   const abort = () => end('was stopped')
-  const timer = setTimeout(() => end(`did not end within ${timeoutMs / 1000} s and was killed`), timeoutMs)
+  const timer = setTimeout(() => end(`timed out after ${timeoutMs / 1000} s and was killed`), timeoutMs)
   signal.addEventListener('abort', abort)
   const give = (take: () => void) => {
     if (refusal !== undefined) return
@@ -126,7 +126,7 @@ async function outcomeOf(
     .trim()
     .split('\n')[0]!
     .replace(/^\d{4}-\d\d-\d\dT\S+\s+/, '')
-  const how = why ?? (killedBy ? `was ended by ${killedBy}` : `exited with ${status}`)
+  const how = why ?? (killedBy ? `was terminated by ${killedBy}` : `exited with status ${status}`)
   return { kind: 'failed', message: `${commandLine(argv)} ${how}${said ? `: ${said}` : ''}` }
 }
 

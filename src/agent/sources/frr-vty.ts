@@ -40,8 +40,8 @@ export async function readSource(
     return { kind: 'output', text: answers.join('') || formatNoDaemonLine(asked.daemon) }
   } catch (error) {
     const hangs = HANGS.test((error as Error).name + (error as NodeJS.ErrnoException).code)
-    const why = hangs ? `it did not answer within ${timeoutMs / 1000} s` : errorMessage(error)
-    return { kind: 'failed', message: `${asked.daemon} did not tell "${asked.command}": ${why}` }
+    const why = hangs ? `no response within ${timeoutMs / 1000} s` : errorMessage(error)
+    return { kind: 'failed', message: `${asked.daemon} failed to run "${asked.command}": ${why}` }
   }
 }
 
@@ -145,10 +145,10 @@ function said(socket: Socket, command: string): Promise<string> {
       chunks.push(chunk)
       bytes += chunk.length
       last = Buffer.concat([last, chunk.subarray(-4)]).subarray(-4)
-      if (bytes > MAX_OUTPUT_BYTES) end(new Error(`printed more than ${MAX_OUTPUT_BYTES >> 20} MB`))
+      if (bytes > MAX_OUTPUT_BYTES) end(new Error(`the response exceeds ${MAX_OUTPUT_BYTES >> 20} MB`))
       else if (last.length === 4 && last.readUIntBE(0, 3) === 0) end()
     }
-    const close = () => end(new Error('broke off before it had answered'))
+    const close = () => end(new Error('the connection closed before the response was complete'))
     const end = (error?: Error) => {
       socket.off('data', take).off('error', end).off('close', close)
       if (error) reject(error)

@@ -77,7 +77,7 @@ export class NetlinkMonitor {
       }
     } catch (error) {
       this.stop()
-      this.log.warning(`${errorMessage(error)}: changes are seen at the periodic reading only`)
+      this.log.warning(`${errorMessage(error)}; changes are detected by periodic polling only`)
     }
   }
 
@@ -122,7 +122,7 @@ export class NetlinkMonitor {
         }
       },
       onOverflow: () => {
-        this.log.debug(`the kernel had more to say of ${[...names].join(', ')} than it could keep`)
+        this.log.debug(`netlink buffer overflow; events were lost for: ${[...names].join(', ')}`)
         for (const name of names) missed.add(name)
       },
       onDrained: () => {

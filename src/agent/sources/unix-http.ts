@@ -42,9 +42,9 @@ async function askSocket(asked: SocketEndpoint, signal: AbortSignal): Promise<So
     })
     const text = await readBodyText(reply, MAX_OUTPUT_BYTES)
     if (text !== undefined) return { kind: 'output', text }
-    return { kind: 'failed', message: `${name} answered more than ${MAX_OUTPUT_BYTES >> 20} MB` }
+    return { kind: 'failed', message: `${name} sent a response larger than ${MAX_OUTPUT_BYTES >> 20} MB` }
   } catch (error) {
-    const why = signal.aborted ? 'it did not answer in time' : errorMessage(error)
-    return { kind: 'failed', message: `${name} cannot be asked on ${socket}: ${why}` }
+    const why = signal.aborted ? 'the request timed out' : errorMessage(error)
+    return { kind: 'failed', message: `cannot query ${name} on ${socket}: ${why}` }
   }
 }

@@ -24,7 +24,7 @@ export class LostRanges {
    */
   add(lost: LostRange): LostRange {
     // The reason becomes a field of a gap's line: it may have neither tab nor line end, and may not be empty.
-    const reason = lost.reason.replace(/[\x00-\x1f]+/g, ' ').trim() || 'no reason was given'
+    const reason = lost.reason.replace(/[\x00-\x1f]+/g, ' ').trim() || 'no reason given'
     let joined: LostRange = { ...lost, reason }
     const others: LostRange[] = []
     for (const range of this.ranges) {

@@ -36,15 +36,15 @@ export class SegmentSet {
       if (!loaded) {
         // A file shorter than its header was being made when the agent was killed: nothing was in it.
         if (statSync(path).size >= SEGMENT_HEADER_BYTES)
-          log.warning(
-            `${path} cannot be read and was removed; the batches in it are reported to the store as lost`,
-          )
+          log.warning(`${path} is corrupt and was removed; its batches are reported to the store as lost`)
         rmSync(path)
         continue
       }
       const { segment, lost, cutBytes } = loaded
       if (cutBytes > 0)
-        log.warning(`${path} was cut by ${cutBytes} bytes: they are not whole after batch ${segment.last}`)
+        log.warning(
+          `${path} was truncated by ${cutBytes} bytes: incomplete or corrupt data after batch ${segment.last}`,
+        )
       inherit(segments.at(-1), segment)
       segments.push(segment)
       const { base, shift } = segment.header

@@ -179,9 +179,7 @@ export class Spool {
 
   /** Why batches are kept in memory only; undefined while the disk takes them. */
   get problem(): string | undefined {
-    return this.failing
-      ? 'its disk cannot be written; changes are kept in memory only, up to 4 MB'
-      : undefined
+    return this.failing ? 'the disk is not writable; changes are kept in memory only, up to 4 MB' : undefined
   }
 
   /** Takes a batch; `time` in ms since the epoch. Never throws for the disk's sake: see WRITING above. */
@@ -193,7 +191,7 @@ export class Spool {
     while (this.memory.bytes > MEMORY_BYTES) {
       const oldest = this.memory.shift()
       if (!oldest || oldest.seq <= this.written) continue
-      this.lose(oldest.seq, oldest.seq, 'the disk could not be written and the memory was full')
+      this.lose(oldest.seq, oldest.seq, 'the disk was not writable and the memory buffer was full')
       this.written = oldest.seq
     }
     return batch
@@ -208,14 +206,14 @@ export class Spool {
       return {
         ready: false,
         needsFullSync: false,
-        message: `the store's mark ${mark} is not a number of a batch`,
+        message: `the store reported an invalid sequence number: ${mark}`,
       }
     if (!this.settled) return this.settle(mark)
     if (mark > this.lastNumber) {
       const sentence =
-        `the store has batch ${mark} of this host, but its spool ends at ${this.lastNumber}: ` +
-        'a second agent has the same host name, or the store was restored'
-      this.log.warning(`${sentence}; numbering goes on after ${mark}`)
+        `the store has batch ${mark} from this host, but the spool ends at ${this.lastNumber}: ` +
+        'another agent uses the same hostname, or the store was restored'
+      this.log.warning(`${sentence}; numbering continues after ${mark}`)
       const held = this.count
       this.restartAfter(mark)
       if (held > 0) {
@@ -229,11 +227,11 @@ export class Spool {
       return { ready: true, needsFullSync: true, message: sentence }
     }
     if (mark < this.trimmed) {
-      const sentence = `the store forgot batches ${mark + 1} to ${this.trimmed}, which it had acknowledged`
+      const sentence = `the store lost batches ${mark + 1} to ${this.trimmed}, which it had acknowledged`
       return { ready: true, needsFullSync: true, message: sentence }
     }
     const lost = this.losses.all.some((range) => range.to > mark)
-    return { ready: true, needsFullSync: lost, message: `batches after ${mark} are to be sent` }
+    return { ready: true, needsFullSync: lost, message: `resuming after batch ${mark}` }
   }
 
   /**
@@ -258,14 +256,16 @@ export class Spool {
       this.shelf.trim(upTo)
     } catch (error) {
       // What could not be deleted is deleted by a later trim; it is never sent again, the mark is beyond it.
-      this.log.debug(`a file of the spool could not be deleted: ${errorMessage(error)}`)
+      this.log.debug(`cannot delete a spool segment: ${errorMessage(error)}`)
     }
   }
 
   /** Drops everything and goes on with number seq + 1, final. The caller owes the store a full reading. */
   restartAfter(seq: number): void {
     if (seq < this.lastNumber)
-      throw new Error(`numbers up to ${this.lastNumber} were used; the spool cannot restart after ${seq}`)
+      throw new Error(
+        `sequence numbers up to ${this.lastNumber} are already used; the spool cannot restart after ${seq}`,
+      )
     this.memory.dropThrough(this.lastNumber)
     this.losses.dropThrough(Number.POSITIVE_INFINITY)
     this.unsaved.dropThrough(Number.POSITIVE_INFINITY)
@@ -303,7 +303,7 @@ export class Spool {
         segment.finalize(by)
       } catch (error) {
         if (i === 0) {
-          const sentence = `nothing is sent, because ${segment.path} cannot be written: ${errorMessage(error)}`
+          const sentence = `cannot send batches because ${segment.path} is not writable: ${errorMessage(error)}`
           return { ready: false, needsFullSync: false, message: sentence }
         }
         segment.header = { ...segment.header, finalized: true, shift: by }
@@ -321,10 +321,9 @@ export class Spool {
       this.lastNumber += by
     }
     this.base = this.lastNumber
-    if (by === 0)
-      return { ready: true, needsFullSync: false, message: `batches after ${mark} are to be sent` }
+    if (by === 0) return { ready: true, needsFullSync: false, message: `resuming after batch ${mark}` }
     this.trim(mark)
-    const sentence = `the store has batches up to ${mark}, this spool had them up to ${base}: new ones follow ${mark}`
+    const sentence = `the store has batches up to ${mark}, but the spool ended at ${base}; numbering continues after ${mark}`
     this.log.info(sentence)
     return { ready: true, needsFullSync: false, message: sentence }
   }
@@ -336,7 +335,7 @@ export class Spool {
         this.write(batch)
         this.written = Math.max(this.written, batch.seq)
       }
-      if (this.failing) this.log.info('the spool can be written again')
+      if (this.failing) this.log.info('the spool is writable again')
       this.failing = false
     } catch (error) {
       this.fails(error)
@@ -347,7 +346,7 @@ export class Spool {
     const record = { kind: 'batch', seq: batch.seq, time: batch.time, text: batch.payload } as const
     const bytes = encodeRecord(record).length
     if (bytes + SEGMENT_HEADER_BYTES > this.options.capBytes) {
-      this.lose(batch.seq, batch.seq, 'the batch is larger than the spool may be')
+      this.lose(batch.seq, batch.seq, 'the batch exceeds the spool size limit')
       return
     }
     this.makeRoom(bytes + SEGMENT_HEADER_BYTES)
@@ -370,7 +369,7 @@ export class Spool {
       const from = Math.max(dropped.first, this.trimmed + 1)
       this.memory.dropThrough(dropped.last)
       if (dropped.last >= from)
-        this.lose(from, dropped.last, `the spool was full (cap ${this.options.capBytes} bytes)`)
+        this.lose(from, dropped.last, `the spool was full (limit ${this.options.capBytes} bytes)`)
     }
   }
 
@@ -378,7 +377,7 @@ export class Spool {
     const joined = this.remember({ from, to, time: Date.now(), reason })
     if (joined.from === from)
       this.log.warning(
-        `batches from number ${from} on are lost: ${reason}; the store is told, and gets a full reading`,
+        `lost batches starting at ${from}: ${reason}; the gap will be reported to the store, followed by a full sync`,
       )
     this.options.onLoss(joined)
   }
@@ -403,7 +402,7 @@ export class Spool {
   private fails(error: unknown): void {
     if (!this.failing)
       this.log.error(
-        `the spool cannot be written (${errorMessage(error)}): changes are kept in memory only, up to 4 MB; make room on its disk`,
+        `cannot write to the spool (${errorMessage(error)}): changes are kept in memory only, up to 4 MB; free up disk space`,
       )
     this.failing = true
   }
@@ -438,16 +437,16 @@ export class Spool {
       } catch (error) {
         const code = (error as NodeJS.ErrnoException).code
         const gone = error instanceof CorruptSegmentError || code === 'EIO' || code === 'ENOENT'
-        this.log.error(`the spool cannot be read: ${errorMessage(error)}`)
+        this.log.error(`cannot read the spool: ${errorMessage(error)}`)
         if (!gone) return []
-        this.lose(next, segment.last, 'the spool could not be read back from its disk')
+        this.lose(next, segment.last, 'the spool could not be read back from disk')
         return this.runFrom(next, maxBatches, maxBytes)
       }
     }
     const ends = [this.shelf.nextAfter(next), this.losses.nextAfter(next), inMemory?.seq, this.lastNumber + 1]
     const to = Math.min(...ends.filter((end) => end !== undefined)) - 1
     const reason =
-      to <= this.trimmed ? 'acknowledged earlier, but the store no longer has them' : 'missing in the spool'
+      to <= this.trimmed ? 'acknowledged earlier, but the store no longer has them' : 'missing from the spool'
     return [createGapBatch(next, to, Date.now(), reason)]
   }
 
@@ -469,11 +468,11 @@ function take(folder: string, log: Log): () => void {
     mkdirSync(folder, { recursive: true, mode: 0o700 })
   } catch (error) {
     throw new Error(
-      `the spool folder ${folder} cannot be made: ${errorMessage(error)}; the agent needs it to start`,
+      `cannot create the spool directory ${folder}: ${errorMessage(error)}; the agent needs it to start`,
     )
   }
   return lockDirectory(folder, log, {
-    label: 'the spool folder',
-    advice: 'stop that agent first, or give this one its own folder',
+    label: 'the spool directory',
+    advice: 'stop that agent first, or give this agent its own directory',
   })
 }

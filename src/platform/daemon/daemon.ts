@@ -9,7 +9,7 @@ import { onStopSignal, ShutdownHooks } from './shutdown-hooks.ts'
 function tellFaults(log: Log): void {
   process.on('uncaughtExceptionMonitor', (error) => {
     const [place = ''] = /^ {4}at .*$/m.exec((error as Partial<Error> | undefined)?.stack ?? '') ?? []
-    log.error(`ends by a fault of its own: ${errorMessage(error)} ${place.trim()}`)
+    log.error(`exiting on an uncaught exception: ${errorMessage(error)} ${place.trim()}`)
   })
 }
 
@@ -25,7 +25,7 @@ export interface DaemonDeps {
 }
 
 /** A daemon (src/app): nothing happens before it is started. */
-export abstract class Daemon<Parts extends Pick<DaemonDeps, 'log' | 'releasers'> = DaemonDeps> {
+export abstract class Daemon<Parts extends Pick<DaemonDeps, 'log' | 'shutdownHooks'> = DaemonDeps> {
   protected readonly deps: Parts
 
   constructor(parts: Parts) {

@@ -40,7 +40,7 @@ export class BackgroundLoop {
       let wait = AFTER_FAILURE_MS
       try {
         wait = await step(signal)
-        if (trouble !== undefined) log.info(`${what}: goes on`)
+        if (trouble !== undefined) log.info(`${what}: recovered`)
         trouble = undefined
       } catch (error) {
         const sentence = errorMessage(error)

@@ -19,7 +19,7 @@ export class ShutdownHooks {
       try {
         await within(Math.max(50, end - performance.now()), Promise.resolve(item.release()))
       } catch (error) {
-        log.warning(`could not release ${item.what}: ${errorMessage(error)}`)
+        log.warning(`shutdown hook failed (${item.what}): ${errorMessage(error)}`)
       }
     }
   }
@@ -31,7 +31,7 @@ export class ShutdownHooks {
 function within<T>(ms: number, promise: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`not done within ${Math.round(ms)} ms`)), ms)
+    timer = setTimeout(() => reject(new Error(`timed out after ${Math.round(ms)} ms`)), ms)
   })
   return Promise.race([promise, late]).finally(() => clearTimeout(timer))
 }

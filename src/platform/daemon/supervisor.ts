@@ -113,7 +113,7 @@ export function createChildProcessSupervisor(
         failed = error.message
       })
       child.once('exit', () => {
-        failed = `it ended at once; its log ${log} says why`
+        failed = `it exited immediately; see ${log}`
       })
       child.unref()
       while ((await running(name))?.pid !== child.pid) {

@@ -44,12 +44,12 @@ export function createSystemdSupervisor(): ServiceSupervisor {
     for (const end = performance.now() + START_MS; !(await running(name)); ) {
       const { active, result } = await look(unit)
       if (active === 'failed')
-        throw new Error(`${unit} could not be started (${result}); why is in: journalctl -u ${unit}`)
+        throw new Error(`${unit} could not be started (${result}); for details, run: journalctl -u ${unit}`)
       // A slow machine, or one that boots, is at work: that is no failure, and the control loop comes back to
       // it.
       if (performance.now() > end)
         throw new Error(
-          `${unit} has no process after ${START_MS / 1000} s (${active}); systemd is still at it`,
+          `${unit} has no process after ${START_MS / 1000} s (${active}); systemd is still starting it`,
         )
       await new Promise((resolve) => setTimeout(resolve, 20))
     }

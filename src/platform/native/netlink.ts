@@ -62,7 +62,7 @@ export async function openNetlinkSocket(
     'int setsockopt(int fd, int level, int option, const void *value, uint32_t length)',
   )
   const fd = open(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) as number
-  if (fd < 0) throw new Error(`no netlink socket can be had (errno ${ffi.errno()})`)
+  if (fd < 0) throw new Error(`cannot open a netlink socket (errno ${ffi.errno()})`)
   const size = new Int32Array([keptBytes])
   // Without the right to administer the network, what the system allows everybody.
   if (setOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, size, 4) !== 0) setOption(fd, SOL_SOCKET, SO_RCVBUF, size, 4)
@@ -75,7 +75,7 @@ export async function openNetlinkSocket(
   if (bind(fd, address, address.length) !== 0) {
     const errno = ffi.errno()
     close(fd)
-    throw new Error(`the kernel's news cannot be listened to (errno ${errno})`)
+    throw new Error(`cannot subscribe to netlink events (errno ${errno})`)
   }
 
   const buffer = Buffer.alloc(MESSAGE_BYTES)

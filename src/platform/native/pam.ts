@@ -24,7 +24,7 @@ const PAM_PROMPT_ECHO_ON = 2
  * The same for a wrong name and a wrong password: nobody learns which names there are. PAM says it of an
  * account that is locked, too.
  */
-export const INVALID_CREDENTIALS_MESSAGE = 'the user or the password is wrong, or the account is locked'
+export const INVALID_CREDENTIALS_MESSAGE = 'incorrect user name or password, or the account is locked'
 
 /**
  * Checks a user's password and whether the account may be used now, as PAM is configured for the service
@@ -74,7 +74,8 @@ export async function checkPamLogin(
   }, ffi.pointer(talk))
   const handle: [unknown] = [null]
   const started = start(SERVICE, user, { talk: answer, data: null }, folder, handle)
-  if (started !== PAM_SUCCESS) throw new Error(`PAM cannot be asked (${started}): see ${folder}/${SERVICE}`)
+  if (started !== PAM_SUCCESS)
+    throw new Error(`cannot initialize PAM (error ${started}): check ${folder}/${SERVICE}`)
   let status = PAM_CONV_ERR
   try {
     status = authenticate(handle[0], PAM_DISALLOW_NULL_AUTHTOK)
@@ -95,12 +96,12 @@ function problemOf(status: number): string | undefined {
     case PAM_USER_UNKNOWN:
       return INVALID_CREDENTIALS_MESSAGE
     case PAM_MAXTRIES:
-      return 'there were too many attempts: try again later'
+      return 'too many attempts: try again later'
     case PAM_NEW_AUTHTOK_REQD:
       return 'the password has expired: log in on the server and change it'
     case PAM_ACCT_EXPIRED:
       return 'the account has expired'
     default:
-      return `PAM refused it (${status}): the system's log says why`
+      return `PAM rejected the login (error ${status}): see the system log`
   }
 }

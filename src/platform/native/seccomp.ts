@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { loadKoffi, loadLibrary } from './ffi.ts'
 
 /** From asm-generic/resource.h, which x86-64 and arm64 share. */
-const LIMITED = { processor: 0, memory: 2, core: 4 }
+const LIMITED = { cpu: 0, memory: 2, core: 4 }
 
 /**
  * The calls of the kernel that a process needs to compute, and to read and write what it has open: their
@@ -57,10 +57,10 @@ export async function applySeccompSandbox(seconds: number, bytes: number): Promi
   const setrlimit = libc.func('int setrlimit(int what, void *limit)')
   // Node has 570 MB when it has started, of which it uses 40.
   const had = 1024 * Number(/^VmData:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))![1])
-  for (const [what, most] of Object.entries({ processor: seconds, memory: had + bytes, core: 0 })) {
+  for (const [what, most] of Object.entries({ cpu: seconds, memory: had + bytes, core: 0 })) {
     const both = new BigUint64Array(2).fill(BigInt(most))
     if (setrlimit(LIMITED[what as keyof typeof LIMITED], both) !== 0)
-      throw new Error(`the kernel does not limit what this process has of ${what}`)
+      throw new Error(`cannot set the ${what} resource limit (setrlimit failed)`)
   }
   const kernel = KERNELS[process.arch as keyof typeof KERNELS]
   const filter = filterOf(kernel)
@@ -76,7 +76,7 @@ export async function applySeccompSandbox(seconds: number, bytes: number): Promi
       length: filter.length / 8,
       filter,
     }) === 0
-  if (!isConfined) throw new Error('the kernel does not limit what this process may call')
+  if (!isConfined) throw new Error('cannot install the seccomp filter')
   return () => end(0) as never
 }
 

@@ -25,7 +25,7 @@ export async function connectInVrf(vrf: string, to: TcpSocketConnectOpts): Promi
     'int setsockopt(int fd, int level, int option, const void *value, uint32_t length)',
   )
   const fd = open(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) as number
-  if (fd < 0) throw new Error(`no socket can be had (errno ${(await loadKoffi()).errno()})`)
+  if (fd < 0) throw new Error(`cannot open a socket (errno ${(await loadKoffi()).errno()})`)
   // Not to be read from before it is connected: `manualStart`, which the types do not have.
   const socket = new Socket({ fd, manualStart: true } as { fd: number })
   const device = Buffer.from(`${vrf}\0`)
@@ -34,8 +34,8 @@ export async function connectInVrf(vrf: string, to: TcpSocketConnectOpts): Promi
     socket.destroy()
     throw new Error(
       errno === ENODEV
-        ? `cannot be reached: this node has no VRF called ${vrf}`
-        : `cannot be reached: the VRF ${vrf} may not be used (errno ${errno})`,
+        ? `cannot be reached: VRF ${vrf} does not exist on this node`
+        : `cannot be reached: binding to VRF ${vrf} failed (errno ${errno})`,
     )
   }
   return socket.connect(to)

@@ -36,9 +36,9 @@ export function callDaemon<T>(
     // whether the daemon still takes new ones.
     const options = { socketPath, path, method: 'POST', timeout: ms, headers, agent: false }
     const call = request(options, (reply) => {
-      answerIn(reply, socketPath, path, { bytes: maxBytes, as: schema }).then(resolve, reject)
+      answerIn(reply, socketPath, path, { maxBytes, schema }).then(resolve, reject)
     })
-    call.on('timeout', () => call.destroy(new Error(`${socketPath} did not answer within ${ms / 1000} s`)))
+    call.on('timeout', () => call.destroy(new Error(`${socketPath} did not respond within ${ms / 1000} s`)))
     call.on('error', (error) => reject(inWords(error, socketPath)))
     call.end(JSON.stringify(body))
   })
@@ -46,7 +46,11 @@ export function callDaemon<T>(
 
 /** Who is told of it knows what a socket is, and not what ECONNRESET is. */
 function inWords(error: Error & { code?: string }, socketPath: string): Error {
-  const why = { ENOENT: 'is not there', ECONNREFUSED: 'has nobody who listens', ECONNRESET: 'hung up' }
+  const why = {
+    ENOENT: 'does not exist',
+    ECONNREFUSED: 'refused the connection',
+    ECONNRESET: 'closed the connection',
+  }
   const known = Object.entries(why).find(([code]) => code === error.code)?.[1]
   return known === undefined ? error : new Error(`${socketPath} ${known}`, { cause: error })
 }
@@ -55,20 +59,22 @@ async function answerIn<T>(
   reply: IncomingMessage,
   socketPath: string,
   path: string,
-  { bytes, as }: { bytes: number; as: Expected<T>['schema'] },
+  { maxBytes, schema }: { maxBytes: number; schema: Expected<T>['schema'] },
 ): Promise<T> {
-  const text = await readBodyText(reply, bytes)
-  if (text === undefined) throw new Error(`${socketPath} answered more than ${formatSiUnits(bytes, 'B')}`)
-  if (reply.statusCode !== 200) throw new Error(parseProblem(text).sentence || `status ${reply.statusCode}`)
+  const text = await readBodyText(reply, maxBytes)
+  if (text === undefined)
+    throw new Error(`${socketPath} sent a response larger than ${formatSiUnits(maxBytes, 'B')}`)
+  if (reply.statusCode !== 200)
+    throw new Error(parseProblem(text).sentence || `HTTP status ${reply.statusCode}`)
   let value: unknown
   try {
     value = JSON.parse(text)
   } catch {
-    throw new Error(`${socketPath} answered what is not JSON`)
+    throw new Error(`${socketPath} sent a response that is not valid JSON`)
   }
   try {
-    return as ? as.parse(value) : (value as T)
+    return schema ? schema.parse(value) : (value as T)
   } catch {
-    throw new Error(`${socketPath} answered something else than what ${path} is`)
+    throw new Error(`${socketPath} sent an unexpected response to ${path}`)
   }
 }

@@ -87,7 +87,7 @@ function inTime<S extends Socket>(
   ms: number,
 ): Promise<S> {
   return new Promise((resolve, reject) => {
-    const why = `no connection within ${ms / 1000} s`
+    const why = `connection timed out after ${ms / 1000} s`
     const late = () => socket.destroy(Object.assign(new Error(why), { code: 'ETIMEDOUT' }))
     const timer = setTimeout(late, Math.max(0, end - performance.now()))
     // Stays: what goes wrong later is told by whoever uses the connection, and must not end the process
@@ -95,7 +95,7 @@ function inTime<S extends Socket>(
     socket.on('error', reject)
     socket.once('close', () => {
       clearTimeout(timer)
-      reject(Object.assign(new Error('the connection ended while it was made'), { code: 'ECONNRESET' }))
+      reject(Object.assign(new Error('the connection was closed during setup'), { code: 'ECONNRESET' }))
     })
     socket.once(event, () => {
       clearTimeout(timer)

@@ -5,7 +5,7 @@ import type { Paths } from '../../platform/paths.ts'
 import { connectRedis, type RedisConnectOptions } from './connection.ts'
 import { ADMIN_USER, LEGACY_ADMIN_USER, REDIS_PORT, SENTINEL_PORT } from './constants.ts'
 
-/** A server whose Redis and Sentinel are administered on its own machine. */
+/** The paths, address and secrets needed to administer the local Redis and Sentinel. */
 export interface AdminConnectionContext {
   readonly paths: Paths
   readonly address: string | undefined
@@ -13,9 +13,9 @@ export interface AdminConnectionContext {
 }
 
 /**
- * A connection to the Redis or the Sentinel of this server as its administrator, over the unix socket; the
- * caller disconnects it. What build f0105f5 started, and has not been started since, has no such socket: it
- * is asked over this machine's own address. Rejects with one sentence.
+ * Connects to the local Redis or Sentinel as the administrator, over the unix socket. The caller must
+ * disconnect. A process still running from build f0105f5 has no socket, and is reached at this server's
+ * address.
  */
 export async function connectAsAdmin(
   context: AdminConnectionContext,
@@ -23,7 +23,7 @@ export async function connectAsAdmin(
   timeouts: Pick<RedisConnectOptions, 'connectMs' | 'commandMs'> = {},
 ): Promise<Redis> {
   const redis = await connectRedis(buildAdminOptions(context, service, timeouts))
-  // It is not among those that are ended when all connections together take too much memory.
+  // Exempt this connection from eviction when clients together use too much memory.
   await redis.call('CLIENT', 'NO-EVICT', 'ON').catch(() => {})
   return redis
 }
@@ -47,16 +47,16 @@ function buildAdminOptions(
 }
 
 /**
- * Whether what runs (or ran last) was started with a unix socket, as every build after f0105f5 does. Only a
- * whole file without one is that version's: one that is gone or damaged says nothing, and what runs still has
- * its socket.
+ * Checks whether the process was last started with a unix socket, as in every build after f0105f5. Only a
+ * complete config file without `unixsocket` indicates that build: if the file is missing or corrupt, the
+ * running process still has its socket.
  */
 export function hasAdminSocket(paths: Paths, service: 'redis' | 'sentinel'): boolean {
   const config = readIfRegularFile(service === 'redis' ? paths.redisConfig : paths.sentinelConfig) ?? ''
   return /^unixsocket /m.test(config) || !/^port \d+$/m.test(config)
 }
 
-/** Whether the Redis of this server listens for TLS only: what it was started with, or has written since. */
+/** Checks the config file, which Redis rewrites at runtime, for whether the local Redis accepts only TLS. */
 export function isRedisTlsOnly({ redisConfig }: Pick<Paths, 'redisConfig'>): boolean {
   return /^port 0$/m.test(readIfRegularFile(redisConfig) ?? '')
 }

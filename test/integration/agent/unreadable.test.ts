@@ -126,7 +126,7 @@ function node() {
   }
   /** As on a terminal: the notes, then the answer. */
   const text = async (table = 'bgp') => {
-    const { notes: known, body } = await ask(table)
+    const { warnings: known, body } = await ask(table)
     return `${known.map((note) => `${queryWarnings.format(note)}\n`).join('')}${body}`
   }
   const json = async (table = 'bgp') => JSON.parse((await ask(table, { json: true })).body)

@@ -89,9 +89,12 @@ test.each<[Exclude<keyof Paths, 'logs'>, (paths: Paths) => unknown]>([
   ['secrets', readSecrets],
   ['secretsCopy', (paths) => repairSecrets(paths, () => {})],
   ['serviceSecrets', readServiceSecrets],
-  ['admin', readAdminPassword],
+  ['adminPassword', readAdminPassword],
   ['influxPassword', (paths) => ensureInfluxPassword(paths.influxPassword)],
-  ['knownServers', (paths) => new KnownServers(paths.knownServers, createLog()).verify('192.0.2.1', 'AB')],
+  [
+    'knownServers',
+    (paths) => new KnownServers(paths.knownServers, createLog()).verifyOrPin('192.0.2.1', 'AB'),
+  ],
 ])('the reader of %s refuses a newer version instead of repairing it', (file, read) => {
   const paths = createRootWith('cluster-state', 'secrets')
   cpSync(paths.clusterState, paths.clusterStateCopy)

@@ -68,7 +68,7 @@ it('sends nothing before it was compared with the store', () => {
   const spool = openSpool(freshFolder())
   spool.append(1, 'a')
   expect(spool.after(0, 10, 1000)).toEqual([])
-  expect(spool.reconcile(0)).toMatchObject({ ready: true, fullReading: false })
+  expect(spool.reconcile(0)).toMatchObject({ ready: true, needsFullSync: false })
   expect(spool.after(0, 10, 1000)).toHaveLength(1)
 })
 
@@ -152,7 +152,7 @@ it('when the store is ahead in the middle of a life, the unsent is dropped, said
   spool.reconcile(0)
   spool.append(1, 'a')
   const answer = spool.reconcile(80)
-  expect(answer).toMatchObject({ ready: true, fullReading: true })
+  expect(answer).toMatchObject({ ready: true, needsFullSync: true })
   expect(log.lines.join()).toContain('the store has batch 80 of this host, but its spool ends at 1')
   spool.append(2, 'b')
   expect(
@@ -171,7 +171,7 @@ it('what the store forgot becomes a gap and asks for a full reading', () => {
   spool.trim(2)
   expect(spool.reconcile(0)).toMatchObject({
     ready: true,
-    fullReading: true,
+    needsFullSync: true,
     sentence: 'the store forgot batches 1 to 2, which it had acknowledged',
   })
   expect(spool.after(0, 10, 1000).map(({ prev, seq, payload }) => [prev, seq, payload])).toEqual([

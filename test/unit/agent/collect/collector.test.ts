@@ -265,7 +265,7 @@ it('what the kernel tells of is read more rarely while it is heard, and as often
     parse: () => [],
   }
   let told = 0
-  const kernel = { listening: true, fetch: () => {} }
+  const kernel = { isListening: true, drain: () => {} }
   const group = groupOf(table, () => told++, noParts, kernel)
   const read = async (times: number) => {
     for (let reading = 1; reading <= times; reading++) {
@@ -369,7 +369,7 @@ function groupOf(
   table: Table,
   emit: (rows: Row[]) => void,
   parts = noParts,
-  kernel = { listening: false, fetch: () => {} },
+  kernel = { isListening: false, drain: () => {} },
 ): PollGroup {
   const group = new PollGroup([table], {
     ordering: { waitForDependency: async () => {} },

@@ -14,8 +14,8 @@ const bgp: Table = {
 function made() {
   const state = { news: false, unheard: false, read: [] as string[] }
   const group = {
-    hasNewsOf: (table: Table) => table === link && state.news,
-    changed: (name: string) => void state.read.push(name),
+    hasPendingChanges: (table: Table) => table === link && state.news,
+    pollDependents: (name: string) => void state.read.push(name),
   }
   const fetch = () => {
     state.news ||= state.unheard
@@ -55,7 +55,7 @@ it.each([
   let looks = 0
   const now = vi.spyOn(performance, 'now').mockImplementation(() => 100 * looks)
   onTestFinished(() => now.mockRestore())
-  const group = { hasNewsOf: () => looks > 0 && looks < toldAt, changed: () => {} }
+  const group = { hasPendingChanges: () => looks > 0 && looks < toldAt, pollDependents: () => {} }
   await new TableOrdering(
     [link, routeTable],
     () => [group],

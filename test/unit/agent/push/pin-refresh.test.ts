@@ -17,7 +17,7 @@ beforeEach(() => {
   const silent = () => {}
   const log = { debug: silent, info: silent, warning: silent, error: silent }
   certificates = new KnownServers(join(folder, 'known'), log)
-  for (const server of [A, B]) certificates.verify(server, OTHER)
+  for (const server of [A, B]) certificates.verifyOrPin(server, OTHER)
 })
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
@@ -34,13 +34,13 @@ const look = (dial: Dialer) =>
   refreshCertificatePins([A, B, C], { certificates, dial, port: 6379, requireOwnCluster: () => {} })
 
 test('a server that was installed afresh is known once one says so; the newest copy is believed, and no other', async () => {
-  certificates.verify(C, OLD)
-  expect(() => certificates.verify(C, NEW)).toThrow('is not the one of the first time')
+  certificates.verifyOrPin(C, OLD)
+  expect(() => certificates.verifyOrPin(C, NEW)).toThrow('is not the one of the first time')
   expect(await look(dialOf({ [A]: [7, OLD] }))).toBe(false)
   expect(await look(dialOf({ [A]: [7, OLD], [B]: [9, NEW] }))).toBe(true)
-  certificates.verify(C, NEW)
+  certificates.verifyOrPin(C, NEW)
   // Whoever has stolen the one of before is vouched for by a replica that was cut off then.
-  expect(() => certificates.verify(C, OLD)).toThrow('is not the one of the first time')
+  expect(() => certificates.verifyOrPin(C, OLD)).toThrow('is not the one of the first time')
   expect(await look(dialOf({ [A]: [7, OLD], [B]: [9, NEW] }))).toBe(false)
-  expect(() => certificates.verify(C, OLD)).toThrow('is not the one of the first time')
+  expect(() => certificates.verifyOrPin(C, OLD)).toThrow('is not the one of the first time')
 })
