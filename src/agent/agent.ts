@@ -214,7 +214,7 @@ export class Agent {
   }
 
   private takeParts(table: Table): ReturnType<RowSink['beginSnapshot']> {
-    const reading = this.differ.reading(table)
+    const reading = this.differ.beginSnapshot(table)
     return {
       add: reading.add,
       end: () => {

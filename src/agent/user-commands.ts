@@ -4,18 +4,18 @@ import { errorMessage, type Log } from '../platform/log.ts'
 import { execCommand } from './sources/exec.ts'
 
 /** How long a command may run, in seconds; one that is due more often, only until it is due again. */
-const LONGEST = 30
+const MAX_RUN_SECONDS = 30
 
 /** The mode of the file: a command may have a password in it. */
-const OWN_ONLY = 0o600
+const OWNER_ONLY_MODE = 0o600
 
 /** How a command does; `since`: when the first of its runs that ended so did, seconds since the epoch. */
-interface Result {
+interface CommandStatus {
   readonly status: 'ok' | 'error'
   readonly since: number
 }
 
-interface Options {
+interface UserCommandRunnerOptions {
   readonly commands: readonly UserCommand[]
   /** Says what runs and how it does, for operators and for the table of services. */
   readonly file: string
@@ -28,88 +28,89 @@ interface Options {
  * with its restrictions. What they print is thrown away: whether they succeed is what is told.
  */
 export class UserCommandRunner {
-  private readonly options: Options
-  private readonly results: Map<string, Result>
-  private readonly ending = new AbortController()
+  private readonly options: UserCommandRunnerOptions
+  private readonly results: Map<string, CommandStatus>
+  private readonly abortController = new AbortController()
   private readonly timers = new Map<string, NodeJS.Timeout>()
   private readonly running = new Set<Promise<void>>()
 
-  constructor(options: Options) {
+  constructor(options: UserCommandRunnerOptions) {
     this.options = options
     // Until a command has run again, what it did before the agent was restarted is what is known.
-    this.results = resultsIn(options.file)
+    this.results = readPreviousResults(options.file)
   }
 
   start(): void {
-    this.write()
-    for (const command of this.options.commands) this.begin(command)
+    this.writeStatusFile()
+    for (const command of this.options.commands) this.schedule(command)
   }
 
   /** Resolves when no command runs any more. */
   async stop(): Promise<void> {
-    this.ending.abort()
+    this.abortController.abort()
     for (const timer of this.timers.values()) clearTimeout(timer)
     await Promise.all(this.running)
   }
 
-  private begin(command: UserCommand): void {
-    const next = () => this.begin(command)
-    this.timers.set(nameOf(command), setTimeout(next, command.periodSeconds * 1000))
-    const work = this.perform(command).finally(() => this.running.delete(work))
-    this.running.add(work)
+  private schedule(command: UserCommand): void {
+    const next = () => this.schedule(command)
+    this.timers.set(toCommandName(command), setTimeout(next, command.periodSeconds * 1000))
+    const run = this.runCommand(command).finally(() => this.running.delete(run))
+    this.running.add(run)
   }
 
-  private async perform(command: UserCommand): Promise<void> {
-    const name = nameOf(command)
-    const timeoutMs = Math.min(LONGEST, command.periodSeconds - 1) * 1000
-    const outcomeOf = (argv: readonly string[]) => execCommand(argv, timeoutMs, this.ending.signal)
+  private async runCommand(command: UserCommand): Promise<void> {
+    const name = toCommandName(command)
+    const timeoutMs = Math.min(MAX_RUN_SECONDS, command.periodSeconds - 1) * 1000
+    const exec = (argv: readonly string[]) => execCommand(argv, timeoutMs, this.abortController.signal)
     const isActive =
-      command.always ||
-      (await outcomeOf(['systemctl', 'is-active', '--quiet', command.service])).kind === 'output'
-    const outcome = isActive
-      ? await outcomeOf(['sh', '-c', `exec >/dev/null\n${command.command}`, name])
+      command.always || (await exec(['systemctl', 'is-active', '--quiet', command.service])).kind === 'output'
+    const result = isActive
+      ? await exec(['sh', '-c', `exec >/dev/null\n${command.command}`, name])
       : undefined
-    if (this.ending.signal.aborted) return
-    const before = this.results.get(name)
-    const status = outcome?.kind === 'output' ? 'ok' : 'error'
-    if (outcome === undefined) this.results.delete(name)
-    else if (before?.status !== status)
+    if (this.abortController.signal.aborted) return
+    const previous = this.results.get(name)
+    const status = result?.kind === 'output' ? 'ok' : 'error'
+    if (result === undefined) this.results.delete(name)
+    else if (previous?.status !== status)
       this.results.set(name, { status, since: Math.floor(Date.now() / 1000) })
-    if (status === 'error' && outcome && before?.status !== status) {
-      const why = outcome.kind === 'failed' ? outcome.message : 'a program that it needs is not installed'
-      this.options.log.warning(`user command ${name} failed: ${why}`)
+    if (status === 'error' && result && previous?.status !== status) {
+      const reason = result.kind === 'failed' ? result.message : 'a program that it needs is not installed'
+      this.options.log.warning(`user command ${name} failed: ${reason}`)
     }
-    this.write()
+    this.writeStatusFile()
   }
 
-  private write(): void {
+  private writeStatusFile(): void {
     const { commands, file, server, log } = this.options
-    const all = commands.map((command) => ({
+    const entries = commands.map((command) => ({
       service: command.service,
       key: command.key,
       always: command.always,
       period: command.periodSeconds,
       command: command.command,
-      ...this.results.get(nameOf(command)),
+      ...this.results.get(toCommandName(command)),
     }))
     try {
-      replaceFile(file, `${JSON.stringify({ commands: all, backend: { server } })}\n`, OWN_ONLY)
+      replaceFile(file, `${JSON.stringify({ commands: entries, backend: { server } })}\n`, OWNER_ONLY_MODE)
     } catch (error) {
       log.warning(`cannot write ${file}: ${errorMessage(error)}`)
     }
   }
 }
 
-const nameOf = ({ service, key }: Pick<UserCommand, 'service' | 'key'>) => `${service}:${key}`
+const toCommandName = ({ service, key }: Pick<UserCommand, 'service' | 'key'>) => `${service}:${key}`
 
-function resultsIn(file: string): Map<string, Result> {
+function readPreviousResults(file: string): Map<string, CommandStatus> {
   try {
     const { commands } = JSON.parse(readFileIfExists(file) ?? '{"commands":[]}') as {
-      commands: (UserCommand & Partial<Result>)[]
+      commands: (UserCommand & Partial<CommandStatus>)[]
     }
     return new Map(
-      commands.flatMap((one) =>
-        one.status && one.since ? [[nameOf(one), { status: one.status, since: one.since }] as const] : [],
+      commands.flatMap((entry) =>
+        entry.status && entry.since
+          ? [[toCommandName(entry), { status: entry.status, since: entry.since }] as const]
+          : [],
       ),
     )
   } catch {

@@ -54,7 +54,7 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
             tables,
             onRows: withWatchdog(onRows),
             onHealthChange: onReadability,
-            parts,
+            sink: parts,
             log,
             maxRows: config.rowsPerTable,
           }),
@@ -68,7 +68,7 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
       onWaiting: () => systemd.alive(),
     })
     agent.start()
-    shutdownHooks.add('the agent', () => agent.stop())
+    shutdownHooks.add('agent', () => agent.stop())
     const commands = new UserCommandRunner({
       commands: userCommands,
       file: paths.agentCommands,
@@ -76,11 +76,11 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
       log,
     })
     commands.start()
-    shutdownHooks.add('the commands of user-commands', () => commands.stop())
+    shutdownHooks.add('user commands', () => commands.stop())
     this.watchLogLevel()
     setTimeout(() => void forgetCode().catch(() => {}), STARTED_MS).unref()
     await systemd.ready()
-    log.info(`started, version ${VERSION}, for ${config.servers.join(' ')}`)
+    log.info(`started, version ${VERSION}; servers: ${config.servers.join(' ')}`)
   }
 
   /** Of the settings of a running agent this one alone is taken when it changes. */
@@ -90,11 +90,11 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
       try {
         logLevel((await readNetqConfig(paths)).agent.logLevel)
       } catch (error) {
-        log.warning(`${paths.netqConfig} has changed and cannot be used: ${errorMessage(error)}`)
+        log.warning(`${paths.netqConfig} changed but cannot be loaded: ${errorMessage(error)}`)
       }
     }
     const listener = () => void reread()
     watchFile(paths.netqConfig, { interval: CONFIG_POLL_INTERVAL_MS, persistent: false }, listener)
-    shutdownHooks.add('the look at netq.yml', async () => unwatchFile(paths.netqConfig, listener))
+    shutdownHooks.add('netq.yml watcher', async () => unwatchFile(paths.netqConfig, listener))
   }
 }

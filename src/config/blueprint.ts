@@ -9,10 +9,10 @@ import {
 } from './yml-file.ts'
 
 const NAME = String.raw`(?:"([^"]+)"|([\w.-]+))`
-const END = String.raw`${NAME}\s*:\s*${NAME}`
-const CABLE = new RegExp(`^${END}\\s*--\\s*${END}$`)
+const ENDPOINT = String.raw`${NAME}\s*:\s*${NAME}`
+const EDGE = new RegExp(`^${ENDPOINT}\\s*--\\s*${ENDPOINT}$`)
 /** What else a graph has: how it is called, its nodes, and how all is drawn. */
-const NO_CABLE = new RegExp(`^((strict\\s+)?graph(\\s+${NAME})?|${NAME}|\\w+\\s*=.*)$`)
+const NON_EDGE_STATEMENT = new RegExp(`^((strict\\s+)?graph(\\s+${NAME})?|${NAME}|\\w+\\s*=.*)$`)
 
 /**
  * The cables of a blueprint: a graph in DOT with edges such as `"leaf01":"swp51" -- "spine01":"swp1"`, or
@@ -20,95 +20,95 @@ const NO_CABLE = new RegExp(`^((strict\\s+)?graph(\\s+${NAME})?|${NAME}|\\w+\\s*
  * @throws ConfigMistakes with all that is wrong
  */
 export async function parseBlueprint(path: string, text: string): Promise<ExpectedCable[]> {
-  const found = text.trimStart().startsWith('{') ? await inJson(path, text) : inGraph(path, text)
-  const mistakes = [...found.mistakes, ...doubled(found.cables)]
-  if (mistakes.length > 0) throw new ConfigError(mistakes)
-  if (found.cables.length === 0)
+  const parsed = text.trimStart().startsWith('{') ? await parseJson(path, text) : parseDot(path, text)
+  const issues = [...parsed.issues, ...findDuplicateEndpoints(parsed.cables)]
+  if (issues.length > 0) throw new ConfigError(issues)
+  if (parsed.cables.length === 0)
     throw new ConfigError([
       {
         path,
         message: 'the file defines no links; expected edges such as "leaf01":"swp51" -- "spine01":"swp1"',
       },
     ])
-  return found.cables.map(({ cable }) => cable)
+  return parsed.cables.map(({ cable }) => cable)
 }
 
-interface Found {
-  readonly cables: readonly Placed[]
-  readonly mistakes: readonly ConfigIssue[]
+interface ParsedLinks {
+  readonly cables: readonly LocatedLink[]
+  readonly issues: readonly ConfigIssue[]
 }
 
-interface Placed {
+interface LocatedLink {
   readonly cable: ExpectedCable
   /** A mistake where it stands. */
-  at(what: string): ConfigIssue
+  toIssue(message: string): ConfigIssue
 }
 
-function inGraph(path: string, text: string): Found {
-  const cables: Placed[] = []
-  const mistakes: ConfigIssue[] = []
+function parseDot(path: string, text: string): ParsedLinks {
+  const cables: LocatedLink[] = []
+  const issues: ConfigIssue[] = []
   // Attributes and comments say nothing of cables; their lines still count.
-  const plain = text.replace(/\/\*[\s\S]*?\*\/|(\/\/|^\s*#).*|\[[^\]]*\]/gm, (one) =>
-    one.replace(/[^\n]/g, ' '),
+  const stripped = text.replace(/\/\*[\s\S]*?\*\/|(\/\/|^\s*#).*|\[[^\]]*\]/gm, (text) =>
+    text.replace(/[^\n]/g, ' '),
   )
-  for (const [i, line] of plain.split('\n').entries()) {
-    const at = (what: string): ConfigIssue => ({ path, line: i + 1, message: what })
-    for (const statement of line.split(/[;{}]/).map((one) => one.trim())) {
-      const names = CABLE.exec(statement)
+  for (const [i, line] of stripped.split('\n').entries()) {
+    const toIssue = (message: string): ConfigIssue => ({ path, line: i + 1, message: message })
+    for (const statement of line.split(/[;{}]/).map((text) => text.trim())) {
+      const names = EDGE.exec(statement)
         ?.slice(1)
-        .filter((one) => one !== undefined)
-      if (names) cables.push({ cable: names as unknown as ExpectedCable, at })
-      else if (statement !== '' && !NO_CABLE.test(statement))
-        mistakes.push(
-          at(
+        .filter((text) => text !== undefined)
+      if (names) cables.push({ cable: names as unknown as ExpectedCable, toIssue })
+      else if (statement !== '' && !NON_EDGE_STATEMENT.test(statement))
+        issues.push(
+          toIssue(
             `\`${statement}\` is not a valid link; expected an edge such as "leaf01":"swp51" -- "spine01":"swp1"`,
           ),
         )
     }
   }
-  return { cables, mistakes }
+  return { cables, issues }
 }
 
-async function inJson(path: string, text: string): Promise<Found> {
+async function parseJson(path: string, text: string): Promise<ParsedLinks> {
   const { z } = await import('zod')
   const file = await parseYamlFile(path, text)
   const name = (key: string) => z.string(`\`${key}\` must be a name`).min(1, `\`${key}\` must be a name`)
-  const end = sectionSchema(
+  const endpoint = sectionSchema(
     z,
     { node: name('node'), interface: name('interface') },
     'a link endpoint must be {node, interface}',
   )
   const links = z.array(
-    z.tuple([end, end], 'a link must be a pair of endpoints'),
+    z.tuple([endpoint, endpoint], 'a link must be a pair of endpoints'),
     '`links` must be a list of pairs',
   )
   const content = z.object({ links }, '`content` must contain `links`')
   const isWrapped = 'content' in file.value
-  const read = isWrapped ? z.object({ content }).safeParse(file.value) : content.safeParse(file.value)
-  if (!read.success)
-    return { cables: [], mistakes: read.error.issues.flatMap((issue) => toConfigIssues(issue, file)) }
-  const found = 'content' in read.data ? read.data.content.links : read.data.links
-  const before = isWrapped ? ['content', 'links'] : ['links']
+  const result = isWrapped ? z.object({ content }).safeParse(file.value) : content.safeParse(file.value)
+  if (!result.success)
+    return { cables: [], issues: result.error.issues.flatMap((issue) => toConfigIssues(issue, file)) }
+  const pairs = 'content' in result.data ? result.data.content.links : result.data.links
+  const keyPath = isWrapped ? ['content', 'links'] : ['links']
   return {
-    mistakes: [],
-    cables: found.map(([here, there], i) => ({
-      cable: [here.node, here.interface, there.node, there.interface],
-      at: (what) => createConfigIssue(file, [...before, i], what),
+    issues: [],
+    cables: pairs.map(([local, remote], i) => ({
+      cable: [local.node, local.interface, remote.node, remote.interface],
+      at: (message) => createConfigIssue(file, [...keyPath, i], message),
     })),
   }
 }
 
 /** An interface has one cable. */
-function doubled(cables: readonly Placed[]): ConfigIssue[] {
-  const known = new Set<string>()
-  return cables.flatMap(({ cable: [node, port, peer, peerPort], at }) =>
+function findDuplicateEndpoints(cables: readonly LocatedLink[]): ConfigIssue[] {
+  const seen = new Set<string>()
+  return cables.flatMap(({ cable: [node, port, peer, peerPort], toIssue }) =>
     [
       [node, port],
       [peer, peerPort],
-    ].flatMap(([host, one]) => {
-      const end = `${host} ${one}`
-      if (known.has(end)) return [at(`${end} is used by more than one link`)]
-      known.add(end)
+    ].flatMap(([host, ifname]) => {
+      const endpoint = `${host} ${ifname}`
+      if (seen.has(endpoint)) return [toIssue(`${endpoint} is used by more than one link`)]
+      seen.add(endpoint)
       return []
     }),
   )

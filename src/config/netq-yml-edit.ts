@@ -13,7 +13,7 @@ export interface AgentServers {
   readonly vrf?: string
 }
 
-const section = 'netq-agent'
+const AGENT_SECTION = 'netq-agent'
 
 /** Writes which servers the agent reports to (see writeAgentKeys). */
 export function writeAgentServers(paths: Paths, { servers, port, vrf }: AgentServers): Promise<boolean> {
@@ -21,8 +21,8 @@ export function writeAgentServers(paths: Paths, { servers, port, vrf }: AgentSer
 }
 
 /** Writes whether the agent samples the counters of its interfaces (see writeAgentKeys). */
-export function writeAgentStats(paths: Paths, on: boolean): Promise<boolean> {
-  return writeAgentKeys(paths, { stats: on ? true : undefined })
+export function writeAgentStats(paths: Paths, enabled: boolean): Promise<boolean> {
+  return writeAgentKeys(paths, { stats: enabled ? true : undefined })
 }
 
 /** Writes from which level on the agent logs; undefined: the default (see writeAgentKeys). */
@@ -37,29 +37,29 @@ export function writeAgentLogLevel(paths: Paths, level: LogLevel | undefined): P
  * @throws ConfigMistakes if the file is no valid YAML, and what the file system throws; the file is then as
  * it was
  */
-async function writeAgentKeys(paths: Paths, wanted: Readonly<Record<string, unknown>>): Promise<boolean> {
+async function writeAgentKeys(paths: Paths, values: Readonly<Record<string, unknown>>): Promise<boolean> {
   const text = readFileIfExists(paths.netqConfig)
   const { document } = await parseYamlFile(paths.netqConfig, text ?? '')
   const { isMap } = await import('yaml')
-  const before = document.get(section)
-  if (before === undefined || before === null) {
-    if (Object.values(wanted).every((value) => value === undefined)) return false
-    document.set(section, document.createNode({}))
-  } else if (!isMap(before)) {
+  const existing = document.get(AGENT_SECTION)
+  if (existing === undefined || existing === null) {
+    if (Object.values(values).every((value) => value === undefined)) return false
+    document.set(AGENT_SECTION, document.createNode({}))
+  } else if (!isMap(existing)) {
     throw new ConfigError([
-      { path: paths.netqConfig, message: `\`${section}\` must be a mapping of keys to values` },
+      { path: paths.netqConfig, message: `\`${AGENT_SECTION}\` must be a mapping of keys to values` },
     ])
   }
-  for (const [key, value] of Object.entries(wanted)) {
-    if (value !== undefined) document.setIn([section, key], document.createNode(value))
-    else document.deleteIn([section, key])
+  for (const [key, value] of Object.entries(values)) {
+    if (value !== undefined) document.setIn([AGENT_SECTION, key], document.createNode(value))
+    else document.deleteIn([AGENT_SECTION, key])
   }
-  const fresh = document.toString({ lineWidth: 0 })
-  if (fresh === text) return false
-  if (text === undefined) replaceFile(paths.netqConfig, fresh)
+  const updated = document.toString({ lineWidth: 0 })
+  if (updated === text) return false
+  if (text === undefined) replaceFile(paths.netqConfig, updated)
   else {
     const target = realpathSync(paths.netqConfig)
-    replaceFile(target, fresh, statSync(target).mode & 0o777)
+    replaceFile(target, updated, statSync(target).mode & 0o777)
   }
   return true
 }

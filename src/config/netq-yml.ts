@@ -56,7 +56,7 @@ export interface BackupSettings {
 }
 
 /** As often as the unit's timer looks, in milliseconds. */
-const LEAST_INTERVAL_MS = 5 * 60_000
+const MIN_BACKUP_INTERVAL_MS = 5 * 60_000
 
 /**
  * Reads /etc/netq/netq.yml and then /etc/netq/config.d/*.yml in the order of their names: a key of a later
@@ -68,8 +68,8 @@ const LEAST_INTERVAL_MS = 5 * 60_000
  */
 export async function readNetqConfig(paths: Paths): Promise<NetqConfig> {
   const { z } = await import('zod')
-  const file = schemaOf(z)
-  const mistakes: ConfigIssue[] = []
+  const schema = createSchema(z)
+  const issues: ConfigIssue[] = []
   const merged: Record<string, unknown> = {}
   const stats: Record<string, unknown> = {}
   const backup: Record<string, unknown> = {}
@@ -79,20 +79,20 @@ export async function readNetqConfig(paths: Paths): Promise<NetqConfig> {
     if (text === undefined) continue
     const parsed = await parseYamlFile(path, text).catch((error: unknown) => {
       if (!(error instanceof ConfigError)) throw error
-      mistakes.push(...error.issues)
+      issues.push(...error.issues)
     })
     if (!parsed) continue
-    const result = file.safeParse(parsed.value)
+    const result = schema.safeParse(parsed.value)
     if (result.success) {
       Object.assign(merged, result.data['netq-agent'])
       Object.assign(stats, result.data['netq-stats'])
       Object.assign(backup, result.data['netq-backup'])
       const commands = result.data['user-commands']
       if (commands) userCommands = toUserCommands(commands)
-    } else mistakes.push(...result.error.issues.flatMap((issue) => toConfigIssues(issue, parsed)))
-    if (path !== paths.netqConfig) mistakes.push(...misplaced(parsed, paths.netqConfig))
+    } else issues.push(...result.error.issues.flatMap((issue) => toConfigIssues(issue, parsed)))
+    if (path !== paths.netqConfig) issues.push(...findMisplacedSections(parsed, paths.netqConfig))
   }
-  if (mistakes.length > 0) throw new ConfigError(mistakes)
+  if (issues.length > 0) throw new ConfigError(issues)
   const agent = merged as AgentSection
   return {
     agent: {
@@ -105,20 +105,23 @@ export async function readNetqConfig(paths: Paths): Promise<NetqConfig> {
       stats: agent.stats ?? false,
       rowsPerTable: agent.rows_per_table ?? 100_000,
     },
-    stats: { retentionDays: daysOf((stats as KeepingSection).retention ?? '30d') },
-    backup: backupOf(backup as BackupSection),
+    stats: { retentionDays: parseDays((stats as StatsSection).retention ?? '30d') },
+    backup: toBackupSettings(backup as BackupSection),
     userCommands,
   }
 }
 
 /** The files that are read, in order; the last one that has a key decides. */
 export function listConfigFiles(paths: Paths): string[] {
-  return [paths.netqConfig, ...settingsIn(paths.netqConfigDir).map((name) => join(paths.netqConfigDir, name))]
+  return [
+    paths.netqConfig,
+    ...listYamlFiles(paths.netqConfigDir).map((name) => join(paths.netqConfigDir, name)),
+  ]
 }
 
-function settingsIn(folder: string): string[] {
+function listYamlFiles(directory: string): string[] {
   try {
-    return readdirSync(folder)
+    return readdirSync(directory)
       .filter((name) => name.endsWith('.yml') && !name.startsWith('.'))
       .sort()
   } catch (error) {
@@ -127,7 +130,7 @@ function settingsIn(folder: string): string[] {
   }
 }
 
-function misplaced(file: ParsedYamlFile, netqConfig: string): ConfigIssue[] {
+function findMisplacedSections(file: ParsedYamlFile, netqConfig: string): ConfigIssue[] {
   return Object.keys(file.value)
     .filter(isNotifierSection)
     .map((key) =>
@@ -137,17 +140,22 @@ function misplaced(file: ParsedYamlFile, netqConfig: string): ConfigIssue[] {
 
 const DAY_MS = 86_400_000
 /** How many days a span is; not a whole number where it is none. */
-const daysOf = (text: string) => (parseDuration(text) ?? 0) / DAY_MS
+const parseDays = (text: string) => (parseDuration(text) ?? 0) / DAY_MS
 
-function backupOf({ interval = '5m', on = 'all', keep = 48, max_age = '7d' }: BackupSection): BackupSettings {
+function toBackupSettings({
+  interval = '5m',
+  on = 'all',
+  keep = 48,
+  max_age = '7d',
+}: BackupSection): BackupSettings {
   return { intervalMs: parseDuration(interval)!, on, keep, maxAgeMs: parseDuration(max_age)! }
 }
 
-type BackupSection = NonNullable<z.infer<ReturnType<typeof schemaOf>>['netq-backup']>
-type KeepingSection = NonNullable<z.infer<ReturnType<typeof schemaOf>>['netq-stats']>
-type AgentSection = NonNullable<z.infer<ReturnType<typeof schemaOf>>['netq-agent']>
+type BackupSection = NonNullable<z.infer<ReturnType<typeof createSchema>>['netq-backup']>
+type StatsSection = NonNullable<z.infer<ReturnType<typeof createSchema>>['netq-stats']>
+type AgentSection = NonNullable<z.infer<ReturnType<typeof createSchema>>['netq-agent']>
 
-function schemaOf(zod: typeof z) {
+function createSchema(zod: typeof z) {
   const { string, array, number, literal, boolean } = zod
   const levels = ['debug', 'info', 'warning', 'error'] as const satisfies LogLevel[]
   const agent = sectionSchema(
@@ -155,31 +163,36 @@ function schemaOf(zod: typeof z) {
     {
       servers: array(string(), '`servers` must be a list of IPv4 addresses').superRefine(
         (servers, context) => {
-          const wrong = findServerListProblem(servers, 'agent')
-          if (wrong) context.addIssue({ code: 'custom', message: `\`servers\`: ${wrong}` })
+          const problem = findServerListProblem(servers, 'agent')
+          if (problem) context.addIssue({ code: 'custom', message: `\`servers\`: ${problem}` })
         },
       ),
-      port: whole(number, 'port', 1025, 65535),
+      port: integerSchema(number, 'port', 1025, 65535),
       vrf: string('`vrf` must be the name of a VRF').regex(
         VRF_NAME_PATTERN,
         '`vrf` must be the name of a VRF',
       ),
-      heartbeat_seconds: whole(number, 'heartbeat_seconds', 1, 300),
+      heartbeat_seconds: integerSchema(number, 'heartbeat_seconds', 1, 300),
       log_level: literal(levels, `\`log_level\` must be one of ${levels.join(', ')}`),
       hostname: string('`hostname` must be a string').regex(
         /^[a-z\d][\w.-]{0,252}$/i,
         '`hostname` may contain only letters, digits, dots, dashes and underscores',
       ),
       stats: boolean('`stats` must be true or false'),
-      rows_per_table: whole(number, 'rows_per_table', 1000, 10_000_000),
+      rows_per_table: integerSchema(number, 'rows_per_table', 1000, 10_000_000),
     },
     '`netq-agent` must be a mapping of keys to values',
   ).partial()
-  const kept = '`retention` must be a whole number of days from 1d to 9999d, such as 30d or 26w'
-  const canBeKept = (days: number) => Number.isInteger(days) && days >= 1 && days <= 9999
+  const retentionMessage = '`retention` must be a whole number of days from 1d to 9999d, such as 30d or 26w'
+  const isValidRetention = (days: number) => Number.isInteger(days) && days >= 1 && days <= 9999
   const stats = sectionSchema(
     zod,
-    { retention: string(kept).refine((text) => canBeKept(daysOf(text)), kept) },
+    {
+      retention: string(retentionMessage).refine(
+        (text) => isValidRetention(parseDays(text)),
+        retentionMessage,
+      ),
+    },
     '`netq-stats` must be a mapping of keys to values',
   ).partial()
   return configFileSchema(zod, {
@@ -192,18 +205,18 @@ function schemaOf(zod: typeof z) {
 
 function backupSchema(zod: typeof z) {
   const { string, number, literal } = zod
-  const interval =
+  const intervalMessage =
     '`interval` must be a duration of at least 5m, such as 1h: each backup copies the whole store, and cts-backup runs every 5 minutes'
-  const age = '`max_age` must be a duration such as 12h, 7d or 4w'
-  const spanOf = (sentence: string, least: number) =>
-    string(sentence).refine((text) => (parseDuration(text) ?? 0) >= least, sentence)
+  const maxAgeMessage = '`max_age` must be a duration such as 12h, 7d or 4w'
+  const durationSchema = (message: string, minMs: number) =>
+    string(message).refine((text) => (parseDuration(text) ?? 0) >= minMs, message)
   return sectionSchema(
     zod,
     {
-      interval: spanOf(interval, LEAST_INTERVAL_MS),
+      interval: durationSchema(intervalMessage, MIN_BACKUP_INTERVAL_MS),
       on: literal(['all', 'master'], '`on` must be all or master'),
-      keep: whole(number, 'keep', 1, 10_000),
-      max_age: spanOf(age, 1),
+      keep: integerSchema(number, 'keep', 1, 10_000),
+      max_age: durationSchema(maxAgeMessage, 1),
     },
     '`netq-backup` must be a mapping of keys to values',
   ).partial()
@@ -212,7 +225,7 @@ function backupSchema(zod: typeof z) {
 /** What a VRF may be called: the kernel's rule for the names of interfaces. */
 export const VRF_NAME_PATTERN = /^[^\s/:]{1,15}$/
 
-function whole(number: typeof z.number, key: string, low: number, high: number) {
-  const sentence = `\`${key}\` must be an integer from ${low} to ${high}`
-  return number(sentence).int(sentence).min(low, sentence).max(high, sentence)
+function integerSchema(number: typeof z.number, key: string, min: number, max: number) {
+  const message = `\`${key}\` must be an integer from ${min} to ${max}`
+  return number(message).int(message).min(min, message).max(max, message)
 }

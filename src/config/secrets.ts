@@ -33,10 +33,10 @@ export interface ClusterSecrets {
 export type ServiceSecrets = Pick<ClusterSecrets, 'prefix' | 'reader' | 'notifier'>
 
 /** Is told what was damaged and is rewritten. */
-type Tell = (sentence: string) => void
+type Warn = (message: string) => void
 
 export function deriveSecrets(key: string): ClusterSecrets {
-  const derive = (what: string) => createHmac('sha256', key).update(what).digest('hex').slice(0, 40)
+  const derive = (purpose: string) => createHmac('sha256', key).update(purpose).digest('hex').slice(0, 40)
   return {
     key,
     prefix: `nq:${derive('prefix').slice(0, 24)}:`,
@@ -49,19 +49,20 @@ export function deriveSecrets(key: string): ClusterSecrets {
 }
 
 /** The secrets of this server, made at its first start. Throws a sentence if the file is damaged. */
-export function ensureSecrets(paths: Paths, tell: Tell = () => {}): ClusterSecrets {
+export function ensureSecrets(paths: Paths, warn: Warn = () => {}): ClusterSecrets {
   const secrets = readSecrets(paths)
-  if (!secrets) return generateSecrets(paths, tell)
+  if (!secrets) return generateSecrets(paths, warn)
   // Build f0105f5 had none for the services; and it may have ended between the two files.
   const stored = parseServiceSecrets(readVersionedFile('service-secrets', paths.serviceSecrets))
-  if (!stored || textFor(stored) !== textFor(secrets)) writeServiceSecrets(paths, secrets, tell)
+  if (!stored || formatServiceSecrets(stored) !== formatServiceSecrets(secrets))
+    writeServiceSecrets(paths, secrets, warn)
   return secrets
 }
 
 /** Other secrets than before, if there were some. */
-export function generateSecrets(paths: Paths, tell?: Tell): ClusterSecrets {
+export function generateSecrets(paths: Paths, warn?: Warn): ClusterSecrets {
   const key = randomBytes(32).toString('hex')
-  writeSecrets(paths, key, tell)
+  writeSecrets(paths, key, warn)
   return deriveSecrets(key)
 }
 
@@ -69,7 +70,7 @@ export function generateSecrets(paths: Paths, tell?: Tell): ClusterSecrets {
 export function readSecrets(paths: Paths): ClusterSecrets | undefined {
   const text = readVersionedFile('secrets', paths.secrets, readFileIfExists)
   if (text === undefined) return undefined
-  const key = keyIn(text)
+  const key = parseKey(text)
   if (!key)
     throw new DamagedFileError(
       `${paths.secrets} is corrupt. It was left unchanged: copy it from another server of the cluster, or restore it from a backup of this server's files`,
@@ -77,49 +78,52 @@ export function readSecrets(paths: Paths): ClusterSecrets | undefined {
   return deriveSecrets(key)
 }
 
-const KEY = /^[0-9a-f]{64}$/
-const PASSWORD = /^[0-9a-f]{40}$/
-const PREFIX = /^nq:[0-9a-f]{24}:$/
+const KEY_PATTERN = /^[0-9a-f]{64}$/
+const PASSWORD_PATTERN = /^[0-9a-f]{40}$/
+const PREFIX_PATTERN = /^nq:[0-9a-f]{24}:$/
 
 /** One field of a JSON file, if it has this form. Other fields are ignored: a later release may add some. */
-function parseField(text: string | undefined, name: string, form: RegExp): string | undefined {
+function parseField(text: string | undefined, name: string, pattern: RegExp): string | undefined {
   const value = parseJsonObject(text)?.[name]
-  return typeof value === 'string' && form.test(value) ? value : undefined
+  return typeof value === 'string' && pattern.test(value) ? value : undefined
 }
 
-const keyIn = (text: string | undefined) => parseField(text, 'key', KEY)
+const parseKey = (text: string | undefined) => parseField(text, 'key', KEY_PATTERN)
 
 /**
  * Mends a damaged file of secrets from its copy, if there is one: without the key nobody finds what a single
  * server has stored, and a member joins its cluster again.
  */
-export function repairSecrets(paths: Paths, tell: Tell): void {
+export function repairSecrets(paths: Paths, warn: Warn): void {
   const { secrets, secretsCopy } = paths
   if (!lstatSync(secrets, { throwIfNoEntry: false })) return
-  const [own, copy] = [secrets, secretsCopy].map((path) => readVersionedFile('secrets', path))
-  if (keyIn(own)) {
-    if (own !== copy) writeRecoveryCopy(secretsCopy, own!)
-  } else if (keyIn(copy)) {
-    const aside = quarantineFile(secrets)
+  const [primary, copy] = [secrets, secretsCopy].map((path) => readVersionedFile('secrets', path))
+  if (parseKey(primary)) {
+    if (primary !== copy) writeRecoveryCopy(secretsCopy, primary!)
+  } else if (parseKey(copy)) {
+    const quarantinePath = quarantineFile(secrets)
     replaceFile(secrets, copy!, 0o600)
-    tell(
-      `${secrets} was corrupt and has been restored from ${secretsCopy}; the corrupt file was moved to ${aside}`,
+    warn(
+      `${secrets} was corrupt and has been restored from ${secretsCopy}; the corrupt file was moved to ${quarantinePath}`,
     )
   }
 }
 
 /** The key is for root alone; what the services need of it is for them, too. */
-export function writeSecrets(paths: Paths, key: string, tell?: Tell): void {
+export function writeSecrets(paths: Paths, key: string, warn?: Warn): void {
   // The copy first, so that it is never that of another cluster.
   const text = `{"key":"${key}"}\n`
   writeRecoveryCopy(paths.secretsCopy, text)
   replaceFile(paths.secrets, text, 0o600)
-  writeServiceSecrets(paths, deriveSecrets(key), tell)
+  writeServiceSecrets(paths, deriveSecrets(key), warn)
 }
 
 function parseServiceSecrets(text: string | undefined): ServiceSecrets | undefined {
-  const prefix = parseField(text, 'prefix', PREFIX)
-  const [reader, notifier] = [parseField(text, 'reader', PASSWORD), parseField(text, 'notifier', PASSWORD)]
+  const prefix = parseField(text, 'prefix', PREFIX_PATTERN)
+  const [reader, notifier] = [
+    parseField(text, 'reader', PASSWORD_PATTERN),
+    parseField(text, 'notifier', PASSWORD_PATTERN),
+  ]
   return prefix && reader && notifier ? { prefix, reader, notifier } : undefined
 }
 
@@ -143,13 +147,18 @@ export function requireServiceSecrets(paths: Paths): ServiceSecrets {
   return secrets
 }
 
-function writeServiceSecrets(paths: Paths, secrets: ClusterSecrets, tell: Tell = () => {}): void {
+function writeServiceSecrets(paths: Paths, secrets: ClusterSecrets, warn: Warn = () => {}): void {
   const gid = readServiceAccount(paths)?.gid
-  quarantineIfDirectory(paths.serviceSecrets, tell)
-  replaceFile(paths.serviceSecrets, textFor(secrets), 0o640, gid === undefined ? undefined : { uid: 0, gid })
+  quarantineIfDirectory(paths.serviceSecrets, warn)
+  replaceFile(
+    paths.serviceSecrets,
+    formatServiceSecrets(secrets),
+    0o640,
+    gid === undefined ? undefined : { uid: 0, gid },
+  )
 }
 
-const textFor = ({ prefix, reader, notifier }: ServiceSecrets) =>
+const formatServiceSecrets = ({ prefix, reader, notifier }: ServiceSecrets) =>
   `${JSON.stringify({ prefix, reader, notifier })}\n`
 
 /**
@@ -158,12 +167,12 @@ const textFor = ({ prefix, reader, notifier }: ServiceSecrets) =>
  * knows, and never leaves it.
  */
 export function readAdminPassword(paths: Paths): string | undefined {
-  return parseField(readVersionedFile('admin-password', paths.adminPassword), 'password', PASSWORD)
+  return parseField(readVersionedFile('admin-password', paths.adminPassword), 'password', PASSWORD_PATTERN)
 }
 
-export function generateAdminPassword(paths: Paths, tell: Tell = () => {}): string {
+export function generateAdminPassword(paths: Paths, warn: Warn = () => {}): string {
   const password = randomBytes(20).toString('hex')
-  quarantineIfDirectory(paths.adminPassword, tell)
+  quarantineIfDirectory(paths.adminPassword, warn)
   replaceFile(paths.adminPassword, `{"password":"${password}"}\n`, 0o600)
   return password
 }

@@ -13,8 +13,8 @@ export interface UserCommand {
 }
 
 /** Commands of no service in particular. */
-const ANY = 'misc'
-const NAME = /^[\w.@-]{1,64}$/
+const NO_SERVICE = 'misc'
+const NAME_PATTERN = /^[\w.@-]{1,64}$/
 
 /**
  * The section `user-commands`: periods in seconds, also as texts; a command is a line for the shell, or a
@@ -22,19 +22,19 @@ const NAME = /^[\w.@-]{1,64}$/
  */
 export function userCommandsSchema(zod: typeof z) {
   const { string, array, union, number, literal } = zod
-  const named = (key: string) => {
-    const wrong = `\`${key}\` must be 1 to 64 letters, digits, dots, dashes or underscores`
-    return string(wrong).regex(NAME, wrong)
+  const nameSchema = (key: string) => {
+    const message = `\`${key}\` must be 1 to 64 letters, digits, dots, dashes or underscores`
+    return string(message).regex(NAME_PATTERN, message)
   }
   const period = '`period` must be a whole number of seconds from 10 to 86400'
   const command = '`command` must be a shell command line, or a list with a program and its arguments'
-  const one = sectionSchema(
+  const commandSchema = sectionSchema(
     zod,
     {
       period: union([number(), string()], period)
         .transform(Number)
         .refine((seconds) => Number.isInteger(seconds) && seconds >= 10 && seconds <= 86_400, period),
-      key: named('key'),
+      key: nameSchema('key'),
       command: union([string().min(1, command), array(string().min(1, command)).min(1, command)], command),
       run: literal('always', '`run` must be `always` or omitted').optional(),
     },
@@ -43,22 +43,22 @@ export function userCommandsSchema(zod: typeof z) {
   const commands = '`commands` must be a list of commands'
   const service = sectionSchema(
     zod,
-    { service: named('service'), commands: array(one, commands) },
+    { service: nameSchema('service'), commands: array(commandSchema, commands) },
     'expected a list of services with their commands',
   )
   return array(service, '`user-commands` must be a list of services with their commands').superRefine(
     (services, context) => {
       const seen = new Set<string>()
-      services.forEach(({ service: of, commands: all }, i) => {
-        all.forEach(({ key }, j) => {
+      services.forEach(({ service: serviceName, commands: serviceCommands }, i) => {
+        serviceCommands.forEach(({ key }, j) => {
           const path = [i, 'commands', j, 'key']
-          if (seen.has(`${of} ${key}`))
+          if (seen.has(`${serviceName} ${key}`))
             context.addIssue({
               code: 'custom',
               path,
-              message: `service ${of} has more than one command with the key ${key}`,
+              message: `service ${serviceName} has more than one command with the key ${key}`,
             })
-          seen.add(`${of} ${key}`)
+          seen.add(`${serviceName} ${key}`)
         })
       })
     },
@@ -74,15 +74,15 @@ export function toUserCommands(
       service,
       key,
       periodSeconds: period,
-      command: commandLine(command),
-      always: run === 'always' || service === ANY,
+      command: toCommandLine(command),
+      always: run === 'always' || service === NO_SERVICE,
     })),
   )
 }
 
 /** One text is a line of its own, also where it stands in a list: the manual of NetQ has it so. */
-function commandLine(command: string | readonly string[]): string {
+function toCommandLine(command: string | readonly string[]): string {
   if (typeof command === 'string') return command
   if (command.length === 1) return command[0]!
-  return command.map((word) => `'${word.replaceAll("'", `'\\''`)}'`).join(' ')
+  return command.map((arg) => `'${arg.replaceAll("'", `'\\''`)}'`).join(' ')
 }

@@ -1,7 +1,7 @@
 import type { Document, LineCounter, Node } from 'yaml'
 import type { z } from 'zod'
 
-const notifierSections = [
+const NOTIFIER_SECTIONS = [
   'netq-notifier',
   'notifier-integrations',
   'notifier-filters',
@@ -9,20 +9,20 @@ const notifierSections = [
 ] as const
 
 /** The sections of netq.yml that say what the notifier does: the same on all the servers of a cluster. */
-export type NotifierSection = (typeof notifierSections)[number]
+export type NotifierSection = (typeof NOTIFIER_SECTIONS)[number]
 
 export const isNotifierSection = (name: string): name is NotifierSection =>
-  notifierSections.some((known) => known === name)
+  NOTIFIER_SECTIONS.some((known) => known === name)
 
 /** A file of sections: these are validated, the other known ones are left to whom they concern. */
-export function configFileSchema<Shape extends z.core.$ZodLooseShape>(zod: typeof z, mine: Shape) {
+export function configFileSchema<Shape extends z.core.$ZodLooseShape>(zod: typeof z, validated: Shape) {
   const known = Object.fromEntries(
-    ['netq-agent', ...notifierSections, 'netq-stats', 'netq-backup', 'user-commands'].map((name) => [
+    ['netq-agent', ...NOTIFIER_SECTIONS, 'netq-stats', 'netq-backup', 'user-commands'].map((name) => [
       name,
       zod.unknown().optional(),
     ]),
   )
-  return sectionSchema(zod, { ...known, ...mine } as Shape, 'expected sections such as `netq-agent:`')
+  return sectionSchema(zod, { ...known, ...validated } as Shape, 'expected sections such as `netq-agent:`')
 }
 
 /** What is wrong at one place of a configuration. */
@@ -37,18 +37,18 @@ export interface ConfigIssue {
 export class ConfigError extends Error {
   readonly issues: readonly ConfigIssue[]
 
-  constructor(found: readonly ConfigIssue[]) {
-    super(found.map(mistakeLine).join('\n'))
-    this.issues = found
+  constructor(issues: readonly ConfigIssue[]) {
+    super(issues.map(formatIssue).join('\n'))
+    this.issues = issues
   }
 
   /** One line a mistake, each with its file and line. */
   get lines(): string[] {
-    return this.issues.map(mistakeLine)
+    return this.issues.map(formatIssue)
   }
 }
 
-function mistakeLine({ path, line, message }: ConfigIssue): string {
+function formatIssue({ path, line, message }: ConfigIssue): string {
   return `${path}${line === undefined ? '' : `, line ${line}`}: ${message}`
 }
 
@@ -68,17 +68,23 @@ export async function parseYamlFile(path: string, text: string): Promise<ParsedY
   const document = parseDocument(text, { lineCounter: lines, prettyErrors: false })
   if (document.errors.length > 0) {
     throw new ConfigError(
-      document.errors.map((error) => at(path, lines, error.pos[0], `not valid YAML (${error.message})`)),
+      document.errors.map((error) =>
+        createIssueAtOffset(path, lines, error.pos[0], `not valid YAML (${error.message})`),
+      ),
     )
   }
   if (document.contents !== null && !isMap(document.contents)) {
-    throw new ConfigError([at(path, lines, document.range[0], 'expected a section such as `netq-agent:`')])
+    throw new ConfigError([
+      createIssueAtOffset(path, lines, document.range[0], 'expected a section such as `netq-agent:`'),
+    ])
   }
   try {
     return { path, document, lines, value: document.toJS() ?? {} }
   } catch (error) {
     // An alias of nothing, or aliases that multiply to more than the library is willing to build.
-    throw new ConfigError([at(path, lines, 0, `not valid YAML (${(error as Error).message})`)])
+    throw new ConfigError([
+      createIssueAtOffset(path, lines, 0, `not valid YAML (${(error as Error).message})`),
+    ])
   }
 }
 
@@ -86,9 +92,9 @@ export async function parseYamlFile(path: string, text: string): Promise<ParsedY
 export function createConfigIssue(
   file: ParsedYamlFile,
   keys: readonly PropertyKey[],
-  what: string,
+  message: string,
 ): ConfigIssue {
-  return at(file.path, file.lines, keyOffset(file.document, keys), what)
+  return createIssueAtOffset(file.path, file.lines, findKeyOffset(file.document, keys), message)
 }
 
 /**
@@ -104,22 +110,22 @@ export function toConfigIssues(issue: z.core.$ZodIssue, file: ParsedYamlFile): C
 
 /**
  * A map of exactly these keys.
- * @param wrong the sentence for what is no map
+ * @param typeMessage the sentence for what is no map
  */
 export function sectionSchema<Shape extends z.core.$ZodLooseShape>(
   { strictObject }: typeof z,
   shape: Shape,
-  wrong: string,
+  typeMessage: string,
 ): z.ZodObject<Shape, z.core.$strict> {
   const known = `valid keys: ${Object.keys(shape).join(', ')}`
-  return strictObject(shape, { error: ({ code }) => (code === 'unrecognized_keys' ? known : wrong) })
+  return strictObject(shape, { error: ({ code }) => (code === 'unrecognized_keys' ? known : typeMessage) })
 }
 
 /**
  * Where a key stands; for an entry of a list, where the entry stands. What is missing stands where its map
  * does.
  */
-function keyOffset(document: Document.Parsed, path: readonly PropertyKey[]): number {
+function findKeyOffset(document: Document.Parsed, path: readonly PropertyKey[]): number {
   let node = document.contents as Node | null
   let offset = node?.range?.[0] ?? 0
   for (const key of path) {
@@ -139,6 +145,6 @@ function keyOffset(document: Document.Parsed, path: readonly PropertyKey[]): num
   return offset
 }
 
-function at(path: string, lines: LineCounter, offset: number, what: string): ConfigIssue {
-  return { path, line: Math.max(1, lines.linePos(offset).line), message: what }
+function createIssueAtOffset(path: string, lines: LineCounter, offset: number, message: string): ConfigIssue {
+  return { path, line: Math.max(1, lines.linePos(offset).line), message: message }
 }

@@ -14,28 +14,28 @@ import { type FileOwner, readFileIfExists } from './files.ts'
 import type { Paths } from './paths.ts'
 
 /** Its members may administer, as root may; the packages make it. */
-const ADMINISTRATORS = 'netq'
+const ADMIN_GROUP = 'netq'
 /**
  * What the programs of a server that need no root run as, user and group; the packages make them. It may not
  * administer.
  */
-const SERVICES = 'netqd'
+const SERVICE_USER = 'netqd'
 
 /** Whether a user with this number and these groups may administer the server or node of these paths. */
 export function isAdministrator(uid: number, groups: readonly number[], paths: Paths): boolean {
   if (uid === 0) return true
-  const [administrators] = numbersOf(ADMINISTRATORS, paths.groups) ?? []
-  return administrators !== undefined && groups.includes(administrators)
+  const [adminGid] = readAccountIds(ADMIN_GROUP, paths.groups) ?? []
+  return adminGid !== undefined && groups.includes(adminGid)
 }
 
 /** The group of those who may administer, by number; undefined where there is none. */
 export function readAdminGroupId(paths: Paths): number | undefined {
-  return asRoot() ? numbersOf(ADMINISTRATORS, paths.groups)?.[0] : undefined
+  return isRoot() ? readAccountIds(ADMIN_GROUP, paths.groups)?.[0] : undefined
 }
 
 /** The services' user and group; undefined where they run as whoever started them, as in a checkout. */
 export function readServiceAccount(paths: Paths): FileOwner | undefined {
-  const [uid, gid] = (asRoot() && numbersOf(SERVICES, paths.users)) || []
+  const [uid, gid] = (isRoot() && readAccountIds(SERVICE_USER, paths.users)) || []
   return uid === undefined || gid === undefined ? undefined : { uid, gid }
 }
 
@@ -54,11 +54,11 @@ export function ensureServiceLogFile(paths: Paths, path: string): void {
   mkdirSync(dirname(path), { recursive: true })
   const account = readServiceAccount(paths)
   if (!account || lstatSync(path, { throwIfNoEntry: false })) return
-  const file = openSync(path, 'ax', 0o640)
+  const fd = openSync(path, 'ax', 0o640)
   try {
-    fchownSync(file, account.uid, account.gid)
+    fchownSync(fd, account.uid, account.gid)
   } finally {
-    closeSync(file)
+    closeSync(fd)
   }
 }
 
@@ -66,13 +66,13 @@ export function ensureServiceLogFile(paths: Paths, path: string): void {
  * Removes a folder that is in one of root's, with what the services' user has in it, who could put a link in
  * the way of root that removes it: that user removes it. What cannot be removed now is by the next.
  */
-export function removeAsServiceUser(paths: Paths, folder: string): void {
-  const [command = '', ...rest] = [...serviceUserCommandPrefix(paths), 'rm', '-rf', '--', folder]
-  spawnSync(command, rest, { stdio: 'ignore' })
+export function removeAsServiceUser(paths: Paths, directory: string): void {
+  const [command = '', ...args] = [...serviceUserCommandPrefix(paths), 'rm', '-rf', '--', directory]
+  spawnSync(command, args, { stdio: 'ignore' })
   try {
     // What is left is root's: names in this folder, and this one itself, in folders that nobody can exchange.
-    for (const name of readdirSync(folder)) unlinkSync(join(folder, name))
-    rmdirSync(folder)
+    for (const name of readdirSync(directory)) unlinkSync(join(directory, name))
+    rmdirSync(directory)
   } catch {
     // It is gone.
   }
@@ -85,10 +85,10 @@ export function readUserName(uid: number, paths: Paths): string {
   return line?.split(':')[0] ?? `uid ${uid}`
 }
 
-const asRoot = () => process.getuid?.() === 0
+const isRoot = () => process.getuid?.() === 0
 
 /** The numbers in the line of a user or a group, by the file of these: `<name>:x:<number>[:<number>]:...`. */
-function numbersOf(name: string, file: string): number[] | undefined {
+function readAccountIds(name: string, file: string): number[] | undefined {
   const line = readFileIfExists(file)
     ?.split('\n')
     .find((entry) => entry.startsWith(`${name}:`))

@@ -37,43 +37,43 @@ export function replaceFile(path: string, text: string | Uint8Array, mode = 0o64
   mkdirSync(dirname(path), { recursive: true })
   // Two processes may write the same file: each has its own name, or one would rename the other's half.
   // By the global, which is loaded when it is used: node:crypto was a tenth of the time of every command.
-  const fresh = `${path}.${Buffer.from(crypto.getRandomValues(new Uint8Array(8))).toString('hex')}.new`
-  const asRoot = process.getuid?.() === 0
-  const there = lstatSync(path, { throwIfNoEntry: false })
-  if (there?.isDirectory()) throw new NoFile(path)
-  const belongsTo = asRoot ? (owner ?? there) : undefined
-  const file = openSync(fresh, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW, 0o600)
+  const tempPath = `${path}.${Buffer.from(crypto.getRandomValues(new Uint8Array(8))).toString('hex')}.new`
+  const isRoot = process.getuid?.() === 0
+  const existing = lstatSync(path, { throwIfNoEntry: false })
+  if (existing?.isDirectory()) throw new NotAFileError(path)
+  const newOwner = isRoot ? (owner ?? existing) : undefined
+  const fd = openSync(tempPath, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW, 0o600)
   try {
     try {
       // Not writeSync, which may write a part and say how much: on a full disk that part took the place of a
       // whole file.
-      writeFileSync(file, text)
-      if (belongsTo) fchownSync(file, belongsTo.uid, belongsTo.gid)
-      fchmodSync(file, mode)
-      fsyncSync(file)
+      writeFileSync(fd, text)
+      if (newOwner) fchownSync(fd, newOwner.uid, newOwner.gid)
+      fchmodSync(fd, mode)
+      fsyncSync(fd)
     } finally {
-      closeSync(file)
+      closeSync(fd)
     }
-    renameSync(fresh, path)
+    renameSync(tempPath, path)
   } catch (error) {
-    rmSync(fresh, { force: true })
+    rmSync(tempPath, { force: true })
     throw error
   }
   syncDirectory(dirname(path))
-  removeLeftovers(path)
+  removeStaleTempFiles(path)
 }
 
 /** Nobody writes a file for so long, in milliseconds. */
-const LEFT_OVER_MS = 600_000
+const STALE_TEMP_FILE_MS = 600_000
 
 /** What a process left that was killed while it replaced this file: it may be a copy of secrets. */
-function removeLeftovers(path: string): void {
-  const own = basename(path)
+function removeStaleTempFiles(path: string): void {
+  const fileName = basename(path)
   for (const name of listDirectory(dirname(path))) {
-    if (!name.startsWith(own) || !/^\.[0-9a-f]{16}\.new$/.test(name.slice(own.length))) continue
-    const left = join(dirname(path), name)
+    if (!name.startsWith(fileName) || !/^\.[0-9a-f]{16}\.new$/.test(name.slice(fileName.length))) continue
+    const tempPath = join(dirname(path), name)
     try {
-      if (Date.now() - lstatSync(left).mtimeMs > LEFT_OVER_MS) unlinkSync(left)
+      if (Date.now() - lstatSync(tempPath).mtimeMs > STALE_TEMP_FILE_MS) unlinkSync(tempPath)
     } catch {
       // Its writer has renamed it meanwhile, or it is not this user's to remove: the file itself is written.
     }
@@ -81,9 +81,9 @@ function removeLeftovers(path: string): void {
 }
 
 /** What is in a folder, by name; nothing where it cannot be read. */
-export function listDirectory(folder: string): string[] {
+export function listDirectory(directory: string): string[] {
   try {
-    return readdirSync(folder)
+    return readdirSync(directory)
   } catch {
     return []
   }
@@ -93,23 +93,23 @@ export function listDirectory(folder: string): string[] {
  * Gives a file that is complete its name, for good: its bytes are on the disk before, and the folder's after.
  * Throws what the file system throws; what had the name has it still, and `fresh` is where it was.
  */
-export function publishFile(fresh: string, path: string): void {
-  sync(fresh)
-  renameSync(fresh, path)
+export function publishFile(tempPath: string, path: string): void {
+  fsyncPath(tempPath)
+  renameSync(tempPath, path)
   syncDirectory(dirname(path))
 }
 
 /** Has the disk know the names in a folder: without it, a power loss undoes a rename. */
-export function syncDirectory(folder: string): void {
-  sync(folder)
+export function syncDirectory(directory: string): void {
+  fsyncPath(directory)
 }
 
-function sync(path: string): void {
-  const file = openSync(path, 'r')
+function fsyncPath(path: string): void {
+  const fd = openSync(path, 'r')
   try {
-    fsyncSync(file)
+    fsyncSync(fd)
   } finally {
-    closeSync(file)
+    closeSync(fd)
   }
 }
 
@@ -117,13 +117,13 @@ function sync(path: string): void {
  * No file; a path through what is no folder (`/sys/class/net/bonding_masters/...`); a process that has ended
  * meanwhile.
  */
-const NOT_THERE: readonly unknown[] = ['ENOENT', 'ENOTDIR', 'ESRCH']
+const NOT_FOUND_CODES: readonly unknown[] = ['ENOENT', 'ENOTDIR', 'ESRCH']
 
 /** What is in the place of a file is not what belongs there. */
 export class DamagedFileError extends Error {}
 
 /** Not even a file. */
-class NoFile extends DamagedFileError {
+class NotAFileError extends DamagedFileError {
   constructor(path: string) {
     super(`${path} is not a regular file. It was left unchanged: move it away, or restore the file`)
   }
@@ -131,25 +131,25 @@ class NoFile extends DamagedFileError {
 
 /** The text of a file, or undefined where there is none. Other errors are thrown. */
 export function readFileIfExists(path: string): string | undefined {
-  let file: number
+  let fd: number
   try {
     // A pipe that somebody put there would hold up whoever opens it, for ever.
-    file = openSync(path, O_RDONLY | O_NONBLOCK)
+    fd = openSync(path, O_RDONLY | O_NONBLOCK)
   } catch (error) {
-    return notThere(error)
+    return ignoreNotFound(error)
   }
   try {
-    if (!fstatSync(file).isFile()) throw new NoFile(path)
-    return readFileSync(file, 'utf8')
+    if (!fstatSync(fd).isFile()) throw new NotAFileError(path)
+    return readFileSync(fd, 'utf8')
   } catch (error) {
-    return notThere(error)
+    return ignoreNotFound(error)
   } finally {
-    closeSync(file)
+    closeSync(fd)
   }
 }
 
-function notThere(error: unknown): undefined {
-  if (!NOT_THERE.includes((error as NodeJS.ErrnoException).code)) throw error
+function ignoreNotFound(error: unknown): undefined {
+  if (!NOT_FOUND_CODES.includes((error as NodeJS.ErrnoException).code)) throw error
 }
 
 /** The same of a file that is rewritten where it is damaged: nothing, too, where it is no file. */
@@ -157,15 +157,15 @@ export function readIfRegularFile(path: string): string | undefined {
   try {
     return readFileIfExists(path)
   } catch (error) {
-    if (error instanceof NoFile) return undefined
+    if (error instanceof NotAFileError) return undefined
     throw error
   }
 }
 
 /** Makes room for a file where a folder is: it gets another name, and stays whole. */
-export function quarantineIfDirectory(path: string, tell: (sentence: string) => void): void {
+export function quarantineIfDirectory(path: string, warn: (message: string) => void): void {
   if (!lstatSync(path, { throwIfNoEntry: false })?.isDirectory()) return
-  tell(`${path} was a directory; recreating the file. The directory was moved to ${quarantineFile(path)}`)
+  warn(`${path} was a directory; recreating the file. The directory was moved to ${quarantineFile(path)}`)
 }
 
 /**
@@ -183,26 +183,26 @@ export function writeRecoveryCopy(path: string, text: string): void {
 
 /** Gives what is damaged another name beside its own. @returns that name */
 export function quarantineFile(path: string): string {
-  const aside = `${path}.damaged-${new Date().toISOString().replace(/[-:.]/g, '')}`
-  renameSync(path, aside)
+  const quarantinePath = `${path}.damaged-${new Date().toISOString().replace(/[-:.]/g, '')}`
+  renameSync(path, quarantinePath)
   syncDirectory(dirname(path))
-  return aside
+  return quarantinePath
 }
 
 /**
  * Opens a file in a folder of another user's for reading: no link and no pipe that this one put in the way of
  * root, whose reading may be to that one's advantage. Throws what the file system throws, or a sentence.
- * @param folderToo the folder itself is in one of that user's
+ * @param isDirectoryUntrusted the folder itself is in one of that user's
  * @returns the descriptor of the file, which is the caller's to close
  */
-export function openUntrustedFile(path: string, folderToo = false): number {
-  const folder = openSync(dirname(path), O_DIRECTORY | (folderToo ? O_NOFOLLOW : 0))
+export function openUntrustedFile(path: string, isDirectoryUntrusted = false): number {
+  const directoryFd = openSync(dirname(path), O_DIRECTORY | (isDirectoryUntrusted ? O_NOFOLLOW : 0))
   try {
-    const file = openSync(`/proc/self/fd/${folder}/${basename(path)}`, O_RDONLY | O_NOFOLLOW | O_NONBLOCK)
-    if (fstatSync(file).isFile()) return file
-    closeSync(file)
-    throw new NoFile(path)
+    const fd = openSync(`/proc/self/fd/${directoryFd}/${basename(path)}`, O_RDONLY | O_NOFOLLOW | O_NONBLOCK)
+    if (fstatSync(fd).isFile()) return fd
+    closeSync(fd)
+    throw new NotAFileError(path)
   } finally {
-    closeSync(folder)
+    closeSync(directoryFd)
   }
 }

@@ -2,9 +2,9 @@
 import { accessSync, constants, existsSync, lstatSync, realpathSync } from 'node:fs'
 import { basename, delimiter, dirname, isAbsolute, join } from 'node:path'
 
-const here = import.meta.dirname
+const moduleDir = import.meta.dirname
 /** The bundled programs: this directory once bundled, the checkout's `dist` when run from source. */
-export const BUNDLE_DIR = basename(here) === 'platform' ? join(here, '../../dist') : here
+export const BUNDLE_DIR = basename(moduleDir) === 'platform' ? join(moduleDir, '../../dist') : moduleDir
 
 /** The checkout or npm package that contains `bin` and `dist`. */
 export const PACKAGE_ROOT = dirname(BUNDLE_DIR)
@@ -76,6 +76,6 @@ export function formatDemoCommand(env: NodeJS.ProcessEnv, options = ''): string 
   return options === '' ? 'npm run demo' : `npm run demo -- ${options}`
 }
 
-export function quoteForShell(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
+export function quoteForShell(arg: string): string {
+  return /^[\w@%+=:,./-]+$/.test(arg) ? arg : `'${arg.replaceAll("'", "'\\''")}'`
 }

@@ -17,55 +17,55 @@ export interface LockDescription {
  * was started and in which boot, because pids come again. A lock whose process is gone is taken over. Throws
  * one sentence if a living process (this one, too) has the folder. Returns how to release it.
  */
-export function lockDirectory(folder: string, log: Log, owner: LockDescription): () => void {
-  const path = join(folder, 'lock')
-  const mine = `${process.pid} ${startOf(process.pid)} ${bootId()}\n`
-  const draft = join(folder, `lock.${process.pid}`)
+export function lockDirectory(directory: string, log: Log, description: LockDescription): () => void {
+  const path = join(directory, 'lock')
+  const lockText = `${process.pid} ${readStartTime(process.pid)} ${readBootId()}\n`
+  const tempPath = join(directory, `lock.${process.pid}`)
   try {
-    writeFileSync(draft, mine)
+    writeFileSync(tempPath, lockText)
   } catch (error) {
-    rmSync(draft, { force: true })
+    rmSync(tempPath, { force: true })
     // A full or read-only disk is no reason to go blind: whoever holds the folder is known without writing.
-    refuseIfOwned(folder, readFileIfExists(path), owner)
+    throwIfHeld(directory, readFileIfExists(path), description)
     log.warning(
-      `cannot write the lock file in ${folder}, so a second process is not locked out: ${errorMessage(error)}`,
+      `cannot write the lock file in ${directory}, so a second process is not locked out: ${errorMessage(error)}`,
     )
     return () => {}
   }
   try {
     // A link appears with its content, so nobody ever reads a lock that is half written.
-    for (let tries = 0; !tryLink(draft, path); tries++) {
-      const found = readFileIfExists(path)
-      refuseIfOwned(folder, found, owner)
-      if (tries > 20)
+    for (let attempts = 0; !tryLink(tempPath, path); attempts++) {
+      const holder = readFileIfExists(path)
+      throwIfHeld(directory, holder, description)
+      if (attempts > 20)
         throw new Error(
-          `${owner.label} ${folder} could not be locked because other processes are competing for it; ${owner.advice}`,
+          `${description.label} ${directory} could not be locked because other processes are competing for it; ${description.advice}`,
         )
-      if (found !== undefined) removeStale(folder, path, `${draft}.old`, owner)
+      if (holder !== undefined) removeStale(directory, path, `${tempPath}.old`, description)
     }
   } finally {
-    unlinkSync(draft)
+    unlinkSync(tempPath)
   }
   return () => {
-    if (readFileIfExists(path) === mine) unlinkSync(path)
+    if (readFileIfExists(path) === lockText) unlinkSync(path)
   }
 }
 
 /** Moves the lock away first and looks again: another process may have replaced the stale one in between. */
-function removeStale(folder: string, path: string, aside: string, owner: LockDescription): void {
+function removeStale(directory: string, path: string, stalePath: string, description: LockDescription): void {
   try {
-    renameSync(path, aside)
+    renameSync(path, stalePath)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return
     throw error
   }
   try {
-    refuseIfOwned(folder, readFileSync(aside, 'utf8'), owner)
+    throwIfHeld(directory, readFileSync(stalePath, 'utf8'), description)
   } catch (error) {
-    tryLink(aside, path)
+    tryLink(stalePath, path)
     throw error
   } finally {
-    unlinkSync(aside)
+    unlinkSync(stalePath)
   }
 }
 
@@ -79,16 +79,17 @@ function tryLink(from: string, to: string): boolean {
   }
 }
 
-function refuseIfOwned(folder: string, text: string | undefined, owner: LockDescription): void {
+function throwIfHeld(directory: string, text: string | undefined, description: LockDescription): void {
   const [pid = '', start = '', boot = ''] = (text ?? '').trim().split(' ')
-  if (!/^\d+$/.test(pid) || start === '' || boot !== bootId() || startOf(Number(pid)) !== start) return
+  if (!/^\d+$/.test(pid) || start === '' || boot !== readBootId() || readStartTime(Number(pid)) !== start)
+    return
   throw new Error(
-    `${owner.label} ${folder} is in use by process ${pid}; nothing was changed: ${owner.advice}`,
+    `${description.label} ${directory} is in use by process ${pid}; nothing was changed: ${description.advice}`,
   )
 }
 
 /** When a process was started, in clock ticks since the boot; empty if there is no such process. */
-function startOf(pid: number): string {
+function readStartTime(pid: number): string {
   try {
     // The second field is the program's name in parentheses and may hold anything; the rest is counted from
     // its end.
@@ -99,6 +100,6 @@ function startOf(pid: number): string {
   }
 }
 
-function bootId(): string {
+function readBootId(): string {
   return (readFileIfExists('/proc/sys/kernel/random/boot_id') ?? 'unknown').trim()
 }

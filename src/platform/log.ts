@@ -2,20 +2,20 @@ import { fstatSync } from 'node:fs'
 import { toPrintable } from '../text/format/table.ts'
 
 export type LogLevel = 'debug' | 'info' | 'warning' | 'error'
-const order: readonly LogLevel[] = ['debug', 'info', 'warning', 'error']
+const LEVELS: readonly LogLevel[] = ['debug', 'info', 'warning', 'error']
 
 export interface Log {
-  debug(sentence: string): void
-  info(sentence: string): void
-  warning(sentence: string): void
-  error(sentence: string): void
+  debug(message: string): void
+  info(message: string): void
+  warning(message: string): void
+  error(message: string): void
 }
 
 /**
  * How the journal is told the level of a line: sd-daemon(3). It takes this off the line, and off that of the
  * log file.
  */
-const priorities: Readonly<Record<LogLevel, string>> = {
+const JOURNAL_PRIORITIES: Readonly<Record<LogLevel, string>> = {
   debug: '<7>',
   info: '<6>',
   warning: '<4>',
@@ -28,32 +28,37 @@ const priorities: Readonly<Record<LogLevel, string>> = {
  * process (systemd, or the child-process platform) keeps it in the log file. What goes to the journal has a
  * priority before it, so that `journalctl -p err` finds it.
  * @param threshold what is less than this is left out; a function is asked each time, where it can change
- * @param also is given each line too, for a program that nobody keeps the lines of
+ * @param onLine is given each line too, for a program that nobody keeps the lines of
  */
 export function createLog(
   program: string,
   threshold: LogLevel | (() => LogLevel) = 'info',
-  also: (line: string) => void = () => {},
+  onLine: (line: string) => void = () => {},
 ): Log {
-  const journal = isStderrJournal()
-  const at = (level: LogLevel) => (sentence: string) => {
-    const least = typeof threshold === 'string' ? threshold : threshold()
-    if (order.indexOf(level) < order.indexOf(least)) return
-    const line = `${new Date().toISOString()} ${program}[${process.pid}]: ${level.toUpperCase()}: ${toPrintable(sentence)}\n`
-    process.stderr.write(journal ? priorities[level] + line : line)
-    also(line)
+  const useJournal = isStderrJournal()
+  const createWriter = (level: LogLevel) => (message: string) => {
+    const minLevel = typeof threshold === 'string' ? threshold : threshold()
+    if (LEVELS.indexOf(level) < LEVELS.indexOf(minLevel)) return
+    const line = `${new Date().toISOString()} ${program}[${process.pid}]: ${level.toUpperCase()}: ${toPrintable(message)}\n`
+    process.stderr.write(useJournal ? JOURNAL_PRIORITIES[level] + line : line)
+    onLine(line)
   }
-  return { debug: at('debug'), info: at('info'), warning: at('warning'), error: at('error') }
+  return {
+    debug: createWriter('debug'),
+    info: createWriter('info'),
+    warning: createWriter('warning'),
+    error: createWriter('error'),
+  }
 }
 
 /**
  * Whether standard error goes to the journal: its socket is the one that systemd has named, not what a shell
  * put in its place.
  */
-export function isStderrJournal({ JOURNAL_STREAM: named }: NodeJS.ProcessEnv = process.env): boolean {
-  if (named === undefined) return false
+export function isStderrJournal({ JOURNAL_STREAM: journalStream }: NodeJS.ProcessEnv = process.env): boolean {
+  if (journalStream === undefined) return false
   const { dev, ino } = fstatSync(2)
-  return named === `${dev}:${ino}`
+  return journalStream === `${dev}:${ino}`
 }
 
 /** The message of anything that was thrown, on one line. */

@@ -6,7 +6,7 @@ import { readFileIfExists } from './files.ts'
  * What a control group's files are called that say how much memory it may use: version 2 (the second
  * throttles), 1.
  */
-const LIMITS = ['memory.max', 'memory.high', 'memory.limit_in_bytes']
+const CGROUP_LIMIT_FILES = ['memory.max', 'memory.high', 'memory.limit_in_bytes']
 
 /**
  * How many bytes of memory the programs of this server can use: those of the machine, or fewer where a
@@ -16,27 +16,29 @@ const LIMITS = ['memory.max', 'memory.high', 'memory.limit_in_bytes']
  * group.
  * @param root the folder in which /proc and /sys are
  */
-export function readUsableMemoryBytes(root = '/', machine = totalmem()): number {
+export function readUsableMemoryBytes(root = '/', physicalBytes = totalmem()): number {
   const lines = (readFileIfExists(join(root, 'proc/self/cgroup')) ?? '').split('\n')
   const limits = lines.flatMap((line) => {
     const [, controllers, path] = /^\d+:([^:]*):(\/.*)$/.exec(line) ?? []
     if (path === undefined) return []
-    if (controllers === '') return ['', 'unified'].flatMap((mount) => limitsUp(root, mount, path))
-    return controllers!.split(',').includes('memory') ? limitsUp(root, 'memory', path) : []
+    if (controllers === '') return ['', 'unified'].flatMap((mount) => readAncestorLimits(root, mount, path))
+    return controllers!.split(',').includes('memory') ? readAncestorLimits(root, 'memory', path) : []
   })
-  return Math.min(machine, ...limits)
+  return Math.min(physicalBytes, ...limits)
 }
 
-function limitsUp(root: string, mount: string, path: string): number[] {
+function readAncestorLimits(root: string, mount: string, path: string): number[] {
   const names = path.split('/').filter((name) => name !== '' && name !== '..')
-  const folders = names.map((_, last) => names.slice(0, last + 1).join('/'))
-  return ['', ...folders].flatMap((folder) =>
-    LIMITS.flatMap((file) => limitIn(readFileIfExists(join(root, 'sys/fs/cgroup', mount, folder, file)))),
+  const directories = names.map((_, last) => names.slice(0, last + 1).join('/'))
+  return ['', ...directories].flatMap((directory) =>
+    CGROUP_LIMIT_FILES.flatMap((file) =>
+      parseLimit(readFileIfExists(join(root, 'sys/fs/cgroup', mount, directory, file))),
+    ),
   )
 }
 
 /** `max`, and in version 1 a number that no machine has, are no limits. */
-function limitIn(text: string | undefined): number[] {
+function parseLimit(text: string | undefined): number[] {
   const bytes = /^\d+$/.test(text?.trim() ?? '') ? Number(text) : 0
   return bytes > 0 ? [bytes] : []
 }

@@ -88,8 +88,10 @@ export type ServiceName = keyof typeof SERVICE_CATALOG
 export const getServiceDeclaration = (name: ServiceName): ServiceDeclaration => SERVICE_CATALOG[name]
 
 /** The names of those of which this is so, in the order of starting. */
-export function filterServices(fits: (declared: ServiceDeclaration) => boolean): ServiceName[] {
-  return (Object.keys(SERVICE_CATALOG) as ServiceName[]).filter((name) => fits(getServiceDeclaration(name)))
+export function filterServices(predicate: (declaration: ServiceDeclaration) => boolean): ServiceName[] {
+  return (Object.keys(SERVICE_CATALOG) as ServiceName[]).filter((name) =>
+    predicate(getServiceDeclaration(name)),
+  )
 }
 
 /**
@@ -97,12 +99,12 @@ export function filterServices(fits: (declared: ServiceDeclaration) => boolean):
  * before that one.
  */
 export function listServicesInStopOrder(): ServiceName[] {
-  const [kept, optional] = [
+  const [supervised, optional] = [
     filterServices(({ supervisedByCtsAuth }) => supervisedByCtsAuth === true),
-    filterServices((declared) => declared.optional === true),
+    filterServices((declaration) => declaration.optional === true),
   ]
-  const rest = filterServices((declared) => !declared.supervisedByCtsAuth && !declared.optional)
-  return [...rest.filter((name) => name !== 'netq-agent'), ...optional.reverse(), ...kept.reverse()]
+  const rest = filterServices((declaration) => !declaration.supervisedByCtsAuth && !declaration.optional)
+  return [...rest.filter((name) => name !== 'netq-agent'), ...optional.reverse(), ...supervised.reverse()]
 }
 
 /** Starting and stopping the processes of one server or node. Only this knows how they are run. */

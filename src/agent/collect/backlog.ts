@@ -1,19 +1,19 @@
 /** So much goes into the spool at a time, in characters: 60 ms of what a server takes from an address. */
-const PORTION = 128 * 1024
+const RELEASE_CHARS = 128 * 1024
 /** The next portion is due while fewer batches than these wait for the store. */
-const FEW_BATCHES = 3
+const MAX_UNACKNOWLEDGED_BATCHES = 3
 /** So much may wait, in characters: 100,000 routes are 18 million. */
-const MOST = 48 * 2 ** 20
+const MAX_BACKLOG_CHARS = 48 * 2 ** 20
 /** For how long no portion may be due until all goes into the spool, in milliseconds. */
-const PATIENCE_MS = 10_000
+const STALL_TIMEOUT_MS = 10_000
 /** The same for how long anything waits, however steadily the store takes it. */
-const OLDEST_MS = 60_000
+const MAX_AGE_MS = 60_000
 
-interface Waiting {
+interface QueuedPayload {
   readonly table: string
   readonly payload: string
   /** When it was seen, by performance.now(). */
-  readonly at: number
+  readonly queuedAt: number
 }
 
 /**
@@ -25,8 +25,8 @@ interface Waiting {
  */
 export class Backlog {
   private readonly spool: (payload: string, ageMs: number) => void
-  private readonly waiting: Waiting[] = []
-  private readonly ofTable = new Map<string, number>()
+  private readonly queue: QueuedPayload[] = []
+  private readonly countByTable = new Map<string, number>()
   private timer: NodeJS.Timeout | undefined
   /** Of all that waits, in characters. */
   size = 0
@@ -38,33 +38,33 @@ export class Backlog {
 
   /** How many payloads wait. */
   get count(): number {
-    return this.waiting.length
+    return this.queue.length
   }
 
   /** The tables of which something waits. */
   get tables(): string[] {
-    return [...this.ofTable.keys()]
+    return [...this.countByTable.keys()]
   }
 
   /** Takes what changed in a table. Little goes into the spool at once, unless some of that table waits. */
   add(table: string, payloads: readonly string[]): void {
     const size = payloads.reduce((sum, { length }) => sum + length, 0)
-    const before = this.ofTable.get(table) ?? 0
-    if (before === 0 && size <= 2 * PORTION) {
+    const queuedCount = this.countByTable.get(table) ?? 0
+    if (queuedCount === 0 && size <= 2 * RELEASE_CHARS) {
       for (const payload of payloads) this.spool(payload, 0)
       return
     }
-    const [isFirst, at] = [this.count === 0, performance.now()]
-    for (const payload of payloads) this.waiting.push({ table, payload, at })
-    this.ofTable.set(table, before + payloads.length)
+    const [wasEmpty, queuedAt] = [this.count === 0, performance.now()]
+    for (const payload of payloads) this.queue.push({ table, payload, queuedAt })
+    this.countByTable.set(table, queuedCount + payloads.length)
     this.size += size
-    if (this.size > MOST) this.release(this.size - MOST)
-    else if (isFirst) this.release(PORTION)
+    if (this.size > MAX_BACKLOG_CHARS) this.release(this.size - MAX_BACKLOG_CHARS)
+    else if (wasEmpty) this.release(RELEASE_CHARS)
   }
 
   /** The store has taken something, and so many batches of the spool it has not. */
-  onAcknowledged(left: number): void {
-    if (left < FEW_BATCHES) this.release(PORTION)
+  onAcknowledged(unacknowledged: number): void {
+    if (unacknowledged < MAX_UNACKNOWLEDGED_BATCHES) this.release(RELEASE_CHARS)
   }
 
   /** All that waits goes into the spool. */
@@ -73,18 +73,18 @@ export class Backlog {
   }
 
   private release(size: number): void {
-    for (const rest = Math.max(0, this.size - size); this.size > rest; ) {
-      const { table, payload, at } = this.waiting.shift()!
-      const left = this.ofTable.get(table)! - 1
-      if (left > 0) this.ofTable.set(table, left)
-      else this.ofTable.delete(table)
+    for (const targetSize = Math.max(0, this.size - size); this.size > targetSize; ) {
+      const { table, payload, queuedAt } = this.queue.shift()!
+      const remaining = this.countByTable.get(table)! - 1
+      if (remaining > 0) this.countByTable.set(table, remaining)
+      else this.countByTable.delete(table)
       this.size -= payload.length
-      this.spool(payload, Math.round(performance.now() - at))
+      this.spool(payload, Math.round(performance.now() - queuedAt))
     }
     clearTimeout(this.timer)
-    const [oldest] = this.waiting
+    const [oldest] = this.queue
     if (!oldest) return
-    const left = Math.max(0, oldest.at + OLDEST_MS - performance.now())
-    this.timer = setTimeout(() => this.flush(), Math.min(PATIENCE_MS, left))
+    const remaining = Math.max(0, oldest.queuedAt + MAX_AGE_MS - performance.now())
+    this.timer = setTimeout(() => this.flush(), Math.min(STALL_TIMEOUT_MS, remaining))
   }
 }

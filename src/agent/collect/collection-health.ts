@@ -6,21 +6,21 @@ import { truncatePrintable } from '../../text/format/table.ts'
 /**
  * A heartbeat has room for so many bytes of it: an older server takes 4096 of everything that an agent says.
  */
-const ROOM_BYTES = 3000
+const MAX_HEARTBEAT_BYTES = 3000
 /** Lengths of a reason that are tried, in characters, until there is room for all of them. */
-const LENGTHS = [120, 60, 20, 0]
+const REASON_LENGTHS = [120, 60, 20, 0]
 /** A clock that was set by more than this since the last look tells other times, in milliseconds. */
-const CLOCK_SET_MS = 1000
-const NOT_YET = 'not collected yet since the agent started'
+const CLOCK_STEP_THRESHOLD_MS = 1000
+const NOT_COLLECTED_YET = 'not collected yet since the agent started'
 
 /** What is known of the readings of one table. Times are milliseconds of performance.now(). */
-interface Known {
+interface TableHealth {
   /** When the last reading that succeeded began; undefined: none has. */
-  read?: number
+  lastSuccessAt?: number
   /** When the first of the failed readings after it began, and why the last of them failed. */
-  failing?: { readonly since: number; readonly why: string }
+  failing?: { readonly since: number; readonly reason: string }
   /** How many rows the last reading had no room for. */
-  left?: number
+  droppedRows?: number
 }
 
 /**
@@ -29,47 +29,49 @@ interface Known {
  * is then from before, and may be anything by now.
  */
 export class CollectionHealth {
-  private readonly started = performance.now()
-  private readonly known: ReadonlyMap<string, Known>
-  private readonly changed: () => void
+  private readonly startedAt = performance.now()
+  private readonly tables: ReadonlyMap<string, TableHealth>
+  private readonly onChange: () => void
   /** The time of day when performance.now() was 0. It stays as it is while the clocks only drift apart. */
-  private zero = Date.now() - performance.now()
+  private wallClockOffset = Date.now() - performance.now()
 
-  /** @param changed called when another table is unreadable, or for another reason, than before */
-  constructor(tables: readonly Table[], changed: () => void) {
-    this.known = new Map(tables.map(({ name }) => [name, {}]))
-    this.changed = changed
+  /** @param onChange called when another table is unreadable, or for another reason, than before */
+  constructor(tables: readonly Table[], onChange: () => void) {
+    this.tables = new Map(tables.map(({ name }) => [name, {}]))
+    this.onChange = onChange
   }
 
   /**
    * A reading of the table that began then (performance.now()) succeeded, and was taken.
-   * @param left how many of its rows there was no room for
+   * @param droppedRows how many of its rows there was no room for
    */
-  read(table: Table, began: number, left = 0): void {
-    const known = this.known.get(table.name)!
-    const news = known.read === undefined || known.failing !== undefined
-    known.read = began
-    delete known.failing
-    if (setLeft(known, left) || news) this.changed()
+  recordSuccess(table: Table, startedAt: number, droppedRows = 0): void {
+    const health = this.tables.get(table.name)!
+    const hasChanged = health.lastSuccessAt === undefined || health.failing !== undefined
+    health.lastSuccessAt = startedAt
+    delete health.failing
+    if (setDroppedRows(health, droppedRows) || hasChanged) this.onChange()
   }
 
   /** There is no room for so many of its rows now, by what the kernel said since it was read. */
-  recordDropped(table: Table, left: number): void {
-    if (setLeft(this.known.get(table.name)!, left)) this.changed()
+  recordDropped(table: Table, droppedRows: number): void {
+    if (setDroppedRows(this.tables.get(table.name)!, droppedRows)) this.onChange()
   }
 
   /** A reading of the table that began then failed; `why` in one sentence. */
-  recordFailure(table: Table, began: number, why: string): void {
-    const known = this.known.get(table.name)!
-    const before = known.failing
-    known.failing = { since: before?.since ?? began, why }
-    if (before?.why !== why) this.changed()
+  recordFailure(table: Table, startedAt: number, reason: string): void {
+    const health = this.tables.get(table.name)!
+    const previous = health.failing
+    health.failing = { since: previous?.since ?? startedAt, reason }
+    if (previous?.reason !== reason) this.onChange()
   }
 
   /** How many rows of each table are not collected, as there are more than an agent takes. */
   get leftOut(): Readonly<Record<string, number>> {
     return Object.fromEntries(
-      [...this.known].flatMap(([name, { left }]) => (left ? [[getTableTitle(name), left]] : [])),
+      [...this.tables].flatMap(([name, { droppedRows }]) =>
+        droppedRows ? [[getTableTitle(name), droppedRows]] : [],
+      ),
     )
   }
 
@@ -78,38 +80,42 @@ export class CollectionHealth {
    * another one is told of as that one. Times are by the clock of now, however it was set since.
    */
   get unreadable(): Readonly<Record<string, CollectionFailure>> {
-    const zero = Date.now() - performance.now()
-    if (Math.abs(zero - this.zero) > CLOCK_SET_MS) this.zero = zero
-    const all: Record<string, CollectionFailure> = {}
-    for (const [name, { read, failing }] of this.known) {
-      if (read !== undefined && !failing) continue
-      const since = read === undefined ? this.started : failing!.since
-      all[getTableTitle(name)] ??= {
-        since: Math.round(this.zero + since),
-        ...(read === undefined ? {} : { read: Math.round(this.zero + read) }),
-        why: failing?.why ?? NOT_YET,
+    const wallClockOffset = Date.now() - performance.now()
+    if (Math.abs(wallClockOffset - this.wallClockOffset) > CLOCK_STEP_THRESHOLD_MS)
+      this.wallClockOffset = wallClockOffset
+    const unreadable: Record<string, CollectionFailure> = {}
+    for (const [name, { lastSuccessAt, failing }] of this.tables) {
+      if (lastSuccessAt !== undefined && !failing) continue
+      const since = lastSuccessAt === undefined ? this.startedAt : failing!.since
+      unreadable[getTableTitle(name)] ??= {
+        since: Math.round(this.wallClockOffset + since),
+        ...(lastSuccessAt === undefined ? {} : { read: Math.round(this.wallClockOffset + lastSuccessAt) }),
+        why: failing?.reason ?? NOT_COLLECTED_YET,
       }
     }
-    return truncateToFitHeartbeat(all)
+    return truncateToFitHeartbeat(unreadable)
   }
 }
 
 /** @returns whether that is news: that rows are left out is, and not how many */
-function setLeft(known: Known, left: number): boolean {
-  const news = !known.left !== !left
-  known.left = left
-  return news
+function setDroppedRows(health: TableHealth, droppedRows: number): boolean {
+  const hasChanged = !health.droppedRows !== !droppedRows
+  health.droppedRows = droppedRows
+  return hasChanged
 }
 
 /** With reasons so short that a heartbeat has room for all. */
 export function truncateToFitHeartbeat(
-  all: Readonly<Record<string, CollectionFailure>>,
+  unreadable: Readonly<Record<string, CollectionFailure>>,
 ): Readonly<Record<string, CollectionFailure>> {
-  for (const length of LENGTHS) {
-    const short = Object.fromEntries(
-      Object.entries(all).map(([name, one]) => [name, { ...one, why: truncatePrintable(one.why, length) }]),
+  for (const length of REASON_LENGTHS) {
+    const truncated = Object.fromEntries(
+      Object.entries(unreadable).map(([name, entry]) => [
+        name,
+        { ...entry, why: truncatePrintable(entry.why, length) },
+      ]),
     )
-    if (Buffer.byteLength(JSON.stringify(short)) <= ROOM_BYTES) return short
+    if (Buffer.byteLength(JSON.stringify(truncated)) <= MAX_HEARTBEAT_BYTES) return truncated
   }
   return {}
 }

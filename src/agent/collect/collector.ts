@@ -19,7 +19,7 @@ export interface CollectorOptions {
    */
   onRows(table: Table, rows: Row[]): void
   /** Takes the tables that follow what the kernel says; what it throws is treated alike. */
-  readonly parts: RowSink
+  readonly sink: RowSink
   /** Told when the tables that cannot be read, or the reasons for it, are others than before. */
   onHealthChange?(): void
   readonly log: Log
@@ -42,15 +42,15 @@ export interface CollectorOptions {
  */
 export class Collector {
   private readonly options: CollectorOptions
-  private readonly readability: CollectionHealth
+  private readonly health: CollectionHealth
   private groups: readonly PollGroup[] = []
-  private kernel: NetlinkMonitor | undefined
-  private daemons: readonly (SocketWatch | ProcessWatch)[] = []
-  private clock: NodeJS.Timeout | undefined
+  private netlink: NetlinkMonitor | undefined
+  private watches: readonly (SocketWatch | ProcessWatch)[] = []
+  private pollTimer: NodeJS.Timeout | undefined
 
   constructor(options: CollectorOptions) {
     this.options = options
-    this.readability = new CollectionHealth(options.tables, () => options.onHealthChange?.())
+    this.health = new CollectionHealth(options.tables, () => options.onHealthChange?.())
   }
 
   /** Throws one sentence if a table names a trigger that does not exist; nothing is then started. */
@@ -59,7 +59,7 @@ export class Collector {
       tables,
       log,
       onRows,
-      parts,
+      sink,
       periodMs = 15_000,
       timeoutMs = 10_000,
       maxRows = 100_000,
@@ -73,12 +73,12 @@ export class Collector {
         )
     }
     for (const { lists } of sources) if (lists) triggers.add(TRIGGER_BY_KIND[lists.kind])
-    const kernel = new NetlinkMonitor(
+    const netlink = new NetlinkMonitor(
       triggers,
       {
-        onEvents: (names, news) => {
+        onEvents: (names, events) => {
           for (const group of this.groups) group.trigger(names)
-          for (const group of this.groups) group.enqueueEvents(news)
+          for (const group of this.groups) group.enqueueEvents(events)
         },
         onMissed: (names) => {
           for (const group of this.groups) group.resync(names)
@@ -87,41 +87,41 @@ export class Collector {
       log,
       this.options.netlinkBufferBytes,
     )
-    const succession = new TableOrdering(
+    const ordering = new TableOrdering(
       tables,
       () => this.groups,
-      () => kernel.drain(),
+      () => netlink.drain(),
     )
     const emit = (table: Table, rows: Row[]) => {
-      if (succession.shouldDefer(table)) return
+      if (ordering.shouldDefer(table)) return
       onRows(table, rows)
-      succession.recordEmitted(table, rows)
+      ordering.recordEmitted(table, rows)
     }
     const options = {
-      ...{ timeoutMs, sink: parts, netlink: kernel, emit, maxRows, ordering: succession },
-      ...{ log: new ThrottledLog(log), health: this.readability },
+      ...{ timeoutMs, sink: sink, netlink: netlink, emit, maxRows, ordering: ordering },
+      ...{ log: new ThrottledLog(log), health: this.health },
     }
-    this.kernel = kernel
-    this.groups = groupsOf(tables).map((group) => new PollGroup(group, options))
-    this.daemons = this.daemonsOf(sources)
-    for (const daemon of this.daemons) daemon.ensureStarted()
-    this.clock = setInterval(() => {
+    this.netlink = netlink
+    this.groups = groupBySharedSources(tables).map((group) => new PollGroup(group, options))
+    this.watches = this.createWatches(sources)
+    for (const watch of this.watches) watch.ensureStarted()
+    this.pollTimer = setInterval(() => {
       for (const group of this.groups) group.pollPeriodic()
-      for (const daemon of this.daemons) daemon.ensureStarted()
+      for (const watch of this.watches) watch.ensureStarted()
     }, periodMs)
     // The first reading waits until the kernel is heard, so that nothing falls in between.
     if (triggers.size === 0) this.readAll()
-    else void kernel.start().then(() => this.readAll())
+    else void netlink.start().then(() => this.readAll())
   }
 
   /** The tables that cannot be read, by name. */
   get unreadable(): Readonly<Record<string, CollectionFailure>> {
-    return this.readability.unreadable
+    return this.health.unreadable
   }
 
   /** How many rows of each table are not collected, by name. */
   get leftOut(): Readonly<Record<string, number>> {
-    return this.readability.leftOut
+    return this.health.leftOut
   }
 
   /** Reads everything now, or right after the reading that is going on. */
@@ -131,29 +131,29 @@ export class Collector {
 
   /** Resolves when no program of the collector's runs any more; nothing is given to onRows after the call. */
   async stop(): Promise<void> {
-    clearInterval(this.clock)
+    clearInterval(this.pollTimer)
     const { groups } = this
     this.groups = []
-    this.kernel?.stop()
-    await Promise.all([...this.daemons, ...groups].map((one) => one.stop()))
+    this.netlink?.stop()
+    await Promise.all([...this.watches, ...groups].map((one) => one.stop()))
   }
 
-  private daemonsOf(sources: readonly TableSource[]): (SocketWatch | ProcessWatch)[] {
+  private createWatches(sources: readonly TableSource[]): (SocketWatch | ProcessWatch)[] {
     const byDaemon = Map.groupBy(sources, (one) => JSON.stringify([newsSocketOf(one), one.watch]))
-    return [...byDaemon.values()].flatMap((its): (SocketWatch | ProcessWatch)[] => {
-      const [socket, watch] = [newsSocketOf(its[0]!), its[0]!.watch]
-      const concerned = new Set(its)
-      const said = () => {
-        for (const group of this.groups) group.markDue((source) => concerned.has(source))
+    return [...byDaemon.values()].flatMap((daemonSources): (SocketWatch | ProcessWatch)[] => {
+      const [socket, watch] = [newsSocketOf(daemonSources[0]!), daemonSources[0]!.watch]
+      const affected = new Set(daemonSources)
+      const onChange = () => {
+        for (const group of this.groups) group.markDue((source) => affected.has(source))
       }
-      if (socket) return [new SocketWatch(socket, said)]
-      return watch ? [new ProcessWatch(watch, said)] : []
+      if (socket) return [new SocketWatch(socket, onChange)]
+      return watch ? [new ProcessWatch(watch, onChange)] : []
     })
   }
 }
 
 /** Tables that share a program, directly or through others, are one group. A followed one is by itself. */
-function groupsOf(tables: readonly Table[]): Table[][] {
+function groupBySharedSources(tables: readonly Table[]): Table[][] {
   let groups: Table[][] = []
   for (const table of tables.filter(({ incremental }) => !incremental)) {
     const names = new Set(table.sources.map((source) => toSourceKey(source.argv)))

@@ -5,7 +5,7 @@ import { batchLines } from '../../model/protocol/batch.ts'
 export const COUNTER_SAMPLE_INTERVAL_MS = 15_000
 
 /** Where the counters are in a line of /proc/net/dev, counted from behind the interface's name. */
-const places: readonly (readonly [counter: string, place: number])[] = [
+const COUNTER_COLUMNS: readonly (readonly [counter: string, place: number])[] = [
   ['rx_bytes', 0],
   ['rx_packets', 1],
   ['rx_errs', 2],
@@ -21,9 +21,9 @@ const places: readonly (readonly [counter: string, place: number])[] = [
 ]
 
 /** A switch port or breakout port, and the one interface of a container. */
-const PORT = /^(swp\d+(s\d+)?|eth\d+)$/
+const PORT_NAME = /^(swp\d+(s\d+)?|eth\d+)$/
 /** What the store takes as the name of an interface. Physical ones are never called anything else. */
-const NAME = /^[\w.@+-]{1,64}$/
+const VALID_INTERFACE_NAME = /^[\w.@+-]{1,64}$/
 
 /**
  * Whether an interface counts as physical: the kernel knows a device behind it (PCI, virtio, USB ...), or it
@@ -31,21 +31,21 @@ const NAME = /^[\w.@+-]{1,64}$/
  * eth0 is one end of a veth pair, whose other end, on the host, is called anything but a port.
  */
 export function isPhysicalInterface(name: string, hasDevice: (name: string) => boolean): boolean {
-  return NAME.test(name) && (PORT.test(name) || hasDevice(name))
+  return VALID_INTERFACE_NAME.test(name) && (PORT_NAME.test(name) || hasDevice(name))
 }
 
 /**
  * The lines of a batch (docs/architecture.md) for one reading of /proc/net/dev. Counters are copied digit for
  * digit, as 64 bits are more than a JavaScript number holds; those at 0, which most are, are left out.
  */
-export function toCounterSampleLines(procNetDev: string, wanted: (name: string) => boolean): string[] {
+export function toCounterSampleLines(procNetDev: string, shouldSample: (name: string) => boolean): string[] {
   return procNetDev.split('\n').flatMap((line) => {
     const [, name, rest] = /^\s*([^\s:]+):\s*(.*)$/.exec(line) ?? []
-    if (name === undefined || rest === undefined || !wanted(name)) return []
+    if (name === undefined || rest === undefined || !shouldSample(name)) return []
     const fields = rest.trim().split(/\s+/)
     if (fields.length < 16 || !fields.every((field) => /^\d+$/.test(field))) return []
-    const counters = places.filter(([, place]) => fields[place] !== '0')
-    const json = counters.map(([counter, place]) => `"${counter}":${fields[place]}`).join(',')
+    const counters = COUNTER_COLUMNS.filter(([, column]) => fields[column] !== '0')
+    const json = counters.map(([counter, column]) => `"${counter}":${fields[column]}`).join(',')
     return [batchLines.sample(name, `{${json}}`)]
   })
 }
@@ -53,6 +53,6 @@ export function toCounterSampleLines(procNetDev: string, wanted: (name: string) 
 /** One sample of every physical interface of this node (of this network namespace). */
 export function readCounterSample(): string[] {
   return toCounterSampleLines(readFileSync('/proc/net/dev', 'utf8'), (name) =>
-    isPhysicalInterface(name, (one) => existsSync(`/sys/class/net/${one}/device`)),
+    isPhysicalInterface(name, (ifname) => existsSync(`/sys/class/net/${ifname}/device`)),
   )
 }

@@ -10,18 +10,18 @@ import { formatRowKey } from '../../tables/core/table.ts'
  * makes a method throw one sentence; what was known of the table is then unchanged.
  */
 export class RowDiffer {
-  private readonly known = new Map<string, Map<string, string>>()
+  private readonly rowsByTable = new Map<string, Map<string, string>>()
 
   /** The names of the tables that were read so far. */
   tables(): string[] {
-    return [...this.known.keys()]
+    return [...this.rowsByTable.keys()]
   }
 
   /** The payloads of a full reading of the table, in the order in which they must be sent; at least one. */
   full(table: Table, rows: readonly Row[]): string[] {
-    const reading = this.reading(table)
-    reading.add(rows)
-    return reading.full()
+    const snapshot = this.beginSnapshot(table)
+    snapshot.add(rows)
+    return snapshot.full()
   }
 
   /**
@@ -29,44 +29,46 @@ export class RowDiffer {
    * has nothing to be compared with, so it is a full one.
    */
   changes(table: Table, rows: readonly Row[]): string[] {
-    const reading = this.reading(table)
-    reading.add(rows)
-    return reading.changes()
+    const snapshot = this.beginSnapshot(table)
+    snapshot.add(rows)
+    return snapshot.changes()
   }
 
   /** The same of a reading that comes by and by. Nothing is known of it before one of its ends is called. */
-  reading(table: Table): { add(rows: readonly Row[]): void; full(): string[]; changes(): string[] } {
-    const before = this.known.get(table.name)
-    const now = new Map<string, string>()
+  beginSnapshot(table: Table): { add(rows: readonly Row[]): void; full(): string[]; changes(): string[] } {
+    const previous = this.rowsByTable.get(table.name)
+    const current = new Map<string, string>()
     const full = () => {
-      this.known.set(table.name, now)
+      this.rowsByTable.set(table.name, current)
       const lines = new PayloadBuilder()
       lines.add(batchLines.beginSync(table.name))
-      for (const [key, text] of now) lines.add(batchLines.syncRow(table.name, key, text))
+      for (const [key, text] of current) lines.add(batchLines.syncRow(table.name, key, text))
       lines.add(batchLines.endSync(table.name))
       return lines.finish()
     }
     return {
       add: (rows) => {
         for (const row of rows) {
-          const [key, text] = [usableKeyOf(table, row), rowText(table, row)]
+          const [key, text] = [toValidKey(table, row), serializeRow(table, row)]
           // The text that is known already, so that this one is soon no memory any more.
-          const known = before?.get(key)
-          now.set(key, known === text ? known : text)
+          const previousText = previous?.get(key)
+          current.set(key, previousText === text ? previousText : text)
         }
       },
       full,
       changes: () => {
-        if (!before) return full()
+        if (!previous) return full()
         const lines = new PayloadBuilder()
-        for (const key of before.keys()) if (!now.has(key)) lines.add(batchLines.delete(table.name, key))
-        for (const [key, text] of now) {
-          const known = before.get(key)
-          if (known === text) continue
-          if (known !== undefined && isAbout(table, known, text)) now.set(key, known)
+        for (const key of previous.keys())
+          if (!current.has(key)) lines.add(batchLines.delete(table.name, key))
+        for (const [key, text] of current) {
+          const previousText = previous.get(key)
+          if (previousText === text) continue
+          if (previousText !== undefined && isWithinTolerance(table, previousText, text))
+            current.set(key, previousText)
           else lines.add(batchLines.put(table.name, key, text))
         }
-        this.known.set(table.name, now)
+        this.rowsByTable.set(table.name, current)
         return lines.finish()
       },
     }
@@ -77,16 +79,16 @@ export class RowDiffer {
    * @param before of which only the keys count
    */
   diffRows(table: Table, before: readonly Row[], after: readonly Row[]): string[] {
-    const known = this.known.get(table.name)
-    if (!known) return []
-    const now = new Map(after.map((row) => [usableKeyOf(table, row), rowText(table, row)]))
+    const storedRows = this.rowsByTable.get(table.name)
+    if (!storedRows) return []
+    const current = new Map(after.map((row) => [toValidKey(table, row), serializeRow(table, row)]))
     const lines = new PayloadBuilder()
     for (const key of new Set(before.map((row) => formatRowKey(table, row)))) {
-      if (!now.has(key) && known.delete(key)) lines.add(batchLines.delete(table.name, key))
+      if (!current.has(key) && storedRows.delete(key)) lines.add(batchLines.delete(table.name, key))
     }
-    for (const [key, text] of now) {
-      if (known.get(key) === text) continue
-      known.set(key, text)
+    for (const [key, text] of current) {
+      if (storedRows.get(key) === text) continue
+      storedRows.set(key, text)
       lines.add(batchLines.put(table.name, key, text))
     }
     return lines.finish()
@@ -94,20 +96,20 @@ export class RowDiffer {
 }
 
 /** Whether two rows differ by no more than numbers do that were worked out from an age. */
-function isAbout({ tolerances }: Table, known: string, text: string): boolean {
+function isWithinTolerance({ tolerances }: Table, previousText: string, text: string): boolean {
   if (!tolerances) return false
-  const before = JSON.parse(known) as Row
-  const now = JSON.parse(text) as Row
-  return Object.keys(now).every((field) => {
-    const [was, is] = [before[field], now[field]]
-    const near = tolerances[field]
-    if (near !== undefined && typeof was === 'number' && typeof is === 'number')
-      return Math.abs(was - is) <= near
-    return JSON.stringify(was) === JSON.stringify(is)
+  const previous = JSON.parse(previousText) as Row
+  const current = JSON.parse(text) as Row
+  return Object.keys(current).every((field) => {
+    const [oldValue, newValue] = [previous[field], current[field]]
+    const tolerance = tolerances[field]
+    if (tolerance !== undefined && typeof oldValue === 'number' && typeof newValue === 'number')
+      return Math.abs(oldValue - newValue) <= tolerance
+    return JSON.stringify(oldValue) === JSON.stringify(newValue)
   })
 }
 
-function usableKeyOf(table: Table, row: Row): string {
+function toValidKey(table: Table, row: Row): string {
   const key = formatRowKey(table, row)
   if (key === '' || Buffer.byteLength(key) > MAX_KEY_BYTES)
     throw new Error(
@@ -116,7 +118,7 @@ function usableKeyOf(table: Table, row: Row): string {
   return key
 }
 
-function rowText(table: Table, row: Row): string {
+function serializeRow(table: Table, row: Row): string {
   const { fields } = table
   for (const field of fields) {
     const value = row[field]
@@ -125,16 +127,16 @@ function rowText(table: Table, row: Row): string {
         `a row of table ${table.name} has a missing or invalid ${field}: ${JSON.stringify(row)}; the table was not updated`,
       )
   }
-  let place = 0
-  let inOrder = true
+  let index = 0
+  let isInFieldOrder = true
   for (const field in row) {
-    if (field === fields[place++]) continue
-    inOrder = false
+    if (field === fields[index++]) continue
+    isInFieldOrder = false
     if (!fields.includes(field))
       throw new Error(
         `a row of table ${table.name} has the undeclared field ${field}; the table was not updated`,
       )
   }
   // JSON text has no tab and no line end: inside of strings they are escaped.
-  return JSON.stringify(inOrder ? row : Object.fromEntries(fields.map((field) => [field, row[field]])))
+  return JSON.stringify(isInFieldOrder ? row : Object.fromEntries(fields.map((field) => [field, row[field]])))
 }

@@ -25,9 +25,9 @@ export interface PollGroupOptions {
  * A triggered reading that took T is not repeated for this many T: at most a fifth of one processor. After a
  * periodic one nothing has to wait: on a busy machine the news of a link was 4 s late for that.
  */
-const REST = 4
+const COOLDOWN_FACTOR = 4
 /** News that may wait for a reading; if there are more, the table is read once more instead. */
-const MOST_NEWS = 50_000
+const MAX_QUEUED_EVENTS = 50_000
 
 /**
  * Tables that share programs, and these programs. Groups are independent, so that a routing daemon that hangs
@@ -45,42 +45,42 @@ const MOST_NEWS = 50_000
  */
 export class PollGroup {
   readonly tables: readonly Table[]
-  private readonly readings: ReadonlyMap<string, SourceState>
+  private readonly sources: ReadonlyMap<string, SourceState>
   private readonly options: PollGroupOptions
-  private readonly follower: IncrementalTable | undefined
-  private readonly ending = new AbortController()
+  private readonly incremental: IncrementalTable | undefined
+  private readonly abortController = new AbortController()
   private timer: NodeJS.Timeout | undefined
   private running: Promise<void> | undefined
   /** Whether everything is to be read, or those programs whose turn it is. */
-  private wanted: 'all' | 'turn' | undefined
-  private turns = 0
-  private waiting: KernelEvent[] = []
-  private held: Promise<void> | undefined
+  private requestedPoll: 'all' | 'turn' | undefined
+  private cycle = 0
+  private queuedEvents: KernelEvent[] = []
+  private dependencyWait: Promise<void> | undefined
 
   constructor(tables: readonly Table[], options: PollGroupOptions) {
     const sources = tables.flatMap((table) => table.sources)
     const [table] = tables
     this.tables = tables
     this.options = options
-    this.readings = new Map(sources.map((source) => [toSourceKey(source.argv), new SourceState(source)]))
-    this.follower = table?.incremental && new IncrementalTable(table, options.sink, options.maxRows)
+    this.sources = new Map(sources.map((source) => [toSourceKey(source.argv), new SourceState(source)]))
+    this.incremental = table?.incremental && new IncrementalTable(table, options.sink, options.maxRows)
   }
 
   /** Reads every program soon, absent ones too. */
   pollAll(): void {
-    this.wanted = 'all'
+    this.requestedPoll = 'all'
     this.schedule()
   }
 
   /** Reads the programs whose turn it is. */
   pollPeriodic(): void {
-    this.wanted ??= 'turn'
+    this.requestedPoll ??= 'turn'
     this.schedule()
   }
 
   /** Reads the sources that something concerns, when the burst is over. */
-  markDue(isConcerned: (source: TableSource) => boolean): void {
-    for (const reading of this.readings.values()) if (isConcerned(reading.source)) reading.markDue()
+  markDue(isAffected: (source: TableSource) => boolean): void {
+    for (const state of this.sources.values()) if (isAffected(state.source)) state.markDue()
     this.schedule()
   }
 
@@ -93,15 +93,15 @@ export class PollGroup {
   hasPendingChanges(table: Table): boolean {
     return (
       this.tables.includes(table) &&
-      table.sources.some((source) => this.readings.get(toSourceKey(source.argv))!.hasPendingChanges)
+      table.sources.some((source) => this.sources.get(toSourceKey(source.argv))!.hasPendingChanges)
     )
   }
 
   /** Reads what hangs on this table, whose changes have been told, once the programs have acted on them. */
   pollDependents(table: string): void {
-    for (const reading of this.readings.values()) {
-      const { dependsOn } = reading.source
-      if (dependsOn?.table === table) reading.markDue(dependsOn.ms)
+    for (const state of this.sources.values()) {
+      const { dependsOn } = state.source
+      if (dependsOn?.table === table) state.markDue(dependsOn.ms)
     }
     this.schedule()
   }
@@ -116,32 +116,32 @@ export class PollGroup {
   }
 
   /** What the kernel said of single objects, in its order. */
-  enqueueEvents(news: readonly KernelEvent[]): void {
-    if (!this.follower) return
+  enqueueEvents(events: readonly KernelEvent[]): void {
+    if (!this.incremental) return
     const kinds = this.tables[0]!.sources.map(({ lists }) => lists?.kind)
-    for (const one of news) if (kinds.includes(one.kind)) this.waiting.push(one)
-    if (this.waiting.length > MOST_NEWS) {
-      this.resync(new Set(this.waiting.map(({ kind }) => TRIGGER_BY_KIND[kind])))
-      this.waiting = []
+    for (const event of events) if (kinds.includes(event.kind)) this.queuedEvents.push(event)
+    if (this.queuedEvents.length > MAX_QUEUED_EVENTS) {
+      this.resync(new Set(this.queuedEvents.map(({ kind }) => TRIGGER_BY_KIND[kind])))
+      this.queuedEvents = []
     }
-    this.followWaiting()
+    this.applyQueuedEvents()
   }
 
   async stop(): Promise<void> {
-    this.ending.abort()
+    this.abortController.abort()
     clearTimeout(this.timer)
     await this.running
   }
 
   private schedule(): void {
-    if (this.running || this.ending.signal.aborted) return
-    const starts = [...this.readings.values()].map((reading) => this.startOf(reading))
-    if (this.wanted) starts.push(0)
+    if (this.running || this.abortController.signal.aborted) return
+    const starts = [...this.sources.values()].map((state) => this.getStartTime(state))
+    if (this.requestedPoll) starts.push(0)
     clearTimeout(this.timer)
     const next = Math.min(...starts)
     if (next === Number.POSITIVE_INFINITY) return
-    const wait = Math.max(0, next - performance.now())
-    this.timer = setTimeout(() => this.begin(), wait)
+    const delayMs = Math.max(0, next - performance.now())
+    this.timer = setTimeout(() => this.startPoll(), delayMs)
   }
 
   /**
@@ -149,139 +149,140 @@ export class PollGroup {
    * routes, begin together, after the longer rest: each by itself, their table was parsed twice as often,
    * which was half of a processor for 10,000 routes that change (measured).
    */
-  private startOf({ isDue, source }: SourceState): number {
+  private getStartTime({ isDue, source }: SourceState): number {
     if (!isDue) return Number.POSITIVE_INFINITY
-    const together = [...this.readings.values()].filter(
+    const related = [...this.sources.values()].filter(
       (other) =>
         other.isDue &&
         other.source.triggers.join() === source.triggers.join() &&
         !other.source.lists === !source.lists,
     )
-    return Math.max(...together.map(({ earliestStart }) => earliestStart))
+    return Math.max(...related.map(({ earliestStart }) => earliestStart))
   }
 
-  private begin(): void {
+  private startPoll(): void {
     const now = performance.now()
-    const { wanted } = this
-    const told = this.options.netlink.isListening && (this.follower ? 'followed' : 'heard')
-    const isItsTurn = (reading: SourceState) => this.turns % reading.cyclesPerPoll(told) === 0
-    const chosen = [...this.readings.values()].filter(
-      (reading) =>
-        wanted === 'all' ||
+    const { requestedPoll } = this
+    const netlinkMode = this.options.netlink.isListening && (this.incremental ? 'followed' : 'heard')
+    const isScheduled = (state: SourceState) => this.cycle % state.cyclesPerPoll(netlinkMode) === 0
+    const selected = [...this.sources.values()].filter(
+      (state) =>
+        requestedPoll === 'all' ||
         // One millisecond of grace: timers may fire a little early.
-        (wanted === 'turn' ? isItsTurn(reading) : this.startOf(reading) <= now + 1),
+        (requestedPoll === 'turn' ? isScheduled(state) : this.getStartTime(state) <= now + 1),
     )
-    if (wanted) this.turns++
-    this.wanted = undefined
-    for (const reading of chosen) reading.begin()
+    if (requestedPoll) this.cycle++
+    this.requestedPoll = undefined
+    for (const state of selected) state.begin()
     // What waits of objects that are listed now is in the list; said after it, it would take away what the
     // kernel said later and could not keep.
-    const listed = chosen.map(({ source }) => source.lists?.kind)
-    this.waiting = this.waiting.filter(({ kind }) => !listed.includes(kind))
-    const [before, many] = [this.waiting, this.waiting.length]
-    this.running = this.read(chosen, wanted === undefined).finally(() => {
+    const dumpedKinds = selected.map(({ source }) => source.lists?.kind)
+    this.queuedEvents = this.queuedEvents.filter(({ kind }) => !dumpedKinds.includes(kind))
+    const [queue, queuedCount] = [this.queuedEvents, this.queuedEvents.length]
+    this.running = this.poll(selected, requestedPoll === undefined).finally(() => {
       // These have had their reading. Beside a port that flaps the next one is always due already.
-      if (before === this.waiting && many > 0 && this.isMadeAnew) this.apply(before.splice(0, many))
+      if (queue === this.queuedEvents && queuedCount > 0 && this.isContextDue)
+        this.applyEvents(queue.splice(0, queuedCount))
       this.running = undefined
       // What was read may be newer than what waits: without the rest, that would be news.
-      if (this.follower) this.options.netlink.drain()
+      if (this.incremental) this.options.netlink.drain()
       this.schedule()
-      this.followWaiting()
+      this.applyQueuedEvents()
     })
   }
 
-  private async read(chosen: readonly SourceState[], isTriggered: boolean): Promise<void> {
-    const began = performance.now()
-    const took = new Map<SourceState, number>()
-    const run = async (reading: SourceState) => {
-      const outcome = await this.run(reading)
-      took.set(reading, performance.now() - began)
-      if (!this.ending.signal.aborted) reading.recordResult(outcome, this.options.log)
+  private async poll(selected: readonly SourceState[], isTriggered: boolean): Promise<void> {
+    const startedAt = performance.now()
+    const durations = new Map<SourceState, number>()
+    const run = async (state: SourceState) => {
+      const result = await this.runSource(state)
+      durations.set(state, performance.now() - startedAt)
+      if (!this.abortController.signal.aborted) state.recordResult(result, this.options.log)
     }
-    const runs = new Map(chosen.map((reading) => [reading, run(reading)]))
-    const tell = async (table: Table) => {
-      const readings = table.sources.map((source) => this.readings.get(toSourceKey(source.argv))!)
-      const ran = readings.filter((reading) => runs.has(reading))
-      await Promise.all(ran.map((reading) => runs.get(reading)))
-      if (this.follower) await this.options.ordering.waitForDependency(table)
-      if (ran.length === 0 || this.ending.signal.aborted) return
-      const parsing = performance.now()
-      await this.parse(table, readings, began)
-      const cost = performance.now() - parsing
-      for (const reading of ran) took.set(reading, took.get(reading)! + cost)
+    const runs = new Map(selected.map((state) => [state, run(state)]))
+    const emitTable = async (table: Table) => {
+      const states = table.sources.map((source) => this.sources.get(toSourceKey(source.argv))!)
+      const polled = states.filter((state) => runs.has(state))
+      await Promise.all(polled.map((state) => runs.get(state)))
+      if (this.incremental) await this.options.ordering.waitForDependency(table)
+      if (polled.length === 0 || this.abortController.signal.aborted) return
+      const parseStartedAt = performance.now()
+      await this.parseAndEmit(table, states, startedAt)
+      const parseMs = performance.now() - parseStartedAt
+      for (const state of polled) durations.set(state, durations.get(state)! + parseMs)
     }
-    await Promise.all(this.tables.map(tell))
+    await Promise.all(this.tables.map(emitTable))
     const now = performance.now()
-    if (isTriggered) for (const [reading, ms] of took) reading.notBefore = now + REST * ms
-    this.forgetTexts()
+    if (isTriggered) for (const [state, ms] of durations) state.notBefore = now + COOLDOWN_FACTOR * ms
+    this.releaseOutputs()
   }
 
-  private run({ source }: SourceState) {
+  private runSource({ source }: SourceState) {
     const { timeoutMs } = this.options
-    const { signal } = this.ending
-    if (!this.follower || !source.lists) return readSource(source.argv, timeoutMs, signal)
-    return this.follower.dump(source, (sink) => execCommand(source.argv, timeoutMs, signal, sink))
+    const { signal } = this.abortController
+    if (!this.incremental || !source.lists) return readSource(source.argv, timeoutMs, signal)
+    return this.incremental.dump(source, (sink) => execCommand(source.argv, timeoutMs, signal, sink))
   }
 
-  /** @param began when this reading did */
-  private async parse(table: Table, readings: readonly SourceState[], began: number): Promise<void> {
+  /** @param startedAt when this reading did */
+  private async parseAndEmit(table: Table, states: readonly SourceState[], startedAt: number): Promise<void> {
     const { emit, health, maxRows } = this.options
-    const problem = readings.find((reading) => reading.problem !== undefined)?.problem
+    const problem = states.find((state) => state.problem !== undefined)?.problem
     if (problem !== undefined) {
-      health.recordFailure(table, began, problem)
+      health.recordFailure(table, startedAt, problem)
       return
     }
-    if (readings.some((reading) => reading.state === 'unread')) return
+    if (states.some((state) => state.status === 'unread')) return
     try {
-      const texts = readings.map((reading) => reading.text)
-      if (this.follower) {
-        await this.follower.emitSnapshot(texts, this.ending.signal)
-        health.read(table, began, this.follower.droppedCount)
+      const outputs = states.map((state) => state.output)
+      if (this.incremental) {
+        await this.incremental.emitSnapshot(outputs, this.abortController.signal)
+        health.recordSuccess(table, startedAt, this.incremental.droppedCount)
         return
       }
-      const absent = readings.every((reading) => reading.state === 'absent')
-      const rows = absent ? [] : table.parse(texts)
+      const isAbsent = states.every((state) => state.status === 'absent')
+      const rows = isAbsent ? [] : table.parse(outputs)
       emit(table, rows.slice(0, maxRows))
-      health.read(table, began, Math.max(0, rows.length - maxRows))
+      health.recordSuccess(table, startedAt, Math.max(0, rows.length - maxRows))
     } catch (error) {
-      this.failed(table, began, error)
+      this.handleFailure(table, startedAt, error)
     }
   }
 
-  private failed(table: Table, began: number, error: unknown): void {
+  private handleFailure(table: Table, startedAt: number, error: unknown): void {
     // What was given of a followed table is not known any more: it is read again at the next period.
-    if (this.follower) for (const reading of this.readings.values()) reading.state = 'unread'
+    if (this.incremental) for (const state of this.sources.values()) state.status = 'unread'
     this.options.log.warn(
       `table ${table.name} could not be collected; keeping its previous rows: ${errorMessage(error)}`,
     )
-    this.options.health.recordFailure(table, began, errorMessage(error))
+    this.options.health.recordFailure(table, startedAt, errorMessage(error))
   }
 
   /** Whether a reading is due of what the rows of a followed table are made with. */
-  private get isMadeAnew(): boolean {
-    return [...this.readings.values()].some(({ isDue, source }) => isDue && !source.lists)
+  private get isContextDue(): boolean {
+    return [...this.sources.values()].some(({ isDue, source }) => isDue && !source.lists)
   }
 
-  private followWaiting(hasWaited = false): void {
-    if (this.waiting.length === 0 || this.isMadeAnew) return
-    if (this.running || this.ending.signal.aborted) return
+  private applyQueuedEvents(hasWaited = false): void {
+    if (this.queuedEvents.length === 0 || this.isContextDue) return
+    if (this.running || this.abortController.signal.aborted) return
     if (!hasWaited)
-      this.held ??= this.options.ordering.waitForDependency(this.tables[0]!).then(() => {
-        this.held = undefined
-        this.followWaiting(true)
+      this.dependencyWait ??= this.options.ordering.waitForDependency(this.tables[0]!).then(() => {
+        this.dependencyWait = undefined
+        this.applyQueuedEvents(true)
       })
-    if (!this.held) this.apply(this.waiting.splice(0))
+    if (!this.dependencyWait) this.applyEvents(this.queuedEvents.splice(0))
   }
 
-  private apply(news: readonly KernelEvent[]): void {
-    const [table, follower] = [this.tables[0]!, this.follower!]
-    if (this.ending.signal.aborted) return
+  private applyEvents(events: readonly KernelEvent[]): void {
+    const [table, incremental] = [this.tables[0]!, this.incremental!]
+    if (this.abortController.signal.aborted) return
     try {
-      const unclear = follower.applyEvents(news)
-      this.options.health.recordDropped(table, follower.droppedCount)
-      if (unclear.size > 0) this.resync(new Set([...unclear].map((kind) => TRIGGER_BY_KIND[kind])))
+      const needsDump = incremental.applyEvents(events)
+      this.options.health.recordDropped(table, incremental.droppedCount)
+      if (needsDump.size > 0) this.resync(new Set([...needsDump].map((kind) => TRIGGER_BY_KIND[kind])))
     } catch (error) {
-      this.failed(table, performance.now(), error)
+      this.handleFailure(table, performance.now(), error)
     }
   }
 
@@ -289,12 +290,12 @@ export class PollGroup {
    * Only tables of several programs are parsed from an output that is not new: the other texts would be dead
    * weight.
    */
-  private forgetTexts(): void {
+  private releaseOutputs(): void {
     const shared = new Set(
       this.tables
         .filter((table) => table.sources.length > 1)
         .flatMap((table) => table.sources.map((source) => toSourceKey(source.argv))),
     )
-    for (const [name, reading] of this.readings) if (!shared.has(name)) reading.text = undefined
+    for (const [name, state] of this.sources) if (!shared.has(name)) state.output = undefined
   }
 }

@@ -2,26 +2,26 @@ import { readFileSync } from 'node:fs'
 import type { Row, Table } from '../../tables/core/table.ts'
 
 /** Two readings of the table of clocks and some more: what was read before that is not said of now. */
-const VALID_MS = 120_000
+const NTP_STATE_TTL_MS = 120_000
 
 /**
  * Whether this node's clock is synchronised, from what the agent reads for `show ntp` anyway: both say the
  * same.
  */
 export class NtpSyncState {
-  private known: { readonly isSynchronized: boolean; readonly at: number } | undefined
+  private latest: { readonly isSynchronized: boolean; readonly at: number } | undefined
 
   /** A reading of any table. */
   update({ name }: Table, rows: readonly Row[]): void {
     if (name !== 'ntp') return
     const [row] = rows
-    this.known = row && { isSynchronized: row.ntpSync === 'yes', at: performance.now() }
+    this.latest = row && { isSynchronized: row.ntpSync === 'yes', at: performance.now() }
   }
 
   /** Undefined where no time daemon is installed, and where it has not been read for two minutes. */
   get isSynchronized(): boolean | undefined {
-    const { known } = this
-    return known && performance.now() - known.at < VALID_MS ? known.isSynchronized : undefined
+    const { latest } = this
+    return latest && performance.now() - latest.at < NTP_STATE_TTL_MS ? latest.isSynchronized : undefined
   }
 }
 
@@ -31,7 +31,7 @@ let lastRead = { uptime: 0, elapsed: 0, zero: Number.NEGATIVE_INFINITY }
  * How far the time of day and the elapsed time may part, in milliseconds, before the clock of the boot is
  * read again.
  */
-const PARTED_MS = 100
+const MAX_DRIFT_MS = 100
 
 /**
  * Milliseconds since the machine was booted, by a clock that is never set and goes on while the machine
@@ -40,16 +40,16 @@ const PARTED_MS = 100
  */
 export function readUptimeMs(): number {
   const elapsed = performance.now()
-  const zero = Date.now() - elapsed
-  if (Math.abs(zero - lastRead.zero) > PARTED_MS) {
+  const wallClockOffset = Date.now() - elapsed
+  if (Math.abs(wallClockOffset - lastRead.zero) > MAX_DRIFT_MS) {
     const uptime = Number(readFileSync('/proc/uptime', 'utf8').split(' ')[0]) * 1000
-    lastRead = { uptime, elapsed, zero }
+    lastRead = { uptime, elapsed, zero: wallClockOffset }
   }
   return lastRead.uptime + (elapsed - lastRead.elapsed)
 }
 
 /** Clocks are slewed all the time; only a step is worth another time. */
-const SAME_MS = 2_000
+const STEP_THRESHOLD_MS = 2_000
 
 /**
  * When something began, in the time of now: what was noted then is wrong by decades on a switch whose clock
@@ -57,7 +57,7 @@ const SAME_MS = 2_000
  */
 export class StartTime {
   private readonly elapsedMs: () => number
-  private told = 0
+  private reportedTime = 0
 
   /** @param elapsedMs how long ago it began, by a clock that is never set */
   constructor(elapsedMs: () => number) {
@@ -67,8 +67,8 @@ export class StartTime {
   /** Milliseconds since the epoch. */
   get time(): number {
     const time = Math.round(Date.now() - this.elapsedMs())
-    if (Math.abs(time - this.told) > SAME_MS) this.told = time
-    return this.told
+    if (Math.abs(time - this.reportedTime) > STEP_THRESHOLD_MS) this.reportedTime = time
+    return this.reportedTime
   }
 }
 
@@ -78,37 +78,37 @@ export class StartTime {
  */
 export class BatchClock {
   private readonly elapsedMs: () => number
-  private readonly onSet: (by: number) => void
+  private readonly onStep: (stepMs: number) => void
   /** The time of day when `elapsedMs` was 0, as of the last look. */
-  private zero: number
-  private made = 0
+  private wallClockOffset: number
+  private batchCount = 0
   /** By how much the clock was set after so many batches of this life were made, the oldest first. */
-  private steps: readonly { readonly made: number; readonly by: number }[] = []
+  private steps: readonly { readonly batchCount: number; readonly stepMs: number }[] = []
 
   /**
-   * @param onSet told of it when the clock was set, and by how many milliseconds
+   * @param onStep told of it when the clock was set, and by how many milliseconds
    * @param elapsedMs a clock that is never set
    */
-  constructor(onSet: (by: number) => void, elapsedMs: () => number = readUptimeMs) {
-    this.onSet = onSet
+  constructor(onStep: (stepMs: number) => void, elapsedMs: () => number = readUptimeMs) {
+    this.onStep = onStep
     this.elapsedMs = elapsedMs
-    this.zero = Date.now() - elapsedMs()
+    this.wallClockOffset = Date.now() - elapsedMs()
   }
 
   /** Notices whether the clock was set since the last look. */
   detectStep(): void {
-    const zero = Date.now() - this.elapsedMs()
-    const by = Math.round(zero - this.zero)
-    if (Math.abs(by) <= SAME_MS) return
-    this.zero = zero
-    this.steps = [...this.steps, { made: this.made, by }]
-    this.onSet(by)
+    const wallClockOffset = Date.now() - this.elapsedMs()
+    const stepMs = Math.round(wallClockOffset - this.wallClockOffset)
+    if (Math.abs(stepMs) <= STEP_THRESHOLD_MS) return
+    this.wallClockOffset = wallClockOffset
+    this.steps = [...this.steps, { batchCount: this.batchCount, stepMs }]
+    this.onStep(stepMs)
   }
 
   /** A batch is made now, and gets this time. */
   next(): number {
     this.detectStep()
-    this.made++
+    this.batchCount++
     return Date.now()
   }
 
@@ -122,16 +122,17 @@ export class BatchClock {
     batches: readonly T[],
     { first, last }: { readonly first: number; readonly last: number },
   ): readonly T[] {
-    const upTo = (step: { readonly made: number }) => last - (this.made - step.made)
-    this.steps = this.steps.filter((step) => upTo(step) >= first)
+    const lastSeqBefore = (step: { readonly batchCount: number }) =>
+      last - (this.batchCount - step.batchCount)
+    this.steps = this.steps.filter((step) => lastSeqBefore(step) >= first)
     if (this.steps.length === 0) return batches
     return batches.map((batch) => {
-      const later = this.steps.filter((step) => batch.seq <= upTo(step))
+      const laterSteps = this.steps.filter((step) => batch.seq <= lastSeqBefore(step))
       return {
         ...batch,
         time: Math.max(
           0,
-          later.reduce((time, { by }) => time + by, batch.time),
+          laterSteps.reduce((time, { stepMs }) => time + stepMs, batch.time),
         ),
       }
     })

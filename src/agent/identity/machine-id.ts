@@ -6,7 +6,7 @@ import { listDirectory, readFileIfExists } from '../../platform/files.ts'
  * What the hardware, or the hypervisor, says of this machine alone; each may be missing, or the same on a
  * whole series.
  */
-const SERIALS = [
+const SERIAL_NUMBER_FILES = [
   'sys/class/dmi/id/product_uuid',
   'sys/class/dmi/id/product_serial',
   'sys/class/dmi/id/board_serial',
@@ -20,9 +20,9 @@ const SERIALS = [
  * @param root the folder in which /sys is
  */
 export function readMachineId(root = '/'): string {
-  const serials = SERIALS.map((file) => readFileIfExists(join(root, file))?.trim() ?? '')
-  const all = [...serials, firstCard(join(root, 'sys/class/net'))]
-  return all.every((one) => one === '') ? '' : digestOf(all.join(' '))
+  const serials = SERIAL_NUMBER_FILES.map((file) => readFileIfExists(join(root, file))?.trim() ?? '')
+  const identifiers = [...serials, readFirstPermanentMac(join(root, 'sys/class/net'))]
+  return identifiers.every((identifier) => identifier === '') ? '' : toDigest(identifiers.join(' '))
 }
 
 /**
@@ -30,22 +30,24 @@ export function readMachineId(root = '/'): string {
  * known.
  * @param netqRoot the folder that this agent's paths begin with: several agents may run on one machine
  */
-export function deriveAgentId(netqRoot: string, machine: string, root = '/'): string {
-  const image = readFileIfExists(join(root, 'etc/machine-id'))?.trim()
-  return image || machine ? digestOf(`${image} ${netqRoot} ${machine}`) : randomUUID()
+export function deriveAgentId(netqRoot: string, machineId: string, root = '/'): string {
+  const osMachineId = readFileIfExists(join(root, 'etc/machine-id'))?.trim()
+  return osMachineId || machineId ? toDigest(`${osMachineId} ${netqRoot} ${machineId}`) : randomUUID()
 }
 
 /** The address of the card that the kernel found first, if it is burnt in (addr_assign_type 0). */
-function firstCard(folder: string): string {
-  const read = (name: string, file: string) => readFileIfExists(join(folder, name, file))?.trim()
-  const cards = listDirectory(folder).flatMap((name) => {
-    const [index, kind, address] = ['ifindex', 'addr_assign_type', 'address'].map((file) => read(name, file))
-    const isBurntIn = kind === '0' && address !== undefined && !/^(00:)*00$/.test(address)
-    return isBurntIn ? [{ index: Number(index), address }] : []
+function readFirstPermanentMac(directory: string): string {
+  const read = (name: string, file: string) => readFileIfExists(join(directory, name, file))?.trim()
+  const nics = listDirectory(directory).flatMap((name) => {
+    const [index, assignType, address] = ['ifindex', 'addr_assign_type', 'address'].map((file) =>
+      read(name, file),
+    )
+    const isPermanent = assignType === '0' && address !== undefined && !/^(00:)*00$/.test(address)
+    return isPermanent ? [{ index: Number(index), address }] : []
   })
-  return cards.sort((a, b) => a.index - b.index)[0]?.address ?? ''
+  return nics.sort((a, b) => a.index - b.index)[0]?.address ?? ''
 }
 
-function digestOf(text: string): string {
+function toDigest(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 32)
 }

@@ -5,8 +5,8 @@ import type { Paths } from '../../platform/paths.ts'
 import type { AgentCredentials } from '../../store/ingest/session.ts'
 import { formatAgentFingerprint } from '../../text/net/agent-fingerprint.ts'
 
-const FORM = /^[\w-]{43}$/
-const OWN_ONLY = 0o600
+const SECRET_PATTERN = /^[\w-]{43}$/
+const OWNER_ONLY_MODE = 0o600
 
 /**
  * What makes an agent the owner of its host name: 256 bits by chance, in a file that only root reads. It is
@@ -16,7 +16,7 @@ export class AgentSecret {
   private readonly paths: Pick<Paths, 'agentSecret' | 'agentToken'>
   private readonly log: Log
   private secret: string | undefined
-  private foreign = false
+  private isDiscarded = false
 
   constructor(paths: Pick<Paths, 'agentSecret' | 'agentToken'>, log: Log) {
     this.paths = paths
@@ -25,7 +25,7 @@ export class AgentSecret {
 
   /** The one that is here came with the files of another machine: it is never presented, and replaced. */
   discard(): void {
-    this.foreign = true
+    this.isDiscarded = true
   }
 
   /**
@@ -34,8 +34,8 @@ export class AgentSecret {
    */
   credentials(): AgentCredentials {
     try {
-      if (!this.foreign) this.secret ??= this.kept()
-      this.secret ??= this.made()
+      if (!this.isDiscarded) this.secret ??= this.load()
+      this.secret ??= this.generate()
       return { secret: this.secret, token: readFileIfExists(this.paths.agentToken)?.trim() }
     } catch (error) {
       this.log.debug(`cannot read or store the agent secret: ${errorMessage(error)}`)
@@ -49,15 +49,15 @@ export class AgentSecret {
     return secret && formatAgentFingerprint(createHash('sha1').update(secret).digest('hex'))
   }
 
-  private made(): string {
-    const fresh = randomBytes(32).toString('base64url')
-    replaceFile(this.paths.agentSecret, `${fresh}\n`, OWN_ONLY)
-    return fresh
+  private generate(): string {
+    const secret = randomBytes(32).toString('base64url')
+    replaceFile(this.paths.agentSecret, `${secret}\n`, OWNER_ONLY_MODE)
+    return secret
   }
 
-  private kept(): string | undefined {
+  private load(): string | undefined {
     const text = readFileIfExists(this.paths.agentSecret)?.trim()
-    if (text === undefined || FORM.test(text)) return text
+    if (text === undefined || SECRET_PATTERN.test(text)) return text
     this.log.warning(`${this.paths.agentSecret} is corrupt; generating a new agent secret`)
     return undefined
   }

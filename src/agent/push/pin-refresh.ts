@@ -2,13 +2,13 @@ import type { KnownServers } from '../../http/known-servers.ts'
 import { type ClusterInfo, fetchClusterInfo } from '../../store/ingest/cluster-info.ts'
 import type { Dialer } from '../../store/ingest/dial.ts'
 
-interface Parts {
+interface PinRefreshDeps {
   readonly certificates: Pick<KnownServers, 'isPinned' | 'hasRejectedAny' | 'acceptConfirmedPins'>
   readonly dial: Dialer
   /** Where the servers' Redis listens. */
   readonly port: number
   /** Throws if a server that says this is not of the agent's cluster. */
-  requireOwnCluster(standing: ClusterInfo): void
+  requireOwnCluster(clusterInfo: ClusterInfo): void
 }
 
 /**
@@ -20,20 +20,20 @@ interface Parts {
  */
 export async function refreshCertificatePins(
   servers: readonly string[],
-  { certificates, dial, port, requireOwnCluster }: Parts,
+  { certificates, dial, port, requireOwnCluster }: PinRefreshDeps,
 ): Promise<boolean> {
   if (!certificates.hasRejectedAny(servers)) return false
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     servers.map(async (host) => {
       try {
         if (!certificates.isPinned(host)) return undefined
-        const dialled = await dial({ host, port })
+        const connection = await dial({ host, port })
         try {
-          const standing = await fetchClusterInfo(dialled)
-          requireOwnCluster(standing)
-          return standing
+          const clusterInfo = await fetchClusterInfo(connection)
+          requireOwnCluster(clusterInfo)
+          return clusterInfo
         } finally {
-          dialled.redis.disconnect()
+          connection.redis.disconnect()
         }
       } catch {
         return undefined
@@ -41,8 +41,8 @@ export async function refreshCertificatePins(
     }),
   )
   // One that is cut off says what was so before: a certificate of then may be that of a stolen server.
-  const [newest] = answers
-    .filter((one) => one !== undefined)
+  const [newest] = responses
+    .filter((response) => response !== undefined)
     .sort((a, b) => b.lastAppliedSeq - a.lastAppliedSeq)
   return certificates.acceptConfirmedPins(newest?.certificates ?? new Map())
 }

@@ -133,7 +133,7 @@ export class Pusher {
       log: parts.log,
       servers: () => parts.servers(),
       inCluster: () => parts.inCluster(),
-      waiting: () => parts.spool.countAfter(this.acknowledged.mark),
+      waiting: () => parts.spool.countAfter(this.acknowledged.acknowledgedSeq),
       onStatus: (status) => parts.onStatus(status),
     })
   }
@@ -260,7 +260,7 @@ export class Pusher {
     let nextLook = elapsed() + LOOK_MS
     let asked = this.parts.servers().join()
     let nextTrim = elapsed() + TRIM_EVERY_MS
-    let sent = this.acknowledged.mark
+    let sent = this.acknowledged.acknowledgedSeq
     let over = false
     let hasTlsNow = false
     void session.waitForClose().then(() => {
@@ -320,7 +320,7 @@ export class Pusher {
         sent = standing.lastAppliedSeq
         this.everSent = Math.max(resentUpTo, sent)
         this.status.recordResponse()
-        this.acknowledged.mark = sent
+        this.acknowledged.acknowledgedSeq = sent
         this.parts.onAcknowledged?.(sent, session.ip)
         this.parts.onStanding(standing)
         if (this.heldUntil !== undefined) {

@@ -6,7 +6,7 @@ import { execCommand } from './exec.ts'
 import { loadHttpModule } from './unix-http.ts'
 
 /** The longest time that Node can wait, in milliseconds: one that was silent for 24 days is started again. */
-const SILENT_MS = 2 ** 31 - 1
+const MAX_TIMEOUT_MS = 2 ** 31 - 1
 
 /**
  * Hears a program that stays, and prints something whenever something has changed. What it prints is not
@@ -14,29 +14,29 @@ const SILENT_MS = 2 ** 31 - 1
  */
 export class ProcessWatch {
   private readonly watch: WatchCommand
-  private readonly said: () => void
-  private readonly stopped = new AbortController()
+  private readonly onChange: () => void
+  private readonly abortController = new AbortController()
   private running: Promise<void> | undefined
 
-  /** @param said called for all that it says */
-  constructor(watch: WatchCommand, said: () => void) {
+  /** @param onChange called for all that it says */
+  constructor(watch: WatchCommand, onChange: () => void) {
     this.watch = watch
-    this.said = said
+    this.onChange = onChange
   }
 
   /** Starts it, where it does not run yet and the daemon does; see DaemonNews. */
   ensureStarted(): void {
     const { argv, socket } = this.watch
     if (this.running || !existsSync(socket)) return
-    const heard = { write: this.said, end: () => {} }
-    this.running = execCommand(argv, SILENT_MS, this.stopped.signal, heard).then(() => {
+    const sink = { write: this.onChange, end: () => {} }
+    this.running = execCommand(argv, MAX_TIMEOUT_MS, this.abortController.signal, sink).then(() => {
       this.running = undefined
     })
   }
 
   /** Resolves once it has ended. */
   async stop(): Promise<void> {
-    this.stopped.abort()
+    this.abortController.abort()
     await this.running
   }
 }
@@ -47,13 +47,13 @@ export class ProcessWatch {
  */
 export class SocketWatch {
   private readonly daemon: SocketEndpoint
-  private readonly said: () => void
-  private call: ClientRequest | undefined
+  private readonly onChange: () => void
+  private request: ClientRequest | undefined
 
-  /** @param said called for all that it says, and once it is heard: nobody knows what was said before */
-  constructor(daemon: SocketEndpoint, said: () => void) {
+  /** @param onChange called for all that it says, and once it is heard: nobody knows what was said before */
+  constructor(daemon: SocketEndpoint, onChange: () => void) {
     this.daemon = daemon
-    this.said = said
+    this.onChange = onChange
   }
 
   /**
@@ -62,24 +62,29 @@ export class SocketWatch {
    */
   ensureStarted(): void {
     const { name, path, socket, pidFile } = this.daemon
-    if (this.call || !existsSync(socket) || !existsSync(pidFile)) return
-    const call = loadHttpModule().request({ socketPath: socket, path, headers: { host: name }, agent: false })
-    this.call = call
-    const over = () => {
-      if (this.call === call) this.call = undefined
-    }
-    call.on('response', (reply: IncomingMessage) => {
-      if (reply.statusCode !== 200) return call.destroy()
-      this.said()
-      reply.on('data', this.said)
+    if (this.request || !existsSync(socket) || !existsSync(pidFile)) return
+    const request = loadHttpModule().request({
+      socketPath: socket,
+      path,
+      headers: { host: name },
+      agent: false,
     })
-    call.on('error', () => {})
-    call.on('close', over)
-    call.end()
+    this.request = request
+    const onClose = () => {
+      if (this.request === request) this.request = undefined
+    }
+    request.on('response', (response: IncomingMessage) => {
+      if (response.statusCode !== 200) return request.destroy()
+      this.onChange()
+      response.on('data', this.onChange)
+    })
+    request.on('error', () => {})
+    request.on('close', onClose)
+    request.end()
   }
 
   stop(): void {
-    this.call?.destroy()
-    this.call = undefined
+    this.request?.destroy()
+    this.request = undefined
   }
 }

@@ -16,13 +16,13 @@ export type SourceResult =
  */
 export const MAX_OUTPUT_BYTES = 128 << 20
 /** The same where the output is taken piece by piece: some eight million routes. */
-const MAX_TAKEN = 2 ** 31
-const MAX_COMPLAINT = 4096
-const NOT_FOUND = 127
+const MAX_STREAMED_BYTES = 2 ** 31
+const MAX_STDERR_CHARS = 4096
+const EXIT_NOT_FOUND = 127
 /** So long a program that was killed is waited for, in milliseconds. */
-const KILLED_MS = 2000
+const KILL_WAIT_MS = 2000
 /** Those that were killed and are still there, as one is that waits for a bus of sensors. */
-const stuck = new Set<string>()
+const stuckCommands = new Set<string>()
 
 /** Takes an output piece by piece instead of having it whole. What it throws ends the program. */
 export interface OutputSink {
@@ -50,17 +50,17 @@ export async function execCommand(
   signal: AbortSignal,
   sink?: OutputSink,
 ): Promise<SourceResult> {
-  if (stuck.has(argv.join(' ')))
+  if (stuckCommands.has(argv.join(' ')))
     return { kind: 'failed', message: `${commandLine(argv)} was killed but is stuck in the kernel` }
   try {
-    const program = await spawnProcess(argv, commandEnvironment())
-    return program ? await outcomeOf(program, argv, timeoutMs, signal, sink) : { kind: 'absent' }
+    const child = await spawnProcess(argv, commandEnvironment())
+    return child ? await collectResult(child, argv, timeoutMs, signal, sink) : { kind: 'absent' }
   } catch (error) {
     return { kind: 'failed', message: `${commandLine(argv)} could not be started: ${errorMessage(error)}` }
   }
 }
 
-async function outcomeOf(
+async function collectResult(
   { pid, stdout, stderr, exited }: SpawnedProcess,
   argv: readonly string[],
   timeoutMs: number,
@@ -69,65 +69,68 @@ async function outcomeOf(
 ): Promise<SourceResult> {
   const output: Buffer[] = []
   let bytes = 0
-  let complaint = ''
-  let why: string | undefined
+  let stderrText = ''
+  let killReason: string | undefined
   /** What the sink had against the output. */
-  let refusal: string | undefined
-  const givenUp = Promise.withResolvers<undefined>()
-  let patience: NodeJS.Timeout | undefined
-  const end = (reason: string) => {
-    why ??= reason
+  let sinkError: string | undefined
+  const abandoned = Promise.withResolvers<undefined>()
+  let killTimer: NodeJS.Timeout | undefined
+  const kill = (reason: string) => {
+    killReason ??= reason
     killGroup(pid)
-    patience ??= setTimeout(() => {
+    killTimer ??= setTimeout(() => {
       // What it has started in a session of its own may hold them for ever.
       for (const pipe of [stdout, stderr]) pipe.destroy()
-      stuck.add(argv.join(' '))
-      const free = () => stuck.delete(argv.join(' '))
-      exited.then(free, free)
-      givenUp.resolve(undefined)
-    }, KILLED_MS)
+      stuckCommands.add(argv.join(' '))
+      const clearStuck = () => stuckCommands.delete(argv.join(' '))
+      exited.then(clearStuck, clearStuck)
+      abandoned.resolve(undefined)
+    }, KILL_WAIT_MS)
   }
-  const abort = () => end('was stopped')
-  const timer = setTimeout(() => end(`timed out after ${timeoutMs / 1000} s and was killed`), timeoutMs)
+  const abort = () => kill('was stopped')
+  const timer = setTimeout(() => kill(`timed out after ${timeoutMs / 1000} s and was killed`), timeoutMs)
   signal.addEventListener('abort', abort)
-  const give = (take: () => void) => {
-    if (refusal !== undefined) return
+  const feedSink = (write: () => void) => {
+    if (sinkError !== undefined) return
     try {
-      take()
+      write()
     } catch (error) {
-      refusal = errorMessage(error)
-      end('was killed')
+      sinkError = errorMessage(error)
+      kill('was killed')
     }
   }
-  const most = sink ? MAX_TAKEN : MAX_OUTPUT_BYTES
+  const maxBytes = sink ? MAX_STREAMED_BYTES : MAX_OUTPUT_BYTES
   stdout.on('data', (chunk: Buffer) => {
     bytes += chunk.length
-    if (bytes > most) end(`printed more than ${most / 2 ** 20} MB and was killed`)
+    if (bytes > maxBytes) kill(`printed more than ${maxBytes / 2 ** 20} MB and was killed`)
     else if (sink) {
       timer.refresh()
-      give(() => sink.write(chunk))
+      feedSink(() => sink.write(chunk))
     } else output.push(chunk)
   })
   stderr.setEncoding('utf8').on('data', (text: string) => {
-    if (complaint.length < MAX_COMPLAINT) complaint += text
+    if (stderrText.length < MAX_STDERR_CHARS) stderrText += text
   })
   if (signal.aborted) abort()
-  const { status, killedBy } = (await Promise.race([exited, givenUp.promise])) ?? {}
-  clearTimeout(patience)
+  const { status, killedBy } = (await Promise.race([exited, abandoned.promise])) ?? {}
+  clearTimeout(killTimer)
   clearTimeout(timer)
   signal.removeEventListener('abort', abort)
-  const isWell = why === undefined && killedBy === undefined && status === 0
-  if (isWell && sink) give(() => sink.end())
-  if (refusal !== undefined) return { kind: 'failed', message: refusal }
-  if (isWell) return { kind: 'output', text: Buffer.concat(output).toString() }
-  if (why === undefined && status === NOT_FOUND && isScript(argv)) return { kind: 'absent' }
+  const succeeded = killReason === undefined && killedBy === undefined && status === 0
+  if (succeeded && sink) feedSink(() => sink.end())
+  if (sinkError !== undefined) return { kind: 'failed', message: sinkError }
+  if (succeeded) return { kind: 'output', text: Buffer.concat(output).toString() }
+  if (killReason === undefined && status === EXIT_NOT_FOUND && isScript(argv)) return { kind: 'absent' }
   // lldpcli tells the time too: the same complaint would be another one at each reading.
-  const said = complaint
+  const firstErrorLine = stderrText
     .trim()
     .split('\n')[0]!
     .replace(/^\d{4}-\d\d-\d\dT\S+\s+/, '')
-  const how = why ?? (killedBy ? `was terminated by ${killedBy}` : `exited with status ${status}`)
-  return { kind: 'failed', message: `${commandLine(argv)} ${how}${said ? `: ${said}` : ''}` }
+  const failure = killReason ?? (killedBy ? `was terminated by ${killedBy}` : `exited with status ${status}`)
+  return {
+    kind: 'failed',
+    message: `${commandLine(argv)} ${failure}${firstErrorLine ? `: ${firstErrorLine}` : ''}`,
+  }
 }
 
 /**

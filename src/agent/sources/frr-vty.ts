@@ -8,9 +8,9 @@ import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceResult } 
 import { readCommandOrSocket } from './unix-http.ts'
 
 /** Where the daemons of FRR have their sockets; those with a pathspace in a folder of its name. */
-const FOLDER = '/run/frr'
+const FRR_RUN_DIR = '/run/frr'
 /** EAGAIN: so many connections wait for it already that the kernel takes no more. */
-const HANGS = /TimeoutError|EAGAIN/
+const HUNG_DAEMON_ERRORS = /TimeoutError|EAGAIN/
 
 /**
  * Runs a program as `run` does; what would be asked of a daemon of FRR by vtysh is asked over the daemon's
@@ -23,25 +23,25 @@ export async function readSource(
   argv: readonly string[],
   timeoutMs: number,
   signal: AbortSignal,
-  folder = FOLDER,
+  runDir = FRR_RUN_DIR,
 ): Promise<SourceResult> {
-  const asked = daemonOf(argv)
-  if (!asked) return readCommandOrSocket(argv, timeoutMs, signal)
+  const request = daemonOf(argv)
+  if (!request) return readCommandOrSocket(argv, timeoutMs, signal)
   try {
-    const sockets = await socketsOf(asked.daemon, folder)
-    if (!sockets) return await elsewhere(asked, argv, timeoutMs, signal)
-    const limits = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
-    const answers = await Promise.all(
+    const sockets = await findVtySockets(request.daemon, runDir)
+    if (!sockets) return await readViaVtyshScript(request, argv, timeoutMs, signal)
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
+    const responses = await Promise.all(
       sockets.map(async ({ path, pathspace }) => {
-        const answer = await askDaemon(path, asked.command, limits)
-        return answer === undefined ? '' : `${pathspace ? formatPathspaceLine(pathspace) : ''}${answer}\n`
+        const response = await queryDaemon(path, request.command, deadline)
+        return response === undefined ? '' : `${pathspace ? formatPathspaceLine(pathspace) : ''}${response}\n`
       }),
     )
-    return { kind: 'output', text: answers.join('') || formatNoDaemonLine(asked.daemon) }
+    return { kind: 'output', text: responses.join('') || formatNoDaemonLine(request.daemon) }
   } catch (error) {
-    const hangs = HANGS.test((error as Error).name + (error as NodeJS.ErrnoException).code)
-    const why = hangs ? `no response within ${timeoutMs / 1000} s` : errorMessage(error)
-    return { kind: 'failed', message: `${asked.daemon} failed to run "${asked.command}": ${why}` }
+    const isHung = HUNG_DAEMON_ERRORS.test((error as Error).name + (error as NodeJS.ErrnoException).code)
+    const reason = isHung ? `no response within ${timeoutMs / 1000} s` : errorMessage(error)
+    return { kind: 'failed', message: `${request.daemon} failed to run "${request.command}": ${reason}` }
   }
 }
 
@@ -49,33 +49,33 @@ export async function readSource(
  * What daemons answer that are not on this host itself. A way there, such as `docker exec`, starts several
  * processes each time: so an answer does for three readings.
  */
-const ELSEWHERE_MS = 40_000
-const answered = new Map<string, { readonly at: number; readonly outcome: SourceResult }>()
+const VTYSH_CACHE_MS = 40_000
+const vtyshCache = new Map<string, { readonly at: number; readonly outcome: SourceResult }>()
 
-async function elsewhere(
+async function readViaVtyshScript(
   { daemon, command }: { readonly daemon: string; readonly command: string },
   argv: readonly string[],
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<SourceResult> {
-  const nobody: SourceResult = { kind: 'output', text: formatNoDaemonLine(daemon) }
-  const vtysh = await scriptCalled('vtysh')
-  if (vtysh === undefined) return nobody
+  const noDaemonResult: SourceResult = { kind: 'output', text: formatNoDaemonLine(daemon) }
+  const vtysh = await findScript('vtysh')
+  if (vtysh === undefined) return noDaemonResult
   const key = [vtysh, daemon, command].join('\n')
-  const last = answered.get(key)
-  if (last && performance.now() - last.at < ELSEWHERE_MS) return last.outcome
-  const outcome = await execCommand(argv, timeoutMs, signal)
-  const isNobody = outcome.kind === 'failed' && VTYSH_NO_DAEMON.test(outcome.message)
-  const answer = isNobody ? nobody : outcome
-  if (answer.kind === 'output') answered.set(key, { at: performance.now(), outcome: answer })
-  else answered.delete(key)
-  return answer
+  const cached = vtyshCache.get(key)
+  if (cached && performance.now() - cached.at < VTYSH_CACHE_MS) return cached.outcome
+  const result = await execCommand(argv, timeoutMs, signal)
+  const isDaemonMissing = result.kind === 'failed' && VTYSH_NO_DAEMON.test(result.message)
+  const response = isDaemonMissing ? noDaemonResult : result
+  if (response.kind === 'output') vtyshCache.set(key, { at: performance.now(), outcome: response })
+  else vtyshCache.delete(key)
+  return response
 }
 
 /**
  * The program of this name, if it is a script. FRR's own vtysh is none, and finds no more daemons than this.
  */
-async function scriptCalled(name: string): Promise<string | undefined> {
+async function findScript(name: string): Promise<string | undefined> {
   const path = findExecutable(name, commandEnvironment())
   const file = path === undefined ? undefined : await open(path).catch(() => undefined)
   if (!file) return undefined
@@ -83,7 +83,7 @@ async function scriptCalled(name: string): Promise<string | undefined> {
   return buffer.toString('latin1', 0, bytesRead) === '#!' ? path : undefined
 }
 
-interface Place {
+interface VtySocket {
   readonly path: string
   readonly pathspace?: string
 }
@@ -92,23 +92,26 @@ interface Place {
  * The sockets of the daemons of this name: `ospfd.vty`, or `ospfd-1.vty` where it runs several times.
  * Undefined: there is no folder of FRR's. Rejects if it may not be looked into.
  */
-async function socketsOf(daemon: string, folder: string): Promise<Place[] | undefined> {
-  const entries = await readdir(folder, { withFileTypes: true }).catch((error: NodeJS.ErrnoException) => {
+async function findVtySockets(daemon: string, runDir: string): Promise<VtySocket[] | undefined> {
+  const entries = await readdir(runDir, { withFileTypes: true }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined
     throw error
   })
   if (!entries) return undefined
-  const isOurs = (name: string) => name.startsWith(daemon) && /^(-\d+)?\.vty$/.test(name.slice(daemon.length))
-  const own = entries.filter(({ name }) => isOurs(name)).map(({ name }) => ({ path: join(folder, name) }))
-  const spaces = entries.filter((entry) => entry.isDirectory()).map(({ name }) => name)
-  const others = await Promise.all(
-    spaces.map(async (pathspace) =>
-      (await readdir(join(folder, pathspace)))
-        .filter(isOurs)
-        .map((name) => ({ path: join(folder, pathspace, name), pathspace })),
+  const isDaemonSocket = (name: string) =>
+    name.startsWith(daemon) && /^(-\d+)?\.vty$/.test(name.slice(daemon.length))
+  const defaultSockets = entries
+    .filter(({ name }) => isDaemonSocket(name))
+    .map(({ name }) => ({ path: join(runDir, name) }))
+  const pathspaces = entries.filter((entry) => entry.isDirectory()).map(({ name }) => name)
+  const pathspaceSockets = await Promise.all(
+    pathspaces.map(async (pathspace) =>
+      (await readdir(join(runDir, pathspace)))
+        .filter(isDaemonSocket)
+        .map((name) => ({ path: join(runDir, pathspace, name), pathspace })),
     ),
   )
-  return [...own, ...others.flat()]
+  return [...defaultSockets, ...pathspaceSockets.flat()]
 }
 
 /**
@@ -116,7 +119,7 @@ async function socketsOf(daemon: string, folder: string): Promise<Place[] | unde
  * is aborted. It speaks as vtysh does: a command ends with a NUL, its answer with three and the result. Some
  * commands that only show are known after `enable` alone (bfdd's).
  */
-async function askDaemon(path: string, command: string, signal: AbortSignal): Promise<string | undefined> {
+async function queryDaemon(path: string, command: string, signal: AbortSignal): Promise<string | undefined> {
   const socket = connect(path)
   const abort = () => socket.destroy(signal.reason as Error)
   // Whatever goes wrong after the answer is of no interest.
@@ -124,8 +127,8 @@ async function askDaemon(path: string, command: string, signal: AbortSignal): Pr
   if (signal.aborted) abort()
   signal.addEventListener('abort', abort)
   try {
-    await said(socket, 'enable')
-    return await said(socket, command)
+    await sendCommand(socket, 'enable')
+    return await sendCommand(socket, command)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ECONNREFUSED' || code === 'ENOENT') return undefined
@@ -136,25 +139,25 @@ async function askDaemon(path: string, command: string, signal: AbortSignal): Pr
   }
 }
 
-function said(socket: Socket, command: string): Promise<string> {
+function sendCommand(socket: Socket, command: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = []
     let bytes = 0
-    let last = Buffer.alloc(0)
-    const take = (chunk: Buffer) => {
+    let tail = Buffer.alloc(0)
+    const onData = (chunk: Buffer) => {
       chunks.push(chunk)
       bytes += chunk.length
-      last = Buffer.concat([last, chunk.subarray(-4)]).subarray(-4)
-      if (bytes > MAX_OUTPUT_BYTES) end(new Error(`the response exceeds ${MAX_OUTPUT_BYTES >> 20} MB`))
-      else if (last.length === 4 && last.readUIntBE(0, 3) === 0) end()
+      tail = Buffer.concat([tail, chunk.subarray(-4)]).subarray(-4)
+      if (bytes > MAX_OUTPUT_BYTES) finish(new Error(`the response exceeds ${MAX_OUTPUT_BYTES >> 20} MB`))
+      else if (tail.length === 4 && tail.readUIntBE(0, 3) === 0) finish()
     }
-    const close = () => end(new Error('the connection closed before the response was complete'))
-    const end = (error?: Error) => {
-      socket.off('data', take).off('error', end).off('close', close)
+    const onClose = () => finish(new Error('the connection closed before the response was complete'))
+    const finish = (error?: Error) => {
+      socket.off('data', onData).off('error', finish).off('close', onClose)
       if (error) reject(error)
       else resolve(Buffer.concat(chunks).subarray(0, -4).toString())
     }
-    socket.on('data', take).on('error', end).on('close', close)
+    socket.on('data', onData).on('error', finish).on('close', onClose)
     socket.write(`${command}\0`)
   })
 }

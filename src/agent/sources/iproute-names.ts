@@ -2,10 +2,10 @@ import { join } from 'node:path'
 import { listDirectory, readFileIfExists } from '../../platform/files.ts'
 
 /** Where iproute2 has names for numbers; what a later folder says counts. */
-const FOLDERS = ['usr/lib/iproute2', 'usr/share/iproute2', 'etc/iproute2']
+const IPROUTE_CONFIG_DIRS = ['usr/lib/iproute2', 'usr/share/iproute2', 'etc/iproute2']
 
 /** Names that `ip` knows without its files. */
-const protocols: readonly (readonly [number, string])[] = [
+const BUILTIN_PROTOCOLS: readonly (readonly [number, string])[] = [
   [1, 'redirect'],
   [2, 'kernel'],
   [3, 'boot'],
@@ -20,7 +20,7 @@ const protocols: readonly (readonly [number, string])[] = [
   [189, 'rip'],
   [192, 'eigrp'],
 ]
-const tables: readonly (readonly [number, string])[] = [
+const BUILTIN_TABLES: readonly (readonly [number, string])[] = [
   [253, 'default'],
   [254, 'main'],
   [255, 'local'],
@@ -29,16 +29,16 @@ const tables: readonly (readonly [number, string])[] = [
 /** Names of routing protocols and tables by their numbers, as `ip` prints them on this machine. */
 export function readIprouteNames(root = '/'): Record<'protocols' | 'tables', ReadonlyMap<number, string>> {
   return {
-    protocols: new Map([...protocols, ...namesFrom(root, 'rt_protos')]),
-    tables: new Map([...tables, ...namesFrom(root, 'rt_tables')]),
+    protocols: new Map([...BUILTIN_PROTOCOLS, ...readNameFiles(root, 'rt_protos')]),
+    tables: new Map([...BUILTIN_TABLES, ...readNameFiles(root, 'rt_tables')]),
   }
 }
 
-function namesFrom(root: string, name: string): [number, string][] {
-  const files = FOLDERS.flatMap((folder) => {
-    const more = join(root, folder, `${name}.d`)
-    const parts = listDirectory(more).filter((file) => file.endsWith('.conf'))
-    return [join(root, folder, name), ...parts.sort().map((file) => join(more, file))]
+function readNameFiles(root: string, name: string): [number, string][] {
+  const files = IPROUTE_CONFIG_DIRS.flatMap((directory) => {
+    const dropInDir = join(root, directory, `${name}.d`)
+    const dropIns = listDirectory(dropInDir).filter((file) => file.endsWith('.conf'))
+    return [join(root, directory, name), ...dropIns.sort().map((file) => join(dropInDir, file))]
   })
   return files.flatMap((file) =>
     (readFileIfExists(file) ?? '').split('\n').flatMap((line): [number, string][] => {

@@ -14,7 +14,7 @@ import { decodeNetlinkMessages } from './netlink-decode.ts'
  * What the kernel tells of, by the names for `triggers`, and the groups of rtnetlink for it. Each list has a
  * socket of its own: a flood of routes must not cost the news of a link.
  */
-const sockets: readonly Readonly<Record<string, readonly number[]>>[] = [
+const SOCKET_GROUPS: readonly Readonly<Record<string, readonly number[]>>[] = [
   { link: [1], address: [5, 9], rule: [8, 19], nexthop: [32] },
   { route: [7, 11] },
   // The kernel announces forwarding entries of a bridge as neighbours.
@@ -22,7 +22,7 @@ const sockets: readonly Readonly<Record<string, readonly number[]>>[] = [
 ]
 
 /** Every name that a source may give as a trigger. */
-export const TRIGGER_NAMES: readonly string[] = sockets.flatMap((socket) => Object.keys(socket))
+export const TRIGGER_NAMES: readonly string[] = SOCKET_GROUPS.flatMap((socket) => Object.keys(socket))
 
 /** The trigger that stands for all objects of a kind. */
 export const TRIGGER_BY_KIND: Readonly<Record<KernelObjectKind, string>> = {
@@ -34,7 +34,7 @@ export const TRIGGER_BY_KIND: Readonly<Record<KernelObjectKind, string>> = {
 
 export interface NetlinkMonitorListener {
   /** Something of these kinds has changed; of single objects there are the news, in their order. */
-  onEvents(triggers: ReadonlySet<string>, news: readonly KernelEvent[]): void
+  onEvents(triggers: ReadonlySet<string>, events: readonly KernelEvent[]): void
   /** Events of these kinds were missed, or not understood: what they concern should be read. */
   onMissed(triggers: ReadonlySet<string>): void
 }
@@ -44,36 +44,41 @@ export interface NetlinkMonitorListener {
  * resolved is not told. Where this system does not let us listen, a warning says so, and nothing is told.
  */
 export class NetlinkMonitor {
-  private readonly wanted: ReadonlySet<string>
-  private readonly events: NetlinkMonitorListener
+  private readonly triggers: ReadonlySet<string>
+  private readonly listener: NetlinkMonitorListener
   private readonly log: Log
-  private readonly keptBytes: number | undefined
-  private open: NetlinkSocket[] = []
+  private readonly receiveBufferBytes: number | undefined
+  private sockets: NetlinkSocket[] = []
   private stopped = false
 
-  /** @param keptBytes see `CollectorOptions` */
-  constructor(wanted: ReadonlySet<string>, events: NetlinkMonitorListener, log: Log, keptBytes?: number) {
-    this.wanted = wanted
-    this.events = events
+  /** @param receiveBufferBytes see `CollectorOptions` */
+  constructor(
+    triggers: ReadonlySet<string>,
+    events: NetlinkMonitorListener,
+    log: Log,
+    receiveBufferBytes?: number,
+  ) {
+    this.triggers = triggers
+    this.listener = events
     this.log = log
-    this.keptBytes = keptBytes
+    this.receiveBufferBytes = receiveBufferBytes
   }
 
   /** Whether the kernel is heard. */
   get isListening(): boolean {
-    return this.open.length > 0
+    return this.sockets.length > 0
   }
 
   async start(): Promise<void> {
     try {
       const interfaces = await createInterfaceNameCache()
-      for (const socket of sockets) {
-        const names = Object.keys(socket).filter((name) => this.wanted.has(name))
+      for (const socket of SOCKET_GROUPS) {
+        const names = Object.keys(socket).filter((name) => this.triggers.has(name))
         if (names.length === 0) continue
         const groups = new Set(names.flatMap((name) => socket[name]!))
         const opened = await this.listen(new Set(names), [...groups], interfaces)
         if (this.stopped) opened.close()
-        else this.open.push(opened)
+        else this.sockets.push(opened)
       }
     } catch (error) {
       this.stop()
@@ -83,13 +88,13 @@ export class NetlinkMonitor {
 
   /** Gives what the kernel has said until now. */
   drain(): void {
-    for (const socket of this.open) socket.drain()
+    for (const socket of this.sockets) socket.drain()
   }
 
   stop(): void {
     this.stopped = true
-    for (const socket of this.open) socket.close()
-    this.open = []
+    for (const socket of this.sockets) socket.close()
+    this.sockets = []
   }
 
   private listen(
@@ -97,27 +102,27 @@ export class NetlinkMonitor {
     groups: readonly number[],
     interfaces: Awaited<ReturnType<typeof createInterfaceNameCache>>,
   ): Promise<NetlinkSocket> {
-    const files = readIprouteNames()
-    const numbers = {
+    const iprouteNames = readIprouteNames()
+    const resolver = {
       interface: (index: number) => interfaces.lookUp(index),
       // `ip` has two names for 0.
       protocol: (number: number) =>
-        number === 0 ? undefined : (files.protocols.get(number) ?? String(number)),
-      table: (number: number) => files.tables.get(number) ?? String(number),
+        number === 0 ? undefined : (iprouteNames.protocols.get(number) ?? String(number)),
+      table: (number: number) => iprouteNames.tables.get(number) ?? String(number),
     }
     let changed = new Set<string>()
     let missed = new Set<string>()
-    let news: KernelEvent[] = []
-    const events: NetlinkListener = {
+    let events: KernelEvent[] = []
+    const listener: NetlinkListener = {
       onMessage: (bytes) => {
-        for (const said of decodeNetlinkMessages(bytes, numbers)) {
-          if ('unclear' in said) missed.add(TRIGGER_BY_KIND[said.unclear])
-          else if ('changed' in said) {
-            if (said.changed === 'link') interfaces.clear()
-            changed.add(said.changed)
+        for (const message of decodeNetlinkMessages(bytes, resolver)) {
+          if ('unclear' in message) missed.add(TRIGGER_BY_KIND[message.needsDump])
+          else if ('changed' in message) {
+            if (message.changed === 'link') interfaces.clear()
+            changed.add(message.changed)
           } else {
-            changed.add(TRIGGER_BY_KIND[said.kind])
-            news.push(said)
+            changed.add(TRIGGER_BY_KIND[message.kind])
+            events.push(message)
           }
         }
       },
@@ -126,14 +131,14 @@ export class NetlinkMonitor {
         for (const name of names) missed.add(name)
       },
       onDrained: () => {
-        const [triggers, all, lost] = [changed, news, missed]
+        const [triggers, pendingEvents, lost] = [changed, events, missed]
         changed = new Set()
         missed = new Set()
-        news = []
-        if (triggers.size > 0) this.events.onEvents(triggers, all)
-        if (lost.size > 0) this.events.onMissed(lost)
+        events = []
+        if (triggers.size > 0) this.listener.onEvents(triggers, pendingEvents)
+        if (lost.size > 0) this.listener.onMissed(lost)
       },
     }
-    return openNetlinkSocket(groups, events, this.keptBytes)
+    return openNetlinkSocket(groups, listener, this.receiveBufferBytes)
   }
 }

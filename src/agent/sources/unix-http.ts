@@ -17,9 +17,9 @@ export function readCommandOrSocket(
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<SourceResult> {
-  const asked = socketIn(argv)
-  if (!asked) return execCommand(argv, timeoutMs, signal)
-  return askSocket(asked, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))
+  const endpoint = socketIn(argv)
+  if (!endpoint) return execCommand(argv, timeoutMs, signal)
+  return fetchFromSocket(endpoint, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))
 }
 
 /**
@@ -27,24 +27,24 @@ export function readCommandOrSocket(
  * Never rejects. Nothing where the daemon is stopped, which may take its socket with it, or not installed.
  * @param signal ends it, as a failure
  */
-async function askSocket(asked: SocketEndpoint, signal: AbortSignal): Promise<SourceResult> {
-  const { name, path, socket, pidFile } = asked
+async function fetchFromSocket(endpoint: SocketEndpoint, signal: AbortSignal): Promise<SourceResult> {
+  const { name, path, socket, pidFile } = endpoint
   if (!existsSync(socket) || !existsSync(pidFile)) return { kind: 'output', text: '' }
   try {
-    const reply = await new Promise<IncomingMessage>((resolve, reject) => {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const headers = { host: name }
-      const call = loadHttpModule().request(
+      const request = loadHttpModule().request(
         { socketPath: socket, path, headers, signal, agent: false },
         resolve,
       )
-      call.on('error', reject)
-      call.end()
+      request.on('error', reject)
+      request.end()
     })
-    const text = await readBodyText(reply, MAX_OUTPUT_BYTES)
+    const text = await readBodyText(response, MAX_OUTPUT_BYTES)
     if (text !== undefined) return { kind: 'output', text }
     return { kind: 'failed', message: `${name} sent a response larger than ${MAX_OUTPUT_BYTES >> 20} MB` }
   } catch (error) {
-    const why = signal.aborted ? 'the request timed out' : errorMessage(error)
-    return { kind: 'failed', message: `cannot query ${name} on ${socket}: ${why}` }
+    const reason = signal.aborted ? 'the request timed out' : errorMessage(error)
+    return { kind: 'failed', message: `cannot query ${name} on ${socket}: ${reason}` }
   }
 }

@@ -25,24 +25,24 @@ export class LostRanges {
   add(lost: LostRange): LostRange {
     // The reason becomes a field of a gap's line: it may have neither tab nor line end, and may not be empty.
     const reason = lost.reason.replace(/[\x00-\x1f]+/g, ' ').trim() || 'no reason given'
-    let joined: LostRange = { ...lost, reason }
-    const others: LostRange[] = []
+    let merged: LostRange = { ...lost, reason }
+    const remaining: LostRange[] = []
     for (const range of this.ranges) {
-      const touches = range.to + 1 >= joined.from && range.from <= joined.to + 1
-      if (touches && range.reason === joined.reason) {
-        joined = {
-          from: Math.min(range.from, joined.from),
-          to: Math.max(range.to, joined.to),
-          time: Math.min(range.time, joined.time),
-          reason: joined.reason,
+      const touches = range.to + 1 >= merged.from && range.from <= merged.to + 1
+      if (touches && range.reason === merged.reason) {
+        merged = {
+          from: Math.min(range.from, merged.from),
+          to: Math.max(range.to, merged.to),
+          time: Math.min(range.time, merged.time),
+          reason: merged.reason,
         }
         continue
       }
-      if (range.from < joined.from) others.push({ ...range, to: Math.min(range.to, joined.from - 1) })
-      if (range.to > joined.to) others.push({ ...range, from: Math.max(range.from, joined.to + 1) })
+      if (range.from < merged.from) remaining.push({ ...range, to: Math.min(range.to, merged.from - 1) })
+      if (range.to > merged.to) remaining.push({ ...range, from: Math.max(range.from, merged.to + 1) })
     }
-    this.ranges = [...others, joined].sort((a, b) => a.from - b.from)
-    return joined
+    this.ranges = [...remaining, merged].sort((a, b) => a.from - b.from)
+    return merged
   }
 
   at(seq: number): LostRange | undefined {
@@ -62,8 +62,8 @@ export class LostRanges {
   }
 
   /** Numbers above `base` become larger by `by`; what is at or below `base` is forgotten. */
-  renumber(base: number, by: number): void {
+  renumber(base: number, offset: number): void {
     this.dropThrough(base)
-    this.ranges = this.ranges.map((range) => ({ ...range, from: range.from + by, to: range.to + by }))
+    this.ranges = this.ranges.map((range) => ({ ...range, from: range.from + offset, to: range.to + offset }))
   }
 }

@@ -18,15 +18,15 @@ export type SpoolRecord =
 
 const PREFIX_BYTES = 8
 const FIXED_BYTES = 25
-const BATCH = 1
-const LOST = 2
+const KIND_BATCH = 1
+const KIND_LOST = 2
 
 export function encodeRecord(record: SpoolRecord): Buffer {
   const textBytes = Buffer.byteLength(record.text)
   const frame = Buffer.allocUnsafe(PREFIX_BYTES + FIXED_BYTES + textBytes)
   const isBatch = record.kind === 'batch'
   frame.writeUInt32LE(FIXED_BYTES + textBytes, 0)
-  frame.writeUInt8(isBatch ? BATCH : LOST, 8)
+  frame.writeUInt8(isBatch ? KIND_BATCH : KIND_LOST, 8)
   frame.writeDoubleLE(isBatch ? record.seq : record.from, 9)
   frame.writeDoubleLE(isBatch ? record.seq : record.to, 17)
   frame.writeDoubleLE(record.time, 25)
@@ -54,8 +54,8 @@ export function decodeRecord(
   const time = body.readDoubleLE(17)
   const text = body.toString('utf8', FIXED_BYTES)
   const kind = body.readUInt8(0)
-  if (kind === BATCH) return { record: { kind: 'batch', seq: from, time, text }, end }
-  if (kind === LOST) return { record: { kind: 'lost', from, to, time, text }, end }
+  if (kind === KIND_BATCH) return { record: { kind: 'batch', seq: from, time, text }, end }
+  if (kind === KIND_LOST) return { record: { kind: 'lost', from, to, time, text }, end }
   return undefined
 }
 
@@ -99,6 +99,12 @@ export function decodeSegmentHeader(bytes: Buffer): SegmentHeader | undefined {
   if (bytes.length < SEGMENT_HEADER_BYTES || !bytes.subarray(0, 8).equals(MAGIC)) return undefined
   if (crc32(bytes.subarray(0, SEGMENT_HEADER_BYTES - 4)) !== bytes.readUInt32LE(SEGMENT_HEADER_BYTES - 4))
     return undefined
-  const at = (i: number) => bytes.readDoubleLE(8 + 8 * i)
-  return { generation: at(0), base: at(1), first: at(2), shift: at(3), finalized: at(4) === 1 }
+  const readNumber = (i: number) => bytes.readDoubleLE(8 + 8 * i)
+  return {
+    generation: readNumber(0),
+    base: readNumber(1),
+    first: readNumber(2),
+    shift: readNumber(3),
+    finalized: readNumber(4) === 1,
+  }
 }

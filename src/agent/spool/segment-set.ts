@@ -6,32 +6,32 @@ import type { SegmentHeader } from './record.ts'
 import { SEGMENT_HEADER_BYTES } from './record.ts'
 import { Segment } from './segment.ts'
 
-const NAME = /^(\d{10})\.seg$/
+const SEGMENT_FILE_NAME = /^(\d{10})\.seg$/
 
 /** The segment files of a spool folder, oldest first; the last one may be open for writing (`active`). */
 export class SegmentSet {
-  private readonly folder: string
+  private readonly directory: string
   private segments: Segment[]
-  private nextFile: number
+  private nextFileNumber: number
   active: Segment | undefined
 
-  private constructor(folder: string, segments: Segment[], nextFile: number) {
-    this.folder = folder
+  private constructor(directory: string, segments: Segment[], nextFileNumber: number) {
+    this.directory = directory
     this.segments = segments
-    this.nextFile = nextFile
+    this.nextFileNumber = nextFileNumber
   }
 
   /** What the folder holds, with every bad tail cut. Throws NewerFormatError or a file system error. */
-  static load(folder: string, log: Log): { segments: SegmentSet; losses: LostRanges } {
+  static load(directory: string, log: Log): { segments: SegmentSet; losses: LostRanges } {
     const segments: Segment[] = []
     const losses = new LostRanges()
-    const names = readdirSync(folder)
-      .filter((name) => NAME.test(name))
+    const names = readdirSync(directory)
+      .filter((name) => SEGMENT_FILE_NAME.test(name))
       .sort()
     // Loading truncates and removes files, so all of them are checked first.
-    for (const name of names) Segment.requireSupportedFormat(join(folder, name))
+    for (const name of names) Segment.requireSupportedFormat(join(directory, name))
     for (const name of names) {
-      const path = join(folder, name)
+      const path = join(directory, name)
       const loaded = Segment.load(path)
       if (!loaded) {
         // A file shorter than its header was being made when the agent was killed: nothing was in it.
@@ -40,12 +40,12 @@ export class SegmentSet {
         rmSync(path)
         continue
       }
-      const { segment, lost, cutBytes } = loaded
-      if (cutBytes > 0)
+      const { segment, lost, truncatedBytes } = loaded
+      if (truncatedBytes > 0)
         log.warning(
-          `${path} was truncated by ${cutBytes} bytes: incomplete or corrupt data after batch ${segment.last}`,
+          `${path} was truncated by ${truncatedBytes} bytes: incomplete or corrupt data after batch ${segment.last}`,
         )
-      inherit(segments.at(-1), segment)
+      inheritFinalization(segments.at(-1), segment)
       segments.push(segment)
       const { base, shift } = segment.header
       for (const range of lost) {
@@ -54,8 +54,8 @@ export class SegmentSet {
           losses.add({ ...range, from: Math.max(range.from, base + 1) + shift, to: range.to + shift })
       }
     }
-    const nextFile = 1 + Number(NAME.exec(names.at(-1) ?? '')?.[1] ?? 0)
-    return { segments: new SegmentSet(folder, segments, nextFile), losses }
+    const nextFileNumber = 1 + Number(SEGMENT_FILE_NAME.exec(names.at(-1) ?? '')?.[1] ?? 0)
+    return { segments: new SegmentSet(directory, segments, nextFileNumber), losses }
   }
 
   get all(): readonly Segment[] {
@@ -78,9 +78,9 @@ export class SegmentSet {
 
   /** Begins a new file, to which is written from now on. Throws what the file system throws. */
   roll(header: SegmentHeader): Segment {
-    const path = join(this.folder, `${String(this.nextFile).padStart(10, '0')}.seg`)
+    const path = join(this.directory, `${String(this.nextFileNumber).padStart(10, '0')}.seg`)
     const segment = Segment.create(path, header)
-    this.nextFile++
+    this.nextFileNumber++
     this.closeActive()
     this.segments.push(segment)
     this.active = segment
@@ -96,11 +96,11 @@ export class SegmentSet {
    * Deletes the oldest file and returns it. Throws what the file system throws; the file is then still there.
    */
   removeOldest(): Segment | undefined {
-    const [oldest, heir] = this.segments
+    const [oldest, next] = this.segments
     if (!oldest) return undefined
     // The oldest segment of a chapter says for the whole chapter how it was numbered.
     const { generation, finalized, shift } = oldest.header
-    if (heir?.header.generation === generation && finalized && !heir.isFinalizedOnDisk) heir.finalize(shift)
+    if (next?.header.generation === generation && finalized && !next.isFinalizedOnDisk) next.finalize(shift)
     oldest.remove()
     if (this.active === oldest) this.active = undefined
     this.segments = this.segments.slice(1)
@@ -119,7 +119,7 @@ export class SegmentSet {
 }
 
 /** A chapter was settled, but the agent was killed before all of its files said so: the older file holds. */
-function inherit(older: Segment | undefined, newer: Segment): void {
+function inheritFinalization(older: Segment | undefined, newer: Segment): void {
   if (older?.header.generation !== newer.header.generation || !older.header.finalized) return
   newer.header = { ...newer.header, finalized: true, shift: older.header.shift }
 }

@@ -34,40 +34,40 @@ export class Segment {
    * Whether the file's own header says that the chapter is settled; until then it inherits from an older one.
    */
   isFinalizedOnDisk: boolean
-  private readonly starts: number[]
+  private readonly offsets: number[]
   private end: number
-  private file: number | undefined
+  private fd: number | undefined
 
-  private constructor(path: string, header: SegmentHeader, starts: number[], end: number, file?: number) {
+  private constructor(path: string, header: SegmentHeader, offsets: number[], end: number, fd?: number) {
     this.path = path
     this.header = header
     this.isFinalizedOnDisk = header.finalized
-    this.starts = starts
+    this.offsets = offsets
     this.end = end
-    this.file = file
+    this.fd = fd
   }
 
   /** Makes a new file. Throws what the file system throws, and then leaves no file. */
   static create(path: string, header: SegmentHeader): Segment {
-    const file = openSync(path, 'wx', 0o600)
+    const fd = openSync(path, 'wx', 0o600)
     try {
-      writeWhole(file, encodeSegmentHeader(header), 0)
+      writeFully(fd, encodeSegmentHeader(header), 0)
     } catch (error) {
-      closeSync(file)
+      closeSync(fd)
       unlinkSync(path)
       throw error
     }
-    return new Segment(path, header, [], SEGMENT_HEADER_BYTES, file)
+    return new Segment(path, header, [], SEGMENT_HEADER_BYTES, fd)
   }
 
   /** Throws NewerFormatError if a later release wrote the file. */
   static requireSupportedFormat(path: string): void {
     const header = Buffer.alloc(SEGMENT_HEADER_BYTES)
-    const file = openSync(path, 'r')
+    const fd = openSync(path, 'r')
     try {
-      readSync(file, header)
+      readSync(fd, header)
     } finally {
-      closeSync(file)
+      closeSync(fd)
     }
     requireSupportedVersion('spool', path, decodeFormatVersion(header) ?? 1)
   }
@@ -76,30 +76,30 @@ export class Segment {
    * Reads a file of an earlier life up to its first bad record, and cuts it there. `lost` are the ranges that
    * it tells of, as written; `cutBytes` is what was cut. Undefined if not even the header can be believed.
    */
-  static load(path: string): { segment: Segment; lost: LostRange[]; cutBytes: number } | undefined {
+  static load(path: string): { segment: Segment; lost: LostRange[]; truncatedBytes: number } | undefined {
     const bytes = readFileSync(path)
     const header = decodeSegmentHeader(bytes)
     if (!header) return undefined
-    const starts: number[] = []
+    const offsets: number[] = []
     const lost: LostRange[] = []
     let end = SEGMENT_HEADER_BYTES
     for (let next = decodeRecord(bytes, end); next; next = decodeRecord(bytes, end)) {
       const { record } = next
       if (record.kind === 'lost')
         lost.push({ from: record.from, to: record.to, time: record.time, reason: record.text })
-      else if (record.seq === header.first + starts.length) starts.push(end)
+      else if (record.seq === header.first + offsets.length) offsets.push(end)
       else break
       end = next.end
     }
-    const cutBytes = bytes.length - end
-    if (cutBytes > 0) {
+    const truncatedBytes = bytes.length - end
+    if (truncatedBytes > 0) {
       try {
         truncateSync(path, end)
       } catch {
         // a file system that is read-only: the bad tail is passed over again at the next open
       }
     }
-    return { segment: new Segment(path, header, starts, end), lost, cutBytes }
+    return { segment: new Segment(path, header, offsets, end), lost, truncatedBytes }
   }
 
   /** Number of the first batch, and of the last (first - 1 if there is none). */
@@ -107,7 +107,7 @@ export class Segment {
     return this.header.first + this.header.shift
   }
   get last(): number {
-    return this.first + this.starts.length - 1
+    return this.first + this.offsets.length - 1
   }
   get bytes(): number {
     return this.end
@@ -115,7 +115,7 @@ export class Segment {
 
   /** Bytes from batch `seq` (or the first after it) to the end of the file. */
   bytesFrom(seq: number): number {
-    const start = this.starts[Math.max(0, seq - this.first)]
+    const start = this.offsets[Math.max(0, seq - this.first)]
     return start === undefined ? 0 : this.end - start
   }
 
@@ -124,45 +124,45 @@ export class Segment {
    * the next record overwrites what may have been written in part.
    */
   append(record: SpoolRecord): void {
-    if (this.file === undefined) throw new Error(`${this.path} is not open for writing`)
+    if (this.fd === undefined) throw new Error(`${this.path} is not open for writing`)
     const frame = encodeRecord(record)
     try {
-      writeWhole(this.file, frame, this.end)
+      writeFully(this.fd, frame, this.end)
     } catch (error) {
       try {
-        ftruncateSync(this.file, this.end)
+        ftruncateSync(this.fd, this.end)
       } catch {
         // the torn record stays behind the end, where load() would cut it
       }
       throw error
     }
-    if (record.kind === 'batch') this.starts.push(this.end)
+    if (record.kind === 'batch') this.offsets.push(this.end)
     this.end += frame.length
   }
 
   /** Batches from `seq` on, within both bounds but at least one. Throws if batch `seq` cannot be read. */
   read(seq: number, maxBatches: number, maxBytes: number): Batch[] {
     const from = seq - this.first
-    const start = this.starts[from] ?? this.end
+    const start = this.offsets[from] ?? this.end
     let to = from + 1
-    const endOf = (i: number) => this.starts[i] ?? this.end
-    while (to < this.starts.length && to - from < maxBatches && endOf(to + 1) - start <= maxBytes) to++
-    const bytes = Buffer.allocUnsafe(endOf(to) - start)
-    const file = openSync(this.path, 'r')
-    let got = 0
+    const offsetAt = (i: number) => this.offsets[i] ?? this.end
+    while (to < this.offsets.length && to - from < maxBatches && offsetAt(to + 1) - start <= maxBytes) to++
+    const bytes = Buffer.allocUnsafe(offsetAt(to) - start)
+    const fd = openSync(this.path, 'r')
+    let bytesRead = 0
     try {
-      for (let n = -1; n !== 0 && got < bytes.length; got += n) {
-        n = readSync(file, bytes, got, bytes.length - got, start + got)
+      for (let n = -1; n !== 0 && bytesRead < bytes.length; bytesRead += n) {
+        n = readSync(fd, bytes, bytesRead, bytes.length - bytesRead, start + bytesRead)
       }
     } finally {
-      closeSync(file)
+      closeSync(fd)
     }
     const batches: Batch[] = []
     for (let i = from; i < to; i++) {
-      const record = decodeRecord(bytes.subarray(0, got), endOf(i) - start)?.record
+      const record = decodeRecord(bytes.subarray(0, bytesRead), offsetAt(i) - start)?.record
       if (record?.kind !== 'batch' || record.seq + this.header.shift !== this.first + i) break
-      const number = this.first + i
-      batches.push({ prev: number - 1, seq: number, time: record.time, payload: record.text })
+      const batchSeq = this.first + i
+      batches.push({ prev: batchSeq - 1, seq: batchSeq, time: record.time, payload: record.text })
     }
     if (batches.length === 0) throw new CorruptSegmentError(`batch ${seq} in ${this.path} is corrupt`)
     return batches
@@ -175,12 +175,12 @@ export class Segment {
    */
   finalize(shift: number): void {
     const header = { ...this.header, shift, settled: true }
-    const file = openSync(this.path, 'r+')
+    const fd = openSync(this.path, 'r+')
     try {
-      writeWhole(file, encodeSegmentHeader(header), 0)
-      fsyncSync(file)
+      writeFully(fd, encodeSegmentHeader(header), 0)
+      fsyncSync(fd)
     } finally {
-      closeSync(file)
+      closeSync(fd)
     }
     this.header = header
     this.isFinalizedOnDisk = true
@@ -188,8 +188,8 @@ export class Segment {
 
   /** No more is appended to this segment. */
   close(): void {
-    if (this.file !== undefined) closeSync(this.file)
-    this.file = undefined
+    if (this.fd !== undefined) closeSync(this.fd)
+    this.fd = undefined
   }
 
   /** Deletes the file. Throws what the file system throws, unless it is gone already. */
@@ -206,8 +206,8 @@ export class Segment {
 /** The bytes on the disk are not the batch that was written there. */
 export class CorruptSegmentError extends Error {}
 
-function writeWhole(file: number, bytes: Buffer, position: number): void {
-  for (let done = 0; done < bytes.length; ) {
-    done += writeSync(file, bytes, done, bytes.length - done, position + done)
+function writeFully(fd: number, bytes: Buffer, position: number): void {
+  for (let written = 0; written < bytes.length; ) {
+    written += writeSync(fd, bytes, written, bytes.length - written, position + written)
   }
 }

@@ -34,8 +34,8 @@ export interface ReconcileResult {
   readonly message: string
 }
 
-const SEGMENT_BYTES = 1 << 20
-const MEMORY_BYTES = 4 << 20
+const DEFAULT_SEGMENT_BYTES = 1 << 20
+const MAX_CACHE_BYTES = 4 << 20
 
 /**
  * The agent's batches from when they are made until the store has them: numbered, on disk, in order.
@@ -79,54 +79,57 @@ const MEMORY_BYTES = 4 << 20
  * become gaps the same way.
  */
 export class Spool {
-  private readonly shelf: SegmentSet
+  private readonly segments: SegmentSet
   private readonly losses: LostRanges
   private readonly options: Required<SpoolOptions>
   private readonly log: Log
   private readonly unlock: () => void
-  private readonly memory = new TailCache()
+  private readonly cache = new TailCache()
   /** Losses that are not on the disk yet, so that the reason survives a restart. */
-  private readonly unsaved = new LossList()
-  private settled = false
-  private chapter: number
+  private readonly unsavedLosses = new LossList()
+  private finalized = false
+  private generation: number
   /** The last number before the chapter. */
   private base: number
-  private lastNumber: number
+  private lastSeq: number
   /** Numbers above it are in memory only. */
-  private written: number
-  private trimmed = 0
-  private failing = false
+  private writtenSeq: number
+  private trimmedSeq = 0
+  private isDiskFailing = false
 
   private constructor(
-    shelf: SegmentSet,
+    segments: SegmentSet,
     losses: LostRanges,
     options: Required<SpoolOptions>,
     log: Log,
     unlock: () => void,
   ) {
-    const newest = shelf.all.at(-1)
-    const last = Math.max(0, ...shelf.all.map((segment) => segment.last), losses.all.at(-1)?.to ?? 0)
-    this.shelf = shelf
+    const newest = segments.all.at(-1)
+    const last = Math.max(0, ...segments.all.map((segment) => segment.last), losses.all.at(-1)?.to ?? 0)
+    this.segments = segments
     this.losses = losses
     this.options = options
     this.log = log
     this.unlock = unlock
-    this.lastNumber = last
-    this.written = last
-    const goesOn = newest !== undefined && !newest.header.finalized
-    this.chapter = goesOn ? newest.header.generation : (newest?.header.generation ?? 0) + 1
-    this.base = goesOn ? newest.header.base : last
+    this.lastSeq = last
+    this.writtenSeq = last
+    const continuesGeneration = newest !== undefined && !newest.header.finalized
+    this.generation = continuesGeneration ? newest.header.generation : (newest?.header.generation ?? 0) + 1
+    this.base = continuesGeneration ? newest.header.base : last
   }
 
   /**
    * Opens the spool in this folder, which is made if need be, and keeps others out until close().
    * Throws one sentence if another agent has it, or if the folder cannot be used at all.
    */
-  static open(folder: string, options: SpoolOptions, log: Log): Spool {
-    const unlock = take(folder, log)
+  static open(directory: string, options: SpoolOptions, log: Log): Spool {
+    const unlock = lockSpoolDirectory(directory, log)
     try {
-      const { segments, losses } = SegmentSet.load(folder, log)
-      const segmentBytes = Math.min(options.segmentBytes ?? SEGMENT_BYTES, Math.floor(options.capBytes / 4))
+      const { segments, losses } = SegmentSet.load(directory, log)
+      const segmentBytes = Math.min(
+        options.segmentBytes ?? DEFAULT_SEGMENT_BYTES,
+        Math.floor(options.capBytes / 4),
+      )
       return new Spool(segments, losses, { onLoss: () => {}, ...options, segmentBytes }, log, unlock)
     } catch (error) {
       unlock()
@@ -136,40 +139,43 @@ export class Spool {
 
   /** The last number given out; 0 if there never was one. Provisional until the first reconcile(). */
   get last(): number {
-    return this.lastNumber
+    return this.lastSeq
   }
   /** Number of the oldest batch that is still needed; last + 1 if there is none. */
   get first(): number {
-    const wanted = this.trimmed
-    const onDisk = this.shelf.all.find((segment) => segment.last > wanted && segment.last >= segment.first)
+    const threshold = this.trimmedSeq
+    const onDisk = this.segments.all.find(
+      (segment) => segment.last > threshold && segment.last >= segment.first,
+    )
     return Math.min(
-      onDisk ? Math.max(onDisk.first, wanted + 1) : this.lastNumber + 1,
-      this.memory.after(wanted)?.seq ?? this.lastNumber + 1,
+      onDisk ? Math.max(onDisk.first, threshold + 1) : this.lastSeq + 1,
+      this.cache.after(threshold)?.seq ?? this.lastSeq + 1,
     )
   }
   /** How many batches are still needed. */
   get count(): number {
-    return this.countAfter(this.trimmed)
+    return this.countAfter(this.trimmedSeq)
   }
   /** How many of the batches that are still needed have a greater number. */
   countAfter(seq: number): number {
-    const wanted = Math.max(seq, this.trimmed)
-    const onDisk = this.shelf.all.map((segment) =>
-      Math.max(0, segment.last - Math.max(segment.first - 1, wanted)),
+    const threshold = Math.max(seq, this.trimmedSeq)
+    const onDisk = this.segments.all.map((segment) =>
+      Math.max(0, segment.last - Math.max(segment.first - 1, threshold)),
     )
-    return onDisk.reduce((sum, n) => sum + n, 0) + this.memory.countAfter(Math.max(this.written, wanted))
+    return onDisk.reduce((sum, n) => sum + n, 0) + this.cache.countAfter(Math.max(this.writtenSeq, threshold))
   }
   /** Bytes of the batches that are still needed, framing included, on disk and in memory only. */
   get bytes(): number {
-    const wanted = this.trimmed + 1
-    const onDisk = this.shelf.all.map((segment) => segment.bytesFrom(wanted))
+    const threshold = this.trimmedSeq + 1
+    const onDisk = this.segments.all.map((segment) => segment.bytesFrom(threshold))
     return (
-      onDisk.reduce((sum, n) => sum + n, 0) + this.memory.bytesAfter(Math.max(this.written, this.trimmed))
+      onDisk.reduce((sum, n) => sum + n, 0) +
+      this.cache.bytesAfter(Math.max(this.writtenSeq, this.trimmedSeq))
     )
   }
   /** When the oldest batch that is still needed was made (ms since the epoch); undefined if there is none. */
   get oldestTime(): number | undefined {
-    return this.batchesFrom(this.first, 1, 0)[0]?.time
+    return this.readBatches(this.first, 1, 0)[0]?.time
   }
 
   /** How much disk it may take, in bytes. */
@@ -179,20 +185,22 @@ export class Spool {
 
   /** Why batches are kept in memory only; undefined while the disk takes them. */
   get problem(): string | undefined {
-    return this.failing ? 'the disk is not writable; changes are kept in memory only, up to 4 MB' : undefined
+    return this.isDiskFailing
+      ? 'the disk is not writable; changes are kept in memory only, up to 4 MB'
+      : undefined
   }
 
   /** Takes a batch; `time` in ms since the epoch. Never throws for the disk's sake: see WRITING above. */
   append(time: number, payload: string): Batch {
-    const batch: Batch = { prev: this.lastNumber, seq: this.lastNumber + 1, time, payload }
-    this.lastNumber = batch.seq
-    this.memory.push(batch)
+    const batch: Batch = { prev: this.lastSeq, seq: this.lastSeq + 1, time, payload }
+    this.lastSeq = batch.seq
+    this.cache.push(batch)
     this.flush()
-    while (this.memory.bytes > MEMORY_BYTES) {
-      const oldest = this.memory.shift()
-      if (!oldest || oldest.seq <= this.written) continue
-      this.lose(oldest.seq, oldest.seq, 'the disk was not writable and the memory buffer was full')
-      this.written = oldest.seq
+    while (this.cache.bytes > MAX_CACHE_BYTES) {
+      const oldest = this.cache.shift()
+      if (!oldest || oldest.seq <= this.writtenSeq) continue
+      this.reportLoss(oldest.seq, oldest.seq, 'the disk was not writable and the memory buffer was full')
+      this.writtenSeq = oldest.seq
     }
     return batch
   }
@@ -201,37 +209,37 @@ export class Spool {
    * Compares with the number of the last batch that the store applied; before anything is sent on a
    * connection.
    */
-  reconcile(mark: number): ReconcileResult {
-    if (!Number.isSafeInteger(mark) || mark < 0)
+  reconcile(appliedSeq: number): ReconcileResult {
+    if (!Number.isSafeInteger(appliedSeq) || appliedSeq < 0)
       return {
         ready: false,
         needsFullSync: false,
-        message: `the store reported an invalid sequence number: ${mark}`,
+        message: `the store reported an invalid sequence number: ${appliedSeq}`,
       }
-    if (!this.settled) return this.settle(mark)
-    if (mark > this.lastNumber) {
-      const sentence =
-        `the store has batch ${mark} from this host, but the spool ends at ${this.lastNumber}: ` +
+    if (!this.finalized) return this.finalize(appliedSeq)
+    if (appliedSeq > this.lastSeq) {
+      const message =
+        `the store has batch ${appliedSeq} from this host, but the spool ends at ${this.lastSeq}: ` +
         'another agent uses the same hostname, or the store was restored'
-      this.log.warning(`${sentence}; numbering continues after ${mark}`)
-      const held = this.count
-      this.restartAfter(mark)
-      if (held > 0) {
-        this.lastNumber = this.written = mark + 1
-        this.lose(
-          mark + 1,
-          mark + 1,
-          `${pluralize(held, 'batch', 'batches')} that the store may not have ${held === 1 ? 'was' : 'were'} dropped: ${sentence}`,
+      this.log.warning(`${message}; numbering continues after ${appliedSeq}`)
+      const droppedCount = this.count
+      this.restartAfter(appliedSeq)
+      if (droppedCount > 0) {
+        this.lastSeq = this.writtenSeq = appliedSeq + 1
+        this.reportLoss(
+          appliedSeq + 1,
+          appliedSeq + 1,
+          `${pluralize(droppedCount, 'batch', 'batches')} that the store may not have ${droppedCount === 1 ? 'was' : 'were'} dropped: ${message}`,
         )
       }
-      return { ready: true, needsFullSync: true, message: sentence }
+      return { ready: true, needsFullSync: true, message: message }
     }
-    if (mark < this.trimmed) {
-      const sentence = `the store lost batches ${mark + 1} to ${this.trimmed}, which it had acknowledged`
-      return { ready: true, needsFullSync: true, message: sentence }
+    if (appliedSeq < this.trimmedSeq) {
+      const message = `the store lost batches ${appliedSeq + 1} to ${this.trimmedSeq}, which it had acknowledged`
+      return { ready: true, needsFullSync: true, message: message }
     }
-    const lost = this.losses.all.some((range) => range.to > mark)
-    return { ready: true, needsFullSync: lost, message: `resuming after batch ${mark}` }
+    const lost = this.losses.all.some((range) => range.to > appliedSeq)
+    return { ready: true, needsFullSync: lost, message: `resuming after batch ${appliedSeq}` }
   }
 
   /**
@@ -240,20 +248,20 @@ export class Spool {
    * reconcile().
    */
   after(seq: number, maxBatches: number, maxBytes: number): Batch[] {
-    return this.settled ? this.batchesFrom(seq + 1, maxBatches, maxBytes) : []
+    return this.finalized ? this.readBatches(seq + 1, maxBatches, maxBytes) : []
   }
 
   /** Numbers up to `seq` are no longer needed. */
   trim(seq: number): void {
-    const upTo = Math.min(seq, this.settled ? this.lastNumber : this.base)
-    if (upTo <= this.trimmed) return
-    this.trimmed = upTo
-    this.written = Math.max(this.written, upTo)
-    this.memory.dropThrough(upTo)
+    const upTo = Math.min(seq, this.finalized ? this.lastSeq : this.base)
+    if (upTo <= this.trimmedSeq) return
+    this.trimmedSeq = upTo
+    this.writtenSeq = Math.max(this.writtenSeq, upTo)
+    this.cache.dropThrough(upTo)
     this.losses.dropThrough(upTo)
-    this.unsaved.dropThrough(upTo)
+    this.unsavedLosses.dropThrough(upTo)
     try {
-      this.shelf.trim(upTo)
+      this.segments.trim(upTo)
     } catch (error) {
       // What could not be deleted is deleted by a later trim; it is never sent again, the mark is beyond it.
       this.log.debug(`cannot delete a spool segment: ${errorMessage(error)}`)
@@ -262,83 +270,84 @@ export class Spool {
 
   /** Drops everything and goes on with number seq + 1, final. The caller owes the store a full reading. */
   restartAfter(seq: number): void {
-    if (seq < this.lastNumber)
+    if (seq < this.lastSeq)
       throw new Error(
-        `sequence numbers up to ${this.lastNumber} are already used; the spool cannot restart after ${seq}`,
+        `sequence numbers up to ${this.lastSeq} are already used; the spool cannot restart after ${seq}`,
       )
-    this.memory.dropThrough(this.lastNumber)
+    this.cache.dropThrough(this.lastSeq)
     this.losses.dropThrough(Number.POSITIVE_INFINITY)
-    this.unsaved.dropThrough(Number.POSITIVE_INFINITY)
-    this.lastNumber = this.written = this.base = seq
-    this.settled = true
-    this.chapter++
-    this.shelf.closeActive()
+    this.unsavedLosses.dropThrough(Number.POSITIVE_INFINITY)
+    this.lastSeq = this.writtenSeq = this.base = seq
+    this.finalized = true
+    this.generation++
+    this.segments.closeActive()
     try {
       this.roll(seq + 1)
     } catch (error) {
-      this.fails(error)
+      this.handleWriteError(error)
     }
     this.trim(seq)
   }
 
   /** A batch that the store refuses becomes a gap of its own number. */
   replaceWithGap(seq: number, reason: string): void {
-    if (seq <= this.trimmed || seq > this.lastNumber) return
-    this.remember({ from: seq, to: seq, time: Date.now(), reason })
+    if (seq <= this.trimmedSeq || seq > this.lastSeq) return
+    this.recordLoss({ from: seq, to: seq, time: Date.now(), reason })
     this.saveLosses()
   }
 
   /** Tries once more to write what is in memory only, and gives the folder free. */
   close(): void {
     this.flush()
-    this.shelf.closeActive()
+    this.segments.closeActive()
     this.unlock()
   }
 
-  private settle(mark: number): ReconcileResult {
-    const by = Math.max(0, mark - this.base)
-    const files = this.shelf.all.filter((segment) => segment.header.generation === this.chapter)
+  private finalize(appliedSeq: number): ReconcileResult {
+    const shift = Math.max(0, appliedSeq - this.base)
+    const files = this.segments.all.filter((segment) => segment.header.generation === this.generation)
     for (const [i, segment] of files.entries()) {
       try {
-        segment.finalize(by)
+        segment.finalize(shift)
       } catch (error) {
         if (i === 0) {
-          const sentence = `cannot send batches because ${segment.path} is not writable: ${errorMessage(error)}`
-          return { ready: false, needsFullSync: false, message: sentence }
+          const message = `cannot send batches because ${segment.path} is not writable: ${errorMessage(error)}`
+          return { ready: false, needsFullSync: false, message: message }
         }
-        segment.header = { ...segment.header, finalized: true, shift: by }
+        segment.header = { ...segment.header, finalized: true, shift: shift }
       }
     }
     const base = this.base
-    this.settled = true
-    this.chapter++
-    this.shelf.closeActive()
-    if (by > 0) {
-      this.memory.renumber(base, by)
-      this.losses.renumber(base, by)
-      this.unsaved.renumber(base, by)
-      this.written += by
-      this.lastNumber += by
+    this.finalized = true
+    this.generation++
+    this.segments.closeActive()
+    if (shift > 0) {
+      this.cache.renumber(base, shift)
+      this.losses.renumber(base, shift)
+      this.unsavedLosses.renumber(base, shift)
+      this.writtenSeq += shift
+      this.lastSeq += shift
     }
-    this.base = this.lastNumber
-    if (by === 0) return { ready: true, needsFullSync: false, message: `resuming after batch ${mark}` }
-    this.trim(mark)
-    const sentence = `the store has batches up to ${mark}, but the spool ended at ${base}; numbering continues after ${mark}`
-    this.log.info(sentence)
-    return { ready: true, needsFullSync: false, message: sentence }
+    this.base = this.lastSeq
+    if (shift === 0)
+      return { ready: true, needsFullSync: false, message: `resuming after batch ${appliedSeq}` }
+    this.trim(appliedSeq)
+    const message = `the store has batches up to ${appliedSeq}, but the spool ended at ${base}; numbering continues after ${appliedSeq}`
+    this.log.info(message)
+    return { ready: true, needsFullSync: false, message: message }
   }
 
   /** Writes what is in memory only, oldest first, until the disk refuses. */
   private flush(): void {
     try {
-      for (let batch = this.memory.after(this.written); batch; batch = this.memory.after(this.written)) {
+      for (let batch = this.cache.after(this.writtenSeq); batch; batch = this.cache.after(this.writtenSeq)) {
         this.write(batch)
-        this.written = Math.max(this.written, batch.seq)
+        this.writtenSeq = Math.max(this.writtenSeq, batch.seq)
       }
-      if (this.failing) this.log.info('the spool is writable again')
-      this.failing = false
+      if (this.isDiskFailing) this.log.info('the spool is writable again')
+      this.isDiskFailing = false
     } catch (error) {
-      this.fails(error)
+      this.handleWriteError(error)
     }
   }
 
@@ -346,114 +355,117 @@ export class Spool {
     const record = { kind: 'batch', seq: batch.seq, time: batch.time, text: batch.payload } as const
     const bytes = encodeRecord(record).length
     if (bytes + SEGMENT_HEADER_BYTES > this.options.capBytes) {
-      this.lose(batch.seq, batch.seq, 'the batch exceeds the spool size limit')
+      this.reportLoss(batch.seq, batch.seq, 'the batch exceeds the spool size limit')
       return
     }
-    this.makeRoom(bytes + SEGMENT_HEADER_BYTES)
-    let segment = this.shelf.active
-    const full = segment && segment.last >= segment.first && segment.bytes + bytes > this.options.segmentBytes
-    if (!segment || full || segment.last + 1 !== batch.seq) segment = this.roll(batch.seq)
+    this.enforceSizeLimit(bytes + SEGMENT_HEADER_BYTES)
+    let segment = this.segments.active
+    const isFull =
+      segment && segment.last >= segment.first && segment.bytes + bytes > this.options.segmentBytes
+    if (!segment || isFull || segment.last + 1 !== batch.seq) segment = this.roll(batch.seq)
     segment.append(record)
     this.saveLosses()
   }
 
   private roll(first: number) {
-    const { chapter, base, settled } = this
-    return this.shelf.roll({ generation: chapter, base, first, shift: 0, finalized: settled })
+    const { generation, base, finalized } = this
+    return this.segments.roll({ generation: generation, base, first, shift: 0, finalized: finalized })
   }
 
-  private makeRoom(bytes: number): void {
-    while (this.shelf.bytes + bytes > this.options.capBytes) {
-      const dropped = this.shelf.removeOldest()
+  private enforceSizeLimit(bytes: number): void {
+    while (this.segments.bytes + bytes > this.options.capBytes) {
+      const dropped = this.segments.removeOldest()
       if (!dropped) return
-      const from = Math.max(dropped.first, this.trimmed + 1)
-      this.memory.dropThrough(dropped.last)
+      const from = Math.max(dropped.first, this.trimmedSeq + 1)
+      this.cache.dropThrough(dropped.last)
       if (dropped.last >= from)
-        this.lose(from, dropped.last, `the spool was full (limit ${this.options.capBytes} bytes)`)
+        this.reportLoss(from, dropped.last, `the spool was full (limit ${this.options.capBytes} bytes)`)
     }
   }
 
-  private lose(from: number, to: number, reason: string): void {
-    const joined = this.remember({ from, to, time: Date.now(), reason })
-    if (joined.from === from)
+  private reportLoss(from: number, to: number, reason: string): void {
+    const merged = this.recordLoss({ from, to, time: Date.now(), reason })
+    if (merged.from === from)
       this.log.warning(
         `lost batches starting at ${from}: ${reason}; the gap will be reported to the store, followed by a full sync`,
       )
-    this.options.onLoss(joined)
+    this.options.onLoss(merged)
   }
 
-  private remember(lost: LostRange): LostRange {
-    this.unsaved.add(lost)
+  private recordLoss(lost: LostRange): LostRange {
+    this.unsavedLosses.add(lost)
     return this.losses.add(lost)
   }
 
   private saveLosses(): void {
-    const segment = this.shelf.active
+    const segment = this.segments.active
     if (!segment) return
     try {
-      for (const { reason, ...range } of this.unsaved.all)
+      for (const { reason, ...range } of this.unsavedLosses.all)
         segment.append({ kind: 'lost', ...range, text: reason })
-      this.unsaved.dropThrough(Number.POSITIVE_INFINITY)
+      this.unsavedLosses.dropThrough(Number.POSITIVE_INFINITY)
     } catch {
       // Tried again with the next batch; a restart before that would still find the gap, but not the reason.
     }
   }
 
-  private fails(error: unknown): void {
-    if (!this.failing)
+  private handleWriteError(error: unknown): void {
+    if (!this.isDiskFailing)
       this.log.error(
         `cannot write to the spool (${errorMessage(error)}): changes are kept in memory only, up to 4 MB; free up disk space`,
       )
-    this.failing = true
+    this.isDiskFailing = true
   }
 
-  private batchesFrom(from: number, maxBatches: number, maxBytes: number): Batch[] {
-    const found: Batch[] = []
-    let room = maxBytes
-    for (let next = from; next <= this.lastNumber && found.length < maxBatches; ) {
-      const run = this.runFrom(next, maxBatches - found.length, room)
+  private readBatches(from: number, maxBatches: number, maxBytes: number): Batch[] {
+    const batches: Batch[] = []
+    let remainingBytes = maxBytes
+    for (let next = from; next <= this.lastSeq && batches.length < maxBatches; ) {
+      const run = this.readRun(next, maxBatches - batches.length, remainingBytes)
       for (const batch of run) {
-        room -= batch.payload.length
-        if (found.length > 0 && room < 0) return found
-        found.push(batch)
+        remainingBytes -= batch.payload.length
+        if (batches.length > 0 && remainingBytes < 0) return batches
+        batches.push(batch)
         next = batch.seq + 1
       }
       if (run.length === 0) break
     }
-    return found
+    return batches
   }
 
   /** Some batches from number `next` on: one gap, or what memory or one segment has up to the next gap. */
-  private runFrom(next: number, maxBatches: number, maxBytes: number): Batch[] {
+  private readRun(next: number, maxBatches: number, maxBytes: number): Batch[] {
     const lost = this.losses.at(next)
     if (lost) return [createGapBatch(next, lost.to, lost.time, lost.reason)]
     const untilLoss = Math.min(maxBatches, (this.losses.nextAfter(next) ?? Number.POSITIVE_INFINITY) - next)
-    const inMemory = this.memory.after(next - 1)
-    if (inMemory?.seq === next) return this.fromMemory(next, untilLoss, maxBytes)
-    const segment = this.shelf.findSegment(next)
+    const cached = this.cache.after(next - 1)
+    if (cached?.seq === next) return this.readFromCache(next, untilLoss, maxBytes)
+    const segment = this.segments.findSegment(next)
     if (segment) {
       try {
         return segment.read(next, untilLoss, maxBytes)
       } catch (error) {
         const code = (error as NodeJS.ErrnoException).code
-        const gone = error instanceof CorruptSegmentError || code === 'EIO' || code === 'ENOENT'
+        const isLost = error instanceof CorruptSegmentError || code === 'EIO' || code === 'ENOENT'
         this.log.error(`cannot read the spool: ${errorMessage(error)}`)
-        if (!gone) return []
-        this.lose(next, segment.last, 'the spool could not be read back from disk')
-        return this.runFrom(next, maxBatches, maxBytes)
+        if (!isLost) return []
+        this.reportLoss(next, segment.last, 'the spool could not be read back from disk')
+        return this.readRun(next, maxBatches, maxBytes)
       }
     }
-    const ends = [this.shelf.nextAfter(next), this.losses.nextAfter(next), inMemory?.seq, this.lastNumber + 1]
+    const ends = [this.segments.nextAfter(next), this.losses.nextAfter(next), cached?.seq, this.lastSeq + 1]
     const to = Math.min(...ends.filter((end) => end !== undefined)) - 1
     const reason =
-      to <= this.trimmed ? 'acknowledged earlier, but the store no longer has them' : 'missing from the spool'
+      to <= this.trimmedSeq
+        ? 'acknowledged earlier, but the store no longer has them'
+        : 'missing from the spool'
     return [createGapBatch(next, to, Date.now(), reason)]
   }
 
-  private fromMemory(next: number, maxBatches: number, maxBytes: number): Batch[] {
+  private readFromCache(next: number, maxBatches: number, maxBytes: number): Batch[] {
     const run: Batch[] = []
     let bytes = 0
-    for (let batch = this.memory.after(next - 1); batch?.seq === next; batch = this.memory.after(next - 1)) {
+    for (let batch = this.cache.after(next - 1); batch?.seq === next; batch = this.cache.after(next - 1)) {
       bytes += batch.payload.length
       if (run.length >= maxBatches || (run.length > 0 && bytes > maxBytes)) break
       run.push(batch)
@@ -463,15 +475,15 @@ export class Spool {
   }
 }
 
-function take(folder: string, log: Log): () => void {
+function lockSpoolDirectory(directory: string, log: Log): () => void {
   try {
-    mkdirSync(folder, { recursive: true, mode: 0o700 })
+    mkdirSync(directory, { recursive: true, mode: 0o700 })
   } catch (error) {
     throw new Error(
-      `cannot create the spool directory ${folder}: ${errorMessage(error)}; the agent needs it to start`,
+      `cannot create the spool directory ${directory}: ${errorMessage(error)}; the agent needs it to start`,
     )
   }
-  return lockDirectory(folder, log, {
+  return lockDirectory(directory, log, {
     label: 'the spool directory',
     advice: 'stop that agent first, or give this agent its own directory',
   })

@@ -1,7 +1,7 @@
 import type { Batch } from '../../model/protocol/batch.ts'
 
 /** What a batch weighs in memory beside its text, roughly. */
-const OVERHEAD = 100
+const BATCH_OVERHEAD_BYTES = 100
 
 /**
  * The newest batches, in order of their numbers, so that what was just appended is not read back from the
@@ -11,11 +11,11 @@ export class TailCache {
   private items: Batch[] = []
   /** Index of the first item that still counts: taking from the front must not move the others each time. */
   private head = 0
-  private weight = 0
+  private totalBytes = 0
 
   /** About how many bytes of memory they take. */
   get bytes(): number {
-    return this.weight
+    return this.totalBytes
   }
   /** Number of the oldest, or undefined if there is none. */
   get first(): number | undefined {
@@ -24,13 +24,13 @@ export class TailCache {
 
   push(batch: Batch): void {
     this.items.push(batch)
-    this.weight += batch.payload.length + OVERHEAD
+    this.totalBytes += batch.payload.length + BATCH_OVERHEAD_BYTES
   }
 
   shift(): Batch | undefined {
     const batch = this.items[this.head]
     if (!batch) return undefined
-    this.weight -= batch.payload.length + OVERHEAD
+    this.totalBytes -= batch.payload.length + BATCH_OVERHEAD_BYTES
     this.head++
     if (this.head > 1000 && this.head * 2 > this.items.length) {
       this.items = this.items.slice(this.head)
@@ -59,11 +59,11 @@ export class TailCache {
   }
 
   /** Numbers become larger by `by`; what is at or below `base` is forgotten. */
-  renumber(base: number, by: number): void {
+  renumber(base: number, offset: number): void {
     this.dropThrough(base)
     this.items = this.items
       .slice(this.head)
-      .map((batch) => ({ ...batch, prev: batch.prev + by, seq: batch.seq + by }))
+      .map((batch) => ({ ...batch, prev: batch.prev + offset, seq: batch.seq + offset }))
     this.head = 0
   }
 

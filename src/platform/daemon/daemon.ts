@@ -6,10 +6,10 @@ import { onStopSignal, ShutdownHooks } from './shutdown-hooks.ts'
 /**
  * Has a fault that nobody foresaw in the log as an error, with its place; Node's own words have no priority.
  */
-function tellFaults(log: Log): void {
+function logUncaughtExceptions(log: Log): void {
   process.on('uncaughtExceptionMonitor', (error) => {
-    const [place = ''] = /^ {4}at .*$/m.exec((error as Partial<Error> | undefined)?.stack ?? '') ?? []
-    log.error(`exiting on an uncaught exception: ${errorMessage(error)} ${place.trim()}`)
+    const [topFrame = ''] = /^ {4}at .*$/m.exec((error as Partial<Error> | undefined)?.stack ?? '') ?? []
+    log.error(`exiting on an uncaught exception: ${errorMessage(error)} ${topFrame.trim()}`)
   })
 }
 
@@ -25,11 +25,11 @@ export interface DaemonDeps {
 }
 
 /** A daemon (src/app): nothing happens before it is started. */
-export abstract class Daemon<Parts extends Pick<DaemonDeps, 'log' | 'shutdownHooks'> = DaemonDeps> {
-  protected readonly deps: Parts
+export abstract class Daemon<Deps extends Pick<DaemonDeps, 'log' | 'shutdownHooks'> = DaemonDeps> {
+  protected readonly deps: Deps
 
-  constructor(parts: Parts) {
-    this.deps = parts
+  constructor(deps: Deps) {
+    this.deps = deps
   }
 
   /**
@@ -48,19 +48,22 @@ export abstract class Daemon<Parts extends Pick<DaemonDeps, 'log' | 'shutdownHoo
  * The process of a daemon: starts it, and at a signal stops it and ends. Why it cannot start is logged as one
  * sentence, and the process ends with 1.
  */
-export function runDaemon(log: Log, make: (parts: DaemonDeps) => Pick<Daemon, 'start' | 'stop'>): void {
+export function runDaemon(
+  log: Log,
+  createDaemon: (deps: DaemonDeps) => Pick<Daemon, 'start' | 'stop'>,
+): void {
   const { NETQ_ROOT = '/', NETQ_ADDRESS: address } = process.env
-  const manager = createSystemdNotifier()
-  const daemon = make({
+  const systemd = createSystemdNotifier()
+  const daemon = createDaemon({
     paths: resolvePaths(NETQ_ROOT),
     address,
     log,
-    systemd: manager,
+    systemd: systemd,
     shutdownHooks: new ShutdownHooks(),
   })
-  tellFaults(log)
+  logUncaughtExceptions(log)
   onStopSignal(() => {
-    manager.stopping()
+    systemd.stopping()
     return daemon.stop()
   })
   daemon.start().catch(async (error: unknown) => {

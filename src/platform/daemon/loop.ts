@@ -1,7 +1,7 @@
 import { errorMessage, type Log } from '../log.ts'
 
 /** After a step that failed, in milliseconds. */
-const AFTER_FAILURE_MS = 1000
+const RETRY_DELAY_MS = 1000
 
 /**
  * Does a step again and again until it is stopped. The step resolves to the milliseconds until the next; what
@@ -10,50 +10,50 @@ const AFTER_FAILURE_MS = 1000
  * process.
  */
 export class BackgroundLoop {
-  private readonly ending = new AbortController()
+  private readonly abortController = new AbortController()
   private readonly running: Promise<void>
 
   constructor(
-    what: string,
+    name: string,
     log: Log,
     step: (signal: AbortSignal) => Promise<number>,
-    passed: () => void = () => {},
+    afterStep: () => void = () => {},
   ) {
-    this.running = this.run(what, log, step, passed)
+    this.running = this.run(name, log, step, afterStep)
   }
 
   /** Resolves when the step that is under way has ended; it is told to by its signal. */
   async stop(): Promise<void> {
-    this.ending.abort()
+    this.abortController.abort()
     await this.running
   }
 
   private async run(
-    what: string,
+    name: string,
     log: Log,
     step: (signal: AbortSignal) => Promise<number>,
-    passed: () => void,
+    afterStep: () => void,
   ): Promise<void> {
-    const { signal } = this.ending
-    let trouble: string | undefined
+    const { signal } = this.abortController
+    let lastFailure: string | undefined
     while (!signal.aborted) {
-      let wait = AFTER_FAILURE_MS
+      let delayMs = RETRY_DELAY_MS
       try {
-        wait = await step(signal)
-        if (trouble !== undefined) log.info(`${what}: recovered`)
-        trouble = undefined
+        delayMs = await step(signal)
+        if (lastFailure !== undefined) log.info(`${name}: recovered`)
+        lastFailure = undefined
       } catch (error) {
-        const sentence = errorMessage(error)
-        if (sentence !== trouble && !signal.aborted) log.warning(`${what}: ${sentence}`)
-        trouble = sentence
+        const message = errorMessage(error)
+        if (message !== lastFailure && !signal.aborted) log.warning(`${name}: ${message}`)
+        lastFailure = message
       }
-      passed()
-      await pause(wait, signal)
+      afterStep()
+      await sleep(delayMs, signal)
     }
   }
 }
 
-function pause(ms: number, signal: AbortSignal): Promise<void> {
+function sleep(ms: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve()
   return new Promise((resolve) => {
     const done = () => {

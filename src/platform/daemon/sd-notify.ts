@@ -16,41 +16,41 @@ export interface SystemdNotifier {
   stopping(): void
 }
 
-const none: SystemdNotifier = { ready: async () => {}, alive: () => {}, stopping: () => {} }
+const NOOP_NOTIFIER: SystemdNotifier = { ready: async () => {}, alive: () => {}, stopping: () => {} }
 
 /**
  * The service manager of this process, by the environment: NOTIFY_SOCKET, and WATCHDOG_USEC and WATCHDOG_PID
  * if there is a watchdog (`WatchdogSec=`).
- * @param load what gives the function that tells it (tests give their own)
+ * @param loadNotify what gives the function that tells it (tests give their own)
  */
 export function createSystemdNotifier(
   env: NodeJS.ProcessEnv = process.env,
-  load: () => Promise<(state: string) => void> = loadSdNotify,
+  loadNotify: () => Promise<(state: string) => void> = loadSdNotify,
 ): SystemdNotifier {
-  if (!env.NOTIFY_SOCKET) return none
-  const everyMs = watchdogMs(env) / 4
-  let tell: (state: string) => void = () => {}
-  let due = Number.isFinite(everyMs) ? 0 : everyMs
-  let said: string | undefined
+  if (!env.NOTIFY_SOCKET) return NOOP_NOTIFIER
+  const pingIntervalMs = getWatchdogTimeoutMs(env) / 4
+  let notify: (state: string) => void = () => {}
+  let nextPingAt = Number.isFinite(pingIntervalMs) ? 0 : pingIntervalMs
+  let lastStatus: string | undefined
   return {
     ready: async () => {
-      tell = await load()
-      tell('READY=1')
+      notify = await loadNotify()
+      notify('READY=1')
     },
     alive: (status) => {
       const now = performance.now()
       const lines: string[] = []
-      if (now >= due) {
+      if (now >= nextPingAt) {
         lines.push('WATCHDOG=1')
-        due = now + everyMs
+        nextPingAt = now + pingIntervalMs
       }
-      if (status !== undefined && status !== said) {
+      if (status !== undefined && status !== lastStatus) {
         lines.push(`STATUS=${status.replaceAll('\n', ' ')}`)
-        said = status
+        lastStatus = status
       }
-      if (lines.length > 0) tell(lines.join('\n'))
+      if (lines.length > 0) notify(lines.join('\n'))
     },
-    stopping: () => tell('STOPPING=1'),
+    stopping: () => notify('STOPPING=1'),
   }
 }
 
@@ -58,7 +58,7 @@ export function createSystemdNotifier(
  * How long systemd waits for a sign of life, in milliseconds; infinity without a watchdog, or if it is
  * another process's.
  */
-function watchdogMs({ WATCHDOG_USEC, WATCHDOG_PID }: NodeJS.ProcessEnv): number {
+function getWatchdogTimeoutMs({ WATCHDOG_USEC, WATCHDOG_PID }: NodeJS.ProcessEnv): number {
   if (WATCHDOG_PID !== undefined && WATCHDOG_PID !== String(process.pid)) return Number.POSITIVE_INFINITY
   const ms = Number(WATCHDOG_USEC) / 1000
   return ms > 0 ? ms : Number.POSITIVE_INFINITY

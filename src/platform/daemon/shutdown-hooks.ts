@@ -6,20 +6,20 @@ import { errorMessage } from '../log.ts'
  * under one deadline. A release that fails or hangs is logged and does not keep the others from running.
  */
 export class ShutdownHooks {
-  private readonly stack: { what: string; release: () => unknown }[] = []
+  private readonly hooks: { name: string; release: () => unknown }[] = []
 
-  add(what: string, release: () => unknown): void {
-    this.stack.push({ what, release })
+  add(name: string, release: () => unknown): void {
+    this.hooks.push({ name, release })
   }
 
-  /** @param deadlineMs for all of them together, in milliseconds */
-  async runAll(log: Log, deadlineMs = 5000): Promise<void> {
-    const end = performance.now() + deadlineMs
-    for (let item = this.stack.pop(); item; item = this.stack.pop()) {
+  /** @param timeoutMs for all of them together, in milliseconds */
+  async runAll(log: Log, timeoutMs = 5000): Promise<void> {
+    const deadline = performance.now() + timeoutMs
+    for (let hook = this.hooks.pop(); hook; hook = this.hooks.pop()) {
       try {
-        await within(Math.max(50, end - performance.now()), Promise.resolve(item.release()))
+        await withTimeout(Math.max(50, deadline - performance.now()), Promise.resolve(hook.release()))
       } catch (error) {
-        log.warning(`shutdown hook failed (${item.what}): ${errorMessage(error)}`)
+        log.warning(`shutdown hook failed (${hook.name}): ${errorMessage(error)}`)
       }
     }
   }
@@ -28,12 +28,12 @@ export class ShutdownHooks {
 /**
  * The promise's result, or a rejection after `ms` milliseconds. The timer does not keep the process alive.
  */
-function within<T>(ms: number, promise: Promise<T>): Promise<T> {
+function withTimeout<T>(ms: number, promise: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout
-  const late = new Promise<never>((_, reject) => {
+  const timeout = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(new Error(`timed out after ${Math.round(ms)} ms`)), ms)
   })
-  return Promise.race([promise, late]).finally(() => clearTimeout(timer))
+  return Promise.race([promise, timeout]).finally(() => clearTimeout(timer))
 }
 
 /**

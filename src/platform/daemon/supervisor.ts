@@ -18,7 +18,7 @@ export type { ServiceName, ServiceSupervisor } from '../service-catalog.ts'
  * never be found again. The look and the writing are one step, under a lock on the file's folder: without it
  * two that looked at the same moment both ran, and the one that was overwritten stayed for good.
  */
-const BECOME = `
+const LAUNCH_SCRIPT = `
 began() { set -- \${1##*) }; echo "\${20}"; }
 umask "$1" && shift && exec 9< "\${0%/*}" && flock 9 && read -r stat < /proc/$$/stat || exit
 if read -r known 2> /dev/null < "$0" && read -r now 2> /dev/null < "/proc/\${known%% *}/stat"; then
@@ -33,32 +33,32 @@ echo "$stat" > "$0" && exec 9<&- && exec "$@"`
  * Removes the file $0 under the same lock, but not if another process than $1 is in it by now: whoever keeps
  * the service running may have started it again as soon as it was dead, and would never find it again.
  */
-const FORGET = `exec 9< "\${0%/*}" && flock 9 && read -r known < "$0" && [ "\${known%% *}" != "$1" ] || rm -f "$0"`
+const REMOVE_PID_FILE_SCRIPT = `exec 9< "\${0%/*}" && flock 9 && read -r known < "$0" && [ "\${known%% *}" != "$1" ] || rm -f "$0"`
 
 /**
  * Node keeps there what it has compiled: a daemon starts with 0.18 s of a core instead of 0.32 s, most of it
  * of its packages.
  */
-const COMPILED = join(BUNDLE_DIR, '.compile-cache')
+const COMPILE_CACHE_DIR = join(BUNDLE_DIR, '.compile-cache')
 
 /**
  * Services as detached child processes, known by a file each below `run/`: they outlive whoever started them,
  * as they would under systemd, and whoever comes next finds them again. Nothing here restarts what dies;
  * cts-auth's loop does.
- * @param inside what enters the place in which they run and becomes the command behind it, e.g. `nsenter ...`
+ * @param commandPrefix what enters the place in which they run and becomes the command behind it, e.g. `nsenter ...`
  */
 export function createChildProcessSupervisor(
   paths: Paths,
   environment: NodeJS.ProcessEnv = process.env,
-  inside: readonly string[] = [],
+  commandPrefix: readonly string[] = [],
 ): ServiceSupervisor {
-  const argvOf = (name: ServiceName) => {
+  const toArgv = (name: ServiceName) => {
     const { command = [process.execPath, join(BUNDLE_DIR, `${name}.js`)] } = getServiceDeclaration(name)
-    return command.map((word) => (typeof word === 'string' ? word : paths[word.file]))
+    return command.map((arg) => (typeof arg === 'string' ? arg : paths[arg.file]))
   }
-  const file = (name: ServiceName) => join(paths.pids, name)
+  const toPidFile = (name: ServiceName) => join(paths.pids, name)
   /** Of those that are no programs of ours, and make no folder for it. */
-  const socketOf = (name: ServiceName) =>
+  const toSocketPath = (name: ServiceName) =>
     name === 'redis'
       ? paths.redisSocket
       : name === 'sentinel'
@@ -67,74 +67,82 @@ export function createChildProcessSupervisor(
           ? paths.influxSocket
           : undefined
 
-  async function running(name: ServiceName): Promise<ProcessIdentity | undefined> {
-    const known = parseProcStat(readFileIfExists(file(name)))
-    return known && readLiveProcess(known.pid)?.started === known.started ? known : undefined
+  async function findRunning(name: ServiceName): Promise<ProcessIdentity | undefined> {
+    const target = parseProcStat(readFileIfExists(toPidFile(name)))
+    return target && readLiveProcess(target.pid)?.started === target.started ? target : undefined
   }
 
-  async function end(name: ServiceName, signal: 'SIGTERM' | 'SIGKILL', graceMs: number): Promise<void> {
-    const known = await running(name)
-    if (!known) return
+  async function terminate(name: ServiceName, signal: 'SIGTERM' | 'SIGKILL', graceMs: number): Promise<void> {
+    const target = await findRunning(name)
+    if (!target) return
     const deadline = performance.now() + graceMs
-    for (let next = signal; ; ) {
-      signalProcess(known, next)
-      while (performance.now() < deadline || next === 'SIGKILL') {
-        if (readLiveProcess(known.pid)?.started !== known.started) {
-          await forget(file(name), known)
+    for (let nextSignal = signal; ; ) {
+      signalProcess(target, nextSignal)
+      while (performance.now() < deadline || nextSignal === 'SIGKILL') {
+        if (readLiveProcess(target.pid)?.started !== target.started) {
+          await removePidFile(toPidFile(name), target)
           return
         }
         await new Promise((resolve) => setTimeout(resolve, 10))
       }
-      next = 'SIGKILL'
+      nextSignal = 'SIGKILL'
     }
   }
 
   async function start(name: ServiceName): Promise<void> {
-    if (await running(name)) return
-    const [argv, log] = [argvOf(name), paths.logs[name]]
-    mkdirSync(dirname(log), { recursive: true })
-    const out = openSync(log, 'a', 0o640)
+    if (await findRunning(name)) return
+    const [argv, logPath] = [toArgv(name), paths.logs[name]]
+    mkdirSync(dirname(logPath), { recursive: true })
+    const logFd = openSync(logPath, 'a', 0o640)
     try {
       // The process writes down itself who it is before it becomes the program: nobody can die in between.
       mkdirSync(paths.pids, { recursive: true })
-      const socket = socketOf(name)
+      const socket = toSocketPath(name)
       if (socket !== undefined) mkdirSync(dirname(socket), { recursive: true, mode: 0o700 })
       // What Redis and Sentinel write, and write again by themselves, holds the cluster's secrets.
       const umask = name === 'redis' || name === 'sentinel' ? '077' : '022'
-      const [command = '', ...rest] = [...inside, 'sh', '-c', BECOME, file(name), umask, ...argv]
-      const child = spawn(command, rest, {
+      const [command = '', ...args] = [
+        ...commandPrefix,
+        'sh',
+        '-c',
+        LAUNCH_SCRIPT,
+        toPidFile(name),
+        umask,
+        ...argv,
+      ]
+      const child = spawn(command, args, {
         detached: true,
-        stdio: ['ignore', out, out],
-        env: { NODE_COMPILE_CACHE: COMPILED, ...environment, NETQ_ROOT: paths.root },
+        stdio: ['ignore', logFd, logFd],
+        env: { NODE_COMPILE_CACHE: COMPILE_CACHE_DIR, ...environment, NETQ_ROOT: paths.root },
         cwd: paths.root,
       })
-      let failed: string | undefined
+      let failure: string | undefined
       child.once('error', (error) => {
-        failed = error.message
+        failure = error.message
       })
       child.once('exit', () => {
-        failed = `it exited immediately; see ${log}`
+        failure = `it exited immediately; see ${logPath}`
       })
       child.unref()
-      while ((await running(name))?.pid !== child.pid) {
-        if (failed !== undefined) {
-          if (await running(name)) return
-          throw new Error(`${name} could not be started: ${failed}`)
+      while ((await findRunning(name))?.pid !== child.pid) {
+        if (failure !== undefined) {
+          if (await findRunning(name)) return
+          throw new Error(`${name} could not be started: ${failure}`)
         }
         await new Promise((resolve) => setTimeout(resolve, 2))
       }
     } finally {
-      closeSync(out)
+      closeSync(logFd)
     }
   }
 
   return {
     start,
-    running,
-    stop: (name, graceMs = 10_000) => end(name, 'SIGTERM', graceMs),
-    kill: (name) => end(name, 'SIGKILL', 0),
+    running: findRunning,
+    stop: (name, graceMs = 10_000) => terminate(name, 'SIGTERM', graceMs),
+    kill: (name) => terminate(name, 'SIGKILL', 0),
     restart: async (name) => {
-      await end(name, 'SIGTERM', 10_000)
+      await terminate(name, 'SIGTERM', 10_000)
       await start(name)
     },
   }
@@ -157,14 +165,14 @@ export function listStartedServices(paths: Paths): ServiceName[] {
   }
 }
 
-async function forget(file: string, { pid }: ProcessIdentity): Promise<void> {
-  await once(spawn('sh', ['-c', FORGET, file, String(pid)], { stdio: 'ignore' }), 'exit')
+async function removePidFile(pidFile: string, { pid }: ProcessIdentity): Promise<void> {
+  await once(spawn('sh', ['-c', REMOVE_PID_FILE_SCRIPT, pidFile, String(pid)], { stdio: 'ignore' }), 'exit')
 }
 
-function signalProcess(known: ProcessIdentity, signal: NodeJS.Signals): void {
-  if (readLiveProcess(known.pid)?.started !== known.started) return
+function signalProcess(target: ProcessIdentity, signal: NodeJS.Signals): void {
+  if (readLiveProcess(target.pid)?.started !== target.started) return
   try {
-    process.kill(known.pid, signal)
+    process.kill(target.pid, signal)
   } catch {
     // It ended between the look and the signal.
   }

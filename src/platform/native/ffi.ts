@@ -8,22 +8,22 @@ import type { Socket } from 'node:net'
 type Koffi = typeof import('koffi').default
 type Library = ReturnType<Koffi['load']>
 
-let loaded: Promise<Koffi> | undefined
+let koffiPromise: Promise<Koffi> | undefined
 const libraries = new Map<string, Library>()
 
 export function loadKoffi(): Promise<Koffi> {
-  loaded ??= import('koffi').then((module) => module.default)
-  return loaded
+  koffiPromise ??= import('koffi').then((module) => module.default)
+  return koffiPromise
 }
 
 /** A shared library, loaded once. Rejects where there is none of this name. */
 export async function loadLibrary(name: string): Promise<Library> {
-  const found = libraries.get(name) ?? (await loadKoffi()).load(name)
-  libraries.set(name, found)
-  return found
+  const library = libraries.get(name) ?? (await loadKoffi()).load(name)
+  libraries.set(name, library)
+  return library
 }
 
-const libc = () => loadLibrary('libc.so.6')
+const loadLibc = () => loadLibrary('libc.so.6')
 
 /** Who is at the other end of a unix socket, as the kernel saw it when the connection was made. */
 export interface PeerCredentials {
@@ -40,7 +40,7 @@ const SO_PEERCRED = 17
  * connection that has been closed meanwhile may be another one's. Undefined where the kernel does not say.
  */
 export async function loadPeerCredentialsReader(): Promise<(socket: Socket) => PeerCredentials | undefined> {
-  const getsockopt = (await libc()).func(
+  const getsockopt = (await loadLibc()).func(
     'int getsockopt(int fd, int level, int option, void *value, void *length)',
   )
   return (socket) => {
@@ -54,7 +54,7 @@ export async function loadPeerCredentialsReader(): Promise<(socket: Socket) => P
 }
 
 /** The kernel's most groups of one user (NGROUPS_MAX). */
-const MOST_GROUPS = 65_536
+const NGROUPS_MAX = 65_536
 
 /** A user as the system's user databases have it. */
 export interface UnixAccount {
@@ -69,7 +69,7 @@ export interface UnixAccount {
  * @returns undefined if there is no such user
  */
 export async function lookUpUnixAccount(user: string): Promise<UnixAccount | undefined> {
-  const c = await libc()
+  const c = await loadLibc()
   const ffi = await loadKoffi()
   const entry = c.func('void *getpwnam(const char *name)')(user)
   if (entry === null) return undefined
@@ -77,7 +77,7 @@ export async function lookUpUnixAccount(user: string): Promise<UnixAccount | und
   const uid = ffi.decode(entry, 16, 'uint32_t') as number
   const gid = ffi.decode(entry, 20, 'uint32_t') as number
   const getgrouplist = c.func('int getgrouplist(const char *user, uint32_t group, void *groups, void *count)')
-  const groups = new Uint32Array(MOST_GROUPS)
+  const groups = new Uint32Array(NGROUPS_MAX)
   const count = new Int32Array([groups.length])
   if (getgrouplist(user, gid, groups, count) < 0) throw new Error(`${user} is in too many groups`)
   return { uid, groups: [...groups.subarray(0, count[0])] }

@@ -16,16 +16,16 @@ const EINTR = 4
  * What the kernel may keep for us until it is fetched, in bytes: some 25,000 changes of routes. It takes the
  * memory only while they wait.
  */
-const KEPT_BYTES = 32 << 20
+const DEFAULT_RECEIVE_BUFFER_BYTES = 32 << 20
 /** More than the kernel puts into one message. */
-const MESSAGE_BYTES = 256 << 10
+const MAX_MESSAGE_BYTES = 256 << 10
 /**
  * Messages are fetched this long after the first of them, in milliseconds: 250 wakes for 60,000 routes
  * instead of 33,000, and a third of the processor time (measured).
  */
-const GATHER_MS = 20
+const COALESCE_MS = 20
 /** Others have their turn after so many messages. */
-const AT_ONCE = 2_000
+const MAX_MESSAGES_PER_TICK = 2_000
 
 export interface NetlinkListener {
   /** One message or several, each with its length in front. The bytes are used again after this returns. */
@@ -50,20 +50,20 @@ export interface NetlinkSocket {
  */
 export async function openNetlinkSocket(
   groups: readonly number[],
-  events: NetlinkListener,
-  keptBytes = KEPT_BYTES,
+  listener: NetlinkListener,
+  receiveBufferBytes = DEFAULT_RECEIVE_BUFFER_BYTES,
 ): Promise<NetlinkSocket> {
-  const [ffi, c] = await Promise.all([loadKoffi(), loadLibrary('libc.so.6')])
-  const open = c.func('int socket(int domain, int type, int protocol)')
-  const bind = c.func('int bind(int fd, const void *address, uint32_t length)')
-  const receive = c.func('long recv(int fd, void *buffer, size_t length, int flags)')
-  const close = c.func('int close(int fd)')
-  const setOption = c.func(
+  const [ffi, libc] = await Promise.all([loadKoffi(), loadLibrary('libc.so.6')])
+  const open = libc.func('int socket(int domain, int type, int protocol)')
+  const bind = libc.func('int bind(int fd, const void *address, uint32_t length)')
+  const receive = libc.func('long recv(int fd, void *buffer, size_t length, int flags)')
+  const close = libc.func('int close(int fd)')
+  const setOption = libc.func(
     'int setsockopt(int fd, int level, int option, const void *value, uint32_t length)',
   )
   const fd = open(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) as number
   if (fd < 0) throw new Error(`cannot open a netlink socket (errno ${ffi.errno()})`)
-  const size = new Int32Array([keptBytes])
+  const size = new Int32Array([receiveBufferBytes])
   // Without the right to administer the network, what the system allows everybody.
   if (setOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, size, 4) !== 0) setOption(fd, SOL_SOCKET, SO_RCVBUF, size, 4)
   const address = Buffer.alloc(12)
@@ -78,39 +78,39 @@ export async function openNetlinkSocket(
     throw new Error(`cannot subscribe to netlink events (errno ${errno})`)
   }
 
-  const buffer = Buffer.alloc(MESSAGE_BYTES)
+  const buffer = Buffer.alloc(MAX_MESSAGE_BYTES)
   let timer: NodeJS.Timeout | undefined
   let closed = false
   /** Whether more may wait. */
-  const fetch = (most: number): boolean => {
-    for (let n = 0; n < most && !closed; n++) {
+  const receiveMessages = (maxMessages: number): boolean => {
+    for (let n = 0; n < maxMessages && !closed; n++) {
       const length = Number(receive(fd, buffer, buffer.length, MSG_TRUNC))
-      if (length > buffer.length) events.onOverflow()
-      else if (length > 0) events.onMessage(buffer.subarray(0, length))
-      else if (length < 0 && ffi.errno() === ENOBUFS) events.onOverflow()
+      if (length > buffer.length) listener.onOverflow()
+      else if (length > 0) listener.onMessage(buffer.subarray(0, length))
+      else if (length < 0 && ffi.errno() === ENOBUFS) listener.onOverflow()
       else if (length === 0 || ffi.errno() !== EINTR) {
-        events.onDrained()
+        listener.onDrained()
         return false
       }
     }
     return !closed
   }
-  const gather = () => {
-    if (fetch(AT_ONCE)) timer = setTimeout(gather, 0)
-    else if (!closed) watch.start({ readable: true }, wake)
+  const receiveBatch = () => {
+    if (receiveMessages(MAX_MESSAGES_PER_TICK)) timer = setTimeout(receiveBatch, 0)
+    else if (!closed) poller.start({ readable: true }, onReadable)
   }
-  const wake = () => {
-    watch.stop()
-    timer = setTimeout(gather, GATHER_MS)
+  const onReadable = () => {
+    poller.stop()
+    timer = setTimeout(receiveBatch, COALESCE_MS)
   }
-  const watch = ffi.node.poll(fd, { readable: true }, wake)
+  const poller = ffi.node.poll(fd, { readable: true }, onReadable)
   return {
-    drain: () => void fetch(Number.POSITIVE_INFINITY),
+    drain: () => void receiveMessages(Number.POSITIVE_INFINITY),
     close: () => {
       if (closed) return
       closed = true
       clearTimeout(timer)
-      watch.close()
+      poller.close()
       close(fd)
     },
   }
@@ -126,17 +126,19 @@ export interface InterfaceNameCache {
 
 /** Asks the C library, and each interface once. Rejects where that cannot be loaded. */
 export async function createInterfaceNameCache(): Promise<InterfaceNameCache> {
-  const nameOf = (await loadLibrary('libc.so.6')).func('void *if_indextoname(uint32_t index, void *name)')
-  const known = new Map<number, string>()
+  const indexToName = (await loadLibrary('libc.so.6')).func(
+    'void *if_indextoname(uint32_t index, void *name)',
+  )
+  const cache = new Map<number, string>()
   const buffer = Buffer.alloc(16)
   return {
-    clear: () => known.clear(),
+    clear: () => cache.clear(),
     lookUp: (index) => {
-      const before = known.get(index)
-      if (before !== undefined) return before
-      if (nameOf(index, buffer) === null) return undefined
+      const cached = cache.get(index)
+      if (cached !== undefined) return cached
+      if (indexToName(index, buffer) === null) return undefined
       const name = buffer.toString('utf8', 0, buffer.indexOf(0))
-      known.set(index, name)
+      cache.set(index, name)
       return name
     },
   }

@@ -1,7 +1,7 @@
 import { loadKoffi, loadLibrary } from './ffi.ts'
 
 /** The service that PAM is asked for: /etc/pam.d/netq. */
-const SERVICE = 'netq'
+const PAM_SERVICE = 'netq'
 
 /** From security/_pam_types.h. */
 const PAM_SUCCESS = 0
@@ -29,13 +29,13 @@ export const INVALID_CREDENTIALS_MESSAGE = 'incorrect user name or password, or 
 /**
  * Checks a user's password and whether the account may be used now, as PAM is configured for the service
  * `netq`. It blocks for as long as that takes, seconds after a wrong password: for a helper process only.
- * @param folder where the services are configured, /etc/pam.d
+ * @param configDir where the services are configured, /etc/pam.d
  * @returns why not, as the rest of a sentence; undefined if the user may log in
  */
 export async function checkPamLogin(
   user: string,
   password: string,
-  folder: string,
+  configDir: string,
 ): Promise<string | undefined> {
   const ffi = await loadKoffi()
   const libc = await loadLibrary('libc.so.6')
@@ -44,8 +44,8 @@ export async function checkPamLogin(
   const strdup = libc.func('void *strdup(const char *text)')
   const message = ffi.struct({ style: 'int', text: 'const char *' })
   const response = ffi.struct({ text: 'void *', code: 'int' })
-  const talk = ffi.proto('int', ['int', 'void *', 'void *', 'void *'])
-  const conversation = ffi.struct({ talk: ffi.pointer(talk), data: 'void *' })
+  const conversationType = ffi.proto('int', ['int', 'void *', 'void *', 'void *'])
+  const conversation = ffi.struct({ callback: ffi.pointer(conversationType), data: 'void *' })
   const start = pam.func('pam_start_confdir', 'int', [
     'const char *',
     'const char *',
@@ -54,40 +54,40 @@ export async function checkPamLogin(
     ffi.out('void **'),
   ])
   const authenticate = pam.func('int pam_authenticate(void *handle, int flags)')
-  const account = pam.func('int pam_acct_mgmt(void *handle, int flags)')
+  const checkAccount = pam.func('int pam_acct_mgmt(void *handle, int flags)')
   const end = pam.func('int pam_end(void *handle, int status)')
 
   /**
    * Answers every prompt with the password; PAM frees the answers. A prompt for anything else gets it too,
    * and fails.
    */
-  const answer = ffi.register((count: number, messages: bigint, responses: bigint) => {
-    const answers = calloc(count, ffi.sizeof(response))
-    if (answers === null) return PAM_BUF_ERR
+  const respond = ffi.register((count: number, messages: bigint, responses: bigint) => {
+    const replies = calloc(count, ffi.sizeof(response))
+    if (replies === null) return PAM_BUF_ERR
     for (let index = 0; index < count; index++) {
       const { style } = ffi.decode(ffi.decode(messages, index * ffi.sizeof('void *'), 'void *'), message)
       if (style !== PAM_PROMPT_ECHO_OFF && style !== PAM_PROMPT_ECHO_ON) continue
-      ffi.encode(answers, index * ffi.sizeof(response), response, { text: strdup(password), code: 0 })
+      ffi.encode(replies, index * ffi.sizeof(response), response, { text: strdup(password), code: 0 })
     }
-    ffi.encode(responses, 'void *', answers)
+    ffi.encode(responses, 'void *', replies)
     return PAM_SUCCESS
-  }, ffi.pointer(talk))
+  }, ffi.pointer(conversationType))
   const handle: [unknown] = [null]
-  const started = start(SERVICE, user, { talk: answer, data: null }, folder, handle)
-  if (started !== PAM_SUCCESS)
-    throw new Error(`cannot initialize PAM (error ${started}): check ${folder}/${SERVICE}`)
+  const startStatus = start(PAM_SERVICE, user, { callback: respond, data: null }, configDir, handle)
+  if (startStatus !== PAM_SUCCESS)
+    throw new Error(`cannot initialize PAM (error ${startStatus}): check ${configDir}/${PAM_SERVICE}`)
   let status = PAM_CONV_ERR
   try {
     status = authenticate(handle[0], PAM_DISALLOW_NULL_AUTHTOK)
-    if (status === PAM_SUCCESS) status = account(handle[0], PAM_DISALLOW_NULL_AUTHTOK)
+    if (status === PAM_SUCCESS) status = checkAccount(handle[0], PAM_DISALLOW_NULL_AUTHTOK)
   } finally {
     end(handle[0], status)
-    ffi.unregister(answer)
+    ffi.unregister(respond)
   }
-  return problemOf(status)
+  return describePamStatus(status)
 }
 
-function problemOf(status: number): string | undefined {
+function describePamStatus(status: number): string | undefined {
   switch (status) {
     case PAM_SUCCESS:
       return undefined

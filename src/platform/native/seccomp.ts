@@ -2,13 +2,13 @@ import { readFileSync } from 'node:fs'
 import { loadKoffi, loadLibrary } from './ffi.ts'
 
 /** From asm-generic/resource.h, which x86-64 and arm64 share. */
-const LIMITED = { cpu: 0, memory: 2, core: 4 }
+const RLIMITS = { cpu: 0, memory: 2, core: 4 }
 
 /**
  * The calls of the kernel that a process needs to compute, and to read and write what it has open: their
  * numbers on x86-64 and on arm64 (asm/unistd.h). Each has its AUDIT_ARCH, and the call that sets a filter.
  */
-const KERNELS = {
+const SYSCALL_TABLES = {
   x64: {
     architecture: 0xc000003e,
     seccomp: 317,
@@ -37,69 +37,76 @@ const KERNELS = {
 
 /** From linux/filter.h and linux/seccomp.h. */
 const [LOAD, IF_EQUAL, IF_ABOVE, RETURN] = [0x20, 0x15, 0x25, 0x06]
-const [ALLOW, REFUSE] = [0x7fff0000, 0x00050001]
+const [ALLOW, DENY] = [0x7fff0000, 0x00050001]
 /** Where a call's number, its architecture and its second argument are. */
-const [NUMBER, ARCHITECTURE, SECOND] = [0, 4, 24]
+const [SYSCALL_OFFSET, ARCH_OFFSET, ARG1_OFFSET] = [0, 4, 24]
 /** Up to here fcntl asks for and sets flags. Beyond, it has the kernel send signals to others. */
 const F_SETFL = 4
-const [PR_SET_NO_NEW_PRIVS, SECCOMP_SET_MODE_FILTER, FOR_ALL_THREADS] = [38, 1, 1]
+const [PR_SET_NO_NEW_PRIVS, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC] = [38, 1, 1]
 
 /**
  * Gives up for good what this process does not need to compute. It opens neither files nor connections from
  * now on, starts no thread and no process, and reaches no other one, also not of its own user. What is open
  * stays so. Throws if the kernel refuses.
- * @param seconds of a processor, after which the kernel ends it
- * @param bytes of memory that it gets besides what it has
+ * @param cpuSeconds of a processor, after which the kernel ends it
+ * @param extraMemoryBytes of memory that it gets besides what it has
  * @returns what ends the process. Node's own end waits for events by io_uring, which opens files, too.
  */
-export async function applySeccompSandbox(seconds: number, bytes: number): Promise<() => never> {
+export async function applySeccompSandbox(
+  cpuSeconds: number,
+  extraMemoryBytes: number,
+): Promise<() => never> {
   const [libc, ffi] = [await loadLibrary('libc.so.6'), await loadKoffi()]
   const setrlimit = libc.func('int setrlimit(int what, void *limit)')
   // Node has 570 MB when it has started, of which it uses 40.
-  const had = 1024 * Number(/^VmData:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))![1])
-  for (const [what, most] of Object.entries({ cpu: seconds, memory: had + bytes, core: 0 })) {
-    const both = new BigUint64Array(2).fill(BigInt(most))
-    if (setrlimit(LIMITED[what as keyof typeof LIMITED], both) !== 0)
-      throw new Error(`cannot set the ${what} resource limit (setrlimit failed)`)
+  const currentBytes = 1024 * Number(/^VmData:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))![1])
+  for (const [resource, limit] of Object.entries({
+    cpu: cpuSeconds,
+    memory: currentBytes + extraMemoryBytes,
+    core: 0,
+  })) {
+    const softAndHard = new BigUint64Array(2).fill(BigInt(limit))
+    if (setrlimit(RLIMITS[resource as keyof typeof RLIMITS], softAndHard) !== 0)
+      throw new Error(`cannot set the ${resource} resource limit (setrlimit failed)`)
   }
-  const kernel = KERNELS[process.arch as keyof typeof KERNELS]
-  const filter = filterOf(kernel)
+  const syscalls = SYSCALL_TABLES[process.arch as keyof typeof SYSCALL_TABLES]
+  const filter = buildFilter(syscalls)
   const program = ffi.struct({ length: 'uint16_t', filter: 'void *' })
   const prctl = libc.func(
     'int prctl(int what, unsigned long a, unsigned long b, unsigned long c, unsigned long d)',
   )
   const seccomp = libc.func('syscall', 'long', ['long', 'uint32_t', 'uint32_t', ffi.pointer(program)])
-  const end = libc.func('void _exit(int status)')
-  const isConfined =
+  const exit = libc.func('void _exit(int status)')
+  const isSandboxed =
     prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) === 0 &&
-    seccomp(kernel.seccomp, SECCOMP_SET_MODE_FILTER, FOR_ALL_THREADS, {
+    seccomp(syscalls.seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC, {
       length: filter.length / 8,
       filter,
     }) === 0
-  if (!isConfined) throw new Error('cannot install the seccomp filter')
-  return () => end(0) as never
+  if (!isSandboxed) throw new Error('cannot install the seccomp filter')
+  return () => exit(0) as never
 }
 
 /** What the kernel runs at each call: refuse all but what is allowed. */
-function filterOf({ architecture, fcntl, allowed }: (typeof KERNELS)['x64']): Buffer {
+function buildFilter({ architecture, fcntl, allowed }: (typeof SYSCALL_TABLES)['x64']): Buffer {
   // Each is what to do, how many to skip if so and if not, and with which number.
-  const steps = [
-    [LOAD, 0, 0, ARCHITECTURE],
+  const instructions = [
+    [LOAD, 0, 0, ARCH_OFFSET],
     [IF_EQUAL, 0, allowed.length + 4, architecture],
-    [LOAD, 0, 0, NUMBER],
-    ...allowed.map((call, i) => [IF_EQUAL, allowed.length - i + 3, 0, call]),
+    [LOAD, 0, 0, SYSCALL_OFFSET],
+    ...allowed.map((syscall, i) => [IF_EQUAL, allowed.length - i + 3, 0, syscall]),
     [IF_EQUAL, 0, 2, fcntl],
-    [LOAD, 0, 0, SECOND],
+    [LOAD, 0, 0, ARG1_OFFSET],
     [IF_ABOVE, 0, 1, F_SETFL],
-    [RETURN, 0, 0, REFUSE],
+    [RETURN, 0, 0, DENY],
     [RETURN, 0, 0, ALLOW],
   ]
-  const filter = Buffer.alloc(8 * steps.length)
-  for (const [i, [what = 0, yes = 0, no = 0, number = 0]] of steps.entries()) {
-    filter.writeUInt16LE(what, 8 * i)
-    filter.writeUInt8(yes, 8 * i + 2)
-    filter.writeUInt8(no, 8 * i + 3)
-    filter.writeUInt32LE(number, 8 * i + 4)
+  const filter = Buffer.alloc(8 * instructions.length)
+  for (const [i, [opcode = 0, jumpIfTrue = 0, jumpIfFalse = 0, operand = 0]] of instructions.entries()) {
+    filter.writeUInt16LE(opcode, 8 * i)
+    filter.writeUInt8(jumpIfTrue, 8 * i + 2)
+    filter.writeUInt8(jumpIfFalse, 8 * i + 3)
+    filter.writeUInt32LE(operand, 8 * i + 4)
   }
   return filter
 }

@@ -17,7 +17,7 @@ const WNOHANG = 1
 const STRUCT_BYTES = 512
 
 /** How a program ended: with a status, or by a signal of this name. */
-interface Ending {
+interface ExitStatus {
   readonly status: number
   readonly killedBy: string | undefined
 }
@@ -28,7 +28,7 @@ export interface SpawnedProcess {
   readonly stdout: Socket
   readonly stderr: Socket
   /** Resolves once it has ended, and all that it started has closed its outputs. */
-  readonly exited: Promise<Ending>
+  readonly exited: Promise<ExitStatus>
 }
 
 /**
@@ -41,17 +41,17 @@ export async function spawnProcess(
   argv: readonly string[],
   env: NodeJS.ProcessEnv,
 ): Promise<SpawnedProcess | undefined> {
-  starting ??= starter()
-  const start = await starting
+  spawnerPromise ??= loadSpawner()
+  const spawner = await spawnerPromise
   const path = findExecutable(argv[0] ?? '', env)
-  return path === undefined ? undefined : start(path, argv, env)
+  return path === undefined ? undefined : spawner(path, argv, env)
 }
 
 /** Where a program is by the folders of this environment; undefined: in none. */
 export function findExecutable(program: string, env: NodeJS.ProcessEnv): string | undefined {
   if (program.includes('/')) return program
-  const folders = (env.PATH ?? '').split(':').filter(Boolean)
-  return folders.map((folder) => join(folder, program)).find(isExecutable)
+  const directories = (env.PATH ?? '').split(':').filter(Boolean)
+  return directories.map((directory) => join(directory, program)).find(isExecutable)
 }
 
 function isExecutable(path: string): boolean {
@@ -63,81 +63,81 @@ function isExecutable(path: string): boolean {
   }
 }
 
-type Start = (path: string, argv: readonly string[], env: NodeJS.ProcessEnv) => SpawnedProcess | undefined
-let starting: Promise<Start> | undefined
+type Spawner = (path: string, argv: readonly string[], env: NodeJS.ProcessEnv) => SpawnedProcess | undefined
+let spawnerPromise: Promise<Spawner> | undefined
 
-async function starter(): Promise<Start> {
-  const [ffi, c] = await Promise.all([loadKoffi(), loadLibrary('libc.so.6')])
-  const pipe = c.func('int pipe2(void *ends, int flags)')
-  const close = c.func('int close(int fd)')
-  const spawn = c.func(
+async function loadSpawner(): Promise<Spawner> {
+  const [ffi, libc] = await Promise.all([loadKoffi(), loadLibrary('libc.so.6')])
+  const pipe = libc.func('int pipe2(void *ends, int flags)')
+  const close = libc.func('int close(int fd)')
+  const spawn = libc.func(
     'int posix_spawn(void *pid, const char *path, void *actions, void *how, const char **argv, const char **env)',
   )
-  const begin = c.func('int posix_spawn_file_actions_init(void *actions)')
-  const destroy = c.func('int posix_spawn_file_actions_destroy(void *actions)')
-  const open = c.func(
+  const initActions = libc.func('int posix_spawn_file_actions_init(void *actions)')
+  const destroyActions = libc.func('int posix_spawn_file_actions_destroy(void *actions)')
+  const addOpen = libc.func(
     'int posix_spawn_file_actions_addopen(void *actions, int fd, const char *path, int flags, uint32_t mode)',
   )
-  const duplicate = c.func('int posix_spawn_file_actions_adddup2(void *actions, int fd, int as)')
-  const wait = c.func('int waitpid(int pid, void *status, int options)')
+  const addDup2 = libc.func('int posix_spawn_file_actions_adddup2(void *actions, int fd, int as)')
+  const waitpid = libc.func('int waitpid(int pid, void *status, int options)')
 
   const attributes = Buffer.alloc(STRUCT_BYTES)
-  c.func('int posix_spawnattr_init(void *attributes)')(attributes)
+  libc.func('int posix_spawnattr_init(void *attributes)')(attributes)
   // Node ignores SIGPIPE, and a program would inherit that.
-  c.func('int posix_spawnattr_setsigdefault(void *attributes, const void *signals)')(
+  libc.func('int posix_spawnattr_setsigdefault(void *attributes, const void *signals)')(
     attributes,
     Buffer.alloc(STRUCT_BYTES, 0xff),
   )
-  c.func('int posix_spawnattr_setflags(void *attributes, short flags)')(
+  libc.func('int posix_spawnattr_setflags(void *attributes, short flags)')(
     attributes,
     POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID,
   )
 
   /** Who waits for the end of which process. */
-  const waiting = new Map<number, (ending: Ending) => void>()
+  const exitListeners = new Map<number, (exit: ExitStatus) => void>()
   process.on('SIGCHLD', () => {
     const status = new Int32Array(1)
-    for (const [pid, tell] of waiting) {
-      if (wait(pid, status, WNOHANG) !== pid) continue
-      waiting.delete(pid)
-      tell(endingOf(status[0]!))
+    for (const [pid, onExit] of exitListeners) {
+      if (waitpid(pid, status, WNOHANG) !== pid) continue
+      exitListeners.delete(pid)
+      onExit(parseWaitStatus(status[0]!))
     }
   })
 
-  const failure = (errno: number) => new Error(getSystemErrorMessage(-errno))
+  const toError = (errno: number) => new Error(getSystemErrorMessage(-errno))
   return (path, argv, env) => {
-    const [output, complaint] = [new Int32Array(2), new Int32Array(2)]
-    if (pipe(output, O_CLOEXEC) !== 0 || pipe(complaint, O_CLOEXEC) !== 0) {
+    const [stdoutPipe, stderrPipe] = [new Int32Array(2), new Int32Array(2)]
+    if (pipe(stdoutPipe, O_CLOEXEC) !== 0 || pipe(stderrPipe, O_CLOEXEC) !== 0) {
       const errno = ffi.errno()
-      for (const fd of output) if (fd !== 0) close(fd)
-      throw failure(errno)
+      for (const fd of stdoutPipe) if (fd !== 0) close(fd)
+      throw toError(errno)
     }
     const pid = new Int32Array(1)
     const actions = Buffer.alloc(STRUCT_BYTES)
-    begin(actions)
-    open(actions, 0, '/dev/null', O_RDONLY, 0)
-    duplicate(actions, output[1], 1)
-    duplicate(actions, complaint[1], 2)
+    initActions(actions)
+    addOpen(actions, 0, '/dev/null', O_RDONLY, 0)
+    addDup2(actions, stdoutPipe[1], 1)
+    addDup2(actions, stderrPipe[1], 2)
     const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`)
     const errno = spawn(pid, path, actions, attributes, [...argv, null], [...variables, null]) as number
-    destroy(actions)
-    close(output[1])
-    close(complaint[1])
-    const stdout = new Socket({ fd: output[0]!, readable: true })
-    const stderr = new Socket({ fd: complaint[0]!, readable: true })
+    destroyActions(actions)
+    close(stdoutPipe[1])
+    close(stderrPipe[1])
+    const stdout = new Socket({ fd: stdoutPipe[0]!, readable: true })
+    const stderr = new Socket({ fd: stderrPipe[0]!, readable: true })
     if (errno !== 0) {
       stdout.destroy()
       stderr.destroy()
       if (errno === system.errno.ENOENT) return undefined
-      throw failure(errno)
+      throw toError(errno)
     }
-    const gone = new Promise<Ending>((resolve) => waiting.set(pid[0]!, resolve))
+    const reaped = new Promise<ExitStatus>((resolve) => exitListeners.set(pid[0]!, resolve))
     const closed = [stdout, stderr].map((stream) => once(stream, 'close'))
-    return { pid: pid[0]!, stdout, stderr, exited: Promise.all(closed).then(() => gone) }
+    return { pid: pid[0]!, stdout, stderr, exited: Promise.all(closed).then(() => reaped) }
   }
 }
 
-function endingOf(status: number): Ending {
+function parseWaitStatus(status: number): ExitStatus {
   const signal = status & 0x7f
   const name = Object.entries(system.signals).find(([, number]) => number === signal)?.[0]
   return { status: (status >> 8) & 0xff, killedBy: signal === 0 ? undefined : (name ?? `signal ${signal}`) }

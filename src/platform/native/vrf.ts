@@ -2,7 +2,7 @@ import { Socket, type TcpSocketConnectOpts } from 'node:net'
 import { loadKoffi, loadLibrary } from './ffi.ts'
 
 /** The VRF in which everything is that was put into none: no socket has to be bound for it. */
-const DEFAULT = 'default'
+const DEFAULT_VRF = 'default'
 
 /** From the headers of Linux that x86-64 and arm64 share. */
 const AF_INET = 2
@@ -18,10 +18,10 @@ const ENODEV = 19
  * with `ip vrf exec`. A VRF is a device to the kernel, and a socket is bound to one before it connects, which
  * Node cannot say. Needs no right since Linux 5.7. Rejects with one sentence if this node has no such VRF.
  */
-export async function connectInVrf(vrf: string, to: TcpSocketConnectOpts): Promise<Socket> {
-  const c = await loadLibrary('libc.so.6')
-  const open = c.func('int socket(int domain, int type, int protocol)')
-  const setOption = c.func(
+export async function connectInVrf(vrf: string, target: TcpSocketConnectOpts): Promise<Socket> {
+  const libc = await loadLibrary('libc.so.6')
+  const open = libc.func('int socket(int domain, int type, int protocol)')
+  const setOption = libc.func(
     'int setsockopt(int fd, int level, int option, const void *value, uint32_t length)',
   )
   const fd = open(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) as number
@@ -38,10 +38,10 @@ export async function connectInVrf(vrf: string, to: TcpSocketConnectOpts): Promi
         : `cannot be reached: binding to VRF ${vrf} failed (errno ${errno})`,
     )
   }
-  return socket.connect(to)
+  return socket.connect(target)
 }
 
 /** The VRF to bind to; undefined for that which needs no binding. */
 export function toVrfDevice(vrf: string): string | undefined {
-  return vrf === DEFAULT ? undefined : vrf
+  return vrf === DEFAULT_VRF ? undefined : vrf
 }

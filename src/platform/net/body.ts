@@ -4,15 +4,15 @@
  */
 export async function readBodyText(
   message: AsyncIterable<Buffer>,
-  bytes: number,
+  maxBytes: number,
 ): Promise<string | undefined> {
-  const parts: Buffer[] = []
+  const chunks: Buffer[] = []
   let size = 0
-  for await (const part of message) {
-    size += part.length
+  for await (const chunk of message) {
+    size += chunk.length
     // Leaving ends the message with it.
-    if (size > bytes) return undefined
-    parts.push(part)
+    if (size > maxBytes) return undefined
+    chunks.push(chunk)
   }
-  return Buffer.concat(parts).toString()
+  return Buffer.concat(chunks).toString()
 }

@@ -4,12 +4,12 @@ import { parseProblem } from '../../text/parse/problem.ts'
 import { readBodyText } from './body.ts'
 
 /** How long a daemon of this server may take, in milliseconds: cts-auth asks the other servers first. */
-const ANSWER_MS = 5000
+const DEFAULT_TIMEOUT_MS = 5000
 /** The most that an answer may have, in bytes: what a support archive collects has some 100 kB. */
-const ANSWER_BYTES = 16_000_000
+const MAX_RESPONSE_BYTES = 16_000_000
 
 /** What is taken for an answer. */
-interface Expected<T> {
+interface ResponseOptions<T> {
   /** The most that it may have, in bytes. */
   readonly maxBytes?: number
   /**
@@ -21,51 +21,53 @@ interface Expected<T> {
 /**
  * Asks a daemon on its unix socket, by POST; resolves to its JSON. Rejects with a sentence if it does not
  * answer well.
- * @param ms how long it may take
+ * @param timeoutMs how long it may take
  */
 export function callDaemon<T>(
   socketPath: string,
   path: string,
   body: object = {},
-  ms = ANSWER_MS,
-  { maxBytes = ANSWER_BYTES, schema }: Expected<T> = {},
+  timeoutMs = DEFAULT_TIMEOUT_MS,
+  { maxBytes = MAX_RESPONSE_BYTES, schema }: ResponseOptions<T> = {},
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     const headers = { 'content-type': 'application/json' }
     // A connection of its own: one that was kept could end at the moment of the question, and would not show
     // whether the daemon still takes new ones.
-    const options = { socketPath, path, method: 'POST', timeout: ms, headers, agent: false }
-    const call = request(options, (reply) => {
-      answerIn(reply, socketPath, path, { maxBytes, schema }).then(resolve, reject)
+    const options = { socketPath, path, method: 'POST', timeout: timeoutMs, headers, agent: false }
+    const call = request(options, (response) => {
+      readResponse(response, socketPath, path, { maxBytes, schema }).then(resolve, reject)
     })
-    call.on('timeout', () => call.destroy(new Error(`${socketPath} did not respond within ${ms / 1000} s`)))
-    call.on('error', (error) => reject(inWords(error, socketPath)))
+    call.on('timeout', () =>
+      call.destroy(new Error(`${socketPath} did not respond within ${timeoutMs / 1000} s`)),
+    )
+    call.on('error', (error) => reject(toReadableError(error, socketPath)))
     call.end(JSON.stringify(body))
   })
 }
 
 /** Who is told of it knows what a socket is, and not what ECONNRESET is. */
-function inWords(error: Error & { code?: string }, socketPath: string): Error {
-  const why = {
+function toReadableError(error: Error & { code?: string }, socketPath: string): Error {
+  const descriptions = {
     ENOENT: 'does not exist',
     ECONNREFUSED: 'refused the connection',
     ECONNRESET: 'closed the connection',
   }
-  const known = Object.entries(why).find(([code]) => code === error.code)?.[1]
-  return known === undefined ? error : new Error(`${socketPath} ${known}`, { cause: error })
+  const description = Object.entries(descriptions).find(([code]) => code === error.code)?.[1]
+  return description === undefined ? error : new Error(`${socketPath} ${description}`, { cause: error })
 }
 
-async function answerIn<T>(
-  reply: IncomingMessage,
+async function readResponse<T>(
+  response: IncomingMessage,
   socketPath: string,
   path: string,
-  { maxBytes, schema }: { maxBytes: number; schema: Expected<T>['schema'] },
+  { maxBytes, schema }: { maxBytes: number; schema: ResponseOptions<T>['schema'] },
 ): Promise<T> {
-  const text = await readBodyText(reply, maxBytes)
+  const text = await readBodyText(response, maxBytes)
   if (text === undefined)
     throw new Error(`${socketPath} sent a response larger than ${formatSiUnits(maxBytes, 'B')}`)
-  if (reply.statusCode !== 200)
-    throw new Error(parseProblem(text).sentence || `HTTP status ${reply.statusCode}`)
+  if (response.statusCode !== 200)
+    throw new Error(parseProblem(text).sentence || `HTTP status ${response.statusCode}`)
   let value: unknown
   try {
     value = JSON.parse(text)

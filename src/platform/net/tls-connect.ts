@@ -22,31 +22,32 @@ export interface TlsConnectOptions {
  * that was shown before anything is sent. Rejects with a sentence, or with what the system says.
  */
 export async function connectTls(
-  to: { host: string; port: number },
-  way: TlsConnectOptions,
+  target: { host: string; port: number },
+  options: TlsConnectOptions,
 ): Promise<TLSSocket> {
-  const { identity, localAddress, vrf, connectMs, handshakeMs } = way
-  const end = performance.now() + connectMs
-  const below = vrf && (await inTime(await connectInVrf(vrf, to), 'connect', end, connectMs))
-  const from = localAddress === undefined ? {} : { localAddress }
+  const { identity, localAddress, vrf, connectMs, handshakeMs } = options
+  const deadline = performance.now() + connectMs
+  const vrfSocket =
+    vrf && (await waitForEvent(await connectInVrf(vrf, target), 'connect', deadline, connectMs))
+  const source = localAddress === undefined ? {} : { localAddress }
   const socket = connect({
-    ...(below ? { socket: below } : { ...to, ...from }),
-    secureContext: contextOf(identity),
+    ...(vrfSocket ? { socket: vrfSocket } : { ...target, ...source }),
+    secureContext: getSecureContext(identity),
     rejectUnauthorized: false,
   })
-  if (handshakeMs === undefined) return inTime(socket, 'secureConnect', end, connectMs)
-  if (!below) await inTime(socket, 'connect', end, connectMs)
-  return inTime(socket, 'secureConnect', performance.now() + handshakeMs, handshakeMs)
+  if (handshakeMs === undefined) return waitForEvent(socket, 'secureConnect', deadline, connectMs)
+  if (!vrfSocket) await waitForEvent(socket, 'connect', deadline, connectMs)
+  return waitForEvent(socket, 'secureConnect', performance.now() + handshakeMs, handshakeMs)
 }
 
 const contexts = new WeakMap<object, SecureContext>()
-const NOBODY = {}
+const NO_IDENTITY = {}
 
 /** Made once: it is most of what a connection costs that is refused, and those come 15 times a second. */
-function contextOf(identity: TlsConnectOptions['identity']): SecureContext {
-  const shown = identity && { key: identity.key, cert: identity.certificate }
-  const context = contexts.get(identity ?? NOBODY) ?? createSecureContext(shown)
-  contexts.set(identity ?? NOBODY, context)
+function getSecureContext(identity: TlsConnectOptions['identity']): SecureContext {
+  const credentials = identity && { key: identity.key, cert: identity.certificate }
+  const context = contexts.get(identity ?? NO_IDENTITY) ?? createSecureContext(credentials)
+  contexts.set(identity ?? NO_IDENTITY, context)
   return context
 }
 
@@ -57,9 +58,9 @@ const fingerprints = new WeakMap<Socket, string | undefined>()
  * to read it for each question was 3 % of all that cts-auth does (measured).
  */
 export function getPeerFingerprint(socket: Socket): string | undefined {
-  const shown = fingerprints.get(socket) ?? (socket as TLSSocket).getPeerCertificate().fingerprint256
-  fingerprints.set(socket, shown)
-  return shown
+  const fingerprint = fingerprints.get(socket) ?? (socket as TLSSocket).getPeerCertificate().fingerprint256
+  fingerprints.set(socket, fingerprint)
+  return fingerprint
 }
 
 /**
@@ -67,12 +68,12 @@ export function getPeerFingerprint(socket: Socket): string | undefined {
  * undefined: there is no such, or what was shown has another subject.
  */
 export function getPeerIssuerFingerprint(socket: Socket, subject: string): string | undefined {
-  const shown = (socket as TLSSocket).getPeerCertificate(true)
+  const peerCertificate = (socket as TLSSocket).getPeerCertificate(true)
   try {
-    const own = new X509Certificate(shown.raw)
-    const signer = new X509Certificate(shown.issuerCertificate.raw)
-    const isSigned = own.subject === subject && own.checkIssued(signer) && own.verify(signer.publicKey)
-    return isSigned ? signer.fingerprint256 : undefined
+    const leaf = new X509Certificate(peerCertificate.raw)
+    const issuer = new X509Certificate(peerCertificate.issuerCertificate.raw)
+    const isSigned = leaf.subject === subject && leaf.checkIssued(issuer) && leaf.verify(issuer.publicKey)
+    return isSigned ? issuer.fingerprint256 : undefined
   } catch {
     // Of a certificate that is none at all there is nothing more to say.
     return undefined
@@ -80,16 +81,16 @@ export function getPeerIssuerFingerprint(socket: Socket, subject: string): strin
 }
 
 /** The socket once it is so far; it is ended where it is not by `end`, which is `ms` after the beginning. */
-function inTime<S extends Socket>(
+function waitForEvent<S extends Socket>(
   socket: S,
   event: 'connect' | 'secureConnect',
-  end: number,
-  ms: number,
+  deadline: number,
+  timeoutMs: number,
 ): Promise<S> {
   return new Promise((resolve, reject) => {
-    const why = `connection timed out after ${ms / 1000} s`
-    const late = () => socket.destroy(Object.assign(new Error(why), { code: 'ETIMEDOUT' }))
-    const timer = setTimeout(late, Math.max(0, end - performance.now()))
+    const message = `connection timed out after ${timeoutMs / 1000} s`
+    const onTimeout = () => socket.destroy(Object.assign(new Error(message), { code: 'ETIMEDOUT' }))
+    const timer = setTimeout(onTimeout, Math.max(0, deadline - performance.now()))
     // Stays: what goes wrong later is told by whoever uses the connection, and must not end the process
     // before.
     socket.on('error', reject)

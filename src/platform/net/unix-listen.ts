@@ -4,35 +4,44 @@ import type { Server } from 'node:net'
 import { dirname } from 'node:path'
 
 /** A listening socket that systemd opened, and whose users it has chosen; undefined where it did not. */
-type Passed = { readonly fd: number } | undefined
+type ActivationSocket = { readonly fd: number } | undefined
 
 /**
  * Listens on the unix socket of this path, to which every user may connect: on systemd's, if it passed one,
  * else on one that is made here in place of what was there. Rejects with what the system says if it cannot.
  */
-export function listenOnPublicSocket(server: Server, path: string, passed?: Passed): Promise<void> {
-  return listen(server, path, passed, () => chmodSync(path, 0o666))
+export function listenOnPublicSocket(
+  server: Server,
+  path: string,
+  activated?: ActivationSocket,
+): Promise<void> {
+  return listen(server, path, activated, () => chmodSync(path, 0o666))
 }
 
 /**
  * The same for root, for the user that this process runs as and for the members of a group.
- * @param group its number; undefined: no group
+ * @param gid its number; undefined: no group
  */
 export function listenOnGroupSocket(
   server: Server,
   path: string,
-  group: number | undefined,
-  passed?: Passed,
+  gid: number | undefined,
+  activated?: ActivationSocket,
 ): Promise<void> {
-  return listen(server, path, passed, () => {
-    if (group === undefined) return
-    chownSync(path, -1, group)
+  return listen(server, path, activated, () => {
+    if (gid === undefined) return
+    chownSync(path, -1, gid)
     chmodSync(path, 0o660)
   })
 }
 
-async function listen(server: Server, path: string, passed: Passed, open: () => void): Promise<void> {
-  if (passed) server.listen(passed)
+async function listen(
+  server: Server,
+  path: string,
+  activated: ActivationSocket,
+  setPermissions: () => void,
+): Promise<void> {
+  if (activated) server.listen(activated)
   else {
     mkdirSync(dirname(path), { recursive: true })
     rmSync(path, { force: true })
@@ -45,5 +54,5 @@ async function listen(server: Server, path: string, passed: Passed, open: () => 
     }
   }
   await once(server, 'listening')
-  if (!passed) open()
+  if (!activated) setPermissions()
 }

@@ -69,7 +69,7 @@ function node() {
           tables: [ofVtysh(bgpTable), ofVtysh(bgpPrefixesTable)],
           onRows,
           onHealthChange: onReadability,
-          parts,
+          sink: parts,
           log: { ...createLog(host, 'error'), warning: () => {} },
           periodMs: 100,
           timeoutMs,

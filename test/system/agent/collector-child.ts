@@ -38,7 +38,7 @@ const collector = new Collector({
     },
   ],
   onRows: (table, rows) => say({ table: table.name, rows: rows.map((row) => row.name), at: Date.now() }),
-  parts: noParts,
+  sink: noParts,
   // So long that only triggers can bring news within the test.
   periodMs: 3_600_000,
   log: {

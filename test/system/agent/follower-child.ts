@@ -80,9 +80,9 @@ await batch('ip', ready)
 const collector = new Collector({
   tables: followed,
   onRows: () => {},
-  parts: {
+  sink: {
     beginSnapshot: (table) => {
-      const reading = differ.reading(table)
+      const reading = differ.beginSnapshot(table)
       return {
         add: reading.add,
         end: () => {

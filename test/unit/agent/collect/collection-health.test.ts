@@ -12,8 +12,8 @@ test('a table that only completes another is told of as that one, once', () => {
   let changes = 0
   const readability = new CollectionHealth([named('bgp'), named('bgp-prefixes')], () => changes++)
   const why = 'vtysh did not end within 10 s and was killed'
-  readability.read(named('bgp'), 5)
-  readability.read(named('bgp-prefixes'), 5)
+  readability.recordSuccess(named('bgp'), 5)
+  readability.recordSuccess(named('bgp-prefixes'), 5)
   expect(readability.unreadable).toEqual({})
   expect(changes).toBe(2)
   readability.recordFailure(named('bgp'), 20, why)

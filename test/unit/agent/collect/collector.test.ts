@@ -41,7 +41,7 @@ function collect(tables: readonly Table[], periodMs = 100, timeoutMs = 60_000) {
   const readings: { table: string; rows: Row[] }[] = []
   const log = recordingLog()
   const onRows = (table: Table, rows: Row[]) => void readings.push({ table: table.name, rows })
-  const collector = new Collector({ tables, onRows, parts: noParts, log, periodMs, timeoutMs })
+  const collector = new Collector({ tables, onRows, sink: noParts, log, periodMs, timeoutMs })
   onTestFinished(() => collector.stop())
   const last = (table: string) => readings.findLast((one) => one.table === table)?.rows
   return { collector, readings, log, last }
