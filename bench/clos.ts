@@ -60,7 +60,7 @@ export class Clos {
     return `${leafSubnet(this.leaves[leaf]!)}.1`
   }
 
-  *generateTables(): Generator<readonly [hostname: string, told: NodeTables]> {
+  *generateTables(): Generator<readonly [hostname: string, tables: NodeTables]> {
     for (const node of this.nodes) {
       const isLeaf = node.name.startsWith('leaf')
       const commonTables = this.common(node)

@@ -117,7 +117,7 @@ export async function withTempDirectory(run: (folder: string) => Promise<void>):
 
 async function form(cluster: LabCluster): Promise<void> {
   await cluster.start()
-  await cluster.addServers()
+  await cluster.enableHa()
   await waitUntilHealthy(cluster)
 }
 

@@ -42,7 +42,7 @@ export const consoles: Bench = {
         }
         if (parts.length === 0 || parts.includes('killed')) {
           await cluster.start()
-          await cluster.addServers()
+          await cluster.enableHa()
           await waitUntilHealthy(cluster)
           await measureFailover(cluster, browser, trials, report)
         }
@@ -125,7 +125,7 @@ async function measureTopology(
   report.target(`${DRAWN}, median`, report.quantile(DRAWN, 0.5), 1500, 'ms')
 }
 
-function* generateMacs(): Generator<readonly [hostname: string, told: NodeTables]> {
+function* generateMacs(): Generator<readonly [hostname: string, tables: NodeTables]> {
   for (let host = 1; host <= HOSTS; host++) {
     const all = Array.from({ length: MACS }, (_, i): Row => {
       const macAddress = [2, 0, 0, host, i >> 8, i & 255].map((byte) => byte.toString(16).padStart(2, '0'))

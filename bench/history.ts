@@ -42,7 +42,7 @@ async function measureIngest(trials: number, report: BenchReport): Promise<void>
           folder: `${cluster.folder}/${n}-${withHistory}`,
           servers: ADDRESSES,
           heartbeatMs: 30_000,
-          what: { kind: 'flood', changesABatch: 50 } as const,
+          profile: { kind: 'flood', changesPerBatch: 50 } as const,
         }
         const startedAt = performance.now()
         const used = withHistory ? readUsage(readPid(master, 'netq-history')).cpuSeconds : 0

@@ -42,7 +42,7 @@ export const ingest: Bench = {
               folder,
               servers: ADDRESSES,
               heartbeatMs: 30_000,
-              what: { kind: 'flood', changesABatch: size } as const,
+              profile: { kind: 'flood', changesPerBatch: size } as const,
             }
             const measured = await withAgents(spec, count, async (agents) => {
               const rate = await measureRate(agents, servers)
@@ -52,7 +52,7 @@ export const ingest: Bench = {
               if (logged !== made) report.fail(`${made} changes were acknowledged, and the log has ${logged}`)
               return rate
             })
-            bytes = measured.bytesAChange
+            bytes = measured.bytesPerChange
             // UNLINK, because freeing a million entries synchronously blocks Redis long enough to cause a
             // failover.
             await redis.unlink(keys.log)
@@ -109,7 +109,7 @@ export async function measureRate(agents: readonly AgentGroup[], servers: Readon
     bytes += report!.acknowledgedBytes - from.acknowledgedBytes
   }
   printProgress(`CPU: ${formatCpuUsage(usage)}`)
-  return { rate, usage, bytesAChange: bytes / changes }
+  return { rate, usage, bytesPerChange: bytes / changes }
 }
 
 /**

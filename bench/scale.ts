@@ -33,7 +33,7 @@ export const scale: Bench = {
         folder: cluster.folder,
         servers: ADDRESSES,
         heartbeatMs: HEARTBEAT_MS,
-        what: { kind: 'node' } as const,
+        profile: { kind: 'node' } as const,
       }
       try {
         const empty = await readUsedMemory(redis)

@@ -16,7 +16,7 @@ const ROW_AGE_MS = 2 * 3_600_000
  */
 export async function seedStore(
   server: LabServer,
-  nodes: Iterable<readonly [hostname: string, told: NodeTables]>,
+  nodes: Iterable<readonly [hostname: string, tables: NodeTables]>,
 ): Promise<number> {
   await until('the store responds', async () => {
     await callDaemon(server.paths.netqdSocket, '/v1/show', { question: 'agents', args: { json: true } })

@@ -33,7 +33,7 @@ export const tls: Bench = {
             folder: `${cluster.folder}/${mode}-${n}`,
             servers: ADDRESSES,
             heartbeatMs: 30_000,
-            what: { kind: 'flood', changesABatch: CHANGES_PER_BATCH } as const,
+            profile: { kind: 'flood', changesPerBatch: CHANGES_PER_BATCH } as const,
           }
           measured.push(
             await withAgents(spec, count, async (agents) => {

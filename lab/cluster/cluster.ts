@@ -106,7 +106,7 @@ export class LabCluster {
   }
 
   /** Runs `config ts add server` on each of these servers as soon as its cts-auth responds. */
-  async addServers(addresses: readonly string[] = this.addresses): Promise<void> {
+  async enableHa(addresses: readonly string[] = this.addresses): Promise<void> {
     for (const { name } of this.servers.filter(({ address }) => addresses.includes(address))) {
       await until(`add server works on ${name}`, async () => {
         return (await this.netq(name, 'config', 'ts', 'add', 'server', ...addresses)).status === 0

@@ -97,7 +97,7 @@ export class FabricNetwork {
       node,
       neighbors: listNeighbors(this.topology, node.name),
       configuration: this.configurations.get(node.name)!,
-      followsTime: this.chrony !== undefined,
+      hasNtp: this.chrony !== undefined,
       others: [...this.configurations].flatMap(([name, one]) => (name === node.name ? [] : [one])),
     }))
   }

@@ -1,8 +1,8 @@
 import { afterAll, vi } from 'vitest'
 
-// Test files share a process. A spy that one of them left on stderr swallowed what the later ones said.
+// Test files share a process, so mocks, stubs and fake timers must not outlive a file.
 afterAll(() => {
-  // In this order: a spy on a fake timer would bring the fake one back.
+  // Restore mocks first: a spy on a fake timer would reinstate the fake.
   vi.restoreAllMocks()
   vi.useRealTimers()
   vi.unstubAllEnvs()

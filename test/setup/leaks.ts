@@ -7,15 +7,13 @@ import { findLeftovers, killProcesses, removeFolder } from '../../scripts/leftov
 import { isOurs, namespaces, removeNamespace } from './namespaces.ts'
 
 /**
- * Fails the run if a test leaves something behind, and names it: a process, a file in the temporary folder, a
- * network namespace. NETQ_TEST_RUN in the environment is the run's name (six letters or digits) and TMPDIR
- * its own folder, so that other runs on the machine are not confused with this one. A test names its
- * namespaces `nqt-${NETQ_TEST_RUN}-...`. What is found is removed, once it has been named; reaper.ts removes
- * what an interrupted run leaves.
+ * Fails the run if a test leaks a process, a temporary file or a network namespace, and removes the leak.
+ * NETQ_TEST_RUN (six letters or digits) and a private TMPDIR separate this run from others on the machine.
+ * Tests name their namespaces `nqt-${NETQ_TEST_RUN}-...`. reaper.ts cleans up after an interrupted run.
  */
 export default function setup(): () => Promise<void> {
   const outer = { TMPDIR: process.env.TMPDIR, NETQ_TEST_RUN: process.env.NETQ_TEST_RUN }
-  // Short, because the paths of unix sockets below it may have 107 bytes.
+  // Short, because unix socket paths are limited to 107 bytes.
   const folder = mkdtempSync(join(tmpdir(), 'nqt-'))
   const run = folder.slice(-6)
   const reaper = startReaper(run, folder)
@@ -30,7 +28,7 @@ export default function setup(): () => Promise<void> {
     removeFolder(folder)
     const left = namespaces().filter((name) => !namespacesBefore.includes(name) && mayBeOurs(name, run))
     for (const name of left) if (isOurs(name, run)) removeNamespace(name)
-    // Waited for again: as long as it is not, vitest may end here, and what was found is told to nobody.
+    // While the reaper is unreferenced, Vitest may exit here before the leaks are reported.
     reaper.ref()
     reaper.stdin?.end(String(process.pid))
     if (reaper.exitCode === null) await once(reaper, 'exit')
@@ -48,10 +46,7 @@ export default function setup(): () => Promise<void> {
   }
 }
 
-/**
- * The last list of two seconds of looking, or an empty one at once: what was just told to end may need a
- * moment.
- */
+/** Polls for up to two seconds until the list is empty, because stopped processes need a moment to exit. */
 async function settled<T>(look: () => T[]): Promise<T[]> {
   const end = Date.now() + 2000
   for (;;) {
@@ -61,9 +56,7 @@ async function settled<T>(look: () => T[]): Promise<T[]> {
   }
 }
 
-/**
- * In a session of its own, as Ctrl-C goes to all of the terminal's group. This process's end ends its input.
- */
+/** Detached, because Ctrl-C signals the whole foreground group. Its input closes when this process exits. */
 function startReaper(run: string, folder: string): ChildProcess {
   const program = join(import.meta.dirname, 'reaper.ts')
   const reaper = spawn(process.execPath, [program, run, folder], {
@@ -75,6 +68,6 @@ function startReaper(run: string, folder: string): ChildProcess {
   return reaper
 }
 
-/** A new `nqt-` namespace counts as ours unless it has another run's name in it. */
+/** A new `nqt-` namespace counts as ours unless it contains another run's name. */
 const mayBeOurs = (name: string, run: string) =>
   isOurs(name, run) || (name.startsWith('nqt-') && !/^nqt-[0-9A-Za-z]{6}(-|$)/.test(name))

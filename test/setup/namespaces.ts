@@ -3,12 +3,11 @@ import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { CGROUP_ROOTS } from '../../lab/machines/machine.ts'
 
-/** The network namespaces of this machine that have a name. */
 export function namespaces(): string[] {
   try {
     return readdirSync('/run/netns')
   } catch {
-    // The folder is made with the first namespace.
+    // The directory is created with the first namespace.
     return []
   }
 }
@@ -19,7 +18,7 @@ export function removeNamespace(name: string): void {
   execFileSync('ip', ['netns', 'delete', name])
 }
 
-/** The control groups of the machines of this run. */
+/** Lists the cgroups of this run's machines. */
 export function groupsOf(run: string): string[] {
   return CGROUP_ROOTS.filter((place) => existsSync(join(place, 'cgroup.procs'))).flatMap((place) =>
     readdirSync(place)
@@ -28,7 +27,7 @@ export function groupsOf(run: string): string[] {
   )
 }
 
-/** Removes those that nothing runs in any more. */
+/** Removes the empty cgroups of this run. */
 export function removeGroups(run: string): void {
   for (const group of groupsOf(run))
     spawnSync('find', [group, '-depth', '-type', 'd', '-exec', 'rmdir', '{}', '+'], { stdio: 'ignore' })

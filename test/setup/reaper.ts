@@ -1,7 +1,6 @@
 /**
- * `node reaper.ts <run> <folder>`: waits until a run of the tests is over, however it ended (its end of the
- * standard input is closed then), and ends and removes what it has left behind. After Ctrl-C or a kill vitest
- * tears nothing down: 15 daemons and two network namespaces were left, and the ports that they hold.
+ * `node reaper.ts <run> <folder>` waits until its standard input closes, which means that the test run has
+ * ended, and removes what the run left behind. Vitest runs no teardown after Ctrl-C or a kill.
  */
 import { text } from 'node:stream/consumers'
 import { setTimeout } from 'node:timers/promises'
@@ -9,17 +8,17 @@ import { findLeftovers, killProcesses, removeFolder } from '../../scripts/leftov
 import { groupsOf, isOurs, namespaces, removeGroups, removeNamespace } from './namespaces.ts'
 
 const [run = '', folder = ''] = process.argv.slice(2)
-// A run that ends in order says its pid, and ends its workers itself: it waits 60 s for one that is killed.
+// A run that ends normally sends its PID and stops its own workers; it would wait 60 s for a killed one.
 const vitest = Number(await text(process.stdin)) || undefined
 
-// What is ended first may have started something meanwhile.
+// A process may have started another before it was killed.
 for (let looks = 0; looks < 20; looks++) {
   const left = findLeftovers(`NETQ_TEST_RUN=${run}`, folder, vitest)
   if (left.length === 0) break
   killProcesses(left)
   await setTimeout(50)
 }
-// They are empty a moment after their processes were killed.
+// cgroups empty shortly after their processes are killed.
 for (let looks = 0; looks < 20 && groupsOf(run).length > 0; looks++) {
   removeGroups(run)
   await setTimeout(50)

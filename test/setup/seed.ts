@@ -1,5 +1,5 @@
 import fc from 'fast-check'
 import { thorough } from '../support/thorough.ts'
 
-// No test passes or fails by chance. A thorough run tries other cases each time.
+// A fixed seed keeps property tests deterministic. Thorough runs use random seeds.
 if (!thorough) fc.configureGlobal({ seed: 13 })

@@ -2,19 +2,19 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { loadLibrary } from '../../src/platform/native/ffi.ts'
 
 /**
- * Gives each of vitest's processes a share of the processor of its own. Linux shares it out among sessions
- * first (sched(7), "autogroup"), and each service under test has a session. So all tests together, with the
- * agents in them, got as much as one of 40 services: a file of 5 s took 237, and agents ran into their
- * time-outs (docs/tests.md). Ctrl-C does not reach another session: reaper.ts ends these processes then.
+ * Gives each Vitest process its own session and so its own CPU share. Linux schedules sessions first
+ * (sched(7), "autogroup"), and every service under test has one. Otherwise all tests together get the share
+ * of one service in 40, and in-process agents time out (docs/tests.md). Ctrl-C does not reach other sessions,
+ * so reaper.ts stops these processes.
  */
 const GROUP = '/proc/self/autogroup'
-/** The weight of three services: a test is an operator and some agents. Only root may ask for that. */
+/** The weight of three services. Only root may set it. */
 const NICE = '-5'
 
-// It fails from the second file of a process on: that leads a session already.
+// setsid fails for later files of the same process, which already leads a session.
 const isNew = existsSync(GROUP) && (await loadLibrary('libc.so.6')).func('int setsid()')() > 0
 try {
   if (isNew) writeFileSync(GROUP, NICE)
 } catch {
-  // The weight of one service, then.
+  // Without root the process keeps the default weight.
 }

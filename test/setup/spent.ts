@@ -3,9 +3,8 @@ import { relative } from 'node:path'
 import { afterAll, expect } from 'vitest'
 
 /**
- * `NETQ_TEST_SPENT=<file> npm test`: each test file adds a line to that file, with the seconds of a core that
- * it took itself, those of the programs that it started, and its name. What outlives the program that started
- * it is not counted: a server's Redis, a tenth of what its cts-auth takes.
+ * `NETQ_TEST_SPENT=<file> npm test` appends a line per test file: its own CPU seconds, those of its child
+ * processes, and its name. Processes that outlive their parent, such as a server's Redis, are not counted.
  */
 const target = process.env.NETQ_TEST_SPENT
 
@@ -18,7 +17,7 @@ if (target !== undefined) {
   })
 }
 
-/** Of this process, and of its children that have ended, with theirs: fields 14 to 17, in hundredths. */
+/** Reads fields 14 to 17 of /proc/self/stat, in hundredths of a second. */
 function seconds(): [own: number, started: number] {
   const stat = readFileSync('/proc/self/stat', 'utf8')
   const fields = stat

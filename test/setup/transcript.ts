@@ -6,6 +6,6 @@ beforeEach(() => {
   onTestFailed(({ task }) => {
     const error = task.result?.errors?.[0]
     const said = transcript.toString()
-    if (error && said !== '') error.message += `\n--- what was typed, and the ends of the logs\n${said}\n---`
+    if (error && said !== '') error.message += `\n--- recent commands and log tails\n${said}\n---`
   })
 })

@@ -1,8 +1,8 @@
 import type { Reporter, TestCase, TestModule } from 'vitest/node'
 
-/** Why tests failed or were skipped, where vitest says it late or not at all. */
+/** Prints failures as they happen, and the reasons for skipped tests. */
 export default class WhyReporter implements Reporter {
-  /** At once: a run may take 20 minutes more, and one that is broken off says nothing at its end. */
+  /** Vitest prints failures only at the end, which an interrupted run never reaches. */
   onTestCaseResult(test: TestCase): void {
     const [error] = test.result().errors ?? []
     if (!error) return

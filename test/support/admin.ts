@@ -2,7 +2,7 @@ import { openAdminConnection } from '../../lab/cluster/admin-connection.ts'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import { until } from './until.ts'
 
-/** What the Redis or the Sentinel of a server answers to its administrator. */
+/** Sends one command to a server's Redis or Sentinel as administrator. */
 export async function adminOf(
   server: LabServer,
   service: 'redis' | 'sentinel',
@@ -16,9 +16,12 @@ export async function adminOf(
   }
 }
 
-/** Waits until a kill costs this Redis nothing: it puts a write to its file off while the disk is busy. */
+/**
+ * Waits until the AOF buffer is empty, so that a kill loses nothing. Redis delays writes while the disk is
+ * busy.
+ */
 export function written(server: LabServer): Promise<void> {
-  return until(`${server.name} has written all that it has`, async () =>
+  return until(`${server.name} has flushed its AOF buffer`, async () =>
     /^aof_buffer_length:0\b/m.test(String(await adminOf(server, 'redis', 'INFO', 'persistence'))),
   )
 }

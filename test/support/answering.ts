@@ -1,10 +1,9 @@
 import { createServer, type Socket } from 'node:net'
 import { onTestFinished } from 'vitest'
 
-/** What Redis would send. */
 export type Value = string | number | readonly Value[]
 
-/** A value as Redis sends it. */
+/** Encodes a reply in RESP. */
 export function sent(value: Value): string {
   if (typeof value === 'number') return `:${value}\r\n`
   if (typeof value === 'string') return `$${Buffer.byteLength(value)}\r\n${value}\r\n`
@@ -12,9 +11,9 @@ export function sent(value: Value): string {
 }
 
 /**
- * What listens in the place of a Redis or a Sentinel until the test ends. It answers its questions with these
- * texts in turns, and from then on with the last of them; without any it never answers.
- * @returns its connections
+ * Starts a fake Redis or Sentinel until the test ends. It sends these replies in order and then repeats the
+ * last one; without replies it never responds.
+ * @returns its open connections
  */
 export async function answering(
   address: string,
@@ -28,7 +27,7 @@ export async function answering(
     socket.on('close', () => open.delete(socket))
     socket.on('error', () => {})
     socket.on('data', (data) => {
-      // What ioredis says first, of itself, is no question.
+      // ioredis's HELLO does not consume a reply.
       const isGreeting = answers.length > 0 && String(data).includes('\r\nhello\r\n')
       const answer = isGreeting ? sent([]) : answers[Math.min(asked++, answers.length - 1)]
       if (answer !== undefined) socket.write(answer)

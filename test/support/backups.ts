@@ -20,7 +20,7 @@ import { until } from './until.ts'
 
 const dist = join(import.meta.dirname, '../../dist')
 
-/** A program of a server as its timer or an operator runs it, e.g. `cts-backup --due`. */
+/** Runs one of a server's programs, such as `cts-backup --due`. */
 export function runOn(server: LabServer, program: string, ...words: string[]): Promise<CommandOutput> {
   return new Promise((resolve) => {
     const options = { env: environmentOf(server) }
@@ -31,8 +31,8 @@ export function runOn(server: LabServer, program: string, ...words: string[]): P
 }
 
 /**
- * The same, as a process that can be killed; its output is thrown away.
- * @param path a folder that is looked at first for programs
+ * Starts one of a server's programs with its output discarded.
+ * @param path directory to prepend to PATH
  */
 export function spawnOn(server: LabServer, program: string, path: string) {
   const env = environmentOf(server)
@@ -47,10 +47,7 @@ function environmentOf({ paths, address }: LabServer): NodeJS.ProcessEnv {
   return { ...env, NETQ_ROOT: paths.root, NETQ_ADDRESS: address }
 }
 
-/**
- * Agents that remember every batch they made and what was acknowledged, to be held against a store that
- * forgot some.
- */
+/** Agents that record every batch and acknowledgment, to verify a store that a restore has rolled back. */
 export class Remembering extends WriteRecorder {
   readonly batches = new Map<string, Batch[]>()
   readonly marks_ = new Map<string, number>()
@@ -90,7 +87,7 @@ export class Remembering extends WriteRecorder {
     await Promise.all(this.agents.map(({ agent }) => agent.stop()))
   }
 
-  /** The number of the last batch of each agent that a store holds. */
+  /** Returns each agent's last applied sequence number in a store. */
   async marksIn(server: LabServer): Promise<Map<string, number>> {
     return inStore(server, async (redis, prefix) => {
       const marks = new Map<string, number>()
@@ -101,8 +98,8 @@ export class Remembering extends WriteRecorder {
   }
 
   /**
-   * What is wrong in a store, a sentence each: every batch is in the log once or in a gap, and the state is
-   * the agents'.
+   * Returns the violations in a store: each batch must be in the log once or in a gap, and the state must
+   * match the agents.
    */
   async faultsIn(server: LabServer, whole: ReadonlyMap<string, number>): Promise<string[]> {
     return inStore(server, async (redis, prefix) => {
@@ -120,7 +117,7 @@ export class Remembering extends WriteRecorder {
         for (const { seq, payload } of batches) {
           const gone = gaps.some(({ from, to }) => seq >= from && seq <= to)
           if (gone && seq <= (whole.get(host) ?? 0))
-            faults.push(`${host}: batch ${seq} of before the backup is missing`)
+            faults.push(`${host}: batch ${seq} predates the backup but is missing`)
           for (const change of parsePayload(payload)) {
             if (change.op !== 'P' && change.op !== 'S') continue
             const { op, table, key, row } = change
@@ -138,7 +135,6 @@ export class Remembering extends WriteRecorder {
     })
   }
 
-  /** Waits until each agent has what it made acknowledged. */
   async caughtUp(): Promise<void> {
     await until('everything is acknowledged', () =>
       [...this.batches].every(([host, made]) => (made.at(-1)?.seq ?? 0) <= (this.marks_.get(host) ?? 0)),

@@ -12,10 +12,7 @@ import { until } from './until.ts'
 
 const program = join(import.meta.dirname, '../../dist/netq.cjs')
 
-/**
- * A lab cluster of its own for a test, with what an operator does and sees, and agents whose history is
- * checked.
- */
+/** A lab cluster for one test, with operator commands and agents whose writes are verified. */
 export class TestCluster extends LabCluster {
   readonly history = new WriteRecorder()
   private readonly agents: SyntheticAgent[] = []
@@ -29,7 +26,7 @@ export class TestCluster extends LabCluster {
     return this.netq(name, 'config', 'ts', 'add', 'server', ...words)
   }
 
-  /** What `netq config ts show server` says on a server: "<address> <role> <master> <status>" each. */
+  /** Returns `netq config ts show server` as "<address> <role> <master> <status>" lines. */
   async shown(name: string): Promise<string[]> {
     const { out } = await this.netq(name, 'config', 'ts', 'show', 'server', 'json')
     const { servers } = JSON.parse(out) as { servers: Record<string, string>[] }
@@ -37,19 +34,17 @@ export class TestCluster extends LabCluster {
   }
 
   /**
-   * Waits until these three say the same: one master, two replicas, all ok, one list, and nothing that is
-   * still to be done.
-   * @returns the master's address and the list
+   * Waits until these three servers agree: one master, two replicas, all ok, one server list, no pending
+   * proposal.
    */
   async agreed(names: readonly string[]): Promise<{ master: string; order: string }> {
     let said = ''
     await until(`${names.join(', ')} agree`, async () => {
-      // Before the lists: a change that is made between the two looks would be neither in these nor asked
-      // for.
+      // Read proposals before the lists, or a change that completes in between would appear in neither.
       const asked = names.filter((name) =>
         /"proposal"/.test(readFileSync(this.getServer(name).paths.clusterState, 'utf8')),
       )
-      if (asked.length > 0) throw new Error(`still asked for on ${asked}`)
+      if (asked.length > 0) throw new Error(`proposal pending on ${asked}`)
       const saidBy = async (name: string) => {
         const shown = (await this.shown(name)).join('; ')
         const [, master = ''] = /(\S+) master /.exec(shown) ?? []
@@ -57,7 +52,8 @@ export class TestCluster extends LabCluster {
           throw new Error(`${name}: ${shown}`)
         return `${shown} | ${await this.readServerList(name)}`
       }
-      // For each screen all servers look how they are: the others are asked once the first is content.
+      // Each query makes all servers probe themselves, so the others are queried only once the first is
+      // healthy.
       said = await saidBy(names[0]!)
       const others = await Promise.all(names.slice(1).map(saidBy))
       if (others.some((one) => one !== said)) throw new Error([said, ...others].join(' || '))
@@ -66,7 +62,7 @@ export class TestCluster extends LabCluster {
     return { master: /(\S+) master /.exec(said)![1]!, order: said.split(' | ')[1]! }
   }
 
-  /** A single server by what it shows: HA is off there. */
+  /** Waits until the server shows itself as standalone. */
   async single(name: string): Promise<void> {
     const { address } = this.getServer(name)
     await until(`${name} is a single server`, async () => {
@@ -76,16 +72,16 @@ export class TestCluster extends LabCluster {
     })
   }
 
-  /** Starts the three and forms the cluster, as the page says. */
+  /** Starts the three servers and forms the cluster. */
   async form(): Promise<void> {
     await this.start()
-    await this.addServers()
+    await this.enableHa()
     await this.settled('ts01')
   }
 
   /**
-   * Puts its Redis and Sentinels before the other tests of the run, as their units have it. With a tenth
-   * of a core the first burst of an attack held a master up for 3 s, and it was replaced. Takes root.
+   * Raises the CPU weight of Redis and Sentinel above other tests, as their units do. With a tenth of a core,
+   * an attack can stall a master into a failover. Needs root.
    */
   async preferStores(): Promise<void> {
     for (const server of this.servers)
@@ -93,14 +89,14 @@ export class TestCluster extends LabCluster {
   }
 
   /**
-   * Starts netq-history on the servers of a formed cluster, and waits until each past has begun. One that
-   * runs before its server joins begins once more after that, and nothing shows when.
+   * Starts netq-history on a formed cluster and waits until each history has started. If it ran before its
+   * server joined, it would restart at an unknown time.
    */
   async keepPast(): Promise<void> {
     const keep = async (server: LabServer) => {
       server.extras = [...server.extras, 'netq-history']
       await server.services.start('netq-history')
-      await until(`${server.name} keeps the past`, async () => {
+      await until(`${server.name} records history`, async () => {
         const { status, err } = await this.netq(server.name, 'show', 'past')
         if (status !== 0) throw new Error(err)
         return true
@@ -113,7 +109,7 @@ export class TestCluster extends LabCluster {
     await until(`all servers are ok on ${name}`, () => this.allOk(this.getServer(name)))
   }
 
-  /** A fourth server, as a new machine with nothing on it. */
+  /** Adds a fourth, empty server. */
   async newServer(name: string): Promise<LabServer> {
     const address = this.addresses[0]!.replace(/\d+$/, '8')
     const server = new LabServer(name, address, join(this.folder, name))
@@ -124,9 +120,7 @@ export class TestCluster extends LabCluster {
     return server
   }
 
-  /**
-   * Agents that push; resolves once changes are acknowledged. Those that were quiet since a verdict go on.
-   */
+  /** Starts or resumes agents, and waits until changes are acknowledged. */
   async load(agents = 3, changesPerSecond = 40): Promise<void> {
     for (const { resume } of this.agents) resume()
     for (let i = this.agents.length + 1; i <= agents; i++) {
@@ -145,7 +139,7 @@ export class TestCluster extends LabCluster {
     await until('changes are acknowledged', () => this.history.acknowledged() > before + 100)
   }
 
-  /** Agents make no changes from now on; resolves once all that they made is acknowledged. */
+  /** Pauses the agents and waits until all their changes are acknowledged. */
   async quiet(): Promise<void> {
     for (const { pause } of this.agents) pause()
     await until('everything is acknowledged', () => {
@@ -154,15 +148,13 @@ export class TestCluster extends LabCluster {
     })
   }
 
-  /** What the agent writes down of itself. */
   private statusOf(host: string): string {
     return `${host}: ${readFileSync(resolvePaths(join(this.folder, 'agents', host)).agentStatus, 'utf8')}`
   }
 
   /**
-   * Ends the load and resolves to what is wrong on the servers, '' for nothing; the servers hold everything
-   * by then.
-   * @param shortened see History.check
+   * Stops the load and verifies the servers. @returns the violations, or '' if there are none
+   * @param shortened the log may have been trimmed
    */
   async verdict(names: readonly string[], shortened = false): Promise<string> {
     await this.quiet()
@@ -174,7 +166,7 @@ export class TestCluster extends LabCluster {
           name,
           lost + duplicated + faults.length === 0
             ? ''
-            : `${name}: ${lost} lost, ${duplicated} doubled, ${faults}`,
+            : `${name}: ${lost} lost, ${duplicated} duplicated, ${faults}`,
         )
       }
       return [...verdicts.values()].every((one) => one === '')

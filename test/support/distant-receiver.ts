@@ -4,13 +4,13 @@ import { endChild } from '../../lab/util/child.ts'
 import type { Received } from './receiver.ts'
 import { until } from './until.ts'
 
-/** A webhook receiver (receiver.ts) on a host of another network. */
+/** A webhook receiver (receiver.ts) in another network namespace. */
 export class DistantReceiver {
   readonly events: Received[] = []
   url = ''
   private child: ChildProcess | undefined
 
-  /** @param inside what to put before a command to run it on the host @param address of the host */
+  /** @param inside command prefix that enters the namespace */
   async start(inside: readonly string[], address: string): Promise<void> {
     const script = join(import.meta.dirname, 'receiver-child.ts')
     const [command = '', ...argv] = [...inside, process.execPath, script, address]
@@ -22,11 +22,11 @@ export class DistantReceiver {
     await until('the receiver listens', () => this.url !== '')
   }
 
-  /** Waits until it was told of something like this. */
+  /** Waits for an event whose message matches. */
   async told(what: string, message: RegExp): Promise<void> {
     await until(what, () => {
       if (this.events.some((event) => message.test(event.message))) return true
-      throw new Error(`it was told: ${this.events.map((event) => event.message).join('; ')}`)
+      throw new Error(`received: ${this.events.map((event) => event.message).join('; ')}`)
     })
   }
 

@@ -12,7 +12,7 @@ import { removeFolder, runCleanups } from '../../lab/util/cleanup.ts'
 const SERVER = { name: 'ts01', address: '10.99.1.5' }
 export const checkout = join(import.meta.dirname, '../..')
 
-/** A fabric with a telemetry server, to which the agents of its nodes report. Nothing of it runs yet. */
+/** A fabric whose agents report to one telemetry server. */
 export class WatchedFabric {
   readonly folder = mkdtempSync(join(tmpdir(), 'f-'))
   readonly fabric: FabricNetwork
@@ -31,11 +31,11 @@ export class WatchedFabric {
     })
   }
 
-  /** `netq` on the telemetry server. */
+  /** Runs `netq` on the telemetry server. */
   readonly netq = (...words: string[]): Promise<CommandOutput> =>
     runNetqInProcess(words, { ...process.env, NETQ_ROOT: this.server.paths.root })
 
-  /** Returns once the network is as its scenario expects it. */
+  /** Resolves once the network has converged. */
   async start(): Promise<void> {
     this.network.create()
     await Promise.all([this.server.start(), this.fabric.create()])

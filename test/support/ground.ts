@@ -19,8 +19,8 @@ import { until } from './until.ts'
 const program = join(import.meta.dirname, '../../dist/netq.cjs')
 
 /**
- * Everything that one test of a whole cluster has: three servers, what pushes to them, and how to hurt and
- * ask them.
+ * A three-server cluster for failure tests, with load generators, fault injection and direct access to Redis
+ * and Sentinel.
  */
 export class Ground {
   readonly cluster: LabCluster
@@ -38,13 +38,13 @@ export class Ground {
     this.network = network
   }
 
-  /** On three fresh addresses of the loopback. Nothing runs yet. */
+  /** Uses three unused loopback addresses. Nothing is started. */
   static onLoopback(): Ground {
     const folder = mkdtempSync(join(tmpdir(), 't-'))
     return new Ground(folder, new LabCluster(folder, freshAddresses(), program))
   }
 
-  /** In network namespaces, which exist afterwards. Needs root. */
+  /** Creates network namespaces for the servers. Needs root. */
   static inNamespaces(): { ground: Ground; network: LabNetwork } {
     const folder = mkdtempSync(join(tmpdir(), 't-'))
     const prefix = `nqt-${process.env.NETQ_TEST_RUN}-${randomUUID().slice(0, 4)}-`
@@ -57,36 +57,30 @@ export class Ground {
     return this.cluster.addresses as [string, string, string]
   }
 
-  /** The server of this address. */
   at(address: string): LabServer {
     return this.cluster.servers.find((one) => one.address === address)!
   }
 
-  /** Starts the servers and makes them a cluster with ts01 as the master. */
+  /** Starts the servers and forms the cluster with ts01 as master. */
   async form(): Promise<void> {
     await this.cluster.start()
-    await this.cluster.addServers()
+    await this.cluster.enableHa()
     await this.settled()
   }
 
-  /** `netq config ts add server ...` on a server; without addresses those of the cluster in order. */
+  /** Runs `netq config ts add server`; the default is the cluster's addresses in order. */
   add(name: string, addresses: readonly string[] = this.addresses): Promise<CommandOutput> {
     return this.cluster.netq(name, 'config', 'ts', 'add', 'server', ...addresses)
   }
 
-  /**
-   * What `netq config ts show server` says on a server, a line each: "<address> <role> <master> <status>".
-   */
+  /** Returns `netq config ts show server` as "<address> <role> <master> <status>" lines. */
   async shown(name: string): Promise<string[]> {
     const { out } = await this.cluster.netq(name, 'config', 'ts', 'show', 'server', 'json')
     const { servers } = JSON.parse(out) as { servers: Record<string, string>[] }
     return servers.map((line) => `${line.server} ${line.role} ${line.master} ${line.status}`)
   }
 
-  /**
-   * Waits until all three servers say the same: one master, two replicas, all ok.
-   * @returns the master's address
-   */
+  /** Waits until all three servers show one master and two replicas, all ok. @returns the master's address */
   async settled(): Promise<string> {
     let master = ''
     await until('all three servers show one master and are ok', async () => {
@@ -103,10 +97,10 @@ export class Ground {
     return master
   }
 
-  /** The master of now, once all three are in order, and the two others. */
+  /** Waits for a stable cluster and returns the addresses, master first. */
   async places(): Promise<[master: string, next: string, third: string]> {
     let master = ''
-    // A Sentinel that has not heard of the last failover yet may begin another.
+    // A Sentinel that has not learned of the last failover may start another.
     await until('all Sentinels name the master, and none is replacing it', async () => {
       master = await this.settled()
       const said = await Promise.all(
@@ -119,8 +113,8 @@ export class Ground {
   }
 
   /**
-   * Agents (or plain writers) that push from now on, and have been acknowledged something. There are agents
-   * once on a ground: they go on, and all that they were ever acknowledged is held against the servers.
+   * Starts or resumes writers and waits for acknowledgments. Agents are created once per cluster, so that all
+   * their writes are verified together.
    */
   async load(
     made: Pick<Made, 'kind' | 'count' | 'replicas'>,
@@ -145,7 +139,7 @@ export class Ground {
     return load
   }
 
-  /** Ends the load, and expects that all three servers hold every acknowledged change once, in order. */
+  /** Stops the load and expects every server to hold each acknowledged change once, in order. */
   async expectWhole(load: Load): Promise<void> {
     await load.quiet()
     await until('everything is acknowledged', () => load.complete())
@@ -158,20 +152,17 @@ export class Ground {
     }
   }
 
-  /**
-   * What a server's Redis answers to its administrator, as redis-cli prints it. Rejects if it does not
-   * answer.
-   */
+  /** Runs a command on a server's Redis with redis-cli, as administrator. */
   redis(address: string, ...words: string[]): Promise<string> {
     return this.ask(address, 'redisSocket', words)
   }
 
-  /** The same of its Sentinel. */
+  /** Runs a command on a server's Sentinel with redis-cli, as administrator. */
   sentinel(address: string, ...words: string[]): Promise<string> {
     return this.ask(address, 'sentinelSocket', words)
   }
 
-  /** Waits until one of these says that it is the master. @returns which */
+  /** Waits until one of the candidates reports the master role. @returns its address */
   async promoted(...candidates: string[]): Promise<string> {
     let master: string | undefined
     await until(`one of ${candidates.join(', ')} is promoted`, async () => {
@@ -181,29 +172,27 @@ export class Ground {
     return master!
   }
 
-  /** Whether this server's Redis says that it is a master. */
   async isMaster(address: string): Promise<boolean> {
     return (await this.redis(address, 'ROLE')).startsWith('master')
   }
 
-  /** The master that this server's Sentinel names. */
+  /** Returns the master according to this server's Sentinel. */
   async named(address: string): Promise<string> {
     return (await this.sentinel(address, 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', SENTINEL_MASTER_NAME)).split(
       '\n',
     )[0]!
   }
 
-  /** One field of INFO. */
+  /** Returns one field of INFO. */
   async info(address: string, section: string, field: string): Promise<string | undefined> {
     return new RegExp(`^${field}:(.*?)\r?$`, 'm').exec(await this.redis(address, 'INFO', section))?.[1]
   }
 
-  /** What the Sentinels wrote down so far. */
   sentinelLogs(): string {
     return this.cluster.servers.map(({ paths }) => readFileSync(paths.logs.sentinel, 'utf8')).join('')
   }
 
-  /** Freezes a process of a server (SIGSTOP), as a pause of its virtual machine does. */
+  /** Freezes a process with SIGSTOP, like a paused virtual machine. */
   async pause(address: string, service: ServiceName): Promise<void> {
     const { pid } = (await this.at(address).services.running(service))!
     this.frozen.add(pid)
@@ -221,7 +210,7 @@ export class Ground {
       try {
         process.kill(pid, 'SIGCONT')
       } catch {
-        // The test has ended it.
+        // The test has killed the process.
       }
     }
     await runCleanups(

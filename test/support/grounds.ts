@@ -4,14 +4,11 @@ import { skip } from '../setup/skip.ts'
 import { Ground } from './ground.ts'
 import { oneForAll } from './shared.ts'
 
-/**
- * What the test that runs works on; and its network, where it has one of its own. Both change from test to
- * test.
- */
+/** The current test's cluster and, if it runs in namespaces, its network. */
 export let ground: Ground
 export let network: LabNetwork
 
-/** Each test of the file has a ground of its own on the loopback, on which nothing runs yet. */
+/** Gives each test its own loopback cluster, not yet started. */
 export function groundForEach(): void {
   beforeEach(() => {
     ground = Ground.onLoopback()
@@ -20,9 +17,8 @@ export function groundForEach(): void {
 }
 
 /**
- * One cluster for all tests of the file, as to form one takes longer than most tests (docs/tests.md). Each
- * goes on with what the one before has left: whoever is the master by then. What leaves the cluster broken
- * comes last.
+ * Shares one cluster among the tests of a file, because forming it takes longer than most tests
+ * (docs/tests.md). Each test inherits the state that the previous one left, so destructive tests go last.
  */
 export function groundForAll(): void {
   oneForAll({
@@ -34,7 +30,7 @@ export function groundForAll(): void {
   })
 }
 
-/** The same in network namespaces; the tests are skipped where there can be none. */
+/** Shares one cluster in network namespaces; skips the tests if namespaces are unavailable. */
 export function groundInNamespacesForAll(): void {
   const why = findNetworkBlocker()
   oneForAll({
@@ -47,7 +43,7 @@ export function groundInNamespacesForAll(): void {
   })
 }
 
-/** A cluster in network namespaces for the test that runs, which is skipped where there can be none. */
+/** Creates a cluster in network namespaces for the current test; skips it if namespaces are unavailable. */
 export async function groundInNamespaces(): Promise<Ground> {
   const why = findNetworkBlocker()
   if (why !== undefined) skip(why)

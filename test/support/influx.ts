@@ -14,15 +14,14 @@ import { skip } from '../setup/skip.ts'
 import { freshAddresses } from './addresses.ts'
 import { until } from './until.ts'
 
-/** Whether there is an InfluxDB to test with; a system need not have it. */
 export const hasInflux = spawnSync('influxd', ['version'], { stdio: 'ignore' }).error === undefined
 
-/** For beforeEach: skips the test where there is none. */
+/** For `beforeEach`: skips the test if InfluxDB is not installed. */
 export function needsInflux(): void {
   if (!hasInflux) skip('needs influxd')
 }
 
-/** A real InfluxDB of its own, configured as a telemetry server's. */
+/** A real InfluxDB with a telemetry server's configuration. */
 export class TestInflux {
   readonly paths = resolvePaths(mkdtempSync(join(tmpdir(), 'in-')))
   readonly address: string
@@ -36,25 +35,25 @@ export class TestInflux {
     this.configure()
   }
 
-  /** @param changed what is written in the place of this version's configuration */
+  /** @param changed edits the generated configuration */
   configure(changed = (text: string) => text): void {
     writeFileSync(this.paths.influxConfig, changed(renderInfluxConfig(this.paths, this.address)))
   }
 
-  /** Does nothing where there is no InfluxDB. */
+  /** Does nothing if InfluxDB is not installed. */
   async start(ready = () => this.logIn()): Promise<void> {
     if (!hasInflux) return
     this.child = spawn('influxd', ['run', '-config', this.paths.influxConfig], {
       stdio: 'ignore',
       cwd: this.paths.root,
     })
-    await until('InfluxDB answers', async () => {
+    await until('InfluxDB responds', async () => {
       await ready()
       return true
     })
   }
 
-  /** What netq-stats-pushd does first. */
+  /** Creates the users, as netq-stats-pushd does at startup. */
   private logIn(): Promise<void> {
     return new InfluxStore(this.place).ensureUsers(...this.passwords())
   }

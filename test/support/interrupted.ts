@@ -5,13 +5,10 @@ import type { TestCluster } from './cluster.ts'
 import { killer, whenLogged } from './moments.ts'
 import { until } from './until.ts'
 
-/**
- * How long a cts-auth stays dead that is killed in the middle of something, in milliseconds: the others
- * notice it.
- */
+/** Time that a killed cts-auth stays down: long enough for its peers to notice. */
 export const DEAD_MS = 1000
 
-/** What a command said last has to be so, if it could say it. */
+/** Expects a command's final message, if it printed one, to match the cluster's state. */
 export function expectTrue(out: string, now: { master: string; order: string }): void {
   const said = /(?:^|\s)(\S+) is the master, .* are its replicas; all three agree\.\n$/.exec(out)?.[1]
   if (said !== undefined) expect(said).toBe(now.master)
@@ -19,10 +16,9 @@ export function expectTrue(out: string, now: { master: string; order: string }):
 }
 
 /**
- * Makes a change, kills cts-auth of `victim` when `on` logs this, and starts it again.
- * @param meanwhile what has to come while it is dead
- * @returns what the command of the change said, and whether it came to that: a step that is over at once is
- * not always logged
+ * Runs a change, kills the cts-auth of `victim` when `on` logs the pattern, and restarts it.
+ * @param meanwhile runs while it is down
+ * @returns the command's output, and whether the kill happened: a very short step is not always logged
  */
 export async function interrupted(
   on: LabServer,
@@ -41,7 +37,7 @@ export async function interrupted(
     const answer = change()
     const came = await struckBefore(answer, () => struck)
     if (came) await meanwhile().finally(() => startDead(victim))
-    else process.stdout.write(`${on.name} passed over ${pattern}\n`)
+    else process.stdout.write(`${on.name} did not log ${pattern}\n`)
     return { out: (await answer).out, came }
   } finally {
     forget()
@@ -49,8 +45,8 @@ export async function interrupted(
 }
 
 /**
- * Starts a cts-auth that was killed. On a busy machine it may need more than a second to be gone, and what
- * still runs is not started: it was missed for ever then.
+ * Restarts a killed cts-auth once it has exited. That can take over a second under load, and `start` ignores
+ * a running service.
  */
 export async function startDead(server: LabServer): Promise<void> {
   await until(`cts-auth on ${server.name} is dead`, async () => !(await server.services.running('cts-auth')))
@@ -58,23 +54,20 @@ export async function startDead(server: LabServer): Promise<void> {
 }
 
 /**
- * Waits until what is struck has been dead for a while, or until the command has ended without it.
- * @param struck when it was struck, ms since the epoch; 0 while it was not
- * @returns whether it was
+ * Waits until the victim has been down for `DEAD_MS`, or the command has ended without a kill.
+ * @param struck returns the time of the kill, or 0
+ * @returns true if the kill happened
  */
 export async function struckBefore(answer: Promise<{ out: string }>, struck: () => number): Promise<boolean> {
   let over = false
   void answer.then(() => {
     over = true
   })
-  await until('it is struck', () => (struck() > 0 ? Date.now() - struck() > DEAD_MS : over))
+  await until('the victim is killed', () => (struck() > 0 ? Date.now() - struck() > DEAD_MS : over))
   return struck() > 0
 }
 
-/**
- * Types a command on a server, and kills the command once it has said this many lines.
- * @returns what it had said
- */
+/** Runs a command on a server and kills it after this many lines. @returns its output */
 export function cutShort(
   cluster: TestCluster,
   on: string,

@@ -1,7 +1,7 @@
 /**
- * Agents or plain writers in a process of their own, so that they can be in any network namespace. What to
- * make is the first argument (load.ts, Made), as JSON; questions come as messages {id, call, args}, answers
- * go as {id, value|error}.
+ * Runs agents or naive writers in a separate process, which can be in any network namespace. The first
+ * argument is the `LoadOptions` as JSON. Requests are {id, call, args} messages; responses are {id,
+ * value|error}.
  */
 import { join } from 'node:path'
 import { LabServer } from '../../lab/cluster/server.ts'
@@ -54,7 +54,7 @@ process.on('message', async ({ id, call, args }: { id: number; call: keyof LoadC
     process.send!({ id, error: errorMessage(error) })
   }
 })
-// The channel closes when the test is done with it, or has died.
+// The channel closes when the test finishes or dies.
 process.on('disconnect', async () => {
   await Promise.all([...agents.map(({ agent }) => agent.stop()), ...writers.map((writer) => writer.stop())])
   process.exit()

@@ -4,30 +4,32 @@ import type { LabServer } from '../../lab/cluster/server.ts'
 import { endChild } from '../../lab/util/child.ts'
 import type { VerificationResult } from '../../lab/verify/recorder.ts'
 
-/** What pushes changes: real agents over made-up nodes, or writers without their protection. */
+/** `agent` runs real agents over synthetic nodes; `plain` runs naive writers. */
 export interface Made {
   readonly kind: 'agent' | 'plain'
   readonly count: number
   readonly servers: readonly string[]
   readonly folder: string
-  /** The number of the first of them in its name, 1 if left out; the others count on. */
+  /** The number in the first writer's name; default 1. */
   readonly first?: number
-  /** How many replicas have to confirm before a plain writer believes. */
+  /** For `plain`: replicas that must confirm a write. */
   readonly replicas?: number
   /** The source tree whose agent code runs, such as that of an earlier release. Default: this one. */
   readonly checkout?: string | undefined
 }
 
-/** What can be asked of the process that pushes; times are ms since the epoch. */
+/**
+ * The RPC interface of load-child.ts. Times are milliseconds since the epoch. The method names must match
+ * those of earlier releases, whose load-child.ts the upgrade test runs.
+ */
 export interface LoadCalls {
   acknowledged(): number
   acknowledgedSince(time: number): boolean
   complete(): boolean
   longestGap(from: number, to: number): number
   replayed(): number
-  /** No more changes are made; agents still push what they have. */
+  /** Stops generating changes; spooled ones are still pushed. */
   quiet(): Promise<void>
-  /** Agents make changes again. */
   resume(): void
   check(name: string, address: string, root: string): Promise<VerificationResult>
 }
@@ -38,9 +40,7 @@ interface Answer {
   readonly error?: string
 }
 
-/**
- * Changes that are pushed by a process of its own (load-child.ts), which may be in another network namespace.
- */
+/** Controls a load-child.ts process. */
 export class Load {
   private readonly made: Made
   private readonly inside: readonly string[]
@@ -48,7 +48,7 @@ export class Load {
   private child: ChildProcess | undefined
   private next = 0
 
-  /** @param inside what to put before the command, e.g. to enter a network namespace */
+  /** @param inside command prefix, for example to enter a network namespace */
   constructor(made: Made, inside: readonly string[] = []) {
     this.made = made
     this.inside = inside

@@ -3,10 +3,10 @@ import type { LabServer } from '../../lab/cluster/server.ts'
 import { TestCluster } from './cluster.ts'
 import { oneForAll } from './shared.ts'
 
-/** The cluster that the test that runs works on. */
+/** The current test's cluster. */
 export let cluster: TestCluster
 
-/** Each test of the file has a cluster of its own, to which agents push all the time. */
+/** Gives each test its own cluster under continuous load. */
 export function loadedClusterForEach(): void {
   beforeEach(async () => {
     cluster = new TestCluster()
@@ -16,10 +16,7 @@ export function loadedClusterForEach(): void {
   afterEach(() => cluster.end())
 }
 
-/**
- * One cluster for all tests of the file, to which agents push all the time. Each test goes on with what the
- * one before has left.
- */
+/** Shares one cluster under continuous load. Each test inherits the state that the previous one left. */
 export function loadedClusterForAll(): void {
   oneForAll({
     start: async () => {
@@ -33,7 +30,6 @@ export function loadedClusterForAll(): void {
 
 export const three = ['ts01', 'ts02', 'ts03'] as const
 
-/** The server of this address. */
 export function at(address: string): LabServer {
   return cluster.servers.find((server) => server.address === address)!
 }

@@ -6,24 +6,21 @@ import type { CommandTarget, Machine } from '../../lab/machines/machine.ts'
 const folder = join(import.meta.dirname, '../../dist/deb')
 const arch = process.arch === 'arm64' ? 'arm64' : 'amd64'
 
-/** The file of a package, as `npm run deb` has built it; or of an earlier version, from another folder. */
+/** Returns the path of a package built by `npm run deb`, or of one in another directory. */
 export function packageFile(name: 'netq-agent' | 'netq-ts', built = folder): string {
   const file = readdirSync(built).find((one) => one.startsWith(`${name}_`) && one.endsWith(`_${arch}.deb`))
   if (!file) throw new Error(`there is no package ${name} in ${built}: npm run deb`)
   return join(built, file)
 }
 
-/** Installs what a telemetry server or a node has, and lets the page's operator administer it. */
+/** Installs the server or node packages and adds the operator to the netq group. */
 export async function installOn(machine: Machine, kind: 'server' | 'node', built?: string): Promise<void> {
   const names = kind === 'node' ? (['netq-agent'] as const) : (['netq-agent', 'netq-ts'] as const)
   await machine.install(names.map((name) => packageFile(name, built)))
   expect(await machine.system('adduser', 'cumulus', 'netq')).toMatchObject({ status: 0 })
 }
 
-/**
- * What programs of ours have complained of on a machine since it was installed: their lines with the priority
- * of an error, or worse.
- */
+/** Returns the journal lines of netq's units with priority error or higher. */
 export async function complaintsOf(machine: CommandTarget): Promise<string> {
   const units = ['--unit=netq*', '--unit=cts-*']
   const { out, err, status } = await machine.system(
@@ -33,7 +30,7 @@ export async function complaintsOf(machine: CommandTarget): Promise<string> {
   return out
 }
 
-/** What is kept of a machine, by the name of the file. */
+/** Commands whose output is saved, by file name. */
 const KEPT: Readonly<Record<string, readonly string[]>> = {
   journal: ['journalctl', '--no-pager', '--output=short-precise', '--no-hostname'],
   redis: ['cat', '/var/log/cts/cts-redis.log'],
@@ -43,11 +40,11 @@ const KEPT: Readonly<Record<string, readonly string[]>> = {
   units: ['systemctl', 'list-units', '--all', '--no-pager', 'netq*', 'cts*'],
 }
 
-/** Keeps the logs of the machines of a failed test, which are gone with them, in a folder that it prints. */
+/** After a failed test, saves the machines' logs and prints their directory. */
 export function keepLogsOfFailures(machines: () => readonly CommandTarget[]): void {
   afterEach(async ({ task }) => {
     if (task.result?.state !== 'fail') return
-    // Not in the folder of this run, which is removed at its end.
+    // Outside the run's temporary directory, which is removed at the end.
     const folder = mkdtempSync('/var/tmp/netq-machines-')
     const on = machines().filter((machine) => machine.on)
     for (const machine of on) {

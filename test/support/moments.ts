@@ -5,21 +5,20 @@ import { readAdminPassword } from '../../src/config/secrets.ts'
 import { ADMIN_USER } from '../../src/store/client/constants.ts'
 
 /**
- * Strikes once, at the moment in which cts-auth of this server logs a line that matches: what it decides it
- * logs before it does it, so that what the line announces has begun or is about to.
+ * Calls `strike` once, when this server's cts-auth logs a matching line. Decisions are logged before they are
+ * executed, so the action is just starting.
  */
 export function whenLogged(server: LabServer, pattern: RegExp, strike: () => void): CancelWatch {
   return onLogLine(server.paths.logs['cts-auth'], pattern, strike)
 }
 
-/** How long after it was cut off whoever asks again and again connects again, in milliseconds. */
 const CONNECT_AGAIN_MS = 20
 
 /**
- * Strikes once, at the moment in which the Redis (or Sentinel) of this server answers this command so. It is
- * asked again and again. (MONITOR does not show what administrators do.) Resolves once it asks. It connects
- * again when it is cut off: a Sentinel that gives a Redis another master ends all its connections.
- * @param restMs between two questions; with 0 they take a core, which the servers then lack
+ * Polls a server's Redis or Sentinel with a command and calls `strike` once when the reply matches. MONITOR
+ * cannot be used, because it hides admin commands. Resolves after the first reply. It reconnects, because a
+ * Sentinel that reconfigures Redis closes all its connections.
+ * @param restMs pause between polls; 0 uses a whole core
  */
 export function whenAnswers(
   server: LabServer,
@@ -62,9 +61,9 @@ export function whenAnswers(
   })
 }
 
-/** Something that can be killed by its number without waiting; made before the moment comes. */
+/** Looks up the PID in advance and returns a function that kills the process synchronously. */
 export async function killer(server: LabServer, name: 'cts-auth' | 'redis'): Promise<() => void> {
   const running = await server.services.running(name)
-  if (!running) throw new Error(`${name} of ${server.name} does not run`)
+  if (!running) throw new Error(`${name} of ${server.name} is not running`)
   return () => process.kill(running.pid, 'SIGKILL')
 }

@@ -1,12 +1,12 @@
 interface Needed {
-  /** Over REST. */
+  /** The REST query string. */
   readonly query: string
-  /** Typed after the words of the command that are there in any case. */
+  /** The CLI arguments after the command's keywords. */
   readonly words: string
   readonly args: Readonly<Record<string, string | true>>
 }
 
-/** That without which a question cannot be asked, by its name. */
+/** The required arguments of each query that has any. */
 export const needed: Readonly<Record<string, Needed>> = {
   'interfaces-type': { query: '?type=swp', words: 'swp', args: { swp: true } },
   sensors: { query: '?kind=all', words: 'all', args: { all: true } },
@@ -34,7 +34,7 @@ export const needed: Readonly<Record<string, Needed>> = {
   },
   query: {
     query: '?sql=select+hostname+from+agents',
-    // One word for whoever takes these apart at the spaces.
+    // Tabs keep the SQL one argument when the words are split on spaces.
     words: 'select\thostname\tfrom\tagents',
     args: { sql: 'select hostname from agents' },
   },

@@ -10,7 +10,7 @@ import { until } from './until.ts'
 
 const table = findTable('link')!
 
-/** A made-up node under the real agent: its interfaces go up and down when the test says so. */
+/** A fake row source whose interfaces change state on demand. */
 export class Node implements RowSource {
   private readonly onRows: (table: Table, rows: readonly Row[]) => void
   private readonly states: string[]
@@ -34,14 +34,14 @@ export class Node implements RowSource {
     this.onRows(table, this.states.map(row))
   }
 
-  /** @param index from 0: swp1 */
+  /** @param index 0 is swp1 */
   set(index: number, state: 'up' | 'down'): void {
     this.states[index] = state
     this.readAll()
   }
 }
 
-/** Nodes leaf01, leaf02 ... that the servers know all interfaces of. */
+/** Real agents leaf01, leaf02, ... over fake nodes. `start` waits until all interfaces are stored. */
 export class Nodes {
   readonly nodes: Node[] = []
   private readonly agents: Agent[] = []

@@ -1,18 +1,17 @@
 import { loadKoffi, loadLibrary } from '../../src/platform/native/ffi.ts'
 
-/** From the kernel's headers, x86-64 and arm64: a unix datagram socket that does not wait. */
+/** Constants from the kernel headers, the same on x86-64 and arm64. */
 const AF_UNIX = 1
 const SOCK_DGRAM_NONBLOCK = 2 | 0o4000
 const EAGAIN = 11
 
-/** What systemd has behind NOTIFY_SOCKET: Node has no unix datagram sockets of its own. */
+/** A fake of systemd's NOTIFY_SOCKET. Node has no unix datagram sockets. */
 export class NotifySocket {
   readonly path: string
   private readonly fd: number
   private readonly recv: (fd: number, buffer: Buffer, length: number, flags: number) => number
   private readonly shut: (fd: number) => number
   private readonly errno: () => number
-  /** Every line so far, in order. */
   readonly lines: string[] = []
 
   private constructor(
@@ -40,7 +39,7 @@ export class NotifySocket {
     return new NotifySocket(path, fd, c, () => ffi.errno())
   }
 
-  /** Takes what has come since; how many lines of this kind there are now. */
+  /** Reads pending notifications and counts all received so far of this kind. */
   count(line: string): number {
     const buffer = Buffer.alloc(4096)
     for (;;) {

@@ -4,16 +4,16 @@ import { expect } from 'vitest'
 import type { CommandTarget } from '../../lab/machines/machine.ts'
 import { until } from './until.ts'
 
-/** One command of the page. */
+/** One command of the NetQ HA guide. */
 export interface Step {
-  /** The machine on which it is typed. */
+  /** The machine that runs it. */
   readonly on: string
   readonly command: string
-  /** What the page shows of its answer; empty where it shows nothing. */
+  /** The output that the guide shows, if any. */
   readonly shown: readonly string[]
 }
 
-/** The commands of the page by the headings of its sections, in order. */
+/** Returns the guide's commands by section heading. */
 export function pageSections(): Map<string, Step[]> {
   const text = readFileSync(join(import.meta.dirname, '../machines/page.txt'), 'utf8')
   const sections = new Map<string, Step[]>()
@@ -30,10 +30,7 @@ export function pageSections(): Map<string, Step[]> {
   return sections
 }
 
-/**
- * Types a command of the page on its machine, and expects the page's answer: tables within some seconds, all
- * else at once.
- */
+/** Runs a command of the guide and expects the guide's output. Server tables are polled. */
 export async function typed(machine: CommandTarget, { command, shown }: Step): Promise<void> {
   if (command.endsWith('show server')) return expectTable(machine, shown)
   const { out, err, status } = await machine.type('cumulus', command)
@@ -44,13 +41,13 @@ export async function typed(machine: CommandTarget, { command, shown }: Step): P
 }
 
 /**
- * Waits until a machine shows this table of servers, but for the ages and the order of replicas. No table:
- * one with all ok.
+ * Waits until a machine shows this server table, ignoring ages and replica order. Without a table, waits
+ * until all servers are ok.
  */
 export async function expectTable(machine: CommandTarget, shown: readonly string[] = []): Promise<void> {
   const wanted = tableIn(shown)
   let seen = ''
-  await until(`${machine.name} shows the servers as they are to be`, async () => {
+  await until(`${machine.name} shows the expected servers`, async () => {
     const { out, err } = await machine.type('cumulus', 'netq config ts show server')
     seen = out + err
     const rows = tableIn(out.split('\n'))
@@ -61,7 +58,7 @@ export async function expectTable(machine: CommandTarget, shown: readonly string
   })
 }
 
-/** The cells of all columns but the last; what is separated by commas is sorted. */
+/** Parses all columns but the last, and sorts comma-separated values. */
 function tableIn(lines: readonly string[]): string[][] {
   return lines
     .filter((line) => /\S {2,}\S/.test(line) && !line.startsWith('---'))
@@ -71,10 +68,7 @@ function tableIn(lines: readonly string[]): string[][] {
     })
 }
 
-/**
- * Expects that systemd is content with every machine that is on: nothing failed, and nothing is still being
- * started.
- */
+/** Expects that no running machine has a failed or starting unit. */
 export async function expectHealthy(machines: readonly CommandTarget[]): Promise<void> {
   for (const machine of machines.filter(({ on }) => on)) {
     await until(`${machine.name} is running`, async () => {

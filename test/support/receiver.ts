@@ -13,17 +13,13 @@ export interface Received {
 
 export const SECRET = 'a secret of this test'
 
-/**
- * A receiver of the notifier's webhook, as its users would write one: it checks the signature and keeps the
- * ids.
- */
+/** A webhook receiver as a user would write it: it verifies the signature and records the events. */
 export class WebhookReceiver {
-  /** Every event that came, repeats too, in order. */
+  /** All received events in order, including duplicates. */
   readonly events: Received[] = []
   badSignatures = 0
-  /** Asked before each answer; 200 takes the events. */
+  /** Returns the status of the next response; 200 accepts the events. */
   answer: () => number = () => 200
-  /** Told of each event that is taken. */
   onEvent: (event: Received) => void = () => {}
   url = ''
   private readonly server = createServer((request, reply) => {
@@ -51,7 +47,6 @@ export class WebhookReceiver {
     this.url = `http://${address}:${(this.server.address() as AddressInfo).port}/hook`
   }
 
-  /** How many events came more than once. */
   get repeats(): number {
     return this.events.length - new Set(this.events.map(({ id }) => id)).size
   }

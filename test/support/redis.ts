@@ -19,9 +19,7 @@ import { freshAddresses } from './addresses.ts'
 import { connect } from './connection.ts'
 import { until } from './until.ts'
 
-/**
- * A real Redis of its own, with the users and the library of a telemetry server, as a single server runs it.
- */
+/** Starts a real Redis with the ACL users and Lua library of a standalone telemetry server. */
 export async function startStore() {
   const root = mkdtempSync(join(tmpdir(), 'st-'))
   const paths = {
@@ -55,7 +53,7 @@ export async function startStore() {
   try {
     const answers = async () => {
       let found: Redis | undefined
-      await until('Redis answers', async () => {
+      await until('Redis responds', async () => {
         found = await connect({
           path: paths.redisSocket,
           login: { username: ADMIN_USER, password: 'none' },
@@ -73,30 +71,27 @@ export async function startStore() {
       admin,
       secrets,
       address,
-      /** Makes it the Redis of the server with these paths, whose services log in on its socket. */
+      /** Links this Redis's socket into another server's paths. */
       ownedBy: (theirs: Paths): Paths => {
         mkdirSync(dirname(theirs.redisSocket), { recursive: true })
         symlinkSync(paths.redisSocket, theirs.redisSocket)
         return theirs
       },
       paths,
-      /** A connection; without a log-in it is the network's. */
+      /** Opens a connection; without credentials it is the unauthenticated default user. */
       as,
-      /** What netqd reads with. */
+      /** Returns netqd's store reader. */
       reader: async () => {
         const redis = await as({ username: READER_USER, password: secrets.reader })
         return new LocalStoreReader({ get: async () => ({ redis, keys: buildStoreKeys(secrets.prefix) }) })
       },
-      /**
-       * Ends Redis, as a crash does; `start` has another in its place, and answers with its administrator's
-       * connection.
-       */
+      /** Kills Redis. `start` runs a new one and returns an admin connection. */
       end: () => endChild(child),
       start: () => {
         child = run()
         return answers()
       },
-      /** What a notifier works with. */
+      /** Returns the notifier's store client. */
       notifier: async () => {
         const redis = await as({ username: NOTIFIER_USER, password: secrets.notifier })
         return new NotifierStore({ redis, keys: buildStoreKeys(secrets.prefix) })

@@ -29,14 +29,14 @@ export interface Asking {
   readonly body?: string
 }
 
-/** What a server's port for nodes and the REST API answers, whatever its certificate is. */
+/** Sends a request to a server's query port, without verifying its certificate. */
 export async function got(...asking: Parameters<typeof begun>): Promise<Got> {
   const response = await begun(...asking)
   const { statusCode: status, headers } = response
   return { status, headers, body: await text(response) }
 }
 
-/** The same as soon as it begins. */
+/** Sends a request and resolves when the response headers arrive. */
 export function begun(
   host: string,
   path: string,
@@ -54,7 +54,7 @@ export function begun(
       agent,
       headers: { ...(token === undefined ? {} : { authorization: `Bearer ${token}` }), ...headers },
     })
-    // A kept connection may be closed as idle just when the next question is sent: clients ask again then.
+    // The server may close an idle keep-alive connection just as a request is sent; clients retry that.
     call.on('error', (error: NodeJS.ErrnoException) => {
       if (!call.reusedSocket || error.code !== 'ECONNRESET') reject(error)
       else resolve(begun(host, path, asking, agent))
@@ -64,13 +64,13 @@ export function begun(
   })
 }
 
-/** The port of a telemetry server, with what is behind it made up. */
+/** The HTTPS server of netqd over fake dependencies. */
 export class TestDoor {
   readonly address: string
   readonly logged: string[] = []
   private readonly folder: string
   private readonly door: HttpsServer
-  /** Questions one after the other have one connection: an address may open so many a second only. */
+  /** Keep-alive, because new connections per address are rate-limited. */
   private readonly agent = new Agent({ keepAlive: true })
 
   constructor(parts: Omit<RestDeps, 'log' | 'responseBudget'>) {

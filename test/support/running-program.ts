@@ -2,13 +2,13 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 
-/** One of our programs, from its bundle, for as long as a test needs it. */
+/** Runs one of netq's bundles during a test. */
 export class RunningProgram {
   readonly child: ChildProcess
-  /** What it has logged so far. */
+  /** Standard error so far. */
   log = ''
 
-  /** @param stdio further file descriptors, from 3 on */
+  /** @param stdio extra file descriptors, starting at 3 */
   constructor(
     name: string,
     env: Record<string, string>,
@@ -27,7 +27,7 @@ export class RunningProgram {
     })
   }
 
-  /** Tells it to end, and waits. @returns its exit status */
+  /** Sends SIGTERM and waits. @returns the exit status */
   async stop(): Promise<number | null> {
     if (this.child.exitCode === null && this.child.signalCode === null) {
       this.child.kill('SIGTERM')

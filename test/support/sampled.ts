@@ -5,15 +5,14 @@ import { createLog } from '../../src/platform/log.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
 import { entryToPoints } from '../../src/stats/influx/line-protocol.ts'
 
-/** Agents of made-up hosts that sample made-up counters, and what InfluxDB has to hold of it. */
+/** Real agents that sample synthetic counters, and the points that InfluxDB must receive. */
 export class SampledHosts {
-  /** Every sample that was made, as the line of InfluxDB that it has to become. */
+  /** Every sample in InfluxDB line protocol. */
   readonly made: string[] = []
   private readonly agents: Agent[] = []
   private readonly marks = new Map<string, { spooled: number; acknowledged: number }>()
   private counting = true
 
-  /** @param everyMs how often each host is sampled */
   constructor(folder: string, servers: readonly string[], count: number, everyMs: number) {
     for (let i = 1; i <= count; i++) {
       const host = `host${i}`
@@ -27,7 +26,7 @@ export class SampledHosts {
     for (const agent of this.agents) agent.start()
   }
 
-  /** Samples no more; what was sampled is still pushed. */
+  /** Stops sampling; spooled samples are still pushed. */
   quiet(): void {
     this.counting = false
   }
@@ -57,7 +56,7 @@ export class SampledHosts {
       log: createLog(host, 'error'),
       createSource: () => ({ start() {}, readAll() {}, async stop() {} }),
       sample: {
-        everyMs,
+        everyMs: everyMs,
         lines: () => {
           if (!this.counting) return []
           bytes += 1001

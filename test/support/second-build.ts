@@ -3,13 +3,12 @@ import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'n
 import { basename, join } from 'node:path'
 
 const root = join(import.meta.dirname, '../..')
-/** What is not of the sources. */
 const LEFT = ['.git', 'dist', 'node_modules']
 
 /**
- * Builds the packages of another version, with other settings, from a copy of the sources.
- * @param folder a new one for the copy
- * @returns the files of netq-agent and netq-ts
+ * Builds packages with another version and Redis setting from a copy of the sources.
+ * @param folder a new directory for the copy
+ * @returns the paths of netq-agent and netq-ts
  */
 export function secondBuild(folder: string, version: string): string[] {
   cpSync(root, folder, { recursive: true, filter: (path) => !LEFT.includes(basename(path)) })

@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeEach } from 'vitest'
 
 /**
- * One of something for all tests of the file. The test after one that failed gets another: what a failure has
- * left would fail all that follow, and hide what they have to say.
+ * Shares one fixture among the tests of a file. It is recreated after a failure, so that one failure does not
+ * cause the next.
  */
 export function oneForAll(made: { start(): Promise<void>; stop(): Promise<void> }): void {
   let state: 'none' | 'whole' | 'left by a failure' = 'none'

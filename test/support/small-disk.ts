@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { onTestFinished } from 'vitest'
 import { skip } from '../setup/skip.ts'
 
-/** Makes a folder a disk of its own, of this size (`128k`), until the test has finished. Needs root. */
+/** Mounts a tmpfs of this size (such as `128k`) on a directory until the test ends. Needs root. */
 export function smallDisk(folder: string, size: string): void {
   if (process.getuid?.() !== 0) skip('needs root, to mount a small disk')
   try {

@@ -1,9 +1,7 @@
-/**
- * Whether the long loops run whole: `NETQ_TEST_THOROUGH=1 npm test`. The figures in docs/ are from such runs.
- */
+/** `NETQ_TEST_THOROUGH=1 npm test` runs long loops in full. The figures in docs/ come from such runs. */
 export const thorough = process.env.NETQ_TEST_THOROUGH === '1'
 
-/** All of these, or, in a run that is not thorough, so many spread over them; says so. */
+/** Returns all items in a thorough run, otherwise `count` evenly spaced ones. */
 export function sample<T>(what: string, all: readonly T[], count: number): T[] {
   if (thorough || all.length <= count) return [...all]
   process.stdout.write(`${what}: ${count} of ${all.length} (NETQ_TEST_THOROUGH=1 runs all)\n`)

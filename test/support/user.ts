@@ -1,20 +1,19 @@
 import { execFile, execFileSync } from 'node:child_process'
 import { skip } from '../setup/skip.ts'
 
-/** A user of this machine by number, who need not exist: no test adds one. */
+/** A numeric user, which need not exist: tests create no accounts. */
 export interface User {
   readonly uid: number
   readonly groups?: readonly number[]
 }
 
-/** What the user runs, and how it ended. */
 export interface Ended {
   readonly status: number
   readonly out: string
   readonly err: string
 }
 
-/** Skips the test unless other users can be made use of here, and may read these files. */
+/** Skips the test unless it can switch to this user and the user can read these files. */
 export function needsUsers(user: User, ...files: string[]): void {
   if (process.getuid?.() !== 0) skip('needs root, to be another user')
   for (const file of files) {
@@ -27,7 +26,6 @@ export function needsUsers(user: User, ...files: string[]): void {
   }
 }
 
-/** Runs a command as this user. */
 export function runAs(user: User, argv: readonly string[], env: Record<string, string>): Promise<Ended> {
   const [command = '', ...rest] = asUser(user, argv)
   const { NETQ_ROOT: _, NETQ_DEMO: __, ...inherited } = process.env
@@ -38,7 +36,7 @@ export function runAs(user: User, argv: readonly string[], env: Record<string, s
   })
 }
 
-/** A command as this user runs it. */
+/** Returns the command line that runs `argv` as this user. */
 export function asUser({ uid, groups = [] }: User, argv: readonly string[]): string[] {
   const others = groups.length > 0 ? ['--groups', groups.join()] : ['--clear-groups']
   return ['setpriv', '--reuid', String(uid), '--regid', String(uid), ...others, ...argv]

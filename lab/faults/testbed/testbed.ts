@@ -94,7 +94,7 @@ export class Testbed {
     for (const { paths } of this.servers) this.disks.mount(paths.root)
     for (const { root } of this.agents) this.disks.mount(root)
     await this.cluster.start()
-    await this.cluster.addServers(this.members)
+    await this.cluster.enableHa(this.members)
     await this.waitForConvergence(60_000)
     for (const agent of this.agents) agent.start()
   }

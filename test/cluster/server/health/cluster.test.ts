@@ -81,7 +81,7 @@ async function whileHung(server: LabServer, work: () => Promise<void>): Promise<
 
 async function formed(): Promise<void> {
   await cluster.start()
-  await cluster.addServers()
+  await cluster.enableHa()
   await until('all are ok', () => cluster.allOk(cluster.getServer('ts01')))
 }
 
