@@ -6,17 +6,17 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { EXTERNAL_HOST, GUIDE_HOSTS, MachineSet } from '../../lab/machines/machine-set.ts'
 import { skip } from '../setup/skip.ts'
-import { DistantReceiver } from '../support/distant-receiver.ts'
-import { complaintsOf, installOn, keepLogsOfFailures } from '../support/machines.ts'
-import { expectHealthy, expectTable, type Step, typed } from '../support/page.ts'
+import { RemoteReceiver } from '../support/distant-receiver.ts'
+import { installOn, readLoggedErrors, saveLogsOnFailure } from '../support/machines.ts'
+import { expectHealthy, expectTable, type GuideStep, runGuideStep } from '../support/page.ts'
 import { SECRET } from '../support/receiver.ts'
 import { until } from '../support/until.ts'
 
 const SERVERS = GUIDE_HOSTS.slice(0, 3)
 const ADDRESSES = SERVERS.map(({ address }) => address).join(' ')
 
-const why = findMachineBlocker()
-const receiver = new DistantReceiver()
+const blocker = findMachineBlocker()
+const receiver = new RemoteReceiver()
 let folder = ''
 let set: MachineSet
 
@@ -35,10 +35,10 @@ async function root(name: string, line: string): Promise<string> {
   return out
 }
 
-if (why !== undefined) it('the first hour of a cluster, on booted machines', () => skip(why))
-else describe('the first hour of a cluster, on booted machines', story)
+if (blocker !== undefined) it('the first hour of a cluster, on booted machines', () => skip(blocker))
+else describe('the first hour of a cluster, on booted machines', defineTests)
 
-function story() {
+function defineTests() {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'm-'))
     set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, ensureBaseImage(), SERVERS)
@@ -54,11 +54,12 @@ function story() {
     rmSync(folder, { recursive: true, force: true })
   })
 
-  keepLogsOfFailures(() => set.machines)
+  saveLogsOnFailure(() => set.machines)
 
   it('the page forms it, and agents report to it, with statistics', async () => {
     const command = `netq config ts add server ${ADDRESSES}`
-    for (const { name } of SERVERS) await typed(on(name), { on: name, command, shown: [] } satisfies Step)
+    for (const { name } of SERVERS)
+      await runGuideStep(on(name), { on: name, command, shown: [] } satisfies GuideStep)
     for (const { name } of SERVERS) await expectTable(on(name))
     await everywhere(`netq config add server ${ADDRESSES}`)
     await everywhere('netq config add stats')
@@ -110,7 +111,7 @@ function story() {
       /^ts03 +swp9 .* up /m.test(await operator('ts01', 'netq show interfaces')),
     )
     ip('link set far down')
-    await receiver.told('it is told', /ts03 swp9: state changed from \S+ to down/)
+    await receiver.waitForEvent('it is told', /ts03 swp9: state changed from \S+ to down/)
     for (const { name } of SERVERS) {
       await until(`${name} shows it`, async () =>
         /^ts03 +swp9 .* down /m.test(await operator(name, 'netq ts03 show interfaces')),
@@ -120,7 +121,7 @@ function story() {
 
   it('the master is lost, another takes over, and that is told', async () => {
     await on('ts01').system('systemctl', 'kill', '--signal=SIGKILL', 'netq-redis')
-    await receiver.told('the failover is told', /^CLUSTER: the master changed from/)
+    await receiver.waitForEvent('the failover is told', /^CLUSTER: the master changed from/)
     for (const { name } of SERVERS) await expectTable(on(name))
     await expectHealthy(set.machines)
   })
@@ -218,7 +219,7 @@ function story() {
   it('no program of ours complained', async () => {
     await expectHealthy(set.machines)
     for (const machine of set.machines) {
-      expect(`${machine.name}: ${await complaintsOf(machine)}`).toBe(`${machine.name}: `)
+      expect(`${machine.name}: ${await readLoggedErrors(machine)}`).toBe(`${machine.name}: `)
       const refused = await root(
         machine.name,
         "journalctl --quiet --unit='netq*' --unit='cts-*' | grep -E 'EACCES|EROFS|EPERM' || true",

@@ -5,20 +5,20 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { ensureUmlImage, findUmlBlocker } from '../../lab/machines/uml/image.ts'
 import { UmlMachine } from '../../lab/machines/uml/machine.ts'
 import { skip } from '../setup/skip.ts'
-import { complaintsOf, keepLogsOfFailures, packageFile } from '../support/machines.ts'
+import { packageFile, readLoggedErrors, saveLogsOnFailure } from '../support/machines.ts'
 import { expectHealthy } from '../support/page.ts'
 import { until } from '../support/until.ts'
 
 /** Programs start 6-15 times as slowly there, and the cores have other work: no wait is shorter than this. */
 const LONG_MS = 120_000
-const why = findUmlBlocker()
+const blocker = findUmlBlocker()
 let folder = ''
 let machine: UmlMachine
 
-if (why !== undefined) it('the packages, on a machine with a kernel of its own', () => skip(why))
-else describe('the packages, on a machine with a kernel of its own', story)
+if (blocker !== undefined) it('the packages, on a machine with a kernel of its own', () => skip(blocker))
+else describe('the packages, on a machine with a kernel of its own', defineTests)
 
-function story() {
+function defineTests() {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'k-'))
     const image = ensureUmlImage([packageFile('netq-agent'), packageFile('netq-ts')])
@@ -32,7 +32,7 @@ function story() {
     rmSync(folder, { recursive: true, force: true })
   })
 
-  keepLogsOfFailures(() => [machine])
+  saveLogsOnFailure(() => [machine])
 
   it('were installed in a chroot without /proc, and every unit runs', async () => {
     await expectHealthy([machine])
@@ -143,7 +143,7 @@ function story() {
   }, 300_000)
 
   it('complain of nothing', async () => {
-    expect(await complaintsOf(machine)).toBe('')
+    expect(await readLoggedErrors(machine)).toBe('')
   })
 }
 

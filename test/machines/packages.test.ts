@@ -9,19 +9,19 @@ import { MachineSet } from '../../lab/machines/machine-set.ts'
 import { until as within } from '../../lab/util/until.ts'
 import { formatBasicAuth } from '../../src/stats/influx/client.ts'
 import { skip } from '../setup/skip.ts'
-import { complaintsOf, installOn, keepLogsOfFailures, packageFile } from '../support/machines.ts'
+import { installOn, packageFile, readLoggedErrors, saveLogsOnFailure } from '../support/machines.ts'
 import { expectHealthy } from '../support/page.ts'
 import { until } from '../support/until.ts'
 
-const why = findMachineBlocker()
+const blocker = findMachineBlocker()
 let folder = ''
 let set: MachineSet
 let machine: Machine
 
-if (why !== undefined) it('the packages, on a booted machine', () => skip(why))
-else describe('the packages, on a booted machine', story)
+if (blocker !== undefined) it('the packages, on a booted machine', () => skip(blocker))
+else describe('the packages, on a booted machine', defineTests)
 
-function story() {
+function defineTests() {
   let before: string[] = []
 
   beforeAll(async () => {
@@ -45,12 +45,12 @@ function story() {
     rmSync(folder, { recursive: true, force: true })
   })
 
-  keepLogsOfFailures(() => set.machines)
+  saveLogsOnFailure(() => set.machines)
 
   it('give way to nobody: what Debian started and nobody uses is disabled, with a notice', async () => {
-    const said = await machine.install([packageFile('netq-agent'), packageFile('netq-ts')])
+    const output = await machine.install([packageFile('netq-agent'), packageFile('netq-ts')])
     for (const unit of ['redis-server', 'redis-sentinel', 'influxdb']) {
-      expect(said).toContain(`netq-ts: ${unit}.service was not in use and is disabled`)
+      expect(output).toContain(`netq-ts: ${unit}.service was not in use and is disabled`)
       expect((await machine.system('systemctl', 'is-enabled', unit)).out).toBe('disabled\n')
       expect((await machine.system('systemctl', 'is-active', unit)).out).toBe('inactive\n')
     }
@@ -87,8 +87,8 @@ function story() {
       .trim()
       .split('\n')
       .filter((one) => !asRoot.includes(one))) {
-      const said = await machine.system('systemd-analyze', 'security', '--no-pager', unit)
-      const exposure = Number(/exposure level for \S+: (\S+)/.exec(said.out)?.[1])
+      const output = await machine.system('systemd-analyze', 'security', '--no-pager', unit)
+      const exposure = Number(/exposure level for \S+: (\S+)/.exec(output.out)?.[1])
       expect(`${unit}: ${exposure <= 2 ? 'at most 2.0' : exposure}`).toBe(`${unit}: at most 2.0`)
     }
   })
@@ -250,17 +250,17 @@ function story() {
   })
 
   it('complain where an operator looks, and of nothing else than what went wrong', async () => {
-    expect(await complaintsOf(machine)).toBe('')
+    expect(await readLoggedErrors(machine)).toBe('')
     const config = await text('/etc/netq/netq.yml')
     await machine.system('sh', '-c', 'echo "netq-backup: {keep: none}" >> /etc/netq/netq.yml')
     expect((await machine.system('systemctl', 'start', 'cts-backup.service')).status).not.toBe(0)
     const ours =
       /^\S+Z cts-backup\[\d+\]: ERROR: no backup was made: \/etc\/netq\/netq\.yml, line \d+: `keep` must .*\n/
     await until('it has complained, and systemd', async () =>
-      (await complaintsOf(machine)).includes('Failed'),
+      (await readLoggedErrors(machine)).includes('Failed'),
     )
-    const [complaint = ''] = ours.exec(await complaintsOf(machine)) ?? []
-    expect(await complaintsOf(machine)).toBe(
+    const [complaint = ''] = ours.exec(await readLoggedErrors(machine)) ?? []
+    expect(await readLoggedErrors(machine)).toBe(
       `${complaint}Failed to start cts-backup.service - netq: a backup of the store.\n`,
     )
     await until('its log has the same line', async () => {
@@ -344,8 +344,8 @@ function story() {
       const { out } = await machine.system('redis-cli', 'set', 'somebody', 'uses it')
       return out === 'OK\n'
     })
-    const said = await machine.install([packageFile('netq-ts')])
-    expect(said).toContain('netq-ts: redis-server.service is in use and was left alone')
+    const output = await machine.install([packageFile('netq-ts')])
+    expect(output).toContain('netq-ts: redis-server.service is in use and was left alone')
     expect((await machine.system('redis-cli', 'get', 'somebody')).out).toBe('uses it\n')
   })
 }

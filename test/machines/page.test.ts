@@ -7,12 +7,12 @@ import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-ima
 import { MachineSet } from '../../lab/machines/machine-set.ts'
 import { skip } from '../setup/skip.ts'
 import { Load } from '../support/load.ts'
-import { complaintsOf, installOn, keepLogsOfFailures } from '../support/machines.ts'
-import { expectHealthy, expectTable, pageSections, typed } from '../support/page.ts'
+import { installOn, readLoggedErrors, saveLogsOnFailure } from '../support/machines.ts'
+import { expectHealthy, expectTable, readGuideSections, runGuideStep } from '../support/page.ts'
 import { until } from '../support/until.ts'
 
-const why = findMachineBlocker()
-const page = pageSections()
+const blocker = findMachineBlocker()
+const page = readGuideSections()
 let folder = ''
 let set: MachineSet
 let load: Load
@@ -22,7 +22,7 @@ const on = (name: string) => set.getMachine(name === 'netq-ts' ? 'ts01' : name)
 /** Types the commands of a section of the page, and looks at every machine after each. */
 async function follow(heading: string): Promise<void> {
   for (const step of page.get(heading)!) {
-    await typed(on(step.on), step)
+    await runGuideStep(on(step.on), step)
     await expectHealthy(set.machines)
   }
 }
@@ -53,10 +53,10 @@ async function expectInOrder(...names: string[]): Promise<void> {
   await expectAcknowledged()
 }
 
-if (why !== undefined) it('the page, on booted machines', () => skip(why))
-else describe('the page, on booted machines', story)
+if (blocker !== undefined) it('the page, on booted machines', () => skip(blocker))
+else describe('the page, on booted machines', defineTests)
 
-function story() {
+function defineTests() {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'm-'))
     set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, ensureBaseImage())
@@ -70,7 +70,7 @@ function story() {
     rmSync(folder, { recursive: true, force: true })
   })
 
-  keepLogsOfFailures(() => set.machines)
+  saveLogsOnFailure(() => set.machines)
 
   it('the packages install, and every machine runs', async () => {
     await Promise.all(
@@ -126,11 +126,11 @@ function story() {
     const heading = 'Replacing a Replica with a New Server'
     const steps = page.get(heading)!
     const down = steps.findIndex(({ command }) => command === 'sudo shutdown')
-    for (const step of steps.slice(0, down + 1)) await typed(on(step.on), step)
+    for (const step of steps.slice(0, down + 1)) await runGuideStep(on(step.on), step)
     // The page's command switches it off in a minute.
     await on('ts03').waitForPowerOff(90_000)
     for (const step of steps.slice(down + 1)) {
-      await typed(on(step.on), step)
+      await runGuideStep(on(step.on), step)
       await expectHealthy(set.machines)
     }
     await expectInOrder('ts01', 'ts02', 'ts04')
@@ -167,7 +167,7 @@ function story() {
       expect(out).toMatch(/^switch +Fresh /m)
     }
     for (const machine of set.machines.filter((one) => one.on)) {
-      expect(`${machine.name}: ${await complaintsOf(machine)}`).toBe(`${machine.name}: `)
+      expect(`${machine.name}: ${await readLoggedErrors(machine)}`).toBe(`${machine.name}: `)
     }
   })
 }
@@ -178,10 +178,10 @@ async function makeMaster(name: string): Promise<void> {
   const addresses = [name, ...rest].map((one) => on(one).address).join(' ')
   const replicas = rest.map((one) => on(one).address)
   const order = `netq config ts add server ${addresses}`
-  let said = ''
+  let output = ''
   const type = async (command: string) => {
     const { out, err } = await on(name).type('cumulus', command)
-    said += `${command}\n${out}${err}`
+    output += `${command}\n${out}${err}`
     return out
   }
   const out = await type(order)
@@ -194,7 +194,7 @@ async function makeMaster(name: string): Promise<void> {
   await until(`${name} is the master`, async () => {
     const table = (await on(name).type('cumulus', 'netq config ts show server')).out
     if (!new RegExp(`^${on(name).address} +master .* ok `, 'm').test(table))
-      throw new Error(`${said}${table}`)
+      throw new Error(`${output}${table}`)
     return true
   })
 }

@@ -7,7 +7,7 @@ import { PROTOCOL, PROTOCOL_VERSION } from '../../src/model/protocol/version.ts'
 import { VERSION } from '../../src/version.ts'
 import { skip } from '../setup/skip.ts'
 import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
-import { keepLogsOfFailures, packageFile } from '../support/machines.ts'
+import { packageFile, saveLogsOnFailure } from '../support/machines.ts'
 import { buildRelease } from '../support/release.ts'
 import { until } from '../support/until.ts'
 
@@ -55,7 +55,7 @@ function defineTests(): void {
     rmSync(directory, { recursive: true, force: true })
   })
 
-  keepLogsOfFailures(() => cluster.set.machines)
+  saveLogsOnFailure(() => cluster.set.machines)
 
   it('keeps the cluster healthy after each server, and shows which ones are upgraded', async () => {
     const master = await cluster.findMaster()

@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { skip } from '../setup/skip.ts'
 import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
-import { keepLogsOfFailures } from '../support/machines.ts'
-import { secondBuild } from '../support/second-build.ts'
+import { saveLogsOnFailure } from '../support/machines.ts'
+import { buildOtherVersion } from '../support/second-build.ts'
 import { until } from '../support/until.ts'
 
 const NEW = '99.0.0'
@@ -20,7 +20,7 @@ const FROM = process.env.NETQ_UPGRADE_FROM
  */
 const GAP_MS = 1500
 
-const why = findMachineBlocker()
+const blocker = findMachineBlocker()
 let folder = ''
 let cluster: MachineCluster
 /** The packages of the other version. */
@@ -28,13 +28,13 @@ let files: readonly string[] = []
 
 const on = (name: string) => cluster.set.getMachine(name)
 
-if (why !== undefined) it('a running cluster, on booted machines', () => skip(why))
-else describe('a running cluster, on booted machines', story)
+if (blocker !== undefined) it('a running cluster, on booted machines', () => skip(blocker))
+else describe('a running cluster, on booted machines', defineTests)
 
-function story() {
+function defineTests() {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'm-'))
-    files = secondBuild(join(folder, 'second'), NEW)
+    files = buildOtherVersion(join(folder, 'second'), NEW)
     cluster = new MachineCluster(folder, FROM === undefined ? {} : { packages: FROM })
     await cluster.start()
   }, 600_000)
@@ -44,7 +44,7 @@ function story() {
     rmSync(folder, { recursive: true, force: true })
   })
 
-  keepLogsOfFailures(() => cluster.set.machines)
+  saveLogsOnFailure(() => cluster.set.machines)
 
   it.each([
     ['its Redis is restarted', 'systemctl restart netq-redis'],
@@ -84,9 +84,9 @@ function story() {
     for (const name of [...SERVERS.filter((one) => one !== master), master]) {
       const before = await processesOf(name)
       const from = Date.now()
-      const said = await on(name).install(packagesOf(name))
+      const output = await on(name).install(packagesOf(name))
       if (name === master) {
-        expect(said).toMatch(/hands over to/)
+        expect(output).toMatch(/hands over to/)
         await expectHandedOver(from)
       }
       await until(`the programs of ${name} are new, and its Redis`, async () => {

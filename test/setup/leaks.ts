@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { findLeftovers, killProcesses, removeFolder } from '../../scripts/leftovers.mjs'
-import { isOurs, namespaces, removeNamespace } from './namespaces.ts'
+import { isOurs, listNamespaces, removeNamespace } from './namespaces.ts'
 
 /**
  * Fails the run if a test leaks a process, a temporary file or a network namespace, and removes the leak.
@@ -19,14 +19,14 @@ export default function setup(): () => Promise<void> {
   const reaper = startReaper(run, folder)
   process.env.TMPDIR = folder
   process.env.NETQ_TEST_RUN = run
-  const namespacesBefore = namespaces()
+  const namespacesBefore = listNamespaces()
 
   return async () => {
     const processes = await settled(() => findLeftovers(`NETQ_TEST_RUN=${run}`, folder))
     killProcesses(processes)
     const files = readdirSync(folder)
     removeFolder(folder)
-    const left = namespaces().filter((name) => !namespacesBefore.includes(name) && mayBeOurs(name, run))
+    const left = listNamespaces().filter((name) => !namespacesBefore.includes(name) && mayBeOurs(name, run))
     for (const name of left) if (isOurs(name, run)) removeNamespace(name)
     // While the reaper is unreferenced, Vitest may exit here before the leaks are reported.
     reaper.ref()

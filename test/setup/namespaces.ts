@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { CGROUP_ROOTS } from '../../lab/machines/machine.ts'
 
-export function namespaces(): string[] {
+export function listNamespaces(): string[] {
   try {
     return readdirSync('/run/netns')
   } catch {
@@ -19,7 +19,7 @@ export function removeNamespace(name: string): void {
 }
 
 /** Lists the cgroups of this run's machines. */
-export function groupsOf(run: string): string[] {
+export function listCgroups(run: string): string[] {
   return CGROUP_ROOTS.filter((place) => existsSync(join(place, 'cgroup.procs'))).flatMap((place) =>
     readdirSync(place)
       .filter((name) => isOurs(name, run))
@@ -28,7 +28,7 @@ export function groupsOf(run: string): string[] {
 }
 
 /** Removes the empty cgroups of this run. */
-export function removeGroups(run: string): void {
-  for (const group of groupsOf(run))
+export function removeCgroups(run: string): void {
+  for (const group of listCgroups(run))
     spawnSync('find', [group, '-depth', '-type', 'd', '-exec', 'rmdir', '{}', '+'], { stdio: 'ignore' })
 }

@@ -5,7 +5,7 @@
 import { text } from 'node:stream/consumers'
 import { setTimeout } from 'node:timers/promises'
 import { findLeftovers, killProcesses, removeFolder } from '../../scripts/leftovers.mjs'
-import { groupsOf, isOurs, namespaces, removeGroups, removeNamespace } from './namespaces.ts'
+import { isOurs, listCgroups, listNamespaces, removeCgroups, removeNamespace } from './namespaces.ts'
 
 const [run = '', folder = ''] = process.argv.slice(2)
 // A run that ends normally sends its PID and stops its own workers; it would wait 60 s for a killed one.
@@ -19,9 +19,9 @@ for (let looks = 0; looks < 20; looks++) {
   await setTimeout(50)
 }
 // cgroups empty shortly after their processes are killed.
-for (let looks = 0; looks < 20 && groupsOf(run).length > 0; looks++) {
-  removeGroups(run)
+for (let looks = 0; looks < 20 && listCgroups(run).length > 0; looks++) {
+  removeCgroups(run)
   await setTimeout(50)
 }
-for (const name of namespaces()) if (isOurs(name, run)) removeNamespace(name)
+for (const name of listNamespaces()) if (isOurs(name, run)) removeNamespace(name)
 removeFolder(folder)

@@ -1,13 +1,13 @@
 import { createServer, type Socket } from 'node:net'
 import { onTestFinished } from 'vitest'
 
-export type Value = string | number | readonly Value[]
+export type RespValue = string | number | readonly RespValue[]
 
 /** Encodes a reply in RESP. */
-export function sent(value: Value): string {
+export function encodeReply(value: RespValue): string {
   if (typeof value === 'number') return `:${value}\r\n`
   if (typeof value === 'string') return `$${Buffer.byteLength(value)}\r\n${value}\r\n`
-  return `*${value.length}\r\n${value.map(sent).join('')}`
+  return `*${value.length}\r\n${value.map(encodeReply).join('')}`
 }
 
 /**
@@ -15,22 +15,22 @@ export function sent(value: Value): string {
  * last one; without replies it never responds.
  * @returns its open connections
  */
-export async function answering(
+export async function startFakeRedis(
   address: string,
   port: number,
-  ...answers: readonly string[]
+  ...replies: readonly string[]
 ): Promise<ReadonlySet<Socket>> {
   const open = new Set<Socket>()
-  let asked = 0
+  let requestCount = 0
   const server = createServer((socket) => {
     open.add(socket)
     socket.on('close', () => open.delete(socket))
     socket.on('error', () => {})
     socket.on('data', (data) => {
       // ioredis's HELLO does not consume a reply.
-      const isGreeting = answers.length > 0 && String(data).includes('\r\nhello\r\n')
-      const answer = isGreeting ? sent([]) : answers[Math.min(asked++, answers.length - 1)]
-      if (answer !== undefined) socket.write(answer)
+      const isGreeting = replies.length > 0 && String(data).includes('\r\nhello\r\n')
+      const reply = isGreeting ? encodeReply([]) : replies[Math.min(requestCount++, replies.length - 1)]
+      if (reply !== undefined) socket.write(reply)
     })
   })
   await new Promise<void>((done) => server.listen(port, address, done))

@@ -21,10 +21,10 @@ import { until } from './until.ts'
 const dist = join(import.meta.dirname, '../../dist')
 
 /** Runs one of a server's programs, such as `cts-backup --due`. */
-export function runOn(server: LabServer, program: string, ...words: string[]): Promise<CommandOutput> {
+export function runOn(server: LabServer, program: string, ...args: string[]): Promise<CommandOutput> {
   return new Promise((resolve) => {
-    const options = { env: environmentOf(server) }
-    execFile(process.execPath, [join(dist, `${program}.js`), ...words], options, (error, out, err) => {
+    const options = { env: buildEnvironment(server) }
+    execFile(process.execPath, [join(dist, `${program}.js`), ...args], options, (error, out, err) => {
       resolve({ out, err, status: error ? ((error.code as unknown as number) ?? 1) : 0 })
     })
   })
@@ -35,22 +35,22 @@ export function runOn(server: LabServer, program: string, ...words: string[]): P
  * @param path directory to prepend to PATH
  */
 export function spawnOn(server: LabServer, program: string, path: string) {
-  const env = environmentOf(server)
+  const env = buildEnvironment(server)
   return spawn(process.execPath, [join(dist, `${program}.js`)], {
     env: { ...env, PATH: `${path}:${env.PATH}` },
     stdio: 'ignore',
   })
 }
 
-function environmentOf({ paths, address }: LabServer): NodeJS.ProcessEnv {
+function buildEnvironment({ paths, address }: LabServer): NodeJS.ProcessEnv {
   const { JOURNAL_STREAM: _, ...env } = process.env
   return { ...env, NETQ_ROOT: paths.root, NETQ_ADDRESS: address }
 }
 
 /** Agents that record every batch and acknowledgment, to verify a store that a restore has rolled back. */
-export class Remembering extends WriteRecorder {
+export class RecordingAgents extends WriteRecorder {
   readonly batches = new Map<string, Batch[]>()
-  readonly marks_ = new Map<string, number>()
+  readonly ackedSeqs = new Map<string, number>()
   private readonly agents: SyntheticAgent[] = []
 
   override watch(host: string) {
@@ -63,7 +63,7 @@ export class Remembering extends WriteRecorder {
         inner.spooled(batch)
       },
       acknowledged: (seq: number, ip: string) => {
-        this.marks_.set(host, seq)
+        this.ackedSeqs.set(host, seq)
         inner.acknowledged(seq, ip)
       },
     }
@@ -79,7 +79,7 @@ export class Remembering extends WriteRecorder {
     }
   }
 
-  quiet(): void {
+  pause(): void {
     for (const one of this.agents) one.pause()
   }
 
@@ -88,12 +88,12 @@ export class Remembering extends WriteRecorder {
   }
 
   /** Returns each agent's last applied sequence number in a store. */
-  async marksIn(server: LabServer): Promise<Map<string, number>> {
-    return inStore(server, async (redis, prefix) => {
-      const marks = new Map<string, number>()
+  async readAppliedSeqs(server: LabServer): Promise<Map<string, number>> {
+    return withStore(server, async (redis, prefix) => {
+      const seqs = new Map<string, number>()
       for (const host of this.batches.keys())
-        marks.set(host, Number(await redis.hget(buildStoreKeys(prefix).agent(host), 'mark')))
-      return marks
+        seqs.set(host, Number(await redis.hget(buildStoreKeys(prefix).agent(host), 'mark')))
+      return seqs
     })
   }
 
@@ -101,8 +101,8 @@ export class Remembering extends WriteRecorder {
    * Returns the violations in a store: each batch must be in the log once or in a gap, and the state must
    * match the agents.
    */
-  async faultsIn(server: LabServer, whole: ReadonlyMap<string, number>): Promise<string[]> {
-    return inStore(server, async (redis, prefix) => {
+  async findViolations(server: LabServer, backedUpSeqs: ReadonlyMap<string, number>): Promise<string[]> {
+    return withStore(server, async (redis, prefix) => {
       const entries = await readLog(redis, buildStoreKeys(prefix).log)
       const faults: string[] = []
       for (const [host, batches] of this.batches) {
@@ -116,7 +116,7 @@ export class Remembering extends WriteRecorder {
         const state = new Map<string, string>()
         for (const { seq, payload } of batches) {
           const gone = gaps.some(({ from, to }) => seq >= from && seq <= to)
-          if (gone && seq <= (whole.get(host) ?? 0))
+          if (gone && seq <= (backedUpSeqs.get(host) ?? 0))
             faults.push(`${host}: batch ${seq} predates the backup but is missing`)
           for (const change of parsePayload(payload)) {
             if (change.op !== 'P' && change.op !== 'S') continue
@@ -126,30 +126,30 @@ export class Remembering extends WriteRecorder {
               faults.push(`${host}: batch ${seq} is not in the log`)
           }
         }
-        const held = await redis.hgetall(buildStoreKeys(prefix).state('link', host))
+        const stored = await redis.hgetall(buildStoreKeys(prefix).state('link', host))
         for (const [key, row] of state)
-          if (parseStoredRowText(held[key] ?? '').row !== row)
-            faults.push(`${host}: ${key} is ${held[key]}, not ${row}`)
+          if (parseStoredRowText(stored[key] ?? '').row !== row)
+            faults.push(`${host}: ${key} is ${stored[key]}, not ${row}`)
       }
       return faults
     })
   }
 
-  async caughtUp(): Promise<void> {
+  async waitForAcks(): Promise<void> {
     await until('everything is acknowledged', () =>
-      [...this.batches].every(([host, made]) => (made.at(-1)?.seq ?? 0) <= (this.marks_.get(host) ?? 0)),
+      [...this.batches].every(([host, made]) => (made.at(-1)?.seq ?? 0) <= (this.ackedSeqs.get(host) ?? 0)),
     )
   }
 }
 
-async function inStore<T>(
+async function withStore<T>(
   server: LabServer,
-  look: (redis: Awaited<ReturnType<typeof connectRedis>>, prefix: string) => Promise<T>,
+  read: (redis: Awaited<ReturnType<typeof connectRedis>>, prefix: string) => Promise<T>,
 ): Promise<T> {
   const { prefix } = readSecrets(server.paths)!
   const redis = await openAdminConnection(server)
   try {
-    return await look(redis, prefix)
+    return await read(redis, prefix)
   } finally {
     redis.disconnect()
   }

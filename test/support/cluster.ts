@@ -22,12 +22,12 @@ export class TestCluster extends LabCluster {
     for (const server of this.servers) server.startsNetqdOnDemand = true
   }
 
-  addServers(name: string, words: readonly string[] = this.addresses) {
-    return this.netq(name, 'config', 'ts', 'add', 'server', ...words)
+  addServers(name: string, args: readonly string[] = this.addresses) {
+    return this.netq(name, 'config', 'ts', 'add', 'server', ...args)
   }
 
   /** Returns `netq config ts show server` as "<address> <role> <master> <status>" lines. */
-  async shown(name: string): Promise<string[]> {
+  async showServers(name: string): Promise<string[]> {
     const { out } = await this.netq(name, 'config', 'ts', 'show', 'server', 'json')
     const { servers } = JSON.parse(out) as { servers: Record<string, string>[] }
     return servers.map((line) => `${line.server} ${line.role} ${line.master} ${line.status}`)
@@ -37,16 +37,16 @@ export class TestCluster extends LabCluster {
    * Waits until these three servers agree: one master, two replicas, all ok, one server list, no pending
    * proposal.
    */
-  async agreed(names: readonly string[]): Promise<{ master: string; order: string }> {
-    let said = ''
+  async waitForAgreement(names: readonly string[]): Promise<{ master: string; order: string }> {
+    let view = ''
     await until(`${names.join(', ')} agree`, async () => {
       // Read proposals before the lists, or a change that completes in between would appear in neither.
-      const asked = names.filter((name) =>
+      const proposers = names.filter((name) =>
         /"proposal"/.test(readFileSync(this.getServer(name).paths.clusterState, 'utf8')),
       )
-      if (asked.length > 0) throw new Error(`proposal pending on ${asked}`)
-      const saidBy = async (name: string) => {
-        const shown = (await this.shown(name)).join('; ')
+      if (proposers.length > 0) throw new Error(`proposal pending on ${proposers}`)
+      const readView = async (name: string) => {
+        const shown = (await this.showServers(name)).join('; ')
         const [, master = ''] = /(\S+) master /.exec(shown) ?? []
         if (shown.split(` ${master} ok`).length !== 4 || shown.match(/ ok\b/g)?.length !== 3)
           throw new Error(`${name}: ${shown}`)
@@ -54,19 +54,19 @@ export class TestCluster extends LabCluster {
       }
       // Each query makes all servers probe themselves, so the others are queried only once the first is
       // healthy.
-      said = await saidBy(names[0]!)
-      const others = await Promise.all(names.slice(1).map(saidBy))
-      if (others.some((one) => one !== said)) throw new Error([said, ...others].join(' || '))
+      view = await readView(names[0]!)
+      const others = await Promise.all(names.slice(1).map(readView))
+      if (others.some((one) => one !== view)) throw new Error([view, ...others].join(' || '))
       return true
     })
-    return { master: /(\S+) master /.exec(said)![1]!, order: said.split(' | ')[1]! }
+    return { master: /(\S+) master /.exec(view)![1]!, order: view.split(' | ')[1]! }
   }
 
   /** Waits until the server shows itself as standalone. */
-  async single(name: string): Promise<void> {
+  async waitUntilStandalone(name: string): Promise<void> {
     const { address } = this.getServer(name)
     await until(`${name} is a single server`, async () => {
-      const lines = await this.shown(name)
+      const lines = await this.showServers(name)
       if (lines.join() !== `${address} master ${address} ok`) throw new Error(lines.join('; '))
       return true
     })
@@ -76,14 +76,14 @@ export class TestCluster extends LabCluster {
   async form(): Promise<void> {
     await this.start()
     await this.enableHa()
-    await this.settled('ts01')
+    await this.waitUntilHealthy('ts01')
   }
 
   /**
    * Raises the CPU weight of Redis and Sentinel above other tests, as their units do. With a tenth of a core,
    * an attack can stall a master into a failover. Needs root.
    */
-  async preferStores(): Promise<void> {
+  async prioritizeRedis(): Promise<void> {
     for (const server of this.servers)
       for (const name of ['redis', 'sentinel'] as const) await server.setCpuWeight(name, -10)
   }
@@ -92,7 +92,7 @@ export class TestCluster extends LabCluster {
    * Starts netq-history on a formed cluster and waits until each history has started. If it ran before its
    * server joined, it would restart at an unknown time.
    */
-  async keepPast(): Promise<void> {
+  async startHistory(): Promise<void> {
     const keep = async (server: LabServer) => {
       server.extras = [...server.extras, 'netq-history']
       await server.services.start('netq-history')
@@ -105,7 +105,7 @@ export class TestCluster extends LabCluster {
     await Promise.all(this.servers.map(keep))
   }
 
-  async settled(name: string): Promise<void> {
+  async waitUntilHealthy(name: string): Promise<void> {
     await until(`all servers are ok on ${name}`, () => this.allOk(this.getServer(name)))
   }
 
@@ -140,15 +140,15 @@ export class TestCluster extends LabCluster {
   }
 
   /** Pauses the agents and waits until all their changes are acknowledged. */
-  async quiet(): Promise<void> {
+  async drain(): Promise<void> {
     for (const { pause } of this.agents) pause()
     await until('everything is acknowledged', () => {
       if (this.history.complete()) return true
-      throw new Error(this.agents.map((_, i) => this.statusOf(`load${i + 1}`)).join('\n'))
+      throw new Error(this.agents.map((_, i) => this.readAgentStatus(`load${i + 1}`)).join('\n'))
     })
   }
 
-  private statusOf(host: string): string {
+  private readAgentStatus(host: string): string {
     return `${host}: ${readFileSync(resolvePaths(join(this.folder, 'agents', host)).agentStatus, 'utf8')}`
   }
 
@@ -156,8 +156,8 @@ export class TestCluster extends LabCluster {
    * Stops the load and verifies the servers. @returns the violations, or '' if there are none
    * @param shortened the log may have been trimmed
    */
-  async verdict(names: readonly string[], shortened = false): Promise<string> {
-    await this.quiet()
+  async findViolations(names: readonly string[], shortened = false): Promise<string> {
+    await this.drain()
     const verdicts = new Map(names.map((name) => [name, `${name} could not be checked`]))
     await until('the servers hold everything', async () => {
       for (const name of names) {

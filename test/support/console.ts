@@ -29,7 +29,7 @@ export class Consoles {
       server.extras = ['netq-gui']
     }
     await this.cluster.form()
-    await this.cluster.preferStores()
+    await this.cluster.prioritizeRedis()
     this.browser = await openBrowser(join(this.cluster.folder, 'browser'))
   }
 

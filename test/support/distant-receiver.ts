@@ -5,7 +5,7 @@ import type { Received } from './receiver.ts'
 import { until } from './until.ts'
 
 /** A webhook receiver (receiver.ts) in another network namespace. */
-export class DistantReceiver {
+export class RemoteReceiver {
   readonly events: Received[] = []
   url = ''
   private child: ChildProcess | undefined
@@ -23,7 +23,7 @@ export class DistantReceiver {
   }
 
   /** Waits for an event whose message matches. */
-  async told(what: string, message: RegExp): Promise<void> {
+  async waitForEvent(what: string, message: RegExp): Promise<void> {
     await until(what, () => {
       if (this.events.some((event) => message.test(event.message))) return true
       throw new Error(`received: ${this.events.map((event) => event.message).join('; ')}`)

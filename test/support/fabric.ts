@@ -13,7 +13,7 @@ const SERVER = { name: 'ts01', address: '10.99.1.5' }
 export const checkout = join(import.meta.dirname, '../..')
 
 /** A fabric whose agents report to one telemetry server. */
-export class WatchedFabric {
+export class MonitoredFabric {
   readonly folder = mkdtempSync(join(tmpdir(), 'f-'))
   readonly fabric: FabricNetwork
   readonly server: LabServer

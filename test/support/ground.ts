@@ -13,7 +13,7 @@ import { readAdminPassword } from '../../src/config/secrets.ts'
 import type { ServiceName } from '../../src/platform/daemon/supervisor.ts'
 import { ADMIN_USER, SENTINEL_MASTER_NAME } from '../../src/store/client/constants.ts'
 import { freshAddresses } from './addresses.ts'
-import { Load, type Made } from './load.ts'
+import { Load, type LoadOptions } from './load.ts'
 import { until } from './until.ts'
 
 const program = join(import.meta.dirname, '../../dist/netq.cjs')
@@ -22,7 +22,7 @@ const program = join(import.meta.dirname, '../../dist/netq.cjs')
  * A three-server cluster for failure tests, with load generators, fault injection and direct access to Redis
  * and Sentinel.
  */
-export class Ground {
+export class FailoverRig {
   readonly cluster: LabCluster
   private readonly folder: string
   private readonly network: LabNetwork | undefined
@@ -39,25 +39,25 @@ export class Ground {
   }
 
   /** Uses three unused loopback addresses. Nothing is started. */
-  static onLoopback(): Ground {
+  static onLoopback(): FailoverRig {
     const folder = mkdtempSync(join(tmpdir(), 't-'))
-    return new Ground(folder, new LabCluster(folder, freshAddresses(), program))
+    return new FailoverRig(folder, new LabCluster(folder, freshAddresses(), program))
   }
 
   /** Creates network namespaces for the servers. Needs root. */
-  static inNamespaces(): { ground: Ground; network: LabNetwork } {
+  static inNamespaces(): { rig: FailoverRig; network: LabNetwork } {
     const folder = mkdtempSync(join(tmpdir(), 't-'))
     const prefix = `nqt-${process.env.NETQ_TEST_RUN}-${randomUUID().slice(0, 4)}-`
     const { cluster, network } = createNamespacedCluster(prefix, folder, program)
     network.create()
-    return { ground: new Ground(folder, cluster, network), network }
+    return { rig: new FailoverRig(folder, cluster, network), network }
   }
 
   get addresses(): [string, string, string] {
     return this.cluster.addresses as [string, string, string]
   }
 
-  at(address: string): LabServer {
+  getServer(address: string): LabServer {
     return this.cluster.servers.find((one) => one.address === address)!
   }
 
@@ -65,7 +65,7 @@ export class Ground {
   async form(): Promise<void> {
     await this.cluster.start()
     await this.cluster.enableHa()
-    await this.settled()
+    await this.waitUntilHealthy()
   }
 
   /** Runs `netq config ts add server`; the default is the cluster's addresses in order. */
@@ -74,22 +74,24 @@ export class Ground {
   }
 
   /** Returns `netq config ts show server` as "<address> <role> <master> <status>" lines. */
-  async shown(name: string): Promise<string[]> {
+  async showServers(name: string): Promise<string[]> {
     const { out } = await this.cluster.netq(name, 'config', 'ts', 'show', 'server', 'json')
     const { servers } = JSON.parse(out) as { servers: Record<string, string>[] }
     return servers.map((line) => `${line.server} ${line.role} ${line.master} ${line.status}`)
   }
 
   /** Waits until all three servers show one master and two replicas, all ok. @returns the master's address */
-  async settled(): Promise<string> {
+  async waitUntilHealthy(): Promise<string> {
     let master = ''
     await until('all three servers show one master and are ok', async () => {
-      const [first, ...others] = await Promise.all(this.cluster.servers.map(({ name }) => this.shown(name)))
-      const said = first!.map((line) => line.split(' '))
-      const [one, ...more] = said.filter(([, role]) => role === 'master')
+      const [first, ...others] = await Promise.all(
+        this.cluster.servers.map(({ name }) => this.showServers(name)),
+      )
+      const rows = first!.map((line) => line.split(' '))
+      const [one, ...more] = rows.filter(([, role]) => role === 'master')
       master = one?.[0] ?? ''
       const right =
-        more.length === 0 && said.every(([, , of, ...status]) => of === master && `${status}` === 'ok')
+        more.length === 0 && rows.every(([, , of, ...status]) => of === master && `${status}` === 'ok')
       if (!right || others.some((lines) => lines.join() !== first!.join()))
         throw new Error([first, ...others].map((lines) => lines!.join('; ')).join(' | '))
       return true
@@ -98,15 +100,15 @@ export class Ground {
   }
 
   /** Waits for a stable cluster and returns the addresses, master first. */
-  async places(): Promise<[master: string, next: string, third: string]> {
+  async waitForRoles(): Promise<[master: string, next: string, third: string]> {
     let master = ''
     // A Sentinel that has not learned of the last failover may start another.
     await until('all Sentinels name the master, and none is replacing it', async () => {
-      master = await this.settled()
-      const said = await Promise.all(
+      master = await this.waitUntilHealthy()
+      const rows = await Promise.all(
         this.addresses.map((ip) => this.sentinel(ip, 'SENTINEL', 'MASTER', SENTINEL_MASTER_NAME)),
       )
-      return said.every((one) => one.includes(`\nip\n${master}\n`) && one.includes('\nflags\nmaster\n'))
+      return rows.every((one) => one.includes(`\nip\n${master}\n`) && one.includes('\nflags\nmaster\n'))
     })
     const [next = '', third = ''] = this.addresses.filter((ip) => ip !== master)
     return [master, next, third]
@@ -117,7 +119,7 @@ export class Ground {
    * their writes are verified together.
    */
   async load(
-    made: Pick<Made, 'kind' | 'count' | 'replicas'>,
+    made: Pick<LoadOptions, 'kind' | 'count' | 'replicas'>,
     servers = this.cluster.addresses,
   ): Promise<Load> {
     const load = (made.kind === 'agent' && this.agents) || this.newLoad(made, servers)
@@ -130,7 +132,7 @@ export class Ground {
     return load
   }
 
-  private newLoad(made: Pick<Made, 'kind' | 'count' | 'replicas'>, servers: readonly string[]): Load {
+  private newLoad(made: Pick<LoadOptions, 'kind' | 'count' | 'replicas'>, servers: readonly string[]): Load {
     const options = { ...made, servers, folder: join(this.folder, 'load'), first: this.writers + 1 }
     const load = new Load(options, this.network?.inside(AGENTS_ADDRESS))
     this.writers += made.count
@@ -140,7 +142,7 @@ export class Ground {
   }
 
   /** Stops the load and expects every server to hold each acknowledged change once, in order. */
-  async expectWhole(load: Load): Promise<void> {
+  async expectNothingLost(load: Load): Promise<void> {
     await load.quiet()
     await until('everything is acknowledged', () => load.complete())
     for (const server of this.cluster.servers) {
@@ -153,17 +155,17 @@ export class Ground {
   }
 
   /** Runs a command on a server's Redis with redis-cli, as administrator. */
-  redis(address: string, ...words: string[]): Promise<string> {
-    return this.ask(address, 'redisSocket', words)
+  redis(address: string, ...args: string[]): Promise<string> {
+    return this.runRedisCli(address, 'redisSocket', args)
   }
 
   /** Runs a command on a server's Sentinel with redis-cli, as administrator. */
-  sentinel(address: string, ...words: string[]): Promise<string> {
-    return this.ask(address, 'sentinelSocket', words)
+  sentinel(address: string, ...args: string[]): Promise<string> {
+    return this.runRedisCli(address, 'sentinelSocket', args)
   }
 
   /** Waits until one of the candidates reports the master role. @returns its address */
-  async promoted(...candidates: string[]): Promise<string> {
+  async waitForPromotion(...candidates: string[]): Promise<string> {
     let master: string | undefined
     await until(`one of ${candidates.join(', ')} is promoted`, async () => {
       for (const ip of candidates) if (await this.isMaster(ip).catch(() => false)) master = ip
@@ -177,7 +179,7 @@ export class Ground {
   }
 
   /** Returns the master according to this server's Sentinel. */
-  async named(address: string): Promise<string> {
+  async getSentinelMaster(address: string): Promise<string> {
     return (await this.sentinel(address, 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', SENTINEL_MASTER_NAME)).split(
       '\n',
     )[0]!
@@ -194,13 +196,13 @@ export class Ground {
 
   /** Freezes a process with SIGSTOP, like a paused virtual machine. */
   async pause(address: string, service: ServiceName): Promise<void> {
-    const { pid } = (await this.at(address).services.running(service))!
+    const { pid } = (await this.getServer(address).services.running(service))!
     this.frozen.add(pid)
     process.kill(pid, 'SIGSTOP')
   }
 
   async resume(address: string, service: ServiceName): Promise<void> {
-    const { pid } = (await this.at(address).services.running(service))!
+    const { pid } = (await this.getServer(address).services.running(service))!
     this.frozen.delete(pid)
     process.kill(pid, 'SIGCONT')
   }
@@ -221,13 +223,13 @@ export class Ground {
     )
   }
 
-  private ask(
+  private runRedisCli(
     address: string,
     socket: 'redisSocket' | 'sentinelSocket',
-    words: readonly string[],
+    args: readonly string[],
   ): Promise<string> {
-    const { paths } = this.at(address)
-    const argv = ['-e', '-s', paths[socket], '--user', ADMIN_USER, ...words]
+    const { paths } = this.getServer(address)
+    const argv = ['-e', '-s', paths[socket], '--user', ADMIN_USER, ...args]
     const env = { ...process.env, REDISCLI_AUTH: readAdminPassword(paths) }
     return new Promise((resolve, reject) => {
       execFile('redis-cli', argv, { env, timeout: 5000 }, (error, out, err) => {

@@ -1,56 +1,56 @@
 import { afterEach, beforeEach, onTestFinished } from 'vitest'
 import { findNetworkBlocker, type LabNetwork } from '../../lab/cluster/netns.ts'
 import { skip } from '../setup/skip.ts'
-import { Ground } from './ground.ts'
-import { oneForAll } from './shared.ts'
+import { FailoverRig } from './ground.ts'
+import { useSharedFixture } from './shared.ts'
 
 /** The current test's cluster and, if it runs in namespaces, its network. */
-export let ground: Ground
+export let rig: FailoverRig
 export let network: LabNetwork
 
 /** Gives each test its own loopback cluster, not yet started. */
-export function groundForEach(): void {
+export function useRigPerTest(): void {
   beforeEach(() => {
-    ground = Ground.onLoopback()
+    rig = FailoverRig.onLoopback()
   })
-  afterEach(() => ground.stop())
+  afterEach(() => rig.stop())
 }
 
 /**
  * Shares one cluster among the tests of a file, because forming it takes longer than most tests
  * (docs/tests.md). Each test inherits the state that the previous one left, so destructive tests go last.
  */
-export function groundForAll(): void {
-  oneForAll({
+export function useSharedRig(): void {
+  useSharedFixture({
     start: async () => {
-      ground = Ground.onLoopback()
-      await ground.form()
+      rig = FailoverRig.onLoopback()
+      await rig.form()
     },
-    stop: () => ground.stop(),
+    stop: () => rig.stop(),
   })
 }
 
 /** Shares one cluster in network namespaces; skips the tests if namespaces are unavailable. */
-export function groundInNamespacesForAll(): void {
-  const why = findNetworkBlocker()
-  oneForAll({
+export function useSharedNamespacedRig(): void {
+  const blocker = findNetworkBlocker()
+  useSharedFixture({
     start: async () => {
-      if (why !== undefined) skip(why)
-      ;({ ground, network } = Ground.inNamespaces())
-      await ground.form()
+      if (blocker !== undefined) skip(blocker)
+      ;({ rig, network } = FailoverRig.inNamespaces())
+      await rig.form()
     },
-    stop: async () => ground?.stop(),
+    stop: async () => rig?.stop(),
   })
 }
 
 /** Creates a cluster in network namespaces for the current test; skips it if namespaces are unavailable. */
-export async function groundInNamespaces(): Promise<Ground> {
-  const why = findNetworkBlocker()
-  if (why !== undefined) skip(why)
-  const made = Ground.inNamespaces()
-  ground = made.ground
+export async function createNamespacedRig(): Promise<FailoverRig> {
+  const blocker = findNetworkBlocker()
+  if (blocker !== undefined) skip(blocker)
+  const made = FailoverRig.inNamespaces()
+  rig = made.rig
   network = made.network
-  onTestFinished(() => made.ground.stop())
-  await ground.form()
-  return ground
+  onTestFinished(() => made.rig.stop())
+  await rig.form()
+  return rig
 }

@@ -9,9 +9,9 @@ import { createSyntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
 import { NaiveWriter } from '../../lab/faults/testbed/naive-writer.ts'
 import { WriteRecorder } from '../../lab/verify/recorder.ts'
 import { errorMessage } from '../../src/platform/log.ts'
-import type { LoadCalls, Made } from './load.ts'
+import type { LoadCalls, LoadOptions } from './load.ts'
 
-const made = JSON.parse(process.argv[2]!) as Made
+const made = JSON.parse(process.argv[2]!) as LoadOptions
 const history = new WriteRecorder()
 const hosts = Array.from({ length: made.count }, (_, i) => `${made.kind}${(made.first ?? 1) + i}`)
 

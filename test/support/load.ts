@@ -5,7 +5,7 @@ import { endChild } from '../../lab/util/child.ts'
 import type { VerificationResult } from '../../lab/verify/recorder.ts'
 
 /** `agent` runs real agents over synthetic nodes; `plain` runs naive writers. */
-export interface Made {
+export interface LoadOptions {
   readonly kind: 'agent' | 'plain'
   readonly count: number
   readonly servers: readonly string[]
@@ -34,7 +34,7 @@ export interface LoadCalls {
   check(name: string, address: string, root: string): Promise<VerificationResult>
 }
 
-interface Answer {
+interface RpcResponse {
   readonly id: number
   readonly value?: unknown
   readonly error?: string
@@ -42,59 +42,59 @@ interface Answer {
 
 /** Controls a load-child.ts process. */
 export class Load {
-  private readonly made: Made
+  private readonly options: LoadOptions
   private readonly inside: readonly string[]
-  private readonly pending = new Map<number, (answer: Answer) => void>()
+  private readonly pending = new Map<number, (response: RpcResponse) => void>()
   private child: ChildProcess | undefined
   private next = 0
 
   /** @param inside command prefix, for example to enter a network namespace */
-  constructor(made: Made, inside: readonly string[] = []) {
-    this.made = made
+  constructor(made: LoadOptions, inside: readonly string[] = []) {
+    this.options = made
     this.inside = inside
   }
 
   start(): void {
-    const { checkout = join(import.meta.dirname, '../..') } = this.made
+    const { checkout = join(import.meta.dirname, '../..') } = this.options
     const script = join(checkout, 'test/support/load-child.ts')
-    const [command = '', ...argv] = [...this.inside, process.execPath, script, JSON.stringify(this.made)]
+    const [command = '', ...argv] = [...this.inside, process.execPath, script, JSON.stringify(this.options)]
     this.child = spawn(command, argv, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
-    this.child.on('message', (answer: Answer) => {
-      this.pending.get(answer.id)?.(answer)
-      this.pending.delete(answer.id)
+    this.child.on('message', (response: RpcResponse) => {
+      this.pending.get(response.id)?.(response)
+      this.pending.delete(response.id)
     })
   }
 
   acknowledged(): Promise<number> {
-    return this.ask('acknowledged')
+    return this.call('acknowledged')
   }
 
   acknowledgedSince(time: number): Promise<boolean> {
-    return this.ask('acknowledgedSince', time)
+    return this.call('acknowledgedSince', time)
   }
 
   complete(): Promise<boolean> {
-    return this.ask('complete')
+    return this.call('complete')
   }
 
   longestGap(from: number, to: number): Promise<number> {
-    return this.ask('longestGap', from, to)
+    return this.call('longestGap', from, to)
   }
 
   replayed(): Promise<number> {
-    return this.ask('replayed')
+    return this.call('replayed')
   }
 
   quiet(): Promise<void> {
-    return this.ask('quiet')
+    return this.call('quiet')
   }
 
   resume(): Promise<void> {
-    return this.ask('resume')
+    return this.call('resume')
   }
 
   check({ name, address, paths }: LabServer): Promise<VerificationResult> {
-    return this.ask('check', name, address, paths.root)
+    return this.call('check', name, address, paths.root)
   }
 
   async stop(): Promise<void> {
@@ -102,7 +102,7 @@ export class Load {
     if (child) await endChild(child, () => child.disconnect(), 3000)
   }
 
-  private ask<K extends keyof LoadCalls>(
+  private call<K extends keyof LoadCalls>(
     call: K,
     ...args: Parameters<LoadCalls[K]>
   ): Promise<Awaited<ReturnType<LoadCalls[K]>>> {

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach } from 'vitest'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import { TestCluster } from './cluster.ts'
-import { oneForAll } from './shared.ts'
+import { useSharedFixture } from './shared.ts'
 
 /** The current test's cluster. */
 export let cluster: TestCluster
@@ -18,7 +18,7 @@ export function loadedClusterForEach(): void {
 
 /** Shares one cluster under continuous load. Each test inherits the state that the previous one left. */
 export function loadedClusterForAll(): void {
-  oneForAll({
+  useSharedFixture({
     start: async () => {
       cluster = new TestCluster()
       await cluster.form()
@@ -30,6 +30,6 @@ export function loadedClusterForAll(): void {
 
 export const three = ['ts01', 'ts02', 'ts03'] as const
 
-export function at(address: string): LabServer {
+export function getServer(address: string): LabServer {
   return cluster.servers.find((server) => server.address === address)!
 }

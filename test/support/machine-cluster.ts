@@ -4,7 +4,7 @@ import { LabServer } from '../../lab/cluster/server.ts'
 import { ensureBaseImage } from '../../lab/machines/base-image.ts'
 import { MachineSet } from '../../lab/machines/machine-set.ts'
 import { Load } from './load.ts'
-import { complaintsOf, installOn } from './machines.ts'
+import { installOn, readLoggedErrors } from './machines.ts'
 import { expectHealthy, expectTable } from './page.ts'
 import type { ReleaseBuild } from './release.ts'
 import { until } from './until.ts'
@@ -108,6 +108,6 @@ export class MachineCluster {
 
   async expectNoErrorsLogged(): Promise<void> {
     for (const machine of this.set.machines)
-      expect(`${machine.name}: ${await complaintsOf(machine)}`).toBe(`${machine.name}: `)
+      expect(`${machine.name}: ${await readLoggedErrors(machine)}`).toBe(`${machine.name}: `)
   }
 }

@@ -21,7 +21,7 @@ export async function installOn(machine: Machine, kind: 'server' | 'node', built
 }
 
 /** Returns the journal lines of netq's units with priority error or higher. */
-export async function complaintsOf(machine: CommandTarget): Promise<string> {
+export async function readLoggedErrors(machine: CommandTarget): Promise<string> {
   const units = ['--unit=netq*', '--unit=cts-*']
   const { out, err, status } = await machine.system(
     ...['journalctl', '--quiet', '--priority=err', '--output=cat', ...units],
@@ -31,7 +31,7 @@ export async function complaintsOf(machine: CommandTarget): Promise<string> {
 }
 
 /** Commands whose output is saved, by file name. */
-const KEPT: Readonly<Record<string, readonly string[]>> = {
+const SAVED_OUTPUTS: Readonly<Record<string, readonly string[]>> = {
   journal: ['journalctl', '--no-pager', '--output=short-precise', '--no-hostname'],
   redis: ['cat', '/var/log/cts/cts-redis.log'],
   sentinel: ['cat', '/var/log/cts/cts-sentinel.log'],
@@ -41,14 +41,14 @@ const KEPT: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** After a failed test, saves the machines' logs and prints their directory. */
-export function keepLogsOfFailures(machines: () => readonly CommandTarget[]): void {
+export function saveLogsOnFailure(machines: () => readonly CommandTarget[]): void {
   afterEach(async ({ task }) => {
     if (task.result?.state !== 'fail') return
     // Outside the run's temporary directory, which is removed at the end.
     const folder = mkdtempSync('/var/tmp/netq-machines-')
     const on = machines().filter((machine) => machine.on)
     for (const machine of on) {
-      for (const [name, argv] of Object.entries(KEPT)) {
+      for (const [name, argv] of Object.entries(SAVED_OUTPUTS)) {
         const { out, err } = await machine.system(...argv)
         writeFileSync(join(folder, `${machine.name}.${name}`), out + err)
       }

@@ -8,11 +8,11 @@ import { ADMIN_USER } from '../../src/store/client/constants.ts'
  * Calls `strike` once, when this server's cts-auth logs a matching line. Decisions are logged before they are
  * executed, so the action is just starting.
  */
-export function whenLogged(server: LabServer, pattern: RegExp, strike: () => void): CancelWatch {
-  return onLogLine(server.paths.logs['cts-auth'], pattern, strike)
+export function whenLogged(server: LabServer, pattern: RegExp, onMatch: () => void): CancelWatch {
+  return onLogLine(server.paths.logs['cts-auth'], pattern, onMatch)
 }
 
-const CONNECT_AGAIN_MS = 20
+const RECONNECT_DELAY_MS = 20
 
 /**
  * Polls a server's Redis or Sentinel with a command and calls `strike` once when the reply matches. MONITOR
@@ -20,35 +20,35 @@ const CONNECT_AGAIN_MS = 20
  * Sentinel that reconfigures Redis closes all its connections.
  * @param restMs pause between polls; 0 uses a whole core
  */
-export function whenAnswers(
+export function whenReplyMatches(
   server: LabServer,
   command: string,
   pattern: RegExp,
-  strike: () => void,
+  onMatch: () => void,
   { of = 'redisSocket', restMs = 10 }: { of?: 'redisSocket' | 'sentinelSocket'; restMs?: number } = {},
 ): Promise<CancelWatch> {
   return new Promise((resolve) => {
     let socket: Socket
     let again: NodeJS.Timeout | undefined
-    let forgotten = false
-    const forget = () => {
-      forgotten = true
+    let canceled = false
+    const cancel = () => {
+      canceled = true
       clearTimeout(again)
       socket.destroy()
     }
     const next = () => socket.write(`${command}\r\n`)
-    const ask = () => {
+    const open = () => {
       socket = connect(server.paths[of])
       socket.on('error', () => {})
       socket.on('close', () => {
         clearTimeout(again)
-        if (!forgotten) again = setTimeout(ask, CONNECT_AGAIN_MS)
+        if (!canceled) again = setTimeout(open, RECONNECT_DELAY_MS)
       })
-      socket.on('data', (answer) => {
-        resolve(forget)
-        if (pattern.test(String(answer))) {
-          forget()
-          strike()
+      socket.on('data', (reply) => {
+        resolve(cancel)
+        if (pattern.test(String(reply))) {
+          cancel()
+          onMatch()
         } else if (restMs === 0) next()
         else {
           clearTimeout(again)
@@ -57,12 +57,12 @@ export function whenAnswers(
       })
       socket.write(`AUTH ${ADMIN_USER} ${readAdminPassword(server.paths)}\r\n`)
     }
-    ask()
+    open()
   })
 }
 
 /** Looks up the PID in advance and returns a function that kills the process synchronously. */
-export async function killer(server: LabServer, name: 'cts-auth' | 'redis'): Promise<() => void> {
+export async function prepareKill(server: LabServer, name: 'cts-auth' | 'redis'): Promise<() => void> {
   const running = await server.services.running(name)
   if (!running) throw new Error(`${name} of ${server.name} is not running`)
   return () => process.kill(running.pid, 'SIGKILL')

@@ -1,4 +1,4 @@
-interface Needed {
+interface RequiredArgs {
   /** The REST query string. */
   readonly query: string
   /** The CLI arguments after the command's keywords. */
@@ -7,7 +7,7 @@ interface Needed {
 }
 
 /** The required arguments of each query that has any. */
-export const needed: Readonly<Record<string, Needed>> = {
+export const requiredArgs: Readonly<Record<string, RequiredArgs>> = {
   'interfaces-type': { query: '?type=swp', words: 'swp', args: { swp: true } },
   sensors: { query: '?kind=all', words: 'all', args: { all: true } },
   'vlan-ports': { query: '?vlan=10', words: '10', args: { '1-4096': '10' } },

@@ -11,7 +11,7 @@ import { until } from './until.ts'
 const table = findTable('link')!
 
 /** A fake row source whose interfaces change state on demand. */
-export class Node implements RowSource {
+export class FakeNode implements RowSource {
   private readonly onRows: (table: Table, rows: readonly Row[]) => void
   private readonly states: string[]
 
@@ -42,12 +42,12 @@ export class Node implements RowSource {
 }
 
 /** Real agents leaf01, leaf02, ... over fake nodes. `start` waits until all interfaces are stored. */
-export class Nodes {
-  readonly nodes: Node[] = []
+export class FakeNodes {
+  readonly nodes: FakeNode[] = []
   private readonly agents: Agent[] = []
 
-  static async start(cluster: TestCluster, count: number, interfaces: number): Promise<Nodes> {
-    const made = new Nodes()
+  static async start(cluster: TestCluster, count: number, interfaces: number): Promise<FakeNodes> {
+    const made = new FakeNodes()
     for (let i = 1; i <= count; i++) {
       const host = `leaf${String(i).padStart(2, '0')}`
       const root = join(cluster.folder, 'agents', host)
@@ -60,7 +60,7 @@ export class Nodes {
         heartbeatMs: 1000,
         log: createLog(host, 'error'),
         createSource: (onRows) => {
-          const node = new Node(interfaces, onRows)
+          const node = new FakeNode(interfaces, onRows)
           made.nodes.push(node)
           return node
         },

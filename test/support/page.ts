@@ -5,7 +5,7 @@ import type { CommandTarget } from '../../lab/machines/machine.ts'
 import { until } from './until.ts'
 
 /** One command of the NetQ HA guide. */
-export interface Step {
+export interface GuideStep {
   /** The machine that runs it. */
   readonly on: string
   readonly command: string
@@ -14,12 +14,12 @@ export interface Step {
 }
 
 /** Returns the guide's commands by section heading. */
-export function pageSections(): Map<string, Step[]> {
+export function readGuideSections(): Map<string, GuideStep[]> {
   const text = readFileSync(join(import.meta.dirname, '../machines/page.txt'), 'utf8')
-  const sections = new Map<string, Step[]>()
+  const sections = new Map<string, GuideStep[]>()
   for (const part of text.split(/^== /m).slice(1)) {
     const [heading = '', ...lines] = part.trimEnd().split('\n')
-    const steps: (Step & { shown: string[] })[] = []
+    const steps: (GuideStep & { shown: string[] })[] = []
     for (const line of lines) {
       const [, on, command] = /^cumulus@([\w-]+):~\$ (.*)$/.exec(line) ?? []
       if (on !== undefined && command !== undefined) steps.push({ on, command, shown: [] })
@@ -31,7 +31,7 @@ export function pageSections(): Map<string, Step[]> {
 }
 
 /** Runs a command of the guide and expects the guide's output. Server tables are polled. */
-export async function typed(machine: CommandTarget, { command, shown }: Step): Promise<void> {
+export async function runGuideStep(machine: CommandTarget, { command, shown }: GuideStep): Promise<void> {
   if (command.endsWith('show server')) return expectTable(machine, shown)
   const { out, err, status } = await machine.type('cumulus', command)
   expect(`${command} on ${machine.name}: status ${status} ${status === 0 ? '' : out + err}`).toBe(
@@ -45,12 +45,12 @@ export async function typed(machine: CommandTarget, { command, shown }: Step): P
  * until all servers are ok.
  */
 export async function expectTable(machine: CommandTarget, shown: readonly string[] = []): Promise<void> {
-  const wanted = tableIn(shown)
+  const wanted = parseTable(shown)
   let seen = ''
   await until(`${machine.name} shows the expected servers`, async () => {
     const { out, err } = await machine.type('cumulus', 'netq config ts show server')
     seen = out + err
-    const rows = tableIn(out.split('\n'))
+    const rows = parseTable(out.split('\n'))
     if (wanted.length > 0) return JSON.stringify(rows) === JSON.stringify(wanted)
     return rows.length > 1 && rows.slice(1).every((row) => row[4] === 'ok')
   }).catch((error: Error) => {
@@ -59,7 +59,7 @@ export async function expectTable(machine: CommandTarget, shown: readonly string
 }
 
 /** Parses all columns but the last, and sorts comma-separated values. */
-function tableIn(lines: readonly string[]): string[][] {
+function parseTable(lines: readonly string[]): string[][] {
   return lines
     .filter((line) => /\S {2,}\S/.test(line) && !line.startsWith('---'))
     .map((line) => {

@@ -16,13 +16,13 @@ import { loadIdentity } from '../../src/server/pki/identity.ts'
 import { ensureHttpsCertificate } from '../../src/server/pki/service-certificates.ts'
 import { freshAddresses } from './addresses.ts'
 
-export interface Got {
+export interface RestResponse {
   readonly status: number | undefined
   readonly headers: NodeJS.Dict<string | string[]>
   readonly body: string
 }
 
-export interface Asking {
+export interface RequestOptions {
   readonly token?: string | undefined
   readonly method?: string
   readonly headers?: Record<string, string>
@@ -30,20 +30,20 @@ export interface Asking {
 }
 
 /** Sends a request to a server's query port, without verifying its certificate. */
-export async function got(...asking: Parameters<typeof begun>): Promise<Got> {
-  const response = await begun(...asking)
+export async function fetchRest(...options: Parameters<typeof openRest>): Promise<RestResponse> {
+  const response = await openRest(...options)
   const { statusCode: status, headers } = response
   return { status, headers, body: await text(response) }
 }
 
 /** Sends a request and resolves when the response headers arrive. */
-export function begun(
+export function openRest(
   host: string,
   path: string,
-  asking: Asking = {},
+  options: RequestOptions = {},
   agent: Agent | false = false,
 ): Promise<IncomingMessage> {
-  const { token, method = 'GET', headers, body } = asking
+  const { token, method = 'GET', headers, body } = options
   return new Promise((resolve, reject) => {
     const call = request({
       host,
@@ -57,7 +57,7 @@ export function begun(
     // The server may close an idle keep-alive connection just as a request is sent; clients retry that.
     call.on('error', (error: NodeJS.ErrnoException) => {
       if (!call.reusedSocket || error.code !== 'ECONNRESET') reject(error)
-      else resolve(begun(host, path, asking, agent))
+      else resolve(openRest(host, path, options, agent))
     })
     call.on('response', resolve)
     call.end(body)
@@ -65,15 +65,15 @@ export function begun(
 }
 
 /** The HTTPS server of netqd over fake dependencies. */
-export class TestDoor {
+export class TestQueryServer {
   readonly address: string
   readonly logged: string[] = []
   private readonly folder: string
-  private readonly door: HttpsServer
+  private readonly server: HttpsServer
   /** Keep-alive, because new connections per address are rate-limited. */
   private readonly agent = new Agent({ keepAlive: true })
 
-  constructor(parts: Omit<RestDeps, 'log' | 'responseBudget'>) {
+  constructor(deps: Omit<RestDeps, 'log' | 'responseBudget'>) {
     const [address] = freshAddresses()
     this.address = address
     this.folder = mkdtempSync(join(tmpdir(), 'rest-'))
@@ -81,27 +81,27 @@ export class TestDoor {
     ensureHttpsCertificate(paths, loadIdentity(paths))
     const keep = (sentence: string) => void this.logged.push(sentence)
     const log = { debug: keep, info: keep, warning: keep, error: keep }
-    const show = (asked: ShowRequest): Promise<HttpReply> => parts.show(asked)
-    const unread = new ResponseBudget()
-    const rest = createRestListener({ ...parts, log, responseBudget: unread })
-    this.door = createQueryHttpsServer(
+    const show = (request: ShowRequest): Promise<HttpReply> => deps.show(request)
+    const responseBudget = new ResponseBudget()
+    const rest = createRestListener({ ...deps, log, responseBudget: responseBudget })
+    this.server = createQueryHttpsServer(
       { paths, address, log },
-      createQueryRpcListener({ show, log, responseBudget: unread }),
+      createQueryRpcListener({ show, log, responseBudget: responseBudget }),
       rest,
     )
   }
 
   async open(): Promise<void> {
-    await this.door.reloadCertificate()
+    await this.server.reloadCertificate()
   }
 
-  get(path: string, asking: Asking = {}): Promise<Got> {
-    return got(this.address, path, asking, this.agent)
+  get(path: string, options: RequestOptions = {}): Promise<RestResponse> {
+    return fetchRest(this.address, path, options, this.agent)
   }
 
   async close(): Promise<void> {
     this.agent.destroy()
-    await this.door.close()
+    await this.server.close()
     rmSync(this.folder, { recursive: true, force: true })
   }
 }

@@ -10,7 +10,7 @@ export class SampledHosts {
   /** Every sample in InfluxDB line protocol. */
   readonly made: string[] = []
   private readonly agents: Agent[] = []
-  private readonly marks = new Map<string, { spooled: number; acknowledged: number }>()
+  private readonly seqs = new Map<string, { spooled: number; acknowledged: number }>()
   private counting = true
 
   constructor(folder: string, servers: readonly string[], count: number, everyMs: number) {
@@ -27,16 +27,16 @@ export class SampledHosts {
   }
 
   /** Stops sampling; spooled samples are still pushed. */
-  quiet(): void {
+  pause(): void {
     this.counting = false
   }
 
-  goOn(): void {
+  resume(): void {
     this.counting = true
   }
 
   acknowledged(): boolean {
-    return [...this.marks.values()].every(({ spooled, acknowledged }) => acknowledged >= spooled)
+    return [...this.seqs.values()].every(({ spooled, acknowledged }) => acknowledged >= spooled)
   }
 
   async stop(): Promise<void> {
@@ -45,7 +45,7 @@ export class SampledHosts {
 
   private agent(host: string, root: string, servers: readonly string[], everyMs: number): Agent {
     const mark = { spooled: 0, acknowledged: 0 }
-    this.marks.set(host, mark)
+    this.seqs.set(host, mark)
     let bytes = 2 ** 53
     return new Agent({
       paths: resolvePaths(root),

@@ -3,15 +3,15 @@ import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'n
 import { basename, join } from 'node:path'
 
 const root = join(import.meta.dirname, '../..')
-const LEFT = ['.git', 'dist', 'node_modules']
+const EXCLUDED = ['.git', 'dist', 'node_modules']
 
 /**
  * Builds packages with another version and Redis setting from a copy of the sources.
  * @param folder a new directory for the copy
  * @returns the paths of netq-agent and netq-ts
  */
-export function secondBuild(folder: string, version: string): string[] {
-  cpSync(root, folder, { recursive: true, filter: (path) => !LEFT.includes(basename(path)) })
+export function buildOtherVersion(folder: string, version: string): string[] {
+  cpSync(root, folder, { recursive: true, filter: (path) => !EXCLUDED.includes(basename(path)) })
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
   change(join(folder, 'package.json'), /"version": "[^"]+"/, `"version": "${version}"`)
   change(join(folder, 'src/version.ts'), /VERSION = '[^']+'/, `VERSION = '${version}'`)

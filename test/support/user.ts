@@ -7,7 +7,7 @@ export interface User {
   readonly groups?: readonly number[]
 }
 
-export interface Ended {
+export interface ProcessResult {
   readonly status: number
   readonly out: string
   readonly err: string
@@ -26,7 +26,11 @@ export function needsUsers(user: User, ...files: string[]): void {
   }
 }
 
-export function runAs(user: User, argv: readonly string[], env: Record<string, string>): Promise<Ended> {
+export function runAs(
+  user: User,
+  argv: readonly string[],
+  env: Record<string, string>,
+): Promise<ProcessResult> {
   const [command = '', ...rest] = asUser(user, argv)
   const { NETQ_ROOT: _, NETQ_DEMO: __, ...inherited } = process.env
   return new Promise((resolve) => {

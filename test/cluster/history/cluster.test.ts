@@ -149,12 +149,12 @@ test('through lost masters the three servers have one past, which is what the lo
   await cluster.load(3)
   const kills = sample('masters killed one after the other', Array(10).fill(0), 3)
   for (const _ of kills) {
-    const { master } = await cluster.agreed(NAMES)
+    const { master } = await cluster.waitForAgreement(NAMES)
     const lost = cluster.servers.find(({ address }) => address === master)!
     await lost.kill()
     await until('another one takes over', async () => {
       const others = NAMES.filter((name) => name !== lost.name)
-      return (await cluster.shown(others[0]!)).some(
+      return (await cluster.showServers(others[0]!)).some(
         (line) => / master /.test(line) && !line.startsWith(master),
       )
     })
@@ -162,8 +162,8 @@ test('through lost masters the three servers have one past, which is what the lo
     await lost.restart()
   }
   process.stdout.write(`${kills.length} masters killed in ${Math.round((Date.now() - begin) / 1000)} s\n`)
-  const { master } = await cluster.agreed(NAMES)
-  await cluster.quiet()
+  const { master } = await cluster.waitForAgreement(NAMES)
+  await cluster.drain()
   // One of the replicas may still lack what was acknowledged last.
   const { name: whole } = cluster.servers.find(({ address }) => address === master)!
   const moments = [...(await truth(whole))].filter(([at]) => at > begin)

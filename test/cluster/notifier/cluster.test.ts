@@ -7,13 +7,13 @@ import { READER_USER, REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { connect } from '../../support/connection.ts'
-import { Nodes } from '../../support/nodes.ts'
+import { FakeNodes } from '../../support/nodes.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: TestCluster
 let receiver: WebhookReceiver
-let nodes: Nodes | undefined
+let nodes: FakeNodes | undefined
 
 beforeEach(async () => {
   cluster = new TestCluster()
@@ -94,7 +94,7 @@ describe('the notifier of a cluster', () => {
     await cluster.form()
     await addWebhook('ts02')
     await observed(cluster.addresses)
-    nodes = await Nodes.start(cluster, 10, 100)
+    nodes = await FakeNodes.start(cluster, 10, 100)
     const wanted = new Set<string>()
     for (let i = 0; i < 100; i++) {
       for (const [n, node] of nodes.nodes.entries()) {
@@ -170,9 +170,9 @@ describe('the notifier of a cluster', () => {
   test('a receiver that is gone holds up nobody, is shown, and gets all when it is back; silences; explain; test', async () => {
     await cluster.form()
     await addWebhook('ts01')
-    nodes = await Nodes.start(cluster, 2, 3)
+    nodes = await FakeNodes.start(cluster, 2, 3)
     receiver.answer = () => 503
-    const [first, second] = nodes.nodes as [Nodes['nodes'][0], Nodes['nodes'][0]]
+    const [first, second] = nodes.nodes as [FakeNodes['nodes'][0], FakeNodes['nodes'][0]]
     first.set(0, 'down')
     const log = cluster.getServer('ts01').paths.notifierLog
     await until('the log file has it', () =>

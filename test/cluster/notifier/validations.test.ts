@@ -10,7 +10,7 @@ import {
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { ntpTable } from '../../../src/tables/host/ntp.ts'
-import { adminOf } from '../../support/admin.ts'
+import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
 import { until } from '../../support/until.ts'
@@ -101,7 +101,7 @@ test('a scheduled check goes on through the loss of the master, and is told once
   const [master] = cluster.servers
   const { prefix } = readSecrets(master!.paths)!
   const { validations, log } = buildStoreKeys(prefix)
-  await adminOf(master!, 'redis', 'HSET', validations, 'watch', JSON.stringify(watch))
+  await callAsAdmin(master!, 'redis', 'HSET', validations, 'watch', JSON.stringify(watch))
   expect(await shows('ts02', 'passed')).toMatchObject({
     judged: 1,
     failed: 0,
@@ -133,7 +133,7 @@ test('a scheduled check goes on through the loss of the master, and is told once
   ])
 
   // None was made twice.
-  const entries = (await adminOf(cluster.getServer('ts02'), 'redis', 'XRANGE', log, '-', '+')) as [
+  const entries = (await callAsAdmin(cluster.getServer('ts02'), 'redis', 'XRANGE', log, '-', '+')) as [
     string,
     string[],
   ][]
@@ -159,7 +159,7 @@ test('all checks are made without being asked for, and tell nobody; each server 
   // As if it had been the master since yesterday: the full hour is past.
   const [master] = cluster.servers
   const { cluster: state } = buildStoreKeys(readSecrets(master!.paths)!.prefix)
-  await adminOf(master!, 'redis', 'HSET', state, 'writable-since', '1')
+  await callAsAdmin(master!, 'redis', 'HSET', state, 'writable-since', '1')
   await until('all are made', async () => {
     const { out } = await cluster.netq('ts02', 'show', 'validation', 'json')
     const { validation } = JSON.parse(out) as { validation: { time: number | null; first: string | null }[] }

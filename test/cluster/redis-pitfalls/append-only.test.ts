@@ -2,10 +2,10 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
-import { ground, groundForEach } from '../../support/grounds.ts'
+import { rig, useRigPerTest } from '../../support/grounds.ts'
 import { until } from '../../support/until.ts'
 
-groundForEach()
+useRigPerTest()
 
 /** Puts a text between two commands in the middle of what a stopped server has written. */
 function insert({ paths }: LabServer, text: string): void {
@@ -23,25 +23,25 @@ function insert({ paths }: LabServer, text: string): void {
 const logOf = ({ paths }: LabServer) => readFileSync(paths.logs['cts-auth'], 'utf8')
 
 test('trap 26: servers whose files a full disk has left holes in start again with all that was acknowledged', async () => {
-  await ground.form()
-  const load = await ground.load({ kind: 'agent', count: 3 })
+  await rig.form()
+  const load = await rig.load({ kind: 'agent', count: 3 })
   await until('there is something to lose', async () => (await load.acknowledged()) > 300)
-  await Promise.all(ground.cluster.servers.map((server) => server.kill()))
-  for (const server of ground.cluster.servers) insert(server, '\0'.repeat(100))
-  for (const server of ground.cluster.servers) await server.start()
-  await ground.settled()
-  for (const server of ground.cluster.servers)
+  await Promise.all(rig.cluster.servers.map((server) => server.kill()))
+  for (const server of rig.cluster.servers) insert(server, '\0'.repeat(100))
+  for (const server of rig.cluster.servers) await server.start()
+  await rig.waitUntilHealthy()
+  for (const server of rig.cluster.servers)
     expect(logOf(server)).toContain("Redis' append only file had 100 zeros in it")
-  await ground.expectWhole(load)
+  await rig.expectNothingLost(load)
 })
 
 test('a replica whose file cannot be loaded puts it aside and copies the master; alone, it says so and waits', async () => {
-  await ground.form()
-  const load = await ground.load({ kind: 'agent', count: 3 })
+  await rig.form()
+  const load = await rig.load({ kind: 'agent', count: 3 })
   await until('there is something to lose', async () => (await load.acknowledged()) > 300)
-  const [first, second, broken] = ground.cluster.servers as [LabServer, LabServer, LabServer]
+  const [first, second, broken] = rig.cluster.servers as [LabServer, LabServer, LabServer]
   const doing = async () =>
-    (await ground.cluster.netq(broken.name, 'config', 'ts', 'show', 'server', 'config')).out
+    (await rig.cluster.netq(broken.name, 'config', 'ts', 'show', 'server', 'config')).out
 
   // Beside a lone master, whom no majority names, what is damaged may be all there is of something.
   await second.kill()
@@ -56,8 +56,8 @@ test('a replica whose file cannot be loaded puts it aside and copies the master;
   expect(readdirSync(broken.paths.redisData)).toContain('appendonlydir')
 
   await second.start()
-  await ground.settled()
-  await ground.expectWhole(load)
+  await rig.waitUntilHealthy()
+  await rig.expectNothingLost(load)
   const [place, ...more] = readdirSync(broken.paths.archive).filter((name) => name.startsWith('damaged_'))
   expect(more).toEqual([])
   expect(logOf(broken)).toContain(
@@ -67,8 +67,8 @@ test('a replica whose file cannot be loaded puts it aside and copies the master;
 })
 
 test('a replica whose manifest is damaged does the same, and one of them is kept', async () => {
-  await ground.form()
-  const [, , broken] = ground.cluster.servers as [LabServer, LabServer, LabServer]
+  await rig.form()
+  const [, , broken] = rig.cluster.servers as [LabServer, LabServer, LabServer]
   const kept: string[] = []
   for (const _ of [1, 2]) {
     await broken.kill()
@@ -81,6 +81,6 @@ test('a replica whose manifest is damaged does the same, and one of them is kept
       kept.push(now[0])
       return true
     })
-    await ground.settled()
+    await rig.waitUntilHealthy()
   }
 })

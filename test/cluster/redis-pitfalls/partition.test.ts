@@ -5,15 +5,15 @@ import { AGENTS_ADDRESS } from '../../../lab/cluster/netns.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
-import { ground, groundInNamespacesForAll, network } from '../../support/grounds.ts'
+import { network, rig, useSharedNamespacedRig } from '../../support/grounds.ts'
 import { until } from '../../support/until.ts'
 
-groundInNamespacesForAll()
+useSharedNamespacedRig()
 
 test('trap 23: agents notice a master that only fell silent, go to the next one, and say what they lack', async () => {
-  const [a, b, c] = await ground.places()
-  const load = await ground.load({ kind: 'agent', count: 3 })
-  const { agentStatus } = resolvePaths(join(ground.cluster.folder, 'load', 'agent1'))
+  const [a, b, c] = await rig.waitForRoles()
+  const load = await rig.load({ kind: 'agent', count: 3 })
+  const { agentStatus } = resolvePaths(join(rig.cluster.folder, 'load', 'agent1'))
   const status = () => JSON.parse(readFileSync(agentStatus, 'utf8')) as AgentStatus
 
   network.partition(AGENTS_ADDRESS, a)
@@ -21,89 +21,89 @@ test('trap 23: agents notice a master that only fell silent, go to the next one,
     const { state, sentence } = status()
     return state === 'searching' && sentence.startsWith('no writable server: ') && sentence.includes(a)
   })
-  expect(await ground.isMaster(a)).toBe(true)
+  expect(await rig.isMaster(a)).toBe(true)
   let since = Date.now()
   network.heal()
   await until('it is acknowledged again', () => load.acknowledgedSince(since))
 
   since = Date.now()
   network.isolate(a)
-  await ground.promoted(b, c)
+  await rig.waitForPromotion(b, c)
   await until('the next master acknowledges', () => load.acknowledgedSince(since + 1000))
   expect(await load.longestGap(since, Date.now())).toBeLessThan(10_000)
   await until('the agent names it', () => [b, c].includes(status().master ?? ''))
   network.heal()
-  await ground.settled()
-  await ground.expectWhole(load)
+  await rig.waitUntilHealthy()
+  await rig.expectNothingLost(load)
   // Thousands of agents search at once: who has found the master leaves the Sentinels alone. What an agent
   // closed while the link was cut reaches the Sentinel seconds later, with the kernel's next attempt.
-  for (const address of ground.addresses)
+  for (const address of rig.addresses)
     await until(`no agent is connected to the Sentinel of ${address}`, async () => {
-      const clients = String(await ground.sentinel(address, 'CLIENT', 'LIST'))
+      const clients = String(await rig.sentinel(address, 'CLIENT', 'LIST'))
       return !clients.includes(`addr=${AGENTS_ADDRESS}:`)
     })
 })
 
 test('trap 4: of two replicas the one that has everything is promoted', async () => {
-  const [a, b, c] = await ground.places()
-  const load = await ground.load({ kind: 'agent', count: 3 })
+  const [a, b, c] = await rig.waitForRoles()
+  const load = await rig.load({ kind: 'agent', count: 3 })
   network.partition(a, b)
   const behind = await load.acknowledged()
   await until('ts02 lacks changes', async () => (await load.acknowledged()) > behind + 100)
-  await ground.at(a).kill()
+  await rig.getServer(a).kill()
   // Not healed before: the kernel of the dead master would still send what the replica lacks.
-  expect(await ground.promoted(b, c)).toBe(c)
+  expect(await rig.waitForPromotion(b, c)).toBe(c)
   network.heal()
-  await ground.at(a).start()
-  await ground.settled()
-  await ground.expectWhole(load)
+  await rig.getServer(a).start()
+  await rig.waitUntilHealthy()
+  await rig.expectNothingLost(load)
 })
 
 test('trap 15: a master that is cut off with its agents acknowledges nothing, and nothing is lost', async () => {
-  const [a, b, c] = await ground.places()
-  const load = await ground.load({ kind: 'agent', count: 3 })
+  const [a, b, c] = await rig.waitForRoles()
+  const load = await rig.load({ kind: 'agent', count: 3 })
   cutOff(a, b, c)
   const cut = Date.now()
-  const master = await ground.promoted(b, c)
+  const master = await rig.waitForPromotion(b, c)
   await until('the old master is alone for long', () => Date.now() - cut > 5000)
   // What was on its way when the network was cut may have been confirmed just before.
   expect(await load.acknowledgedSince(cut + 1000)).toBe(false)
   network.heal()
-  expect(await ground.settled()).toBe(master)
-  await ground.expectWhole(load)
+  expect(await rig.waitUntilHealthy()).toBe(master)
+  await rig.expectNothingLost(load)
 })
 
 test('trap 15, without the protection: writers that do not wait for a replica lose what the cut off master took', async () => {
-  const [a, b, c] = await ground.places()
-  const load = await ground.load({ kind: 'plain', count: 3 })
+  const [a, b, c] = await rig.waitForRoles()
+  const load = await rig.load({ kind: 'plain', count: 3 })
   cutOff(a, b, c)
-  const master = await ground.promoted(b, c)
+  const master = await rig.waitForPromotion(b, c)
   network.heal()
-  await ground.settled()
+  await rig.waitUntilHealthy()
   await load.quiet()
-  expect((await load.check(ground.at(master))).lost).toBeGreaterThan(0)
+  expect((await load.check(rig.getServer(master))).lost).toBeGreaterThan(0)
 })
 
 test('trap 4, without the protection: a priority promotes the replica that lacks what was acknowledged', async () => {
-  const [a, b, c] = await ground.places()
+  const [a, b, c] = await rig.waitForRoles()
   // The control loops would give all servers the same priority again.
-  for (const { services } of ground.cluster.servers) await services.stop('cts-auth')
-  await ground.redis(b, 'CONFIG', 'SET', 'replica-priority', '1')
+  for (const { services } of rig.cluster.servers) await services.stop('cts-auth')
+  await rig.redis(b, 'CONFIG', 'SET', 'replica-priority', '1')
   await until('the Sentinels know the priority', async () => {
     const known = await Promise.all(
-      [b, c].map((ip) => ground.sentinel(ip, 'SENTINEL', 'REPLICAS', SENTINEL_MASTER_NAME)),
+      [b, c].map((ip) => rig.sentinel(ip, 'SENTINEL', 'REPLICAS', SENTINEL_MASTER_NAME)),
     )
     return known.every((replicas) => /^slave-priority\n1$/m.test(replicas))
   })
-  const load = await ground.load({ kind: 'plain', count: 3, replicas: 1 })
+  const load = await rig.load({ kind: 'plain', count: 3, replicas: 1 })
   network.partition(a, b)
   const behind = await load.acknowledged()
   await until('ts02 lacks changes', async () => (await load.acknowledged()) > behind + 100)
-  await ground.at(a).kill()
-  expect(await ground.promoted(b, c)).toBe(b)
+  await rig.getServer(a).kill()
+  expect(await rig.waitForPromotion(b, c)).toBe(b)
   network.heal()
   await load.quiet()
-  expect((await load.check(ground.at(b))).lost).toBeGreaterThan(0)
+  expect((await load.check(rig.getServer(b))).lost).toBeGreaterThan(0)
 })
 
 /** One side is the master with the agents, the other both replicas. */

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { REPLICA_USER, SENTINEL_MASTER_NAME, SENTINEL_USER } from '../../../src/store/client/constants.ts'
-import { ground, groundForAll } from '../../support/grounds.ts'
+import { rig, useSharedRig } from '../../support/grounds.ts'
 import { until } from '../../support/until.ts'
 
-groundForAll()
+useSharedRig()
 
 /** redis-cli's lines of names and values, as a map. */
 function pairs(text: string): Map<string, string> {
@@ -13,28 +13,25 @@ function pairs(text: string): Map<string, string> {
 
 /** Of what Sentinels and replicas tried. */
 async function expectNothingDenied(): Promise<void> {
-  for (const address of ground.addresses) {
-    for (const denied of [
-      await ground.redis(address, 'ACL', 'LOG'),
-      await ground.sentinel(address, 'ACL', 'LOG'),
-    ])
+  for (const address of rig.addresses) {
+    for (const denied of [await rig.redis(address, 'ACL', 'LOG'), await rig.sentinel(address, 'ACL', 'LOG')])
       for (const user of [SENTINEL_USER, REPLICA_USER]) expect(denied).not.toContain(user)
   }
 }
 
 test('trap 16: every server refuses writes without a replica, and the check is not switched off', async () => {
-  for (const address of ground.addresses) {
-    const lag = pairs(await ground.redis(address, 'CONFIG', 'GET', 'min-replicas-max-lag'))
+  for (const address of rig.addresses) {
+    const lag = pairs(await rig.redis(address, 'CONFIG', 'GET', 'min-replicas-max-lag'))
     expect(Number(lag.get('min-replicas-max-lag'))).toBeGreaterThan(0)
-    const replicas = pairs(await ground.redis(address, 'CONFIG', 'GET', 'min-replicas-to-write'))
+    const replicas = pairs(await rig.redis(address, 'CONFIG', 'GET', 'min-replicas-to-write'))
     expect(replicas.get('min-replicas-to-write')).toBe('1')
   }
 })
 
 test('trap 18: with their limited users Sentinels and replicas may do all that they try', async () => {
-  for (const address of ground.addresses) {
+  for (const address of rig.addresses) {
     await until('every Sentinel hears the others', async () => {
-      const text = await ground.sentinel(address, 'SENTINEL', 'SENTINELS', SENTINEL_MASTER_NAME)
+      const text = await rig.sentinel(address, 'SENTINEL', 'SENTINELS', SENTINEL_MASTER_NAME)
       const ages = [...text.matchAll(/^last-hello-message\n(\d+)$/gm)].map(([, age]) => Number(age))
       return ages.length === 2 && ages.every((age) => age < 4000)
     })
@@ -43,31 +40,31 @@ test('trap 18: with their limited users Sentinels and replicas may do all that t
 })
 
 test('trap 24: servers that share a machine are known by their own addresses', async () => {
-  const [a, b, c] = ground.addresses
-  const online = await ground.redis(a, 'INFO', 'replication')
+  const [a, b, c] = rig.addresses
+  const online = await rig.redis(a, 'INFO', 'replication')
   expect([...online.matchAll(/^slave\d+:ip=([^,]+)/gm)].map(([, ip]) => ip).sort()).toEqual([b, c])
-  for (const address of ground.addresses) {
-    const replicas = await ground.sentinel(address, 'SENTINEL', 'REPLICAS', SENTINEL_MASTER_NAME)
+  for (const address of rig.addresses) {
+    const replicas = await rig.sentinel(address, 'SENTINEL', 'REPLICAS', SENTINEL_MASTER_NAME)
     expect([...replicas.matchAll(/^ip\n(.*)$/gm)].map(([, ip]) => ip).sort()).toEqual([b, c])
-    const sentinels = await ground.sentinel(address, 'SENTINEL', 'SENTINELS', SENTINEL_MASTER_NAME)
-    const others = ground.addresses.filter((ip) => ip !== address)
+    const sentinels = await rig.sentinel(address, 'SENTINEL', 'SENTINELS', SENTINEL_MASTER_NAME)
+    const others = rig.addresses.filter((ip) => ip !== address)
     expect([...sentinels.matchAll(/^ip\n(.*)$/gm)].map(([, ip]) => ip).sort()).toEqual(others)
   }
 })
 
 test('trap 25: Sentinel keeps its own pace, and five failovers in a row each find their replica', async () => {
-  for (const address of ground.addresses) {
-    const periods = pairs(await ground.sentinel(address, 'SENTINEL', 'DEBUG'))
+  for (const address of rig.addresses) {
+    const periods = pairs(await rig.sentinel(address, 'SENTINEL', 'DEBUG'))
     expect(periods.get('PING-PERIOD')).toBe('1000')
     expect(periods.get('ASK-PERIOD')).toBe('1000')
   }
-  const load = await ground.load({ kind: 'agent', count: 3 })
+  const load = await rig.load({ kind: 'agent', count: 3 })
   for (let i = 0; i < 5; i++) {
-    const master = await ground.settled()
-    await ground.at(master).services.kill('redis')
-    await until('another is the master', async () => (await ground.settled()) !== master)
+    const master = await rig.waitUntilHealthy()
+    await rig.getServer(master).services.kill('redis')
+    await until('another is the master', async () => (await rig.waitUntilHealthy()) !== master)
   }
-  expect(ground.sentinelLogs()).not.toMatch(/-failover-abort-no-good-slave/)
+  expect(rig.sentinelLogs()).not.toMatch(/-failover-abort-no-good-slave/)
   await expectNothingDenied()
-  await ground.expectWhole(load)
+  await rig.expectNothingLost(load)
 })

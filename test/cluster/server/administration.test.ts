@@ -10,11 +10,11 @@ import {
   NOTIFIER_USER,
   REDIS_PORT,
 } from '../../../src/store/client/constants.ts'
-import { adminOf } from '../../support/admin.ts'
+import { callAsAdmin } from '../../support/admin.ts'
 import { runOn } from '../../support/backups.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { connect } from '../../support/connection.ts'
-import { whenAnswers } from '../../support/moments.ts'
+import { whenReplyMatches } from '../../support/moments.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: TestCluster
@@ -37,7 +37,7 @@ async function watched(servers: readonly LabServer[]) {
   const seen: string[] = []
   const watches = servers.flatMap((server) =>
     (['redisSocket', 'sentinelSocket'] as const).map((of) =>
-      whenAnswers(server, 'CLIENT LIST', OVER_NETWORK, () => seen.push(`${server.name} ${of}`), { of }),
+      whenReplyMatches(server, 'CLIENT LIST', OVER_NETWORK, () => seen.push(`${server.name} ${of}`), { of }),
     ),
   )
   const ends = await Promise.all(watches)
@@ -53,11 +53,11 @@ async function watched(servers: readonly LabServer[]) {
 const TWO_AS_NOTIFIER = new RegExp(`user=${NOTIFIER_USER} [^]* user=${NOTIFIER_USER} `)
 
 test('the notifier is configured on a replica, and nobody logs in to the master for it', async () => {
-  const { master } = await cluster.agreed(three)
+  const { master } = await cluster.waitForAgreement(three)
   const ofMaster = cluster.servers.find(({ address }) => address === master)!
   const replica = cluster.servers.find(({ address }) => address !== master)!
   let seen = 0
-  const end = await whenAnswers(ofMaster, 'CLIENT LIST', TWO_AS_NOTIFIER, () => {
+  const end = await whenReplyMatches(ofMaster, 'CLIENT LIST', TWO_AS_NOTIFIER, () => {
     seen += 1
   })
   for (const level of ['debug', 'warning', 'info', 'error', 'debug'])
@@ -91,7 +91,7 @@ test('each server has an administrator of its own, with a password that no other
     for (const socket of [paths.redisSocket, paths.sentinelSocket])
       expect(statSync(socket).mode & 0o077).toBe(0)
     for (const service of ['redis', 'sentinel'] as const)
-      expect(await adminOf(server, service, 'ACL', 'USERS')).not.toContain(LEGACY_ADMIN_USER)
+      expect(await callAsAdmin(server, service, 'ACL', 'USERS')).not.toContain(LEGACY_ADMIN_USER)
     const [other] = passwords.filter((one) => one !== readAdminPassword(paths))
     const login = { username: ADMIN_USER, password: other! }
     await expect(connect({ path: paths.redisSocket, login })).rejects.toThrow('refused the log-in')
@@ -103,7 +103,7 @@ test('each server has an administrator of its own, with a password that no other
 })
 
 test('a master that has lost its log-in for administration makes another, is itself restarted with it, and nothing is lost', async () => {
-  const { master } = await cluster.agreed(three)
+  const { master } = await cluster.waitForAgreement(three)
   const { name, paths, services } = cluster.servers.find(({ address }) => address === master)!
   const before = readAdminPassword(paths)
   await services.stop('cts-auth')
@@ -117,22 +117,22 @@ test('a master that has lost its log-in for administration makes another, is its
     return true
   })
   expect(statSync(paths.adminPassword).mode & 0o777).toBe(0o600)
-  await cluster.agreed(three)
-  expect(await cluster.verdict(three), name).toBe('')
+  await cluster.waitForAgreement(three)
+  expect(await cluster.findViolations(three), name).toBe('')
 })
 
 test('nobody administers over the network: not to hand over, and not to restore', async () => {
-  const { master: a } = await cluster.agreed(three)
+  const { master: a } = await cluster.waitForAgreement(three)
   // Not the list that there is, which is no change.
   const [c, b] = cluster.addresses.filter((ip) => ip !== a) as [string, string]
   const { seen, end } = await watched(cluster.servers)
   expect(await cluster.addServers('ts03', [b, a, c])).toMatchObject({ status: 0 })
-  expect((await cluster.agreed(three)).master).toBe(b)
+  expect((await cluster.waitForAgreement(three)).master).toBe(b)
   const ts01 = cluster.getServer('ts01')
   expect(await runOn(ts01, 'cts-backup')).toMatchObject({ status: 0 })
   const name = listBackups(ts01.paths)[0]!.name
   expect(await cluster.netq('ts01', 'config', 'ts', 'restore', name, 'yes')).toMatchObject({ status: 0 })
-  await cluster.agreed(three)
+  await cluster.waitForAgreement(three)
   expect(seen).toEqual([])
   // It is seen where it is so.
   const former = cluster.servers.find(({ address }) => address === a)!

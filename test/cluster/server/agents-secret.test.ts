@@ -12,7 +12,7 @@ import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { IngestSession } from '../../../src/store/ingest/session.ts'
 import { findTable } from '../../../src/tables/index.ts'
-import { adminOf } from '../../support/admin.ts'
+import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { connect } from '../../support/connection.ts'
 import { until } from '../../support/until.ts'
@@ -69,7 +69,7 @@ function node(host: string, folder: string, ifname: string) {
 }
 
 async function masterServer() {
-  const { master } = await cluster.agreed(['ts01', 'ts02', 'ts03'])
+  const { master } = await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
   const server = cluster.servers.find(({ address }) => address === master)!
   return { server, keys: buildStoreKeys(readSecrets(server.paths)!.prefix) }
 }
@@ -92,8 +92,8 @@ test('attack 3: who takes the name of a silent host is refused, and its rows and
   expect(statSync(real.paths.agentSecret).mode & 0o777).toBe(0o600)
   await real.stop()
   const { server, keys } = await masterServer()
-  const before = await adminOf(server, 'redis', 'HGET', keys.agent('leaf01'), 'mark')
-  await adminOf(server, 'redis', 'HSET', keys.agent('leaf01'), 'seen', String(Date.now() - 600_000))
+  const before = await callAsAdmin(server, 'redis', 'HGET', keys.agent('leaf01'), 'mark')
+  await callAsAdmin(server, 'redis', 'HSET', keys.agent('leaf01'), 'seen', String(Date.now() - 600_000))
   const rogue = await connect({ host: server.address, port: REDIS_PORT })
   onTestFinished(() => rogue.disconnect())
   for (const host of ['leaf01', 'LEAF01', 'leaf01.'])
@@ -101,7 +101,7 @@ test('attack 3: who takes the name of a silent host is refused, and its rows and
       await expect(
         new IngestSession('', rogue, host, randomUUID()).hello(Date.now(), { secret }),
       ).rejects.toThrow('leaf01 belongs to another agent')
-  expect(await adminOf(server, 'redis', 'HGET', keys.agent('leaf01'), 'mark')).toBe(before)
+  expect(await callAsAdmin(server, 'redis', 'HGET', keys.agent('leaf01'), 'mark')).toBe(before)
   const again = node('leaf01', 'silent', 'swp2')
   await everywhere('leaf01', 'swp2')
   expect(again.status()).toMatchObject({ state: 'connected' })
@@ -141,7 +141,7 @@ test('a node that was reinstalled asks, is shown, and is let in by an operator; 
   await everywhere('leaf02', 'swp9')
   await until('it is acknowledged', () => second.acknowledged() > 0)
   const { server, keys } = await masterServer()
-  const log = (await adminOf(server, 'redis', 'XRANGE', keys.log, '-', '+')) as [string, string[]][]
+  const log = (await callAsAdmin(server, 'redis', 'XRANGE', keys.log, '-', '+')) as [string, string[]][]
   const own = log
     .map(([, fields]) => Object.fromEntries(pairs(fields)))
     .filter(({ h, q }) => h === 'leaf02' && q !== '0')
@@ -167,13 +167,13 @@ test('upgrade: an agent that said hello as build f0105f5 does, under a name in c
   const old = await connect({ host: server.address, port: REDIS_PORT })
   onTestFinished(() => old.disconnect())
   await new IngestSession('', old, 'Leaf03', id).hello(Date.now())
-  expect(await adminOf(server, 'redis', 'HGET', keys.owners, 'leaf03')).toBeNull()
+  expect(await callAsAdmin(server, 'redis', 'HGET', keys.owners, 'leaf03')).toBeNull()
   const state = { id, configured: cluster.addresses.slice(0, 3), learned: [], cluster: '' }
   replaceFile(resolvePaths(root).agentState, JSON.stringify(state))
   const upgraded = node('leaf03', 'old', 'swp3')
   await everywhere('leaf03', 'swp3')
   expect(upgraded.status()).toMatchObject({ state: 'connected' })
-  expect(await adminOf(server, 'redis', 'HGET', keys.owners, 'leaf03')).toMatch(/^[0-9a-f]{40}$/)
+  expect(await callAsAdmin(server, 'redis', 'HGET', keys.owners, 'leaf03')).toMatch(/^[0-9a-f]{40}$/)
   await expect(new IngestSession('', old, 'Leaf03', id).hello(Date.now())).rejects.toThrow(
     'leaf03 belongs to',
   )

@@ -8,8 +8,8 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { classifyQuery } from '../../../src/model/queries/specs.ts'
 import { getRestRoutes } from '../../../src/query/rest/routes.ts'
 import { TestCluster } from '../../support/cluster.ts'
-import { needed } from '../../support/needed.ts'
-import { begun, got } from '../../support/rest.ts'
+import { requiredArgs } from '../../support/needed.ts'
+import { fetchRest, openRest } from '../../support/rest.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: TestCluster
@@ -25,7 +25,7 @@ afterAll(() => cluster.end())
 const NAMES = ['ts01', 'ts02', 'ts03']
 const ts = (on: string, ...words: string[]) => cluster.netq(on, 'config', 'ts', ...words)
 const get = (name: string, path: string, token?: string) =>
-  got(cluster.getServer(name).address, `/api/v1/${path}`, { token })
+  fetchRest(cluster.getServer(name).address, `/api/v1/${path}`, { token })
 /** The status of a question with this token, on each of these servers. */
 const statuses = (names: readonly string[], token: string) =>
   Promise.all(names.map(async (name) => (await get(name, 'agents', token)).status))
@@ -106,7 +106,7 @@ it('a token that is made on any server is good on all, through the loss of the m
   await master.kill()
   await until('the others still take it', async () => (await statuses(left, token)).join() === '200,200')
   const { address } = cluster.getServer(left[1]!)
-  const followed = await begun(address, '/api/v1/stream?question=agents', { token })
+  const followed = await openRest(address, '/api/v1/stream?question=agents', { token })
   const events = text(followed)
   await until('one of the others is the master', async () => (await cluster.master()) !== master)
   await until('it has the token', async () => (await statuses(left, token)).join() === '200,200')
@@ -145,10 +145,10 @@ it('every question has the same answer over REST as the command has on the same 
     return (await statuses(NAMES, token)).join() === '200,200,200'
   })
   // 80 changes a second left no moment between two in which both were asked, on a busy machine.
-  await cluster.quiet()
+  await cluster.drain()
   const name = 'ts02'
   for (const [question, { line }] of getRestRoutes()) {
-    const { query = '', words = '' } = needed[question] ?? {}
+    const { query = '', words = '' } = requiredArgs[question] ?? {}
     const fixed = line.usage.replace(/ all\|.*/, '').replace(/ [[(<].*/, '')
     await until(`${name} says the same of ${question}`, async () => {
       // Ages go on: in the end both are asked within one second.

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { decideNextAction } from '../../../src/server/control/decide/decide.ts'
-import { adminOf } from '../../support/admin.ts'
+import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { A, B, C, healthy, sentinel, view } from '../../support/server/model/reports.ts'
 import { until } from '../../support/until.ts'
@@ -35,7 +35,7 @@ describe('on a cluster', () => {
   afterAll(() => cluster.end())
 
   const watched = async (name: string) => {
-    const answer = await adminOf(
+    const answer = await callAsAdmin(
       cluster.getServer(name),
       'sentinel',
       'SENTINEL',
@@ -47,7 +47,7 @@ describe('on a cluster', () => {
 
   test('one that has another master in the same epoch finds back to the others', async () => {
     const [a, b, c] = cluster.addresses as [string, string, string]
-    expect((await cluster.agreed(['ts01', 'ts02', 'ts03'])).master).toBe(a)
+    expect((await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])).master).toBe(a)
     const { services, paths } = cluster.getServer('ts03')
     await services.stop('cts-auth')
     await services.stop('sentinel')
@@ -64,6 +64,6 @@ describe('on a cluster', () => {
     const asked = cluster.addServers('ts01', [a, c, b])
     await until('it watches the right one', async () => (await watched('ts03')) === a)
     expect(await asked).toMatchObject({ status: 0 })
-    expect((await cluster.agreed(['ts01', 'ts02', 'ts03'])).master).toBe(a)
+    expect((await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])).master).toBe(a)
   })
 })

@@ -17,7 +17,7 @@ function inOrder(master: string, order: readonly string[]): string[] {
 /** Waits until a server says just this. */
 async function shows(name: string, lines: readonly string[]): Promise<void> {
   await until(`${name} shows it`, async () => {
-    expect(await cluster.shown(name)).toEqual(lines)
+    expect(await cluster.showServers(name)).toEqual(lines)
     return true
   })
 }
@@ -40,12 +40,12 @@ describe('changing the master by a new order', () => {
   test('to a server that is down is refused, and nothing changes', async () => {
     const [a, b, c] = cluster.addresses as [string, string, string]
     await cluster.getServer('ts01').kill()
-    await until('it is seen', async () => /unreachable/.test((await cluster.shown('ts02'))[0]!))
+    await until('it is seen', async () => /unreachable/.test((await cluster.showServers('ts02'))[0]!))
     const { status, out } = await cluster.addServers('ts02', [a, b, c])
     expect(out).toContain(`${a} cannot be the master: cts-auth on ${a} is not running. Nothing was changed.`)
     expect(status).toBe(1)
     await until('nothing has changed', async () => {
-      const lines = await cluster.shown('ts02')
+      const lines = await cluster.showServers('ts02')
       return lines[1] === `${b} master ${b} ok` && lines[2] === `${c} replica ${b} ok`
     })
   })
@@ -69,13 +69,13 @@ describe('replacing a server', () => {
     for (const name of ['ts01', 'ts02', 'ts04']) await shows(name, inOrder(a, order))
     await cluster.getServer('ts03').start()
     await until('ts03 knows that it was replaced', async () => {
-      expect(await cluster.shown('ts03')).toEqual([
+      expect(await cluster.showServers('ts03')).toEqual([
         `${cluster.addresses[2]} master ${cluster.addresses[2]} ok`,
       ])
       return true
     })
-    await cluster.settled('ts01')
-    expect(await cluster.verdict(['ts01', 'ts02', 'ts04'])).toBe('')
+    await cluster.waitUntilHealthy('ts01')
+    expect(await cluster.findViolations(['ts01', 'ts02', 'ts04'])).toBe('')
   })
 
   test('the master itself, in one command: it hands over first', async () => {
@@ -89,7 +89,7 @@ describe('replacing a server', () => {
     expect(out).toContain(`${fresh.address} takes the place of ${a}.`)
     expect(status).toBe(0)
     await shows('ts02', inOrder(b, order))
-    expect(await cluster.verdict(['ts02', 'ts03', 'ts04'])).toBe('')
+    expect(await cluster.findViolations(['ts02', 'ts03', 'ts04'])).toBe('')
   })
 })
 
@@ -105,7 +105,7 @@ async function losesItsDisk(name: string): Promise<void> {
   await lost.kill()
   const other = name === 'ts01' ? 'ts02' : 'ts01'
   await until('the others go on', async () =>
-    (await cluster.shown(other)).some((l) => / master .* ok$/.test(l)),
+    (await cluster.showServers(other)).some((l) => / master .* ok$/.test(l)),
   )
   rmSync(lost.paths.root, { recursive: true, force: true })
   await lost.start()
@@ -126,6 +126,6 @@ async function losesItsDisk(name: string): Promise<void> {
     status: 0,
     out: `The new certificate of ${lost.address} is believed from now on.\n${third.address} believes it too.\n`,
   })
-  await cluster.settled(name)
-  expect(await cluster.verdict(['ts01', 'ts02', 'ts03'])).toBe('')
+  await cluster.waitUntilHealthy(name)
+  expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')
 }

@@ -6,7 +6,7 @@ import { createSyntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
-import { adminOf } from '../../support/admin.ts'
+import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { connect } from '../../support/connection.ts'
 import { until } from '../../support/until.ts'
@@ -61,7 +61,7 @@ test('refused: servers and agents go over to TLS as they run, and nobody else ge
   // It is refused while a server is late with its report.
   await expect.poll(() => set('ts02', 'refused'), { interval: 200 }).toMatchObject({ status: 0 })
   await everywhere('refused')
-  await cluster.agreed(names)
+  await cluster.waitForAgreement(names)
   expect(await allInClear()).toEqual(Array(6).fill('nothing'))
   // What was connected before is ended, too.
   await expect(old.ping()).rejects.toThrow()
@@ -98,21 +98,21 @@ test('refused: servers and agents go over to TLS as they run, and nobody else ge
 })
 
 test('refused: a lost master is replaced, comes back, and hands over, all over TLS', async () => {
-  const { master } = await cluster.agreed(names)
+  const { master } = await cluster.waitForAgreement(names)
   const first = cluster.servers.find(({ address }) => address === master)!
   await first.kill()
   await until('there is another master', async () => (await cluster.master()) !== first)
   await first.restart()
-  await cluster.agreed(names)
+  await cluster.waitForAgreement(names)
   await everywhere('refused')
-  const now = await cluster.agreed(names)
+  const now = await cluster.waitForAgreement(names)
   const next = cluster.servers.findLast(
     ({ address }) => address !== now.master && !now.order.startsWith(address),
   )!
   const order = [next.address, ...cluster.addresses.filter((ip) => ip !== next.address)]
   expect(await cluster.addServers('ts02', order)).toMatchObject({ status: 0 })
   await until('it is the master', async () => (await cluster.master()) === next)
-  await cluster.agreed(names)
+  await cluster.waitForAgreement(names)
   expect(await allInClear()).toEqual(Array(6).fill('nothing'))
 })
 
@@ -120,30 +120,30 @@ test('refused: all stop and start again, and a new server takes the place of ano
   const [a, b] = cluster.addresses as [string, string, string]
   await Promise.all(cluster.servers.map((server) => server.kill()))
   await Promise.all(cluster.servers.map((server) => server.restart()))
-  await cluster.agreed(names)
+  await cluster.waitForAgreement(names)
   await everywhere('refused')
   const added = await cluster.newServer('ts04')
   const list = [a, b, added.address]
   expect(await cluster.addServers('ts04', list)).toMatchObject({ status: 0 })
   expect((await cluster.addServers('ts01', list)).status).not.toBe(2)
   const now = ['ts01', 'ts02', 'ts04']
-  await cluster.agreed(now)
+  await cluster.waitForAgreement(now)
   await everywhere('refused', now)
   expect(await inClear(added.address, REDIS_PORT)).toBe('nothing')
   expect(await inClear(added.address, SENTINEL_PORT)).toBe('nothing')
 
   expect(await set('ts04', 'allowed')).toMatchObject({ status: 0 })
   await everywhere('allowed', now)
-  await cluster.agreed(now)
+  await cluster.waitForAgreement(now)
   // The Sentinels follow once all three Redis have changed.
   for (const port of [REDIS_PORT, SENTINEL_PORT])
     await until(`${port} answers in clear text`, async () => (await inClear(added.address, port)) === 'PONG')
-  expect(await cluster.verdict(now)).toBe('')
+  expect(await cluster.findViolations(now)).toBe('')
 })
 
 test('is not refused while a server is away, which would be shut out', async () => {
   const now = ['ts01', 'ts02', 'ts04']
-  const { master } = await cluster.agreed(now)
+  const { master } = await cluster.waitForAgreement(now)
   const lost = cluster.servers.find(({ name, address }) => now.includes(name) && address !== master)!
   await lost.kill()
   await until('it is seen to be gone', async () => {
@@ -156,5 +156,5 @@ test('is not refused while a server is away, which would be shut out', async () 
     return true
   })
   const [other] = now.filter((name) => name !== lost.name).map((name) => cluster.getServer(name))
-  expect(await adminOf(other!, 'redis', 'CONFIG', 'GET', 'port')).toEqual(['port', String(REDIS_PORT)])
+  expect(await callAsAdmin(other!, 'redis', 'CONFIG', 'GET', 'port')).toEqual(['port', String(REDIS_PORT)])
 })

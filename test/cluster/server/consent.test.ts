@@ -93,8 +93,8 @@ test('who takes the address of a lost server is never believed, whatever an oper
     await new Promise((resolve) => server.close(resolve))
   }
   await lost.start()
-  await cluster.settled('ts03')
-  expect(await cluster.verdict(['ts01', 'ts02', 'ts03'])).toBe('')
+  await cluster.waitUntilHealthy('ts03')
+  expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')
 })
 
 test('what names no certificate, or no other server, is refused; naming the known one again is harmless', async () => {

@@ -51,7 +51,7 @@ test('a member with folders in the place of all its files mends them, keeps its 
   await server.kill()
   for (const file of files) folderInPlaceOf(file)
   await server.start()
-  await cluster.agreed(names)
+  await cluster.waitForAgreement(names)
   expect(loadIdentity(paths).fingerprint).toBe(known)
   for (const file of files) {
     const aside = asideOf(file)
@@ -68,7 +68,7 @@ test('copies that are damaged themselves are written again', async () => {
   await server.kill()
   for (const file of files) folderInPlaceOf(file)
   await server.start()
-  await cluster.agreed(names)
+  await cluster.waitForAgreement(names)
   for (const file of files) {
     expect(statSync(file).mode & 0o777).toBe(0o600)
     expect(asideOf(file).map(listDirectory), file).toEqual([['inside']])
@@ -82,7 +82,7 @@ test('a member whose key is damaged with its copy joins its cluster again', asyn
   rmSync(paths.secretsCopy)
   writeFileSync(paths.secrets, 'garbage')
   await server.start()
-  await cluster.agreed(names)
+  await cluster.waitForAgreement(names)
   expect(logOf(server)).toContain(`${paths.secrets} was damaged, and is kept as ${asideOf(paths.secrets)[0]}`)
 })
 
@@ -97,7 +97,7 @@ test.each([
   for (const file of [paths.clusterState, paths.identityCertificate, paths.secrets, paths.adminPassword])
     damage(file)
   await server.start()
-  await cluster.agreed(names)
+  await cluster.waitForAgreement(names)
 })
 
 test('a master whose configurations become folders while it runs goes on, and they are written again', async () => {
@@ -108,11 +108,11 @@ test('a master whose configurations become folders while it runs goes on, and th
   await server.services.restart('cts-auth')
   // First the Sentinel; Redis once another is the master.
   await until('the Sentinel has its file', () => asideOf(paths.sentinelConfig).length === 1)
-  const { master } = await cluster.agreed(names)
+  const { master } = await cluster.waitForAgreement(names)
   expect(master).toBe(server.address)
   await cluster.addServers('ts01', [cluster.addresses[1]!, cluster.addresses[0]!, cluster.addresses[2]!])
   await until('Redis has its file', () => asideOf(paths.redisConfig).length === 1)
-  await cluster.agreed(names)
+  await cluster.waitForAgreement(names)
 })
 
 test('a member that lost its certificate and the copy of it says what to type on another server', async () => {
@@ -126,7 +126,7 @@ test('a member that lost its certificate and the copy of it says what to type on
   const [, typed = ''] = /type on one of them: netq (config ts trust server .*)$/m.exec(logOf(server)) ?? []
   const { out } = await cluster.netq('ts01', ...typed.split(' '))
   for (const said of ['is believed from now on', 'believes it too']) expect(out).toContain(said)
-  await cluster.agreed(names)
+  await cluster.waitForAgreement(names)
 })
 
 test('what cannot be mended is named in one sentence, and nothing is changed', async () => {

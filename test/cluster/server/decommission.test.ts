@@ -3,7 +3,7 @@ import { readSecrets } from '../../../src/config/secrets.ts'
 import { batchLines } from '../../../src/model/protocol/batch.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
-import { adminOf } from '../../support/admin.ts'
+import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { connect } from '../../support/connection.ts'
 import { until } from '../../support/until.ts'
@@ -17,7 +17,7 @@ afterAll(() => cluster.end())
 
 /** Hosts with a row each, the first of which have not been heard for two minutes. */
 async function hosts(names: readonly string[], silent: number): Promise<void> {
-  const { master } = await cluster.agreed(['ts01', 'ts02', 'ts03'])
+  const { master } = await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
   const server = cluster.servers.find(({ address }) => address === master)!
   const redis = await connect({ host: master, port: REDIS_PORT })
   const keys = buildStoreKeys(readSecrets(server.paths)!.prefix)
@@ -27,7 +27,7 @@ async function hosts(names: readonly string[], silent: number): Promise<void> {
       const row = batchLines.put('link', 'swp1', '{"ifname":"swp1"}')
       await redis.call('FCALL', 'netq_push', 0, name, 'bb', 0, 1, Date.now(), '', row)
       if (i < silent)
-        await adminOf(server, 'redis', 'HSET', keys.agent(name), 'seen', String(Date.now() - 120_000))
+        await callAsAdmin(server, 'redis', 'HSET', keys.agent(name), 'seen', String(Date.now() - 120_000))
     }
   } finally {
     redis.disconnect()

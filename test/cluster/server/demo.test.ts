@@ -20,14 +20,14 @@ test('a demo that is started again keeps the list; a killed server of it is star
   await form()
   expect(await cluster.readServerList('ts01')).toBe(`${a} ${b} ${c}`)
   expect(await cluster.addServers('ts01', [b, a, c])).toMatchObject({ status: 0 })
-  await cluster.agreed(['ts01', 'ts02', 'ts03'])
+  await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
 
   await cluster.stop()
   const server = cluster.getServer('ts01')
   server.extras = ['netq-notifier']
   await cluster.start()
   await form()
-  expect((await cluster.agreed(['ts01', 'ts02', 'ts03'])).order).toBe(`${b} ${a} ${c}`)
+  expect((await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])).order).toBe(`${b} ${a} ${c}`)
 
   // As the demo tells: kill -9 of all that its files name.
   const { pids } = server.paths
@@ -40,7 +40,7 @@ test('a demo that is started again keeps the list; a killed server of it is star
   expect((await cluster.netq('ts01', 'config', 'ts', 'show', 'server')).status).toBe(0)
   expect(await server.services.running('netq-notifier')).toBeDefined()
   await until('it is in order again', async () => {
-    const shown = await cluster.shown('ts01')
+    const shown = await cluster.showServers('ts01')
     if (shown.some((line) => !line.endsWith(' ok'))) throw new Error(shown.join('; '))
     return true
   })

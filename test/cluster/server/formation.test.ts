@@ -1,5 +1,5 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { written } from '../../support/admin.ts'
+import { waitForAofFlush } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 
@@ -12,7 +12,7 @@ function newForEach(): void {
   afterEach(() => cluster.end())
 }
 
-const shown = (name: string) => cluster.shown(name)
+const shown = (name: string) => cluster.showServers(name)
 const addServers = (name: string, words?: readonly string[]) => cluster.addServers(name, words)
 
 describe('formation', () => {
@@ -130,7 +130,7 @@ describe('after a crash', () => {
     await until('the agent is shown', async () => /records: [1-9]/.test(await count()))
     const before = await count()
     await cluster.nodeServices.stop('netq-agent')
-    for (const server of cluster.servers) await written(server)
+    for (const server of cluster.servers) await waitForAofFlush(server)
     await Promise.all(cluster.servers.map((server) => server.kill()))
     await Promise.all(cluster.servers.map((server) => server.start()))
     await until('all are ok', () => cluster.allOk(cluster.getServer('ts03')))

@@ -9,7 +9,7 @@ import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
-import { adminOf } from '../../support/admin.ts'
+import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { connect } from '../../support/connection.ts'
 import { until } from '../../support/until.ts'
@@ -32,11 +32,12 @@ async function give(mebibytes: number): Promise<void> {
   const settings = { maxmemory: mebibytes + 12, 'maxmemory-clients': 8, 'repl-backlog-size': 4 }
   for (const server of cluster.servers)
     for (const [name, mib] of Object.entries(settings))
-      await adminOf(server, 'redis', 'CONFIG', 'SET', name, `${mib}mb`)
+      await callAsAdmin(server, 'redis', 'CONFIG', 'SET', name, `${mib}mb`)
 }
 
 /** What the command says of the servers, e.g. `no writes: memory full` of the master. */
-const statuses = async () => (await cluster.shown('ts02')).map((line) => line.split(' ').slice(3).join(' '))
+const statuses = async () =>
+  (await cluster.showServers('ts02')).map((line) => line.split(' ').slice(3).join(' '))
 const masterSays = (status: string) =>
   until(`the master says ${status}`, async () => (await statuses())[0] === status)
 
@@ -101,7 +102,7 @@ test('rows that fill the memory are said on every screen, the agents wait, and d
   const master = cluster.servers[0]!
   await give(200)
   await until('there is room', async () => {
-    const limits = await adminOf(master, 'redis', 'HGET', keysOf(master).cluster, 'limits')
+    const limits = await callAsAdmin(master, 'redis', 'HGET', keysOf(master).cluster, 'limits')
     return Number(/pace=(\d+)/.exec(String(limits))?.[1] ?? Infinity) > 400_000
   })
   const rogue = await Rogue.at(master.address, ROGUE)
@@ -137,5 +138,5 @@ test('rows that fill the memory are said on every screen, the agents wait, and d
 })
 
 test('and everything that was acknowledged meanwhile is on every server', async () => {
-  expect(await cluster.verdict(NAMES, true)).toBe('')
+  expect(await cluster.findViolations(NAMES, true)).toBe('')
 })

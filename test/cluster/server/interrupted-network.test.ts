@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { SPARE_ADDRESS } from '../../../lab/cluster/netns.ts'
 import { LabServer } from '../../../lab/cluster/server.ts'
-import type { Ground } from '../../support/ground.ts'
-import { groundInNamespaces, network } from '../../support/grounds.ts'
-import { expectTrue } from '../../support/interrupted.ts'
+import type { FailoverRig } from '../../support/ground.ts'
+import { createNamespacedRig, network } from '../../support/grounds.ts'
+import { expectAccurateResult } from '../../support/interrupted.ts'
 import { whenLogged } from '../../support/moments.ts'
 import { until } from '../../support/until.ts'
 
@@ -27,8 +27,10 @@ function cutWhen(on: LabServer, pattern: RegExp, a: string, b: string): Promise<
 }
 
 /** The list that a server has, and that nothing is asked for there any more. */
-function listOn(ground: Ground, address: string): string {
-  const { desired, proposal } = JSON.parse(readFileSync(ground.at(address).paths.clusterState, 'utf8')) as {
+function listOn(ground: FailoverRig, address: string): string {
+  const { desired, proposal } = JSON.parse(
+    readFileSync(ground.getServer(address).paths.clusterState, 'utf8'),
+  ) as {
     desired?: { order: string[] }
     proposal?: object
   }
@@ -43,27 +45,27 @@ test.each([
 ])(
   'a change of master whose two servers are cut off from each other when %s ends in one of two states',
   async (_, who, moment) => {
-    const ground = await groundInNamespaces()
+    const ground = await createNamespacedRig()
     const [a, b, c] = ground.addresses
     const load = await ground.load({ kind: 'agent', count: 3 })
-    const healed = cutWhen(ground.at(ground.addresses[who]!), moment, a, b)
+    const healed = cutWhen(ground.getServer(ground.addresses[who]!), moment, a, b)
     const change = ground.add('ts03', [b, a, c])
     await healed
     const { out } = await change
-    const master = await ground.settled()
+    const master = await ground.waitUntilHealthy()
     await until('all three have one list', () => {
       return new Set(ground.addresses.map((ip) => listOn(ground, ip))).size === 1
     })
     const order = listOn(ground, a)
     expect([`${a} ${b} ${c}`, `${b} ${a} ${c}`]).toContain(order)
-    expectTrue(out, { master, order })
+    expectAccurateResult(out, { master, order })
     if (/Nothing was changed/.test(out)) expect(order).toBe(`${a} ${b} ${c}`)
-    await ground.expectWhole(load)
+    await ground.expectNothingLost(load)
   },
 )
 
 test('a replacement whose new server is cut off from the master is made once the network is whole', async () => {
-  const ground = await groundInNamespaces()
+  const ground = await createNamespacedRig()
   const [a, b, c] = ground.addresses
   const load = await ground.load({ kind: 'agent', count: 3 })
   const { cluster } = ground
@@ -73,17 +75,17 @@ test('a replacement whose new server is cut off from the master is made once the
   await cluster.start()
   const wanted = [a, b, SPARE_ADDRESS]
   await until('the new server is told', async () => (await ground.add('ts04', wanted)).status === 0)
-  const healed = cutWhen(ground.at(a), /commit: /, a, SPARE_ADDRESS)
+  const healed = cutWhen(ground.getServer(a), /commit: /, a, SPARE_ADDRESS)
   const change = ground.add('ts02', wanted)
   await healed
   const { out, status } = await change
   expect(out).toContain(`${a} is the master, ${b} and ${SPARE_ADDRESS} are its replicas; all three agree.`)
   expect(status).toBe(0)
   await until('the replaced server is a single one', async () => {
-    return (await ground.shown('ts03')).join() === `${c} master ${c} ok`
+    return (await ground.showServers('ts03')).join() === `${c} master ${c} ok`
   })
   const [replaced] = cluster.servers.splice(2, 1)
-  expect(await ground.settled()).toBe(a)
-  await ground.expectWhole(load)
+  expect(await ground.waitUntilHealthy()).toBe(a)
+  await ground.expectNothingLost(load)
   cluster.add(replaced!)
 })

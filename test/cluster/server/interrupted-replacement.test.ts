@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { expectTrue, interrupted } from '../../support/interrupted.ts'
-import { at, cluster, loadedClusterForEach, three } from '../../support/loaded.ts'
+import { expectAccurateResult, interruptChange } from '../../support/interrupted.ts'
+import { cluster, getServer, loadedClusterForEach, three } from '../../support/loaded.ts'
 import { sample } from '../../support/thorough.ts'
 import { until } from '../../support/until.ts'
 
@@ -37,51 +37,51 @@ describe('a replacement', () => {
     async (what, steps) => {
       await cluster.newServer('ts04')
       let outside = cluster.getServer('ts04').address
-      let { master: first, order } = await cluster.agreed(three)
+      let { master: first, order } = await cluster.waitForAgreement(three)
       let kills = 0
       for (const [who, pattern] of sample(`kills in a replacement of ${what}`, steps, 3)) {
         const others = order.split(' ').filter((ip) => ip !== first)
         const [next = '', third = ''] = others
         const [stays, goes] = what === 'a replica' ? [first, third] : [next, first]
         const wanted = what === 'a replica' ? [first, next, outside] : [next, third, outside]
-        const by = { m: at(stays), n: at(outside), r: at(goes) }
-        await cluster.addServers(at(outside).name, wanted)
-        const { out, came } = await interrupted(by[who], pattern, by[who], () =>
-          cluster.addServers(at(what === 'a replica' ? next : third).name, wanted),
+        const by = { m: getServer(stays), n: getServer(outside), r: getServer(goes) }
+        await cluster.addServers(getServer(outside).name, wanted)
+        const { out, killed } = await interruptChange(by[who], pattern, by[who], () =>
+          cluster.addServers(getServer(what === 'a replica' ? next : third).name, wanted),
         )
         expect(out).not.toContain('Now run the same command')
-        const now = await cluster.agreed(wanted.map((ip) => at(ip).name))
-        expectTrue(out, now)
+        const now = await cluster.waitForAgreement(wanted.map((ip) => getServer(ip).name))
+        expectAccurateResult(out, now)
         expect(now, `killed at ${pattern}`).toEqual({ master: stays, order: wanted.join(' ') })
-        await cluster.single(at(goes).name)
+        await cluster.waitUntilStandalone(getServer(goes).name)
         ;({ master: first, order } = now)
         outside = goes
-        if (came) kills += 1
+        if (killed) kills += 1
       }
       expect(kills).toBeGreaterThanOrEqual(2)
-      expect(await cluster.verdict(order.split(' ').map((ip) => at(ip).name))).toBe('')
+      expect(await cluster.findViolations(order.split(' ').map((ip) => getServer(ip).name))).toBe('')
     },
   )
 
   test('goes on while cts-auth of the master is dead, and leaves it the master', async () => {
     const { address } = await cluster.newServer('ts04')
-    const { master, order } = await cluster.agreed(three)
+    const { master, order } = await cluster.waitForAgreement(three)
     const [, next = ''] = [master, ...order.split(' ').filter((ip) => ip !== master)]
     const wanted = [master, next, address]
     await cluster.addServers('ts04', wanted)
     const log = cluster.getServer('ts04').paths.logs['cts-auth']
     const copies = () => readFileSync(log, 'utf8').includes(`a replica of ${master}`)
-    const { came } = await interrupted(
-      at(next),
+    const { killed } = await interruptChange(
+      getServer(next),
       /adopt: /,
-      at(master),
-      () => cluster.addServers(at(next).name, wanted),
+      getServer(master),
+      () => cluster.addServers(getServer(next).name, wanted),
       () => until('the new server has copied all', copies),
     )
-    expect(came).toBe(true)
-    const names = wanted.map((ip) => at(ip).name)
-    expect(await cluster.agreed(names)).toEqual({ master, order: wanted.join(' ') })
-    expect(await cluster.verdict(names)).toBe('')
+    expect(killed).toBe(true)
+    const names = wanted.map((ip) => getServer(ip).name)
+    expect(await cluster.waitForAgreement(names)).toEqual({ master, order: wanted.join(' ') })
+    expect(await cluster.findViolations(names)).toBe('')
   })
 
   test('of the master while the third server is down says which server has not learned of it yet', async () => {
@@ -95,7 +95,10 @@ describe('a replacement', () => {
     )
     expect(status).toBe(0)
     await cluster.getServer('ts03').start()
-    expect(await cluster.agreed(['ts02', 'ts03', 'ts04'])).toEqual({ master: b, order: `${b} ${c} ${d}` })
-    expect(await cluster.verdict(['ts02', 'ts03', 'ts04'])).toBe('')
+    expect(await cluster.waitForAgreement(['ts02', 'ts03', 'ts04'])).toEqual({
+      master: b,
+      order: `${b} ${c} ${d}`,
+    })
+    expect(await cluster.findViolations(['ts02', 'ts03', 'ts04'])).toBe('')
   })
 })

@@ -86,5 +86,5 @@ test('an agent that sends more than it may waits and says why, is shown so every
 })
 
 test('and everything is on every server, once', async () => {
-  expect(await cluster.verdict(NAMES)).toBe('')
+  expect(await cluster.findViolations(NAMES)).toBe('')
 })

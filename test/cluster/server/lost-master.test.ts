@@ -3,8 +3,8 @@ import { expect, test } from 'vitest'
 import { MasterProbe } from '../../../src/server/control/observe/master-probe.ts'
 import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { freshAddresses } from '../../support/addresses.ts'
-import type { Ground } from '../../support/ground.ts'
-import { groundInNamespaces, network } from '../../support/grounds.ts'
+import type { FailoverRig } from '../../support/ground.ts'
+import { createNamespacedRig, network } from '../../support/grounds.ts'
 import { following } from '../../support/server/model/reports.ts'
 import { until } from '../../support/until.ts'
 
@@ -12,8 +12,8 @@ import { until } from '../../support/until.ts'
  * A cluster whose Sentinels would take a minute to hold anybody for lost: what happens sooner is the servers'
  * doing.
  */
-async function withSlowSentinels(): Promise<Ground> {
-  const ground = await groundInNamespaces()
+async function withSlowSentinels(): Promise<FailoverRig> {
+  const ground = await createNamespacedRig()
   for (const address of ground.addresses)
     await ground.sentinel(
       address,
@@ -31,14 +31,14 @@ test('a master that is gone is replaced by the servers: one that falls silent, a
   const [a, b, c] = ground.addresses
   const load = await ground.load({ kind: 'agent', count: 3 })
   network.isolate(a)
-  const second = await ground.promoted(b, c)
+  const second = await ground.waitForPromotion(b, c)
   network.heal()
-  expect(await ground.settled()).toBe(second)
-  await ground.at(second).kill()
-  const third = await ground.promoted(...ground.addresses.filter((ip) => ip !== second))
-  await ground.at(second).start()
-  expect(await ground.settled()).toBe(third)
-  await ground.expectWhole(load)
+  expect(await ground.waitUntilHealthy()).toBe(second)
+  await ground.getServer(second).kill()
+  const third = await ground.waitForPromotion(...ground.addresses.filter((ip) => ip !== second))
+  await ground.getServer(second).start()
+  expect(await ground.waitUntilHealthy()).toBe(third)
+  await ground.expectNothingLost(load)
 })
 
 test('a master that only stands still is not replaced by them, nor one that a single server cannot reach', async () => {
@@ -49,13 +49,13 @@ test('a master that only stands still is not replaced by them, nor one that a si
   const paused = Date.now()
   await until('it has stood still for long', () => Date.now() - paused > 5000)
   await ground.resume(a, 'redis')
-  expect(await ground.settled()).toBe(a)
+  expect(await ground.waitUntilHealthy()).toBe(a)
   network.partition(a, b)
   const cut = Date.now()
   await until('it was cut off from one for long', () => Date.now() - cut > 5000)
   network.heal()
-  expect(await ground.settled()).toBe(a)
-  await ground.expectWhole(load)
+  expect(await ground.waitUntilHealthy()).toBe(a)
+  await ground.expectNothingLost(load)
 })
 
 test('what refuses connections is lost once the link to it is down; what accepts them is not', async () => {

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { VERSION } from '../../../src/version.ts'
-import { written } from '../../support/admin.ts'
+import { waitForAofFlush } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 
@@ -27,7 +27,7 @@ describe('netq config ts', () => {
     ])
     expect(status).toBe(0)
     await until('nothing has changed', async () => {
-      return (await cluster.shown('ts01'))[0] === `${a} master ${a} ok`
+      return (await cluster.showServers('ts01'))[0] === `${a} master ${a} ok`
     })
   })
 
@@ -47,7 +47,7 @@ describe('netq config ts', () => {
     const [master, ...replicas] = cluster.servers
     await Promise.all(replicas.map((server) => server.kill()))
     // A replica that has more is rightly elected.
-    await written(master!)
+    await waitForAofFlush(master!)
     await master!.kill()
     await Promise.all(cluster.servers.map((server) => server.start()))
     await until('the stop is in the history, once', async () => {
@@ -60,7 +60,7 @@ describe('netq config ts', () => {
       ])
       return changes[0]!.stopSeconds! > 0
     })
-    await cluster.settled('ts01')
+    await cluster.waitUntilHealthy('ts01')
   })
 
   test('reset-cluster says what it would do, asks, and makes damaged Sentinels new without touching data', async () => {
@@ -73,8 +73,8 @@ describe('netq config ts', () => {
     const { out, status } = await ts('ts02', 'reset-cluster', 'yes')
     expect(out).toContain('The cluster is reset.')
     expect(status).toBe(0)
-    await cluster.settled('ts01')
-    expect(await cluster.verdict(['ts01', 'ts02', 'ts03'])).toBe('')
+    await cluster.waitUntilHealthy('ts01')
+    expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')
   })
 
   test('with both replicas gone the master takes no writes and says so; with one back everything arrives', async () => {
@@ -83,7 +83,7 @@ describe('netq config ts', () => {
     await Promise.all([cluster.getServer('ts02').kill(), cluster.getServer('ts03').kill()])
     await until(
       'the screen says so',
-      async () => (await cluster.shown('ts01'))[0] === `${a} master ${a} no writes: no replica`,
+      async () => (await cluster.showServers('ts01'))[0] === `${a} master ${a} no writes: no replica`,
     )
     await until('agents are called waiting, not rotten', async () => {
       const { out } = await cluster.netq('ts01', 'show', 'agents')
@@ -112,11 +112,11 @@ describe('netq config ts', () => {
     await cluster.getServer('ts02').start()
     await until(
       'writes are taken again',
-      async () => (await cluster.shown('ts01'))[0] === `${a} master ${a} ok`,
+      async () => (await cluster.showServers('ts01'))[0] === `${a} master ${a} ok`,
     )
     await cluster.getServer('ts03').start()
-    await cluster.settled('ts01')
-    expect(await cluster.verdict(['ts01', 'ts02', 'ts03'])).toBe('')
+    await cluster.waitUntilHealthy('ts01')
+    expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')
   })
 
   test('show history names every change of master with its reason and its write gap', async () => {
@@ -133,7 +133,7 @@ describe('netq config ts', () => {
     }
     await cluster.getServer('ts02').kill()
     await until('another is the master', async () =>
-      (await cluster.shown('ts01')).some((l) => / master .* ok$/.test(l)),
+      (await cluster.showServers('ts01')).some((l) => / master .* ok$/.test(l)),
     )
     await until('the changes are in the history', async () => {
       const { changes } = JSON.parse((await ts('ts03', 'show', 'history', 'json')).out) as {
@@ -168,24 +168,24 @@ describe('netq config ts', () => {
 
   test('del server turns HA off: the master goes on alone with everything, and can form a cluster again', async () => {
     const [a, b] = cluster.addresses as [string, string, string]
-    await cluster.settled('ts01')
+    await cluster.waitUntilHealthy('ts01')
     expect((await cluster.addServers('ts01')).status).toBe(0)
     await cluster.load()
     expect((await ts('ts02', 'del', 'server')).status).toBe(1)
     await until('nothing has changed', async () => {
-      return (await cluster.shown('ts02'))[0] === `${a} master ${a} ok`
+      return (await cluster.showServers('ts02'))[0] === `${a} master ${a} ok`
     })
     const { out, status } = await ts('ts02', 'del', 'server', 'yes')
     expect(out).toContain('HA mode is off.')
     expect(status).toBe(0)
     await until('both are single servers', async () => {
-      expect(await cluster.shown('ts01')).toEqual([`${a} master ${a} ok`])
-      expect(await cluster.shown('ts02')).toEqual([`${b} master ${b} ok`])
+      expect(await cluster.showServers('ts01')).toEqual([`${a} master ${a} ok`])
+      expect(await cluster.showServers('ts02')).toEqual([`${b} master ${b} ok`])
       return true
     })
-    expect(await cluster.verdict(['ts01'])).toBe('')
+    expect(await cluster.findViolations(['ts01'])).toBe('')
     for (const name of ['ts01', 'ts02', 'ts03']) expect((await cluster.addServers(name)).status).toBe(0)
-    await cluster.settled('ts03')
-    expect(await cluster.verdict(['ts01', 'ts02', 'ts03'])).toBe('')
+    await cluster.waitUntilHealthy('ts03')
+    expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')
   })
 })

@@ -116,7 +116,7 @@ test('a change that waits is shown on every server, stands before others, and is
     out: 'No change is waiting on the servers that answer. Nothing was changed.\n',
   })
   expect((await ts('ts02', 'add', 'server', b, a, c)).status).toBe(0)
-  expect(await cluster.agreed(members)).toEqual({ master: b, order: `${b} ${a} ${c}` })
+  expect(await cluster.waitForAgreement(members)).toEqual({ master: b, order: `${b} ${a} ${c}` })
 })
 
 test('a member that is away keeps no change from being made, unless it is to be the master', async () => {

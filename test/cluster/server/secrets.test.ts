@@ -31,7 +31,7 @@ test('nothing secret is in a file that others may read, in a log, in a process l
   const [a, b, c] = cluster.addresses as [string, string, string]
   // A switchover, so that Redis and Sentinel have written their configurations again by themselves.
   await cluster.addServers('ts01', [b, a, c])
-  await cluster.settled('ts01')
+  await cluster.waitUntilHealthy('ts01')
   const { key, legacyAdmin, reader, replica, sentinel, prefix } = readSecrets(
     cluster.getServer('ts01').paths,
   )!

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { adminOf } from '../../support/admin.ts'
+import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 
@@ -17,7 +17,7 @@ const stepDown = (on: string) => cluster.netq(on, 'config', 'ts', 'step-down')
 
 /** How often the Sentinel of a server reads roles, in milliseconds, by its own word. */
 async function periodOf(name: string): Promise<number> {
-  const said = (await adminOf(cluster.getServer(name), 'sentinel', 'SENTINEL', 'DEBUG')) as string[]
+  const said = (await callAsAdmin(cluster.getServer(name), 'sentinel', 'SENTINEL', 'DEBUG')) as string[]
   return Number(said[said.indexOf('INFO-PERIOD') + 1])
 }
 
@@ -35,7 +35,7 @@ describe('stepping down', () => {
     })
     const second = await stepDown('ts02')
     expect(second.out).toBe(`${b} hands over to ${c}.\n${c} is the master; ${b} may be stopped.\n`)
-    const { master, order } = await cluster.agreed(ALL)
+    const { master, order } = await cluster.waitForAgreement(ALL)
     expect([master, order]).toEqual([c, [a, b, c].join(' ')])
     await until('both are in the history of a replica', async () => {
       const { out } = await cluster.netq('ts01', 'config', 'ts', 'show', 'history', 'json')
@@ -43,7 +43,7 @@ describe('stepping down', () => {
       expect(changes.slice(0, 2).map(({ why }) => why)).toEqual(['switchover', 'switchover'])
       return true
     })
-    expect(await cluster.verdict(ALL)).toBe('')
+    expect(await cluster.findViolations(ALL)).toBe('')
   })
 })
 
@@ -81,14 +81,14 @@ describe('what runs with the settings of another version', () => {
       expect(await ends()).toEqual([`${master.name} redis`])
       return true
     })
-    expect((await cluster.agreed(ALL)).master).toBe(master.address)
+    expect((await cluster.waitForAgreement(ALL)).master).toBe(master.address)
     expect((await stepDown(master.name)).status).toBe(0)
     await until('that one, too', async () => {
       expect(await ends()).toEqual([])
       return true
     })
-    await cluster.agreed(ALL)
-    expect(await cluster.verdict(ALL)).toBe('')
+    await cluster.waitForAgreement(ALL)
+    expect(await cluster.findViolations(ALL)).toBe('')
   })
 })
 
@@ -97,7 +97,7 @@ test('to step down is refused at once where no server could take over, and the m
   await Promise.all(cluster.servers.map((one) => (one === master ? undefined : one.kill())))
   await until('the replicas are gone', async () => {
     const { name, address } = master
-    return (await cluster.shown(name)).includes(`${address} master ${address} no writes: no replica`)
+    return (await cluster.showServers(name)).includes(`${address} master ${address} no writes: no replica`)
   })
   const asked = performance.now()
   const { out, status } = await stepDown(master.name)

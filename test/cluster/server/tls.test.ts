@@ -14,7 +14,7 @@ import { ensureRedisCertificate } from '../../../src/server/pki/service-certific
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../../src/store/client/constants.ts'
 import { createAgentDialer } from '../../../src/store/ingest/dial.ts'
 import { freshAddresses } from '../../support/addresses.ts'
-import { adminOf } from '../../support/admin.ts'
+import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 
@@ -39,7 +39,7 @@ const knownTo = (paths: Paths) =>
 
 /** The ports of a server on which those are connected who have not logged in. */
 async function portsUsed(name: string): Promise<string[]> {
-  const list = String(await adminOf(cluster.getServer(name), 'redis', 'CLIENT', 'LIST'))
+  const list = String(await callAsAdmin(cluster.getServer(name), 'redis', 'CLIENT', 'LIST'))
   const lines = list.split('\n').filter((line) => / user=default /.test(line))
   return [...new Set(lines.map((line) => / laddr=\S+:(\d+) /.exec(line)?.[1] ?? ''))].filter(Boolean)
 }
@@ -94,7 +94,7 @@ async function agentNamed(host: string) {
 
 test('agents push over TLS, know all servers after the first, and go on over TLS through a failover', async () => {
   await cluster.load()
-  const { master } = await cluster.agreed(names)
+  const { master } = await cluster.waitForAgreement(names)
   const first = cluster.servers.find(({ address }) => address === master)!
   await expectTlsOnly(first.name)
   await until('the cluster has vouched for all', () => knownTo(pathsOf('load1')) === known())
@@ -112,15 +112,15 @@ test('agents push over TLS, know all servers after the first, and go on over TLS
   expect(others).toContain(next.name)
   await expectTlsOnly(next.name)
   await first.restart()
-  await cluster.agreed(names)
-  expect(await cluster.verdict(names)).toBe('')
+  await cluster.waitForAgreement(names)
+  expect(await cluster.findViolations(names)).toBe('')
 })
 
 test('a server that is not the known one is told nothing; screen and log say what to do', async () => {
   // Not left running: one that has found all well asks again after a minute only.
   await (await agentNamed('wary')).stop()
   const folder = mkdtempSync(join(tmpdir(), 'rogue-'))
-  const { master } = await cluster.agreed(names)
+  const { master } = await cluster.waitForAgreement(names)
   const lost = cluster.servers.findLast(({ address }) => address !== master)!
   let told = ''
   const callers: Socket[] = []
@@ -155,7 +155,7 @@ test('a server that is not the known one is told nothing; screen and log say wha
     rmSync(folder, { recursive: true, force: true })
     await lost.restart()
   }
-  await cluster.agreed(names)
+  await cluster.waitForAgreement(names)
 })
 
 test.each([
@@ -164,7 +164,7 @@ test.each([
 ])('%s installed afresh while the agent was away: it reports again, %s', async (which) => {
   const agent = await agentNamed('returning')
   await agent.stop()
-  const { master } = await cluster.agreed(names)
+  const { master } = await cluster.waitForAgreement(names)
   const replica = cluster.servers.find(({ address }) => address !== master)!
   const others = cluster.servers.filter(({ address }) => which !== 'a replica' && address === master)
   const before = [replica, ...others].reduce(
@@ -179,7 +179,9 @@ test('without TLS an agent goes on as before, until there is TLS; one that has s
   await (await agentNamed('knowing')).stop()
   const listen = (port: number) =>
     Promise.all(
-      cluster.servers.map((server) => adminOf(server, 'redis', 'CONFIG', 'SET', 'tls-port', String(port))),
+      cluster.servers.map((server) =>
+        callAsAdmin(server, 'redis', 'CONFIG', 'SET', 'tls-port', String(port)),
+      ),
     )
   await listen(0)
   // As with a package of before: what the first remembers is its list, and no certificate.
@@ -207,7 +209,7 @@ test('a handshake that is late once is no reason for clear text; a port that nev
   onTestFinished(() => void [silent, clear].map((server) => server.close()))
   await once(silent.listen(toTlsPort(REDIS_PORT), host), 'listening')
   await once(clear.listen(REDIS_PORT, host), 'listening')
-  const dial = createAgentDialer({ isPinned: () => false, verify: () => {} }, REDIS_PORT, undefined)
+  const dial = createAgentDialer({ isPinned: () => false, verifyOrPin: () => {} }, REDIS_PORT, undefined)
   const isClear = async () => {
     const { redis, secure } = await dial({ host, port: REDIS_PORT })
     redis.disconnect()

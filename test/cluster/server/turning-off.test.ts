@@ -4,10 +4,10 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { createSyntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { adminOf } from '../../support/admin.ts'
+import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
-import { interrupted } from '../../support/interrupted.ts'
-import { killer, whenLogged } from '../../support/moments.ts'
+import { interruptChange } from '../../support/interrupted.ts'
+import { prepareKill, whenLogged } from '../../support/moments.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: TestCluster
@@ -30,8 +30,8 @@ async function signal(server: LabServer, name: 'redis' | 'sentinel', kind: 'SIGS
 
 /** All three are single servers, and the first has every change once. */
 async function expectOff(...names: readonly string[]): Promise<void> {
-  for (const name of names) await cluster.single(name)
-  expect(await cluster.verdict(['ts01'])).toBe('')
+  for (const name of names) await cluster.waitUntilStandalone(name)
+  expect(await cluster.findViolations(['ts01'])).toBe('')
 }
 
 describe('HA is turned off', () => {
@@ -39,11 +39,11 @@ describe('HA is turned off', () => {
     const [one, two] = [cluster.getServer('ts01'), cluster.getServer('ts02')]
     await signal(two, 'sentinel', 'SIGSTOP')
     let answer: ReturnType<typeof turnOff> | undefined
-    const { came } = await interrupted(one, /commit: /, one, () => {
+    const { killed } = await interruptChange(one, /commit: /, one, () => {
       answer = turnOff('ts03')
       return answer
     })
-    expect(came).toBe(true)
+    expect(killed).toBe(true)
     expect(await answer).toMatchObject({ status: 0, out: expect.stringMatching(/HA mode is off\.\n$/) })
     await expectOff('ts01', 'ts02', 'ts03')
   })
@@ -66,7 +66,7 @@ describe('HA is turned off', () => {
 
   test('and the Redis of the master dies before it has the settings of a single server', async () => {
     const one = cluster.getServer('ts01')
-    const kill = await killer(one, 'redis')
+    const kill = await prepareKill(one, 'redis')
     whenLogged(one, /stop-sentinel: HA is off/, kill)
     expect((await turnOff('ts02')).status).toBe(0)
     await expectOff('ts01', 'ts02', 'ts03')
@@ -91,9 +91,9 @@ describe('HA is turned off', () => {
     await before.stop()
     const last = acknowledged
     expect((await turnOff('ts01')).status).toBe(0)
-    for (const name of ['ts02', 'ts03']) await cluster.single(name)
+    for (const name of ['ts02', 'ts03']) await cluster.waitUntilStandalone(name)
     for (const name of ['ts01', 'ts02', 'ts03']) expect((await cluster.addServers(name)).status).toBe(0)
-    await cluster.agreed(['ts01', 'ts02', 'ts03'])
+    await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
     const after = run()
     await until('its changes are acknowledged again', () => acknowledged > last + 20)
     await after.stop()
@@ -120,9 +120,9 @@ describe('HA is turned off', () => {
     const state = resolvePaths(node.root).agentState
     await until('it knows one server', () => JSON.parse(readFileSync(state, 'utf8')).learned.join() === a)
     await before.stop()
-    for (const name of ['ts02', 'ts03']) await cluster.single(name)
+    for (const name of ['ts02', 'ts03']) await cluster.waitUntilStandalone(name)
     for (const name of ['ts01', 'ts02', 'ts03']) expect((await cluster.addServers(name)).status).toBe(0)
-    await cluster.agreed(['ts01', 'ts02', 'ts03'])
+    await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
     await cluster.getServer('ts01').kill()
     acknowledged = []
     const after = run()
@@ -136,42 +136,51 @@ describe('HA is turned off', () => {
     // What is frozen takes its time to end, and the server is a member for as long.
     await signal(three, 'redis', 'SIGSTOP')
     expect((await turnOff('ts01')).status).toBe(0)
-    await cluster.single('ts02')
+    await cluster.waitUntilStandalone('ts02')
     for (const name of ['ts01', 'ts02'])
       expect((await cluster.addServers(name)).out).toMatch(new RegExp(`Now run the same command on .*${c}`))
     const answer = cluster.addServers('ts03')
     // After 10 s its cts-auth has killed it.
     await signal(three, 'redis', 'SIGCONT').catch(() => {})
     expect(await answer).toMatchObject({ status: 0, out: expect.stringContaining('HA mode is on') })
-    expect(await cluster.agreed(['ts01', 'ts02', 'ts03'])).toEqual({ master: a, order: `${a} ${b} ${c}` })
+    expect(await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])).toEqual({
+      master: a,
+      order: `${a} ${b} ${c}`,
+    })
   })
 
   test('and a member that was away returns to a cluster of others, or of the same, that was formed since', async () => {
     await cluster.getServer('ts03').kill()
     expect((await turnOff('ts01')).status).toBe(0)
-    await cluster.single('ts02')
+    await cluster.waitUntilStandalone('ts02')
     const fourth = await cluster.newServer('ts04')
     await cluster.getServer('ts03').kill()
     const others = [a, b, fourth.address]
     for (const name of ['ts01', 'ts02', 'ts04'])
       expect((await cluster.addServers(name, others)).status).toBe(0)
-    await cluster.agreed(['ts01', 'ts02', 'ts04'])
+    await cluster.waitForAgreement(['ts01', 'ts02', 'ts04'])
     await cluster.getServer('ts03').start()
-    await cluster.single('ts03')
-    expect(await cluster.agreed(['ts01', 'ts02', 'ts04'])).toEqual({ master: a, order: others.join(' ') })
+    await cluster.waitUntilStandalone('ts03')
+    expect(await cluster.waitForAgreement(['ts01', 'ts02', 'ts04'])).toEqual({
+      master: a,
+      order: others.join(' '),
+    })
 
     await fourth.kill()
     expect((await turnOff('ts02')).status).toBe(0)
     // The list is taken back before it comes true, and given again: what ended here before is not forgotten.
     await cluster.addServers('ts01', others)
     expect((await turnOff('ts01')).out).toMatch(/It waits for no other server any more/)
-    await cluster.single('ts01')
+    await cluster.waitUntilStandalone('ts01')
     for (const name of ['ts01', 'ts02']) expect((await cluster.addServers(name, others)).status).toBe(0)
     await fourth.start()
-    await cluster.single('ts04')
+    await cluster.waitUntilStandalone('ts04')
     expect((await cluster.addServers('ts04', others)).out).toContain(`HA mode is on: ${a} is the master`)
-    expect(await cluster.agreed(['ts01', 'ts02', 'ts04'])).toEqual({ master: a, order: others.join(' ') })
-    expect(await cluster.verdict(['ts01', 'ts02', 'ts04'])).toBe('')
+    expect(await cluster.waitForAgreement(['ts01', 'ts02', 'ts04'])).toEqual({
+      master: a,
+      order: others.join(' '),
+    })
+    expect(await cluster.findViolations(['ts01', 'ts02', 'ts04'])).toBe('')
   })
 })
 
@@ -184,19 +193,19 @@ test('a replaced server whose cts-auth is dead is sent away by the members, and 
   const { out, status } = await cluster.addServers('ts01', order)
   expect(out).not.toContain('Now run the same command')
   expect(status).toBe(0)
-  await cluster.agreed(['ts01', 'ts02', 'ts04'])
+  await cluster.waitForAgreement(['ts01', 'ts02', 'ts04'])
   await until('its Sentinel watches nothing, and its Redis follows nobody', async () => {
-    const masters = await adminOf(three, 'sentinel', 'SENTINEL', 'MASTERS')
-    const [, followed] = (await adminOf(three, 'redis', 'ROLE')) as string[]
+    const masters = await callAsAdmin(three, 'sentinel', 'SENTINEL', 'MASTERS')
+    const [, followed] = (await callAsAdmin(three, 'redis', 'ROLE')) as string[]
     return (masters as unknown[]).length === 0 && followed === '127.0.0.1'
   })
   await one.kill()
   await until('another member is the master', async () =>
-    (await cluster.shown('ts02')).some((line) => / master .* ok$/.test(line)),
+    (await cluster.showServers('ts02')).some((line) => / master .* ok$/.test(line)),
   )
   await one.start()
   await three.services.start('cts-auth')
-  await cluster.single('ts03')
-  expect((await cluster.agreed(['ts01', 'ts02', 'ts04'])).order).toBe(order.join(' '))
-  expect(await cluster.verdict(['ts01', 'ts02', 'ts04'])).toBe('')
+  await cluster.waitUntilStandalone('ts03')
+  expect((await cluster.waitForAgreement(['ts01', 'ts02', 'ts04'])).order).toBe(order.join(' '))
+  expect(await cluster.findViolations(['ts01', 'ts02', 'ts04'])).toBe('')
 })

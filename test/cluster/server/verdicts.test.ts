@@ -54,7 +54,7 @@ beforeAll(async () => {
   for (const server of cluster.servers) server.startsNetqdOnDemand = false
   await cluster.form()
   // Else the first rows of the agents are changes on one server, and were there before on another.
-  await cluster.keepPast()
+  await cluster.startHistory()
   agents = [...network.agents.keys()].map((host) => agentOn(host, cluster))
   for (const agent of agents) agent.start()
 })
@@ -136,7 +136,7 @@ test('the three servers judge alike before, in and after a failover', async () =
     expect.arrayContaining([expect.objectContaining({ table: 'link', change: 'mtu: 9216 -> 1500' })]),
   )
 
-  const { master } = await cluster.agreed(NAMES)
+  const { master } = await cluster.waitForAgreement(NAMES)
   const lost = cluster.servers.find(({ address }) => address === master)!
   const others = NAMES.filter((name) => name !== lost.name)
   // It dies while each of them is at work on an answer.
@@ -145,7 +145,9 @@ test('the three servers judge alike before, in and after a failover', async () =
   const answers = await Promise.all(underWay)
   await until('another one takes over', async () => {
     answers.push(...(await Promise.all(others.map(checkedOn))))
-    return (await cluster.shown(others[0]!)).some((line) => / master /.test(line) && !line.startsWith(master))
+    return (await cluster.showServers(others[0]!)).some(
+      (line) => / master /.test(line) && !line.startsWith(master),
+    )
   })
   answers.push(...(await Promise.all(others.map(checkedOn))))
   expect(answers).not.toContain(undefined)
@@ -153,7 +155,7 @@ test('the three servers judge alike before, in and after a failover', async () =
   expect(given.flatMap((answer) => differences(answer, right))).toEqual([])
 
   await lost.restart()
-  await cluster.agreed(NAMES)
+  await cluster.waitForAgreement(NAMES)
   expect(await allSay({ bgp: 'failed' })).toEqual(right)
   await until('all of them say the same of since when', async () => {
     expect(await explained('bgp')).toEqual(causes)

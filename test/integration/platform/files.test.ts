@@ -20,7 +20,7 @@ import { join } from 'node:path'
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { openUntrustedFile, readFileIfExists, replaceFile } from '../../../src/platform/files.ts'
 import { skip } from '../../setup/skip.ts'
-import { smallDisk } from '../../support/small-disk.ts'
+import { mountSmallDisk } from '../../support/small-disk.ts'
 import { until } from '../../support/until.ts'
 
 let folder: string
@@ -97,7 +97,7 @@ describe('replacing a file', () => {
   it.each([0, 8192])(
     'on a disk with room for %d bytes leaves the old text, and nothing beside it',
     (room) => {
-      smallDisk(folder, '64k')
+      mountSmallDisk(folder, '64k')
       const path = join(folder, 'file')
       const old = 'old\n'.repeat(2500)
       replaceFile(path, old)
@@ -175,6 +175,6 @@ it('nobody else renames a file into its place: that alone is undone by a power l
     'platform/files.ts',
     'platform/lock.ts',
     'server/backup/create.ts',
-    'server/redis/archive.ts',
+    'server/redis/data-directory.ts',
   ])
 })

@@ -28,7 +28,7 @@ import {
   installHistory,
 } from '../../support/format-fixtures.ts'
 import { END_MS, replayLinks } from '../../support/history-scenario.ts'
-import { smallDisk } from '../../support/small-disk.ts'
+import { mountSmallDisk } from '../../support/small-disk.ts'
 
 const manager = { ready: async () => {}, alive: () => {}, stopping: () => {} }
 
@@ -85,7 +85,7 @@ test('a migration that is killed leaves version 1, and the next one completes', 
 test('a migration on a full disk changes nothing, and completes once there is space', async () => {
   const { history } = createRoot()
   mkdirSync(dirname(history), { recursive: true })
-  smallDisk(dirname(history), '512k')
+  mountSmallDisk(dirname(history), '512k')
   installHistory(history, 1)
   const before = readFileSync(history)
   // An open reader keeps the shared-memory file allocated, so only the WAL runs out of space.

@@ -21,8 +21,8 @@ function clone(): string {
 }
 
 test('what the demo tells a newcomer to type kills the master, and starts it again', async () => {
-  const why = findNetworkBlocker()
-  if (why) skip(why)
+  const blocker = findNetworkBlocker()
+  if (blocker) skip(blocker)
   const cwd = clone()
   // Its addresses are fixed, and somebody may have a demo of their own on this machine.
   const line = `ip link set lo up && exec ${process.execPath} dist/demo.js 2>&1`
@@ -33,12 +33,12 @@ test('what the demo tells a newcomer to type kills the master, and starts it aga
     await killProcessesUnder(cwd)
     await removeFolder(cwd)
   })
-  let said = ''
+  let output = ''
   demo.stdout.on('data', (text) => {
-    said += text
+    output += text
   })
-  await until('it runs', () => /Ctrl-C stops everything/.test(said) || demo.exitCode !== null, 180_000)
-  expect(said).toContain('It runs.')
+  await until('it runs', () => /Ctrl-C stops everything/.test(output) || demo.exitCode !== null, 180_000)
+  expect(output).toContain('It runs.')
   const typed = (words: string) => {
     // `npm run demo` would bundle first.
     const command = words.replace('npm run demo --', `${process.execPath} dist/demo.js`)
@@ -47,17 +47,17 @@ test('what the demo tells a newcomer to type kills the master, and starts it aga
       process.env,
     ).done
   }
-  const told = (pattern: RegExp) => pattern.exec(said)![0]
-  const look = told(/bin\/netq --on \S+ config ts show server(?= --watch)/)
+  const reported = (pattern: RegExp) => pattern.exec(output)![0]
+  const look = reported(/bin\/netq --on \S+ config ts show server(?= --watch)/)
   const shows = (what: string, pattern: RegExp) =>
     until(what, async () => {
       expect((await typed(look)).out).toMatch(pattern)
       return true
     })
 
-  const start = told(/npm run demo -- --start ts01/)
+  const start = reported(/npm run demo -- --start ts01/)
   expect(await typed(start)).toMatchObject({ status: 0, out: 'ts01 runs already.\n' })
-  expect(await typed(told(/kill -9 .*/))).toMatchObject({ status: 0 })
+  expect(await typed(reported(/kill -9 .*/))).toMatchObject({ status: 0 })
   await shows('another is the master', /^127\.0\.0\.[67] +master /m)
   expect(await typed(start)).toMatchObject({ status: 0, out: expect.stringMatching(/^ts01 is started\./) })
   await shows('it is a replica', /^127\.0\.0\.5 +replica .* ok /m)

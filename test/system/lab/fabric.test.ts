@@ -13,7 +13,7 @@ import { isRowChange, parsePayload } from '../../../src/model/protocol/batch.ts'
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { skip } from '../../setup/skip.ts'
-import { checkout, WatchedFabric } from '../../support/fabric.ts'
+import { checkout, MonitoredFabric } from '../../support/fabric.ts'
 import { sample } from '../../support/thorough.ts'
 import { until } from '../../support/until.ts'
 
@@ -51,12 +51,12 @@ const LOSSES = [
   ['blackhole', 'spine01', '10.0.0.4'],
 ] as const
 
-const why = findFabricBlocker()
-if (why !== undefined) it('a leaf-spine network', () => skip(why))
-else describe('a leaf-spine network', story)
+const blocker = findFabricBlocker()
+if (blocker !== undefined) it('a leaf-spine network', () => skip(blocker))
+else describe('a leaf-spine network', defineTests)
 
-function story() {
-  const watched = new WatchedFabric(scenarios[0], SMALL)
+function defineTests() {
+  const watched = new MonitoredFabric(scenarios[0], SMALL)
   const { folder, server, fabric, netq } = watched
   beforeAll(() => watched.start())
   afterAll(() => watched.remove())
@@ -132,17 +132,17 @@ function story() {
       const { log } = buildStoreKeys(readSecrets(server.paths)!.prefix)
       const [last] = await redis.xrevrange(log, '+', '-', 'COUNT', 1)
       const at = Number(await fabric.getNode(ends[0]).script(`date +%s%3N; ip link set ${port} down`))
-      const told = ends.map(() => new Map<string, number>())
+      const reported = ends.map(() => new Map<string, number>())
       await until(`${ends} have told of ${tables}`, async () => {
         for (const { id, host, text } of await readLog(redis, log, last![0]))
           for (const { table } of parsePayload(text).filter(isRowChange)) {
-            const of = told[ends.indexOf(host)]
+            const of = reported[ends.indexOf(host)]
             if (of && !of.has(table)) of.set(table, Number.parseInt(id, 10) - at)
           }
-        if (told.every((of) => tables.every((table) => of.has(table)))) return true
-        throw new Error(`only of ${told.map((of) => [...of]).join('; ')}`)
+        if (reported.every((of) => tables.every((table) => of.has(table)))) return true
+        throw new Error(`only of ${reported.map((of) => [...of]).join('; ')}`)
       })
-      return told
+      return reported
     } finally {
       redis.disconnect()
       await fabric.getNode(ends[0]).script(`ip link set ${port} up`)
@@ -175,20 +175,20 @@ function story() {
       await until('packets go where netq trace says', look, 200_000)
     }
     await asTraced()
-    const strike = (act: 'begin' | 'heal') =>
+    const applyFaults = (act: 'begin' | 'heal') =>
       Promise.all(LOSSES.map(([name, node, at]) => fabric.getNode(node).script(faultNamed(name)[act](at))))
-    await strike('begin')
+    await applyFaults('begin')
     await asTraced().finally(async () => {
-      await strike('heal')
+      await applyFaults('heal')
       await fabric.waitForConvergence()
       await expectMatchingState(fabric, netq)
     })
   })
 
   it('has the cut of a link in the log of both ends: the link first, then the sessions and neighbours', async () => {
-    const told = await cut('swp1', ['spine01', 'leaf01'], ['link', 'route', 'bgp', 'lldp'])
-    process.stdout.write(`in the log after ms: ${JSON.stringify(told.map(Object.fromEntries))}\n`)
-    for (const named of told)
+    const reported = await cut('swp1', ['spine01', 'leaf01'], ['link', 'route', 'bgp', 'lldp'])
+    process.stdout.write(`in the log after ms: ${JSON.stringify(reported.map(Object.fromEntries))}\n`)
+    for (const named of reported)
       expect([...named.keys()].filter((table) => ['link', 'bgp', 'lldp'].includes(table))[0]).toBe('link')
     await fabric.waitForConvergence()
   })
@@ -208,7 +208,7 @@ function story() {
   it('has faults that the checks find, and do not find once they are healed', {
     timeout: 3 * FOUND_MS,
   }, async () => {
-    const strike = (act: 'begin' | 'heal') =>
+    const applyFaults = (act: 'begin' | 'heal') =>
       Promise.all(
         possible().map(([name, node, at]) => fabric.getNode(node).script(faultNamed(name)[act](at))),
       )
@@ -222,13 +222,13 @@ function story() {
         },
         FOUND_MS,
       )
-    await strike('begin')
+    await applyFaults('begin')
     for (const one of possible()) await answers(one, 1)
     expect(await netq('check', 'coverage')).toMatchObject({
       status: 1,
       out: expect.stringMatching(/^spine02 /m),
     })
-    await strike('heal')
+    await applyFaults('heal')
     await fabric.waitForConvergence()
     for (const one of possible()) await answers(one, 0)
     await expect.poll(() => netq('check', 'coverage')).toMatchObject({ status: 0 })

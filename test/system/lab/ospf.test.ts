@@ -3,7 +3,7 @@ import { fabricFaults } from '../../../lab/fabric/faults.ts'
 import { findFabricBlocker } from '../../../lab/fabric/network.ts'
 import { ospf } from '../../../lab/fabric/ospf.ts'
 import { skip } from '../../setup/skip.ts'
-import { WatchedFabric } from '../../support/fabric.ts'
+import { MonitoredFabric } from '../../support/fabric.ts'
 import { until } from '../../support/until.ts'
 
 /** A pair of leaves with a cable between them, and one to a spine each. */
@@ -26,11 +26,11 @@ const FOUND = [
 /** Routers that have forgotten each other meet again after 40 s, and on a busy machine at the second try. */
 const MEET_MS = 200_000
 
-const why = findFabricBlocker()
-if (why !== undefined) it('a network of OSPF', () => skip(why))
+const blocker = findFabricBlocker()
+if (blocker !== undefined) it('a network of OSPF', () => skip(blocker))
 else
   describe('a network of OSPF', () => {
-    const watched = new WatchedFabric(ospf, SIZES)
+    const watched = new MonitoredFabric(ospf, SIZES)
     const { fabric, netq } = watched
     beforeAll(() => watched.start())
     afterAll(() => watched.remove())
@@ -45,7 +45,7 @@ else
         },
         MEET_MS,
       )
-    const strike = (act: 'begin' | 'heal') =>
+    const applyFaults = (act: 'begin' | 'heal') =>
       Promise.all(
         FOUND.map(([name, node, port]) => {
           const fault = fabricFaults.find((one) => one.name === name)!
@@ -57,13 +57,13 @@ else
       timeout: 3 * MEET_MS,
     }, async () => {
       await says('passes', 0, [/^Total Nodes: 3, Failed Nodes: 0, .*Failed Adjacencies: 0/m])
-      await strike('begin')
+      await applyFaults('begin')
       await says(
         'finds them',
         1,
         FOUND.map(([, , , line]) => line),
       )
-      await strike('heal')
+      await applyFaults('heal')
       await fabric.waitForConvergence()
       await says('passes again', 0, [])
       await expect.poll(async () => (await netq('check', 'ospf', 'json')).status).toBe(0)

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { expect, test } from 'vitest'
 import { CGROUP_ROOTS } from '../../../lab/machines/machine.ts'
-import { namespaces } from '../../setup/namespaces.ts'
+import { listNamespaces } from '../../setup/namespaces.ts'
 
 const isRoot = process.getuid?.() === 0
 /** Where control groups can be made; a container may have none of its own. */
@@ -57,14 +57,14 @@ test.each(['SIGINT', 'SIGKILL'] as const)(
     }
     expect(inner !== undefined && existsSync(`/proc/${inner}`)).toBe(groups.length > 0)
     expect(existsSync(`/proc/${pid}`)).toBe(true)
-    expect(namespaces().includes(name)).toBe(isRoot)
+    expect(listNamespaces().includes(name)).toBe(isRoot)
 
     run.kill(signal)
 
     await expect
       .poll(() => ({
         left: [pid, inner].filter((one) => one !== undefined && existsSync(`/proc/${one}`)),
-        namespace: namespaces().includes(name),
+        namespace: listNamespaces().includes(name),
         groups: groups.filter((group) => existsSync(group)),
         folder: existsSync(folder),
       }))

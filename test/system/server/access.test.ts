@@ -17,7 +17,7 @@ import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { RunningProgram } from '../../support/running-program.ts'
 import { until } from '../../support/until.ts'
-import { type Ended, needsUsers, runAs, type User } from '../../support/user.ts'
+import { needsUsers, type ProcessResult, runAs, type User } from '../../support/user.ts'
 
 /** Numbers that no user or group of a machine has. */
 const nobody: User = { uid: 61_234 }
@@ -50,7 +50,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-const netq = (user: User, ...words: string[]): Promise<Ended> =>
+const netq = (user: User, ...words: string[]): Promise<ProcessResult> =>
   runAs(user, [process.execPath, program, ...words], { NETQ_ROOT: paths.root })
 const addServers = ['config', 'ts', 'add', 'server', address, second, third]
 

@@ -9,13 +9,13 @@ import { readSecrets } from '../../../src/config/secrets.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { skip } from '../../setup/skip.ts'
 import { freshAddresses } from '../../support/addresses.ts'
-import { Ground } from '../../support/ground.ts'
+import { FailoverRig } from '../../support/ground.ts'
 import { until } from '../../support/until.ts'
 
 const program = join(import.meta.dirname, '../../../dist/netq.cjs')
 const HOUR_S = 3600
 
-let stage: Ground | undefined
+let stage: FailoverRig | undefined
 afterEach(() => stage?.stop())
 
 async function formed() {
@@ -26,14 +26,14 @@ async function formed() {
     return skip('there is no libfaketime (as root: apt-get install libfaketime)')
   }
   const addresses = freshAddresses()
-  const here = new Ground(
+  const here = new FailoverRig(
     folder,
     new LabCluster(folder, addresses, program, undefined, (ip) => clocks.environment(ip)),
   )
   stage = here
   await here.form()
   const [master] = here.addresses
-  const { cluster } = buildStoreKeys(readSecrets(here.at(master).paths)!.prefix)
+  const { cluster } = buildStoreKeys(readSecrets(here.getServer(master).paths)!.prefix)
   /** By how much its newest mark is ahead of the right time, in milliseconds. */
   const marked = async () => Number(await here.redis(master, 'HGET', cluster, 'marker-time')) - Date.now()
   return { ground: here, clocks, master, cluster, marked, load: await here.load({ kind: 'agent', count: 2 }) }
@@ -52,9 +52,9 @@ test('a master whose clock was an hour ahead goes on when it is set back: it mar
   await until('it marks its copy as of now', async () => Math.abs(await marked()) < 10_000)
   // Hosts had used up what they may send until then: they would have to wait for an hour.
   await takesChanges('as of now')
-  await ground.expectWhole(load)
+  await ground.expectNothingLost(load)
   // Its Sentinel is in TILT for 30 s after such jumps, and says so.
-  expect(await ground.settled()).toBe(master)
+  expect(await ground.waitUntilHealthy()).toBe(master)
 })
 
 test('a master whose clock is set back by two minutes makes no server call an agent rotten', async () => {
@@ -80,5 +80,5 @@ test('a master whose clock is set back by two minutes makes no server call an ag
     return Math.abs(await marked()) < 10_000
   })
   expect(seen).not.toContain('Rotten')
-  await ground.expectWhole(load)
+  await ground.expectNothingLost(load)
 })

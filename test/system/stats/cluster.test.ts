@@ -5,19 +5,19 @@ import { readSecrets } from '../../../src/config/secrets.ts'
 import { toInfluxEndpoint } from '../../../src/stats/influx/credentials.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
-import { Ground } from '../../support/ground.ts'
+import { FailoverRig } from '../../support/ground.ts'
 import { hasInflux, needsInflux } from '../../support/influx.ts'
 import { SampledHosts } from '../../support/sampled.ts'
 import { until } from '../../support/until.ts'
 
 /** One cluster for all of these: each begins with three servers that hold everything, and ends so. */
-let ground: Ground
+let ground: FailoverRig
 let hosts: SampledHosts
 
 beforeEach(needsInflux)
 beforeAll(async () => {
   if (!hasInflux) return
-  ground = Ground.onLoopback()
+  ground = FailoverRig.onLoopback()
   for (const server of ground.cluster.servers) server.extras = ['netq-influxdb', 'netq-stats-pushd']
   await ground.form()
   hosts = new SampledHosts(ground.cluster.folder, ground.addresses, 50, 500)
@@ -40,7 +40,7 @@ async function held({ paths }: LabServer): Promise<string[]> {
 
 /** Waits until everything that was sampled is in each of the three InfluxDBs, once, and nothing else is. */
 async function expectEqual(): Promise<void> {
-  hosts.quiet()
+  hosts.pause()
   await until('all samples are acknowledged', () => hosts.acknowledged())
   const made = [...hosts.made].sort()
   for (const server of ground.cluster.servers) {
@@ -58,7 +58,7 @@ async function expectEqual(): Promise<void> {
     })
     expect(points.join('\n') === made.join('\n'), `${name} holds what was sampled`).toBe(true)
   }
-  hosts.goOn()
+  hosts.resume()
 }
 
 /** Waits until that many more samples were made. */
@@ -73,12 +73,12 @@ test('the samples of 50 hosts are in all three InfluxDBs, digit for digit', asyn
 })
 
 test('the loss of the master in the middle of it makes no difference', async () => {
-  const master = ground.at(await ground.settled())
+  const master = ground.getServer(await ground.waitUntilHealthy())
   await more(200)
   await master.kill()
   await more(500)
   await master.start()
-  await ground.settled()
+  await ground.waitUntilHealthy()
   await expectEqual()
 })
 
@@ -102,19 +102,19 @@ test('a server that was down takes what it missed out of the stream', async () =
 })
 
 test('a server that was down for longer than the stream reaches takes it from the others', async () => {
-  const master = await ground.settled()
+  const master = await ground.waitUntilHealthy()
   const down = ground.cluster.servers.find(({ address }) => address !== master)!
   await down.stop()
   await more(300)
-  hosts.quiet()
+  hosts.pause()
   await until('the others have written everything', async () => {
     const others = ground.cluster.servers.filter((one) => one !== down)
     const counts = await Promise.all(others.map(async (one) => (await held(one)).length))
     return hosts.acknowledged() && counts.every((count) => count === hosts.made.length)
   })
-  const { stats } = buildStoreKeys(readSecrets(ground.at(master).paths)!.prefix)
+  const { stats } = buildStoreKeys(readSecrets(ground.getServer(master).paths)!.prefix)
   await ground.redis(master, 'XTRIM', stats, 'MAXLEN', '3')
-  hosts.goOn()
+  hosts.resume()
   await more(100)
   await down.start()
   await expectEqual()

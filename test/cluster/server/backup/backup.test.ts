@@ -20,10 +20,10 @@ import { readSecrets } from '../../../../src/config/secrets.ts'
 import { formatBackupName, listBackups } from '../../../../src/server/backup/files.ts'
 import { freeBackupSpace, selectExpiredBackups } from '../../../../src/server/backup/retention.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
-import { adminOf } from '../../../support/admin.ts'
-import { Remembering, runOn, spawnOn } from '../../../support/backups.ts'
+import { callAsAdmin } from '../../../support/admin.ts'
+import { RecordingAgents, runOn, spawnOn } from '../../../support/backups.ts'
 import { TestCluster } from '../../../support/cluster.ts'
-import { smallDisk } from '../../../support/small-disk.ts'
+import { mountSmallDisk } from '../../../support/small-disk.ts'
 import { until } from '../../../support/until.ts'
 
 const DAY_MS = 86_400_000
@@ -68,14 +68,14 @@ describe('what is kept', () => {
 
 describe('on a single server', () => {
   let cluster: TestCluster
-  let agents: Remembering
-  let others: Remembering | undefined
+  let agents: RecordingAgents
+  let others: RecordingAgents | undefined
   let server: LabServer
   beforeAll(async () => {
     cluster = new TestCluster()
     cluster.servers.splice(1)
     server = cluster.servers[0]!
-    agents = new Remembering()
+    agents = new RecordingAgents()
     await cluster.start()
     agents.start(cluster.folder, cluster.addresses)
     await until('changes are acknowledged', () => agents.acknowledged() > 200)
@@ -94,7 +94,7 @@ describe('on a single server', () => {
   }
   /** Agents of one test, which are acknowledged something. */
   const load = async (name: string) => {
-    others = new Remembering()
+    others = new RecordingAgents()
     others.start(cluster.folder, cluster.addresses, 2, name)
     await until('changes are acknowledged', () => others!.acknowledged() > 100)
     return others
@@ -175,7 +175,7 @@ describe('on a single server', () => {
     expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
     const [newest] = names()
     const { backup, olderBackups } = server.paths
-    smallDisk(olderBackups, '16k')
+    mountSmallDisk(olderBackups, '16k')
     expect(() => writeFileSync(join(olderBackups, 'full'), Buffer.alloc(1 << 16))).toThrow(/ENOSPC/)
     const made = await runOn(server, 'cts-backup')
     expect(made).toMatchObject({ status: 0 })
@@ -260,7 +260,7 @@ describe('on a single server', () => {
       ],
       ['away.gz', '', /is not there\. Nothing was changed/],
     ]
-    const held = await agents.marksIn(server)
+    const held = await agents.readAppliedSeqs(server)
     for (const [name, content, sentence] of cases) {
       if (content !== '') writeFileSync(join(folder, name), content)
       const { out, status } = await restore(join(folder, name), 'yes')
@@ -269,37 +269,37 @@ describe('on a single server', () => {
     }
     const { out } = await restore('nothing.gz')
     expect(out).toMatch(/^nothing\.gz is no backup of this server.*Nothing was changed.*show backups\.?\n/)
-    for (const [host, mark] of await agents.marksIn(server))
+    for (const [host, mark] of await agents.readAppliedSeqs(server))
       expect(mark).toBeGreaterThanOrEqual(held.get(host)!)
     expect(readdirSync(server.paths.backupTempDir)).toEqual([])
   })
 
   test('a restore brings the state back, also into a server with other secrets', async () => {
     const mine = await load('kept')
-    const whole = await mine.marksIn(server)
+    const whole = await mine.readAppliedSeqs(server)
     expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
     const [{ path, name }] = listBackups(server.paths) as [ReturnType<typeof listBackups>[0]]
-    const asOf = await mine.marksIn(server)
+    const asOf = await mine.readAppliedSeqs(server)
     const before = mine.acknowledged()
     await until('more changes', () => mine.acknowledged() > before + 100)
     const { out, status } = await restore(name, 'yes')
     expect(out).toMatch(new RegExp(`${name} is restored: ${server.address} has it\\.\n$`))
     expect(status).toBe(0)
-    mine.quiet()
-    await mine.caughtUp()
-    expect(await mine.faultsIn(server, whole)).toEqual([])
+    mine.pause()
+    await mine.waitForAcks()
+    expect(await mine.findViolations(server, whole)).toEqual([])
 
     // The append only file says so too: what several writes at once left in it, the marks among it, is loaded
     // as it was.
     const marker = async () => {
       const { prefix } = readSecrets(server.paths)!
-      return Number(await adminOf(server, 'redis', 'HGET', buildStoreKeys(prefix).cluster, 'marker-n'))
+      return Number(await callAsAdmin(server, 'redis', 'HGET', buildStoreKeys(prefix).cluster, 'marker-n'))
     }
     const marked = await marker()
     await server.services.kill('redis')
     await until('Redis is back', async () => (await marker()) >= marked)
     // What it had not written yet, the agents send again.
-    await expect.poll(() => mine.faultsIn(server, whole)).toEqual([])
+    await expect.poll(() => mine.findViolations(server, whole)).toEqual([])
 
     const other = new TestCluster()
     other.servers.splice(1)
@@ -309,11 +309,11 @@ describe('on a single server', () => {
       await until('it is a server', async () => (await other.allOk(empty)) === true)
       const answer = await other.netq('ts01', 'config', 'ts', 'restore', path, 'yes')
       expect(answer.out).toMatch(/is restored: \S+ has it\.\n$/)
-      for (const [host, mark] of await mine.marksIn(empty)) {
+      for (const [host, mark] of await mine.readAppliedSeqs(empty)) {
         expect(mark).toBeGreaterThanOrEqual(whole.get(host)!)
         expect(mark).toBeLessThanOrEqual(asOf.get(host)!)
       }
-      const keys = (await adminOf(empty, 'redis', 'KEYS', '*')) as string[]
+      const keys = (await callAsAdmin(empty, 'redis', 'KEYS', '*')) as string[]
       const { prefix } = readSecrets(empty.paths)!
       expect(keys.filter((key) => !key.startsWith(prefix))).toEqual([])
     } finally {
@@ -323,7 +323,7 @@ describe('on a single server', () => {
 
   test("the page's way: stop, put the file into the data directory, start", async () => {
     const mine = await load('page')
-    const whole = await mine.marksIn(server)
+    const whole = await mine.readAppliedSeqs(server)
     expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
     const [made] = listBackups(server.paths)
     const before = mine.acknowledged()
@@ -337,8 +337,8 @@ describe('on a single server', () => {
     )
     await server.start()
     await until('changes are taken again', () => mine.acknowledged() > before + 400)
-    mine.quiet()
-    await mine.caughtUp()
-    expect(await mine.faultsIn(server, whole)).toEqual([])
+    mine.pause()
+    await mine.waitForAcks()
+    expect(await mine.findViolations(server, whole)).toEqual([])
   })
 })

@@ -13,7 +13,7 @@ async function startCluster() {
   const cluster = new TestCluster()
   onTestFinished(() => cluster.end())
   await cluster.form()
-  await cluster.keepPast()
+  await cluster.startHistory()
   return cluster
 }
 
@@ -47,7 +47,7 @@ test('after the loss of all three disks, a restore brings back the state and `ar
   // The first backup of the history is full, the second one incremental.
   for (let run = 0; run < 2; run++) {
     await lost.load()
-    await lost.quiet()
+    await lost.drain()
     const at = Date.now()
     await until('the history has all changes', async () => {
       const [then, now] = [await showInterfaces(lost, 'ts02', at), await showInterfaces(lost, 'ts02')]

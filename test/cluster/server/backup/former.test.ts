@@ -79,7 +79,7 @@ test('the log in a backup of f0105f5 is read', async () => {
 test('a backup of f0105f5 is restored: its state and its marks are there, on all three', async () => {
   const answer = await cluster.netq('ts02', 'config', 'ts', 'restore', backup, 'yes')
   expect(answer).toMatchObject({ status: 0, err: '' })
-  await cluster.agreed(['ts01', 'ts02', 'ts03'])
+  await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
   for (const server of cluster.servers) {
     await until(`${server.name} has it`, async () => {
       for (const host of ['load1', 'load2'] as const) {

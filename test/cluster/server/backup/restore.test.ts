@@ -7,17 +7,17 @@ import { readSecrets } from '../../../../src/config/secrets.ts'
 import { replaceFile } from '../../../../src/platform/files.ts'
 import { listBackups, listSafetyCopies } from '../../../../src/server/backup/files.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
-import { adminOf } from '../../../support/admin.ts'
-import { Remembering, runOn } from '../../../support/backups.ts'
+import { callAsAdmin } from '../../../support/admin.ts'
+import { RecordingAgents, runOn } from '../../../support/backups.ts'
 import { TestCluster } from '../../../support/cluster.ts'
-import { killer, whenAnswers, whenLogged } from '../../../support/moments.ts'
+import { prepareKill, whenLogged, whenReplyMatches } from '../../../support/moments.ts'
 import { until } from '../../../support/until.ts'
 
 let cluster: TestCluster
-let agents: Remembering
+let agents: RecordingAgents
 beforeEach(async () => {
   cluster = new TestCluster()
-  agents = new Remembering()
+  agents = new RecordingAgents()
   await cluster.form()
   agents.start(cluster.folder, cluster.addresses)
   await more(60)
@@ -39,7 +39,7 @@ function more(changes: number): Promise<void> {
 /** Makes a backup on a server, and lets the agents go on for a while. @returns its name */
 async function backupOn(server: LabServer): Promise<string> {
   await until('its copy has the agents', async () => {
-    return [...(await agents.marksIn(server)).values()].every((mark) => mark > 0)
+    return [...(await agents.readAppliedSeqs(server)).values()].every((mark) => mark > 0)
   })
   const { err, status } = await runOn(server, 'cts-backup')
   expect(err).toMatch(/INFO: made appendonly\.aof_(master|replica)_.*, 3 agents, .*; loaded and compared\n$/)
@@ -60,7 +60,7 @@ const restore = (on: string, ...words: string[]) => cluster.netq(on, 'config', '
 describe('a restore under load', () => {
   test('brings back what the backup holds, agents send what they still have, and nothing is doubled', async () => {
     const [ts01, ts02, ts03] = cluster.servers as [LabServer, LabServer, LabServer]
-    const whole = await agents.marksIn(ts02)
+    const whole = await agents.readAppliedSeqs(ts02)
     const name = await backupOn(ts02)
     const asked = await restore('ts02', name)
     expect(asked.out).toMatch(/It is whole: the state of \d+s ago, with 3 agents and \d+ batches\.\n/)
@@ -70,10 +70,13 @@ describe('a restore under load', () => {
     expect(out).toMatch(new RegExp(`${name} is restored: ${cluster.addresses.join(', ')} have it\\.\n$`))
     expect(status).toBe(0)
     await more(100)
-    agents.quiet()
-    await agents.caughtUp()
+    agents.pause()
+    await agents.waitForAcks()
     for (const server of [ts01, ts02, ts03]) {
-      await until('all of it has arrived', async () => (await agents.faultsIn(server, whole)).length === 0)
+      await until(
+        'all of it has arrived',
+        async () => (await agents.findViolations(server, whole)).length === 0,
+      )
       expect(await restoredOn(server.name)).toBe(name)
       expect(listSafetyCopies(server.paths).map(({ role }) => role)).toEqual([
         server === ts01 ? 'master' : 'replica',
@@ -85,7 +88,7 @@ describe('a restore under load', () => {
     // What agents had acknowledged before they send again, or say that it is lost, when they see that it is
     // gone.
     await until('all of it has arrived again', async () => {
-      expect(await agents.faultsIn(ts01, await agents.marksIn(ts01))).toEqual([])
+      expect(await agents.findViolations(ts01, await agents.readAppliedSeqs(ts01))).toEqual([])
       return true
     })
     expect(await restoredOn('ts03')).toBe(basename(before!.path))
@@ -109,7 +112,7 @@ describe('a restore whose safety copy fails verification', () => {
       readdirSync(directory).findLast((file) => file.endsWith('.base.rdb')),
     )
     writeFileSync(base, readFileSync(base).fill('?', 40))
-    const held = await agents.marksIn(ts02)
+    const held = await agents.readAppliedSeqs(ts02)
     const { out, status } = await restore('ts02', name, 'yes')
     expect(out).toMatch(
       new RegExp(`${ts03.address} could not put aside .* cannot be loaded.*Nothing was changed`),
@@ -118,9 +121,9 @@ describe('a restore whose safety copy fails verification', () => {
     expect(await restoredOn('ts01')).toBeUndefined()
     expect(listSafetyCopies(ts03.paths)).toEqual([])
     await more(30)
-    agents.quiet()
-    await agents.caughtUp()
-    expect(await agents.faultsIn(cluster.getServer('ts01'), held)).toEqual([])
+    agents.pause()
+    await agents.waitForAcks()
+    expect(await agents.findViolations(cluster.getServer('ts01'), held)).toEqual([])
   })
 })
 
@@ -139,13 +142,13 @@ describe('a restore that is interrupted', () => {
   test('ends in the new state, or in the old one with a sentence, and the agents go on', {
     timeout: 600_000,
   }, async () => {
-    let { master } = await cluster.agreed(three)
+    let { master } = await cluster.waitForAgreement(three)
     for (const [who, service, on, pattern] of steps) {
       const [typed, other] = cluster.servers.filter(({ address }) => address !== master)
       const by = { m: at(master), t: typed!, r: other! }
       const before = await restoredOn(typed!.name)
       const name = await backupOn(typed!)
-      const kill = await killer(by[who], service)
+      const kill = await prepareKill(by[who], service)
       let struck = false
       const forget = whenLogged(by[on], pattern, () => {
         kill()
@@ -158,7 +161,7 @@ describe('a restore that is interrupted', () => {
       }).finally(forget)
       if (service === 'cts-auth') await startAgain(by[who])
       const { out } = await answer
-      ;({ master } = await cluster.agreed(three))
+      ;({ master } = await cluster.waitForAgreement(three))
       await more(30)
       const after = await restoredOn(typed!.name)
       if (after !== name) {
@@ -168,12 +171,12 @@ describe('a restore that is interrupted', () => {
       for (const one of three) expect(await restoredOn(one)).toBe(after)
       await expectNothingStaged(at(master))
     }
-    agents.quiet()
-    await agents.caughtUp()
+    agents.pause()
+    await agents.waitForAcks()
     for (const server of cluster.servers)
       await until(
         'all of it has arrived',
-        async () => (await agents.faultsIn(server, new Map())).length === 0,
+        async () => (await agents.findViolations(server, new Map())).length === 0,
       )
   })
 
@@ -183,9 +186,9 @@ describe('a restore that is interrupted', () => {
     // So much of it that the moment lasts: a small one was read before a busy machine let this test strike.
     await fill(ts01, buildStoreKeys(prefix).log, 40_000)
     const name = await backupOn(ts02)
-    const kill = await killer(ts02, 'cts-auth')
+    const kill = await prepareKill(ts02, 'cts-auth')
     let struck = false
-    const forget = await whenAnswers(
+    const forget = await whenReplyMatches(
       ts01,
       `HGET ${buildStoreKeys(prefix).cluster} staged`,
       /\d-[0-9a-f]{8}/,
@@ -201,13 +204,13 @@ describe('a restore that is interrupted', () => {
     expect(err).toMatch(/broke off|not known/)
     await startAgain(ts02)
     await expectNothingStaged(ts01)
-    await cluster.agreed(three)
+    await cluster.waitForAgreement(three)
     expect(await restoredOn('ts02')).toBeUndefined()
-    agents.quiet()
+    agents.pause()
     // What agents had acknowledged before they send again, or say that it is lost, when they see that it is
     // gone.
     await until('all of it has arrived again', async () => {
-      expect(await agents.faultsIn(ts01, await agents.marksIn(ts01))).toEqual([])
+      expect(await agents.findViolations(ts01, await agents.readAppliedSeqs(ts01))).toEqual([])
       return true
     })
   })
@@ -218,7 +221,7 @@ describe('a restore that is interrupted', () => {
     await fill(ts01, buildStoreKeys(prefix).log, 40_000)
     const name = await backupOn(ts02)
     const typed = cluster.spawnNetq('ts02', 'config', 'ts', 'restore', name, 'yes')
-    const forget = await whenAnswers(
+    const forget = await whenReplyMatches(
       ts01,
       `HGET ${buildStoreKeys(prefix).cluster} staged`,
       /\d-[0-9a-f]{8}/,
@@ -256,8 +259,8 @@ async function startAgain(server: LabServer): Promise<void> {
 async function expectNothingStaged(master: LabServer): Promise<void> {
   const { prefix } = readSecrets(master.paths)!
   await until('nothing is staged any more', async () => {
-    const staged = await adminOf(master, 'redis', 'KEYS', `${buildStoreKeys(prefix).staged}*`)
-    const fields = await adminOf(
+    const staged = await callAsAdmin(master, 'redis', 'KEYS', `${buildStoreKeys(prefix).staged}*`)
+    const fields = await callAsAdmin(
       master,
       'redis',
       'HMGET',

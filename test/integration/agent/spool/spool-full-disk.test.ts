@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import type { LostRange } from '../../../../src/agent/spool/lost-ranges.ts'
 import { freshFolder, openSpool, recordingLog, roomy, StoreDouble } from '../../../support/agent/helpers.ts'
-import { smallDisk } from '../../../support/small-disk.ts'
+import { mountSmallDisk } from '../../../support/small-disk.ts'
 
 /**
  * A disk of its own, of 128 KB. It is unmounted before its folder is removed: what is registered last is run
@@ -11,7 +11,7 @@ import { smallDisk } from '../../../support/small-disk.ts'
  */
 function ownDisk(): string {
   const folder = freshFolder()
-  smallDisk(folder, '128k')
+  mountSmallDisk(folder, '128k')
   return folder
 }
 

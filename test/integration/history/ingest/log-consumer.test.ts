@@ -19,7 +19,7 @@ import { parseEntryTime } from '../../../../src/model/protocol/entry-id.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { spoil } from '../../../support/history/copies.ts'
 import { startStore } from '../../../support/redis.ts'
-import { smallDisk } from '../../../support/small-disk.ts'
+import { mountSmallDisk } from '../../../support/small-disk.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let network: Redis
@@ -260,7 +260,7 @@ test('a server that joins a cluster does not take what it kept before for the pa
 test('a full disk is an error: what is known stays right, and the rest comes once there is room', async () => {
   const disk = mkdtempSync(join(tmpdir(), 'past-disk-'))
   onTestFinished(() => rmSync(disk, { recursive: true }))
-  smallDisk(disk, '2m')
+  mountSmallDisk(disk, '2m')
   const path = join(disk, 'history.db')
   const opened = () => {
     file.close()

@@ -18,7 +18,7 @@ import { readPrunedAt, readStateAt, SnapshotReader } from '../../../../src/histo
 import { decodeChunk, encodeChunk } from '../../../../src/history/storage/chunk.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import type { LimitOverrides } from '../../../../src/model/settings/limits.ts'
-import { smallDisk } from '../../../support/small-disk.ts'
+import { mountSmallDisk } from '../../../support/small-disk.ts'
 
 const DAY_MS = 86_400_000
 let folder: string
@@ -76,7 +76,7 @@ test('a host that changes all the time makes its own past shorter, and says so; 
 test('on a disk that others fill the past gives way, all but what is now, and says so once', () => {
   const disk = mkdtempSync(join(tmpdir(), 'disk-'))
   onTestFinished(() => rmSync(disk, { recursive: true }))
-  smallDisk(disk, '200m')
+  mountSmallDisk(disk, '200m')
   const path = join(disk, 'history.db')
   file.close()
   file = new HistoryDb(path)

@@ -9,7 +9,7 @@ import { endChild } from '../../../../lab/util/child.ts'
 import { repairAof, stripAofHoles } from '../../../../src/store/aof/repair.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { connect } from '../../../support/connection.ts'
-import { smallDisk } from '../../../support/small-disk.ts'
+import { mountSmallDisk } from '../../../support/small-disk.ts'
 import { until } from '../../../support/until.ts'
 
 const command = (...words: string[]) =>
@@ -59,7 +59,7 @@ class SmallDisk {
 
   constructor() {
     onTestFinished(() => rmSync(this.folder, { recursive: true, force: true }))
-    smallDisk(this.folder, '512k')
+    mountSmallDisk(this.folder, '512k')
     onTestFinished(() => this.kill())
   }
 

@@ -13,7 +13,7 @@ import {
   createReaderConnection,
   type LocalRedisConnection,
 } from '../../../../src/store/client/local-connection.ts'
-import { answering } from '../../../support/answering.ts'
+import { startFakeRedis } from '../../../support/answering.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 
@@ -89,7 +89,7 @@ test('Redis restarts: a sentence while it is gone, and a new connection once it 
 
 test('who has taken the port of a Redis that is gone is told no password', async () => {
   await store.end()
-  const heard = await answering(store.address, REDIS_PORT)
+  const heard = await startFakeRedis(store.address, REDIS_PORT)
   await expect(own.get()).rejects.toThrow('(not running)')
   expect(heard.size).toBe(0)
 })

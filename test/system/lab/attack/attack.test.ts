@@ -24,7 +24,7 @@ let rogue: string
 beforeAll(async () => {
   cluster = new TestCluster()
   await cluster.form()
-  await cluster.preferStores()
+  await cluster.prioritizeRedis()
   // Or what attacks port 9002 would find nobody there.
   await Promise.all(cluster.servers.map((server) => server.ensureNetqd()))
   await cluster.load(5)
@@ -95,5 +95,5 @@ test('who is held back is an event', async () => {
 })
 
 test('and everything that was acknowledged meanwhile is on every server, once', async () => {
-  expect(await cluster.verdict(['ts01', 'ts02', 'ts03'])).toBe('')
+  expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')
 })

@@ -14,7 +14,7 @@ let rogue: string
 beforeAll(async () => {
   cluster = new TestCluster()
   await cluster.form()
-  await cluster.preferStores()
+  await cluster.prioritizeRedis()
   await cluster.load(5)
   rogue = cluster.addresses[0]!.replace(/\d+$/, '99')
 })
@@ -46,5 +46,5 @@ test('made-up hosts come at the rate of all, and are told of', async () => {
 })
 
 test('and everything that was acknowledged meanwhile is on every server', async () => {
-  expect(await cluster.verdict(['ts01', 'ts02', 'ts03'], true)).toBe('')
+  expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'], true)).toBe('')
 })

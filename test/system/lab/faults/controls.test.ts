@@ -12,20 +12,20 @@ import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { skip } from '../../../setup/skip.ts'
 import { until } from '../../../support/until.ts'
 
-const why = findNetworkBlocker()
+const blocker = findNetworkBlocker()
 let folder: string
-let field: Testbed
+let testbed: Testbed
 let checker: RoundChecker
-let rotten: LivenessChecker
+let liveness: LivenessChecker
 
 /**
  * Three writers without the agents' protection; each is told one server, which its Sentinel leads on to the
  * master.
  */
 beforeAll(async () => {
-  if (why !== undefined) return
+  if (blocker !== undefined) return
   folder = mkdtempSync(join(tmpdir(), 'f-'))
-  field = new Testbed({
+  testbed = new Testbed({
     folder,
     prefix: `nqt-${process.env.NETQ_TEST_RUN}-controls-`,
     programs: join(import.meta.dirname, '../../../../dist'),
@@ -37,28 +37,28 @@ beforeAll(async () => {
       servers: (members, i) => [members[i]!],
     },
   })
-  await field.start()
-  checker = new RoundChecker(field)
-  rotten = new LivenessChecker(field)
+  await testbed.start()
+  checker = new RoundChecker(testbed)
+  liveness = new LivenessChecker(testbed)
 })
 afterAll(async () => {
-  rotten?.stop()
-  await field?.end()
+  liveness?.stop()
+  await testbed?.end()
   if (folder) rmSync(folder, { recursive: true, force: true })
 })
 
 /** Has the writers write for a while, with something happening to them, and the checker look. */
 async function checked(happens: () => Promise<void>): Promise<CheckResult> {
-  if (why !== undefined) skip(why)
+  if (blocker !== undefined) skip(blocker)
   checker.begin()
   checker.resume()
   await checker.waitForProgress(30, 20_000)
   await happens()
-  return checker.check({ diskFull: false }, rotten)
+  return checker.check({ diskFull: false }, liveness)
 }
 
 async function redis(address: string, ...commands: string[][]): Promise<void> {
-  const connection = await field.redis(field.getServer(address))
+  const connection = await testbed.redis(testbed.getServer(address))
   try {
     for (const [command = '', ...words] of commands) await connection.call(command, ...words)
   } finally {
@@ -68,8 +68,8 @@ async function redis(address: string, ...commands: string[][]): Promise<void> {
 
 /** The id of the newest entry of the log on a server. */
 async function newest(address: string): Promise<{ key: string; id: string }> {
-  const key = buildStoreKeys(readSecrets(field.getServer(address).paths)!.prefix).log
-  const connection = await field.redis(field.getServer(address))
+  const key = buildStoreKeys(readSecrets(testbed.getServer(address).paths)!.prefix).log
+  const connection = await testbed.redis(testbed.getServer(address))
   try {
     const [entry] = await connection.xrevrange(key, '+', '-', 'COUNT', 1)
     return { key, id: entry![0] }
@@ -86,7 +86,7 @@ describe('the checker, where the protection is missing', () => {
   })
 
   it('finds an entry that is removed from the log of one server, and then from all', async () => {
-    const replica = field.members[2]!
+    const replica = testbed.members[2]!
     let gone: Awaited<ReturnType<typeof newest>>
     const removed = await checked(async () => {
       gone = await newest(replica)
@@ -94,8 +94,8 @@ describe('the checker, where the protection is missing', () => {
     })
     expect(removed.faults.join('\n')).toMatch(/the logs of ts01 and ts03 have \d+ and \d+ entries/)
     const { faults, lost } = await checked(async () => {
-      const { key, id } = await newest(field.members[0]!)
-      await redis(field.members[0]!, ['XDEL', key, id], ['XDEL', gone.key, gone.id])
+      const { key, id } = await newest(testbed.members[0]!)
+      await redis(testbed.members[0]!, ['XDEL', key, id], ['XDEL', gone.key, gone.id])
     })
     expect(lost).toBe(1)
     expect(faults.join('\n')).toContain('is not in the log, which goes on behind it')
@@ -103,12 +103,12 @@ describe('the checker, where the protection is missing', () => {
   })
 
   it('finds changes that are sent again without their number', async () => {
-    const { master } = await field.waitForConvergence(20_000)
+    const { master } = await testbed.waitForConvergence(20_000)
     const { duplicated, faults } = await checked(async () => {
       // What reaches the master is applied, and the answers never come.
-      field.network.cut(master, AGENTS_ADDRESS)
+      testbed.network.cut(master, AGENTS_ADDRESS)
       await until('the writers have given up', () => checker.msSinceLastAck() > 7000)
-      field.network.restore(master, AGENTS_ADDRESS)
+      testbed.network.restore(master, AGENTS_ADDRESS)
       await checker.waitForProgress(30, 20_000)
     })
     expect(duplicated).toBeGreaterThan(0)
@@ -116,31 +116,31 @@ describe('the checker, where the protection is missing', () => {
   })
 
   it('finds what a master lost that was cut off with the writers, which waited for no replica', async () => {
-    const { master } = await field.waitForConvergence(30_000)
+    const { master } = await testbed.waitForConvergence(30_000)
     const { lost } = await checked(async () => {
-      const others = field.members.filter((ip) => ip !== master)
+      const others = testbed.members.filter((ip) => ip !== master)
       for (const ip of others) {
-        field.network.partition(master, ip)
-        field.network.partition(AGENTS_ADDRESS, ip)
+        testbed.network.partition(master, ip)
+        testbed.network.partition(AGENTS_ADDRESS, ip)
       }
       await until('another one is promoted', async () => {
-        return others.includes((await findMajorityMaster(others.map((ip) => field.getServer(ip)))) ?? '')
+        return others.includes((await findMajorityMaster(others.map((ip) => testbed.getServer(ip)))) ?? '')
       })
-      field.network.heal()
-      await field.waitForConvergence(30_000)
+      testbed.network.heal()
+      await testbed.waitForConvergence(30_000)
       await checker.waitForProgress(30, 20_000)
     })
     expect(lost).toBeGreaterThan(0)
   })
 
   it('finds two servers that take writes at the same time', async () => {
-    const { master } = await field.waitForConvergence(30_000)
-    const others = field.members.filter((ip) => ip !== master)
+    const { master } = await testbed.waitForConvergence(30_000)
+    const others = testbed.members.filter((ip) => ip !== master)
     const { faults } = await checked(async () => {
-      for (const { services } of field.memberServers) await services.kill('cts-auth')
-      for (const { services } of field.memberServers) await services.kill('sentinel')
+      for (const { services } of testbed.memberServers) await services.kill('cts-auth')
+      for (const { services } of testbed.memberServers) await services.kill('sentinel')
       for (const ip of others) await redis(ip, ['REPLICAOF', 'NO', 'ONE'])
-      for (const ip of field.members) await redis(ip, ['CONFIG', 'SET', 'min-replicas-to-write', '0'])
+      for (const ip of testbed.members) await redis(ip, ['CONFIG', 'SET', 'min-replicas-to-write', '0'])
       // Those who are connected stay; the one who looks again finds the server that it was told.
       await redis(master, ['CLIENT', 'KILL', 'USER', 'default'])
       await checker.waitForProgress(30, 20_000)

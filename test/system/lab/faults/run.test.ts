@@ -19,8 +19,8 @@ function faults(...words: readonly string[]): Promise<{ out: string; status: num
 
 describe('a run of the fault harness', () => {
   const network = () => {
-    const why = findNetworkBlocker()
-    if (why !== undefined) skip(why)
+    const blocker = findNetworkBlocker()
+    if (blocker !== undefined) skip(blocker)
   }
 
   it('does a round of faults, finds everything right, says so and leaves nothing behind', async () => {

@@ -5,7 +5,7 @@ import { parseOptions } from '../../../../lab/faults/options.ts'
 import { type FaultSpec, planRound } from '../../../../lab/faults/plan.ts'
 
 const faults: readonly FaultSpec[] = listFaults(true)
-const strikesOf = (rounds: number) =>
+const planInjections = (rounds: number) =>
   Array.from({ length: rounds }, (_, i) => planRound(7, i + 1, faults)).flatMap((plan) =>
     plan.map(({ injections }) => injections),
   )
@@ -23,16 +23,16 @@ describe('the plan of a round', () => {
   })
 
   it('has every fault sooner or later, alone and in pairs', () => {
-    const episodes = strikesOf(300)
+    const episodes = planInjections(300)
     expect(new Set(episodes.flat().map(({ kind }) => kind))).toEqual(new Set(faults.map(({ kind }) => kind)))
-    const pairs = episodes.filter((strikes) => strikes.length === 2).length
+    const pairs = episodes.filter((injections) => injections.length === 2).length
     expect(pairs).toBeGreaterThan(150)
     expect(pairs).toBeLessThan(350)
   })
 
   it('has the second fault of a pair begin while the first holds, and neither of one that has to be alone', () => {
     const alone = new Set(faults.filter((fault) => fault.exclusive !== undefined).map(({ kind }) => kind))
-    for (const [first, second] of strikesOf(300)) {
+    for (const [first, second] of planInjections(300)) {
       if (!second) continue
       expect(second.at).toBeLessThanOrEqual(first!.hold)
       expect([first!.kind, second.kind].filter((kind) => alone.has(kind))).toEqual([])
@@ -45,7 +45,7 @@ describe('the plan of a round', () => {
       planRound(7, round, faults, attackFaults).map(({ injections }) => injections)
     const plans = Array.from({ length: 200 }, (_, i) => attacked(i + 1)).flat()
     const isAttack = ({ kind }: { kind: string }) => attackFaults.some((fault) => fault.kind === kind)
-    expect(plans.map((strikes) => strikes.filter((one) => !isAttack(one)))).toEqual(strikesOf(200))
+    expect(plans.map((injections) => injections.filter((one) => !isAttack(one)))).toEqual(planInjections(200))
     expect(
       new Set(
         plans
@@ -57,10 +57,10 @@ describe('the plan of a round', () => {
   })
 
   it('holds each fault as long as its declaration says', () => {
-    for (const strike of strikesOf(300).flat()) {
-      const [least, most] = faults.find(({ kind }) => kind === strike.kind)!.hold
-      expect(strike.hold).toBeGreaterThanOrEqual(least)
-      expect(strike.hold).toBeLessThanOrEqual(most)
+    for (const injection of planInjections(300).flat()) {
+      const [least, most] = faults.find(({ kind }) => kind === injection.kind)!.hold
+      expect(injection.hold).toBeGreaterThanOrEqual(least)
+      expect(injection.hold).toBeLessThanOrEqual(most)
     }
   })
 })

@@ -11,10 +11,10 @@ import { getRestRoutes } from '../../../../src/query/rest/routes.ts'
 import { queryHandlers } from '../../../../src/query/service/registry.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { linkTable } from '../../../../src/tables/link/link.ts'
-import { needed } from '../../../support/needed.ts'
+import { requiredArgs } from '../../../support/needed.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 import { PastMade } from '../../../support/query/past-kept.ts'
-import { type Got, TestDoor } from '../../../support/rest.ts'
+import { type RestResponse, TestQueryServer } from '../../../support/rest.ts'
 import { shownRows } from '../../tables/shown.ts'
 
 const GOOD = `netq_${'a'.repeat(43)}`
@@ -88,9 +88,9 @@ past.see(NOW - HOUR / 3, 'cluster', 'cluster', 'validation peering', {
 /** What the next questions are answered with in the place of the real answer. */
 let instead: ((request: ShowRequest) => Promise<HttpReply>) | undefined
 let asked: ShowRequest[] = []
-let door: TestDoor
+let door: TestQueryServer
 
-const parts: ConstructorParameters<typeof TestDoor>[0] = {
+const parts: ConstructorParameters<typeof TestQueryServer>[0] = {
   async show(request) {
     asked.push(request)
     if (instead) return instead(request)
@@ -102,7 +102,7 @@ const parts: ConstructorParameters<typeof TestDoor>[0] = {
 }
 
 beforeAll(async () => {
-  door = new TestDoor(parts)
+  door = new TestQueryServer(parts)
   await door.open()
 })
 afterAll(async () => {
@@ -124,7 +124,7 @@ const plain = [...getRestRoutes().keys()].filter((name) => name !== 'interface-s
 
 describe('every question is answered over REST as by its command with `json`', () => {
   it.each(plain)('%s', async (question) => {
-    const { query = '', args = {} } = needed[question] ?? {}
+    const { query = '', args = {} } = requiredArgs[question] ?? {}
     const { status, headers, body } = await get(question + query)
     expect(status).toBe(200)
     expect(headers['content-type']).toBe('application/json')
@@ -181,7 +181,7 @@ describe('the OpenAPI document', () => {
     const { schema } = document.paths[`/api/v1/${question}`]!.get.responses[200]!.content['application/json']!
     const ajv = new Ajv2020({ strict: false })
     const valid = ajv.compile({ ...schema, components: document.components })
-    const { query = '' } = needed[question] ?? {}
+    const { query = '' } = requiredArgs[question] ?? {}
     const { parameters } = getRestRoutes().get(question)!
     const counts = parameters.all.some(({ name }) => name === 'count')
     for (const more of counts ? ['', 'count=true'] : ['']) {
@@ -208,7 +208,7 @@ describe('the OpenAPI document', () => {
 })
 
 /** A problem document, as RFC 9457 has it. */
-function expectProblem({ headers, body, status }: Got, expected: object): void {
+function expectProblem({ headers, body, status }: RestResponse, expected: object): void {
   expect(headers['content-type']).toBe('application/problem+json')
   const problem = JSON.parse(body)
   expect(problem).toMatchObject({ type: 'about:blank', status, ...expected })
@@ -322,10 +322,10 @@ describe('many at once', () => {
     }
     // An address may connect so often a second only, and the tests before this one have.
     await door.close()
-    door = new TestDoor(parts)
+    door = new TestQueryServer(parts)
     await door.open()
     const all = Array.from({ length: 45 }, () => get('agents', GOOD))
-    const refused: Got[] = []
+    const refused: RestResponse[] = []
     const answers = all.map((one) =>
       one.then((answer) => {
         if (answer.status === 503 && refused.push(answer) === 13) release()

@@ -9,7 +9,7 @@ import type { HttpReply } from '../../../../src/http/reply.ts'
 import { SHOW_PORT } from '../../../../src/model/protocol/local-api.ts'
 import { WatchManager } from '../../../../src/query/rest/watch.ts'
 import { diffResults } from '../../../../src/query/rest/watch-diff.ts'
-import { TestDoor } from '../../../support/rest.ts'
+import { TestQueryServer } from '../../../support/rest.ts'
 import { until } from '../../../support/until.ts'
 
 type Answered = Readonly<Record<string, unknown>>
@@ -17,10 +17,10 @@ type Answered = Readonly<Record<string, unknown>>
 /** What the server answers, or why it does not. */
 let now: Answered | Error
 let tokens: Set<string>
-let door: TestDoor
+let door: TestQueryServer
 
 beforeAll(async () => {
-  door = new TestDoor({
+  door = new TestQueryServer({
     async show() {
       if (now instanceof Error) throw now
       return { status: 200, type: 'application/json', body: `${JSON.stringify(now, null, 4)}\n` }

@@ -2,14 +2,17 @@ import { expect, test } from 'vitest'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../../src/store/client/constants.ts'
 import { MasterFinder } from '../../../../src/store/ingest/master-discovery.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
-import { answering, sent } from '../../../support/answering.ts'
+import { encodeReply, startFakeRedis } from '../../../support/answering.ts'
 import { until } from '../../../support/until.ts'
 
 test('keeps one connection to a Sentinel that does not answer, however often it asks, and none when it ends', async () => {
   const [a, b, c] = freshAddresses()
-  const nobody = sent([c, String(REDIS_PORT)])
-  const silent = await answering(a, SENTINEL_PORT)
-  const others = [await answering(b, SENTINEL_PORT, nobody), await answering(c, SENTINEL_PORT, nobody)]
+  const nobody = encodeReply([c, String(REDIS_PORT)])
+  const silent = await startFakeRedis(a, SENTINEL_PORT)
+  const others = [
+    await startFakeRedis(b, SENTINEL_PORT, nobody),
+    await startFakeRedis(c, SENTINEL_PORT, nobody),
+  ]
   const warnings: string[] = []
   const note = ({ name }: Error) => warnings.push(name)
   process.on('warning', note)
@@ -31,7 +34,7 @@ test('keeps one connection to a Sentinel that does not answer, however often it 
 
 test('an agent that was away when HA was turned off finds the server that went on alone, if it knows its cluster', async () => {
   const [a, b, c] = freshAddresses()
-  await answering(b, REDIS_PORT, sent(['master', 0, []]))
+  await startFakeRedis(b, REDIS_PORT, encodeReply(['master', 0, []]))
   const stranger = new MasterFinder([a, b, c], REDIS_PORT)
   await expect(stranger.find()).rejects.toThrow(/Sentinel at .* refused the connection/)
   const member = new MasterFinder([a, b, c], REDIS_PORT, undefined, () => true)
@@ -41,13 +44,14 @@ test('an agent that was away when HA was turned off finds the server that went o
     return ip === b
   })
   // While a Sentinel names anybody, the master is for the Sentinels to say.
-  await answering(a, SENTINEL_PORT, sent([c, String(REDIS_PORT)]))
+  await startFakeRedis(a, SENTINEL_PORT, encodeReply([c, String(REDIS_PORT)]))
   for (let i = 0; i < 20; i++) await expect(member.find()).rejects.toThrow(/Sentinel at/)
 })
 
 test('a proxy in the place of the servers is said to be another program, in words of ours', async () => {
   const [a] = freshAddresses()
-  for (const port of [SENTINEL_PORT, REDIS_PORT]) await answering(a, port, 'HTTP/1.1 400 Bad Request\r\n\r\n')
+  for (const port of [SENTINEL_PORT, REDIS_PORT])
+    await startFakeRedis(a, port, 'HTTP/1.1 400 Bad Request\r\n\r\n')
   const why = (port: number) =>
     `${a}:${port} answers, and not as Redis does: another program is there, or a proxy`
   const found = new MasterFinder([a], REDIS_PORT).find()
@@ -58,7 +62,7 @@ test('a proxy in the place of the servers is said to be another program, in word
 
 test('who does not answer is named once', async () => {
   const [a] = freshAddresses()
-  await answering(a, SENTINEL_PORT, '')
+  await startFakeRedis(a, SENTINEL_PORT, '')
   const { tried } = await new MasterFinder([a], REDIS_PORT).checkOtherSentinels('')
   expect(tried[a]?.why).toBe(`Sentinel at ${a}:${SENTINEL_PORT} did not answer within 0.8 s`)
 })
@@ -66,8 +70,8 @@ test('who does not answer is named once', async () => {
 test('what is no answer of a Redis or a Sentinel is named, and no name is connected to', async () => {
   const [a, b, c] = freshAddresses()
   const finder = new MasterFinder([a, b, c], REDIS_PORT)
-  await answering(a, SENTINEL_PORT, sent(['evil.example.net', '6379']))
-  await answering(b, SENTINEL_PORT, sent(1))
+  await startFakeRedis(a, SENTINEL_PORT, encodeReply(['evil.example.net', '6379']))
+  await startFakeRedis(b, SENTINEL_PORT, encodeReply(1))
   const { tried: learned, agree } = await finder.checkOtherSentinels(c)
   expect(agree).toBe(false)
   for (const server of [a, b])
@@ -75,7 +79,7 @@ test('what is no answer of a Redis or a Sentinel is named, and no name is connec
       new RegExp(`^Sentinel at ${server}:${SENTINEL_PORT} answered what is no address \\(`),
     )
   const [alone] = freshAddresses()
-  await answering(alone, REDIS_PORT, sent(1), sent([]), sent([['master']]))
+  await startFakeRedis(alone, REDIS_PORT, encodeReply(1), encodeReply([]), encodeReply([['master']]))
   for (let times = 0; times < 3; times++) {
     const found = new MasterFinder([alone], REDIS_PORT).find()
     await expect(found).rejects.toThrow(`${alone}: answered what is no role (`)
@@ -84,13 +88,13 @@ test('what is no answer of a Redis or a Sentinel is named, and no name is connec
 
 test('who is named and says nothing holds up no search: another that was promoted is found, or it itself later', async () => {
   const [a, b, c] = freshAddresses()
-  const named = sent([a, String(REDIS_PORT)])
-  for (const server of [a, b, c]) await answering(server, SENTINEL_PORT, named)
+  const named = encodeReply([a, String(REDIS_PORT)])
+  for (const server of [a, b, c]) await startFakeRedis(server, SENTINEL_PORT, named)
   // It was killed and started again, and loads its data.
-  const loading = await answering(a, REDIS_PORT)
+  const loading = await startFakeRedis(a, REDIS_PORT)
   const finder = new MasterFinder([a, b, c], REDIS_PORT)
   await expect(finder.find()).rejects.toThrow(`${a}: ${a}:${REDIS_PORT} has not answered yet`)
-  await answering(b, REDIS_PORT, sent(['master', 0, [[c, String(REDIS_PORT), '0']]]))
+  await startFakeRedis(b, REDIS_PORT, encodeReply(['master', 0, [[c, String(REDIS_PORT), '0']]]))
   const { ip, redis } = await finder.find()
   expect(ip).toBe(b)
   expect(redis.status).toBe('ready')

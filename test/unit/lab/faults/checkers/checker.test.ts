@@ -29,9 +29,9 @@ function agent(last: number, acknowledged = last): AgentJournal {
     entries.push({ what: 'made', time: seq * 10, prev: seq - 1, seq, payload })
     if (seq <= acknowledged) entries.push({ what: 'ok', time: seq * 10 + 5, seq, ip: MASTER })
   }
-  const truth = new AgentJournal('a')
-  truth.record(entries)
-  return truth
+  const journal = new AgentJournal('a')
+  journal.record(entries)
+  return journal
 }
 const reading = `B\tlink\nS\tlink\tswp0\t${row(0)}\nS\tlink\tswp1\t${row(1)}\nE\tlink`
 
@@ -50,7 +50,7 @@ const entry = (prev: number, seq: number, lines: readonly string[]): RawLogEntry
   }
 }
 /** The log that such an agent has to have. */
-function logOf(last: number): RawLogEntry[] {
+function buildLog(last: number): RawLogEntry[] {
   return Array.from({ length: last }, (_, i) =>
     i === 0
       ? entry(0, 1, [`P\tlink\tswp0\t${row(0)}`, `P\tlink\tswp1\t${row(1)}`])
@@ -59,92 +59,94 @@ function logOf(last: number): RawLogEntry[] {
 }
 
 const none: AllowedLoss = { diskFull: false }
-function walked(truth: AgentJournal, log: readonly RawLogEntry[], permitted = none): LogVerification {
-  return verifyLog(truth, log, log.at(-1)?.seq ?? 0, EMPTY_PREFIX, permitted)
+function verify(journal: AgentJournal, log: readonly RawLogEntry[], permitted = none): LogVerification {
+  return verifyLog(journal, log, log.at(-1)?.seq ?? 0, EMPTY_PREFIX, permitted)
 }
 
 describe('the walk along the log', () => {
   it('finds nothing wrong with a log that has everything once, and knows the state', () => {
-    const { base, ...found } = walked(agent(5), logOf(5))
+    const { base, ...found } = verify(agent(5), buildLog(5))
     expect(found).toMatchObject({ lost: 0, duplicated: 0, forgotten: 0, faults: [] })
     expect(base.seq).toBe(5)
     expect(base.model.rows.get('link\tswp1')).toBe(row(5))
   })
 
   it('goes on where it ended', () => {
-    const { base } = walked(agent(3), logOf(3))
-    expect(verifyLog(agent(6), logOf(6).slice(3), 6, base, none).faults).toEqual([])
+    const { base } = verify(agent(3), buildLog(3))
+    expect(verifyLog(agent(6), buildLog(6).slice(3), 6, base, none).faults).toEqual([])
   })
 
   it('counts what was acknowledged and is missing in the middle', () => {
-    const log = logOf(5).filter(({ seq }) => seq !== 3)
-    const { lost, faults } = walked(agent(5), log)
+    const log = buildLog(5).filter(({ seq }) => seq !== 3)
+    const { lost, faults } = verify(agent(5), log)
     expect(lost).toBe(1)
     expect(faults).toEqual(['a: batch 3 is not in the log, which goes on behind it'])
   })
 
   it('counts what was acknowledged and is missing at the end', () => {
-    const { lost, faults } = walked(agent(5), logOf(3))
+    const { lost, faults } = verify(agent(5), buildLog(3))
     expect(lost).toBe(2)
     expect(faults).toEqual(["a: batch 5 is acknowledged, and the store's mark is 3"])
   })
 
   it('finds a batch that was applied twice, and one that comes too late', () => {
-    const log = logOf(4)
-    expect(walked(agent(4), [...log, log[2]!]).duplicated).toBe(1)
+    const log = buildLog(4)
+    expect(verify(agent(4), [...log, log[2]!]).duplicated).toBe(1)
     const turned = [log[0]!, log[2]!, log[1]!, log[3]!]
-    expect(walked(agent(4), turned).faults.join()).toContain('comes again or too late')
+    expect(verify(agent(4), turned).faults.join()).toContain('comes again or too late')
   })
 
   it('finds a change that was sent again under a new number', () => {
-    const { duplicated, faults } = walked(agent(3), [...logOf(3), entry(3, 4, [change(3)])])
+    const { duplicated, faults } = verify(agent(3), [...buildLog(3), entry(3, 4, [change(3)])])
     expect(duplicated).toBe(1)
     expect(faults).toEqual(['a: batch 4 (entry 4-0) is not what it should be: nobody made it'])
   })
 
   it('finds an entry that is not what the function keeps of its batch', () => {
-    const log = logOf(3)
-    const { faults } = walked(agent(3), [log[0]!, entry(1, 2, [change(4)]), log[2]!])
+    const log = buildLog(3)
+    const { faults } = verify(agent(3), [log[0]!, entry(1, 2, [change(4)]), log[2]!])
     expect(faults.join()).toContain('batch 2 (entry 2-0) is not what it should be')
   })
 
   it('knows that a reading which changes nothing leaves no entry', () => {
-    const truth = agent(1)
-    truth.record([
+    const journal = agent(1)
+    journal.record([
       { what: 'start', time: 20, life: 2 },
       { what: 'made', time: 21, prev: 1, seq: 2, payload: reading },
       { what: 'ok', time: 22, seq: 2, ip: MASTER },
     ])
-    expect(verifyLog(truth, logOf(1), 2, EMPTY_PREFIX, none).faults).toEqual([])
+    expect(verifyLog(journal, buildLog(1), 2, EMPTY_PREFIX, none).faults).toEqual([])
   })
 
   it('believes the store for the one batch of a killed process that may lack in the journal, and for no other', () => {
-    const truth = agent(2)
-    truth.record([
+    const journal = agent(2)
+    journal.record([
       { what: 'start', time: 30, life: 2 },
       { what: 'made', time: 31, prev: 3, seq: 4, payload: change(4) },
       { what: 'ok', time: 32, seq: 4, ip: MASTER },
     ])
-    expect(walked(truth, logOf(4)).faults).toEqual([])
-    expect(walked(truth, [...logOf(4), entry(4, 5, [change(5)])]).faults.join()).toContain('nobody made it')
+    expect(verify(journal, buildLog(4)).faults).toEqual([])
+    expect(verify(journal, [...buildLog(4), entry(4, 5, [change(5)])]).faults.join()).toContain(
+      'nobody made it',
+    )
   })
 
   it('permits a gap for what a restore took back, and for nothing that came after it', () => {
     const log = [
-      ...logOf(2),
+      ...buildLog(2),
       entry(2, 4, ['G\t3\t4\tthe store no longer has them']),
       entry(4, 5, [change(5)]),
     ]
-    const before = walked(agent(5), log, { diskFull: false, restored: 45 })
+    const before = verify(agent(5), log, { diskFull: false, restored: 45 })
     expect(before).toMatchObject({ lost: 0, forgotten: 2, faults: [] })
-    expect(walked(agent(5), log, { diskFull: false, restored: 35 }).lost).toBe(2)
-    expect(walked(agent(5), log).lost).toBe(2)
+    expect(verify(agent(5), log, { diskFull: false, restored: 35 }).lost).toBe(2)
+    expect(verify(agent(5), log).lost).toBe(2)
   })
 
   it('permits a gap of what was never acknowledged only where a disk was full', () => {
-    const log = [...logOf(2), entry(2, 4, ['G\t3\t4\tthe disk was full'])]
-    expect(walked(agent(4, 2), log, { diskFull: true }).faults).toEqual([])
-    expect(walked(agent(4, 2), log).faults).toEqual([
+    const log = [...buildLog(2), entry(2, 4, ['G\t3\t4\tthe disk was full'])]
+    expect(verify(agent(4, 2), log, { diskFull: true }).faults).toEqual([])
+    expect(verify(agent(4, 2), log).faults).toEqual([
       'a: there is a gap 3-4 (the disk was full), and no reason for one',
     ])
   })
@@ -152,19 +154,19 @@ describe('the walk along the log', () => {
 
 describe('what an agent says', () => {
   it('moves batches that were made before the first connection to the numbers that they got', () => {
-    const truth = new AgentJournal('a')
+    const journal = new AgentJournal('a')
     const made = (time: number, seq: number): JournalEntry => {
       return { what: 'made', time, prev: seq - 1, seq, payload: change(time) }
     }
     // The spool ended at 3, the store had 5: what was made meanwhile as 4 and 5 became 6 and 7.
-    truth.record([
+    journal.record([
       { what: 'start', time: 0, life: 1 },
       made(1, 1),
       { what: 'ok', time: 2, seq: 3, ip: MASTER },
     ])
-    truth.record([made(3, 2), made(4, 3), { what: 'start', time: 5, life: 2 }, made(6, 4), made(7, 5)])
-    truth.record([{ what: 'ok', time: 8, seq: 5, ip: MASTER }, made(9, 8)])
-    const numbers = [...truth.batches].map(([seq, [one]]) => `${seq}: ${one!.payload}`)
+    journal.record([made(3, 2), made(4, 3), { what: 'start', time: 5, life: 2 }, made(6, 4), made(7, 5)])
+    journal.record([{ what: 'ok', time: 8, seq: 5, ip: MASTER }, made(9, 8)])
+    const numbers = [...journal.batches].map(([seq, [one]]) => `${seq}: ${one!.payload}`)
     expect(numbers.sort()).toEqual(
       [
         [1, 1],
@@ -211,13 +213,13 @@ describe('two copies', () => {
 
   it('are equal, or the difference is named', () => {
     const rows: [string, string][] = [['link\tswp1', row(3)]]
-    const whole = copy('ts01', logOf(3), rows)
-    expect(diffDumps(whole, copy('ts02', logOf(3), rows))).toEqual([])
-    expect(diffDumps(whole, copy('ts02', logOf(3).slice(0, 2), rows))).toEqual([
+    const whole = copy('ts01', buildLog(3), rows)
+    expect(diffDumps(whole, copy('ts02', buildLog(3), rows))).toEqual([])
+    expect(diffDumps(whole, copy('ts02', buildLog(3).slice(0, 2), rows))).toEqual([
       'the logs of ts01 and ts02 have 3 and 2 entries',
       'the logs of ts01 and ts02 differ from entry 3-0 on (a, batch 3)',
     ])
-    expect(diffDumps(whole, copy('ts02', logOf(3), []))).toEqual([
+    expect(diffDumps(whole, copy('ts02', buildLog(3), []))).toEqual([
       'the states of a on ts01 and ts02 differ in 1 rows',
     ])
   })
