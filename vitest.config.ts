@@ -42,11 +42,11 @@ export default defineConfig({
         name: tier,
         include: [`test/${tier}/**/*.test.ts`],
         setupFiles: [
-          'test/setup/share.ts',
-          'test/setup/given-back.ts',
+          'test/setup/cpu-share.ts',
+          'test/setup/restore-mocks.ts',
           'test/setup/seed.ts',
           'test/setup/transcript.ts',
-          'test/setup/spent.ts',
+          'test/setup/cpu-time.ts',
         ],
         // Deadlines end a test that hangs; they measure nothing.
         testTimeout: 240_000,

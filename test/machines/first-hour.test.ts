@@ -6,10 +6,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { EXTERNAL_HOST, GUIDE_HOSTS, MachineSet } from '../../lab/machines/machine-set.ts'
 import { skip } from '../setup/skip.ts'
-import { RemoteReceiver } from '../support/distant-receiver.ts'
+import { expectHealthy, expectTable, type GuideStep, runGuideStep } from '../support/ha-guide.ts'
 import { installOn, readLoggedErrors, saveLogsOnFailure } from '../support/machines.ts'
-import { expectHealthy, expectTable, type GuideStep, runGuideStep } from '../support/page.ts'
 import { SECRET } from '../support/receiver.ts'
+import { RemoteReceiver } from '../support/remote-receiver.ts'
 import { until } from '../support/until.ts'
 
 const SERVERS = GUIDE_HOSTS.slice(0, 3)

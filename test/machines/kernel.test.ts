@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { ensureUmlImage, findUmlBlocker } from '../../lab/machines/uml/image.ts'
 import { UmlMachine } from '../../lab/machines/uml/machine.ts'
 import { skip } from '../setup/skip.ts'
+import { expectHealthy } from '../support/ha-guide.ts'
 import { packageFile, readLoggedErrors, saveLogsOnFailure } from '../support/machines.ts'
-import { expectHealthy } from '../support/page.ts'
 import { until } from '../support/until.ts'
 
 /** Programs start 6-15 times as slowly there, and the cores have other work: no wait is shorter than this. */

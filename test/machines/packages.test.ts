@@ -9,8 +9,8 @@ import { MachineSet } from '../../lab/machines/machine-set.ts'
 import { until as within } from '../../lab/util/until.ts'
 import { formatBasicAuth } from '../../src/stats/influx/client.ts'
 import { skip } from '../setup/skip.ts'
+import { expectHealthy } from '../support/ha-guide.ts'
 import { installOn, packageFile, readLoggedErrors, saveLogsOnFailure } from '../support/machines.ts'
-import { expectHealthy } from '../support/page.ts'
 import { until } from '../support/until.ts'
 
 const blocker = findMachineBlocker()

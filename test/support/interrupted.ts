@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { expect } from 'vitest'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import type { TestCluster } from './cluster.ts'
-import { prepareKill, whenLogged } from './moments.ts'
+import { prepareKill, whenLogged } from './triggers.ts'
 import { until } from './until.ts'
 
 /** Time that a killed cts-auth stays down: long enough for its peers to notice. */

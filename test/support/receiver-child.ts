@@ -1,4 +1,4 @@
-/** The webhook receiver process of distant-receiver.ts. */
+/** The webhook receiver process of remote-receiver.ts. */
 import { WebhookReceiver } from './receiver.ts'
 
 const receiver = new WebhookReceiver()

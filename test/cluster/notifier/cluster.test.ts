@@ -7,7 +7,7 @@ import { READER_USER, REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { connect } from '../../support/connection.ts'
-import { FakeNodes } from '../../support/nodes.ts'
+import { FakeNodes } from '../../support/fake-nodes.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
 import { until } from '../../support/until.ts'
 

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
-import { rig, useRigPerTest } from '../../support/grounds.ts'
+import { rig, useRigPerTest } from '../../support/failover-rig-hooks.ts'
 import { until } from '../../support/until.ts'
 
 useRigPerTest()

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { rig, useRigPerTest } from '../../support/grounds.ts'
+import { rig, useRigPerTest } from '../../support/failover-rig-hooks.ts'
 import { until } from '../../support/until.ts'
 
 useRigPerTest()

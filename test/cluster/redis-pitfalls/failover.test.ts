@@ -5,8 +5,8 @@ import { expect, onTestFinished, test } from 'vitest'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { IngestSession } from '../../../src/store/ingest/session.ts'
 import { connect } from '../../support/connection.ts'
-import { FailoverRig } from '../../support/ground.ts'
-import { rig, useSharedRig } from '../../support/grounds.ts'
+import { FailoverRig } from '../../support/failover-rig.ts'
+import { rig, useSharedRig } from '../../support/failover-rig-hooks.ts'
 import { until } from '../../support/until.ts'
 
 useSharedRig()

@@ -5,7 +5,7 @@ import { AGENTS_ADDRESS } from '../../../lab/cluster/netns.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
-import { network, rig, useSharedNamespacedRig } from '../../support/grounds.ts'
+import { network, rig, useSharedNamespacedRig } from '../../support/failover-rig-hooks.ts'
 import { until } from '../../support/until.ts'
 
 useSharedNamespacedRig()

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
-import { rig, useSharedRig } from '../../support/grounds.ts'
+import { rig, useSharedRig } from '../../support/failover-rig-hooks.ts'
 import { until } from '../../support/until.ts'
 
 useSharedRig()

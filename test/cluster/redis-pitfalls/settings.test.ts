@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { REPLICA_USER, SENTINEL_MASTER_NAME, SENTINEL_USER } from '../../../src/store/client/constants.ts'
-import { rig, useSharedRig } from '../../support/grounds.ts'
+import { rig, useSharedRig } from '../../support/failover-rig-hooks.ts'
 import { until } from '../../support/until.ts'
 
 useSharedRig()

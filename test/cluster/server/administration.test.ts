@@ -14,7 +14,7 @@ import { callAsAdmin } from '../../support/admin.ts'
 import { runOn } from '../../support/backups.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { connect } from '../../support/connection.ts'
-import { whenReplyMatches } from '../../support/moments.ts'
+import { whenReplyMatches } from '../../support/triggers.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: TestCluster

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { classifyQuery } from '../../../src/model/queries/specs.ts'
 import { getRestRoutes } from '../../../src/query/rest/routes.ts'
 import { TestCluster } from '../../support/cluster.ts'
-import { requiredArgs } from '../../support/needed.ts'
+import { requiredArgs } from '../../support/required-args.ts'
 import { fetchRest, openRest } from '../../support/rest.ts'
 import { until } from '../../support/until.ts'
 

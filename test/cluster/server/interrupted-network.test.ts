@@ -3,10 +3,10 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { SPARE_ADDRESS } from '../../../lab/cluster/netns.ts'
 import { LabServer } from '../../../lab/cluster/server.ts'
-import type { FailoverRig } from '../../support/ground.ts'
-import { createNamespacedRig, network } from '../../support/grounds.ts'
+import type { FailoverRig } from '../../support/failover-rig.ts'
+import { createNamespacedRig, network } from '../../support/failover-rig-hooks.ts'
 import { expectAccurateResult } from '../../support/interrupted.ts'
-import { whenLogged } from '../../support/moments.ts'
+import { whenLogged } from '../../support/triggers.ts'
 import { until } from '../../support/until.ts'
 
 /** For how long the network is cut, in milliseconds. */

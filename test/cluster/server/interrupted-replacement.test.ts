@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { expectAccurateResult, interruptChange } from '../../support/interrupted.ts'
-import { cluster, getServer, loadedClusterForEach, three } from '../../support/loaded.ts'
+import { cluster, getServer, loadedClusterForEach, three } from '../../support/loaded-cluster.ts'
 import { sample } from '../../support/thorough.ts'
 import { until } from '../../support/until.ts'
 

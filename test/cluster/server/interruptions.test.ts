@@ -12,9 +12,9 @@ import {
   runAndKill,
   waitForKill,
 } from '../../support/interrupted.ts'
-import { cluster, getServer, loadedClusterForAll, three } from '../../support/loaded.ts'
-import { prepareKill, whenReplyMatches } from '../../support/moments.ts'
+import { cluster, getServer, loadedClusterForAll, three } from '../../support/loaded-cluster.ts'
 import { sample } from '../../support/thorough.ts'
+import { prepareKill, whenReplyMatches } from '../../support/triggers.ts'
 import { until } from '../../support/until.ts'
 
 loadedClusterForAll()

@@ -7,7 +7,7 @@ import { resolvePaths } from '../../../src/platform/paths.ts'
 import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { interruptChange } from '../../support/interrupted.ts'
-import { prepareKill, whenLogged } from '../../support/moments.ts'
+import { prepareKill, whenLogged } from '../../support/triggers.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: TestCluster

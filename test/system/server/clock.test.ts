@@ -9,7 +9,7 @@ import { readSecrets } from '../../../src/config/secrets.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { skip } from '../../setup/skip.ts'
 import { freshAddresses } from '../../support/addresses.ts'
-import { FailoverRig } from '../../support/ground.ts'
+import { FailoverRig } from '../../support/failover-rig.ts'
 import { until } from '../../support/until.ts'
 
 const program = join(import.meta.dirname, '../../../dist/netq.cjs')

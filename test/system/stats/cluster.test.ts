@@ -5,9 +5,9 @@ import { readSecrets } from '../../../src/config/secrets.ts'
 import { toInfluxEndpoint } from '../../../src/stats/influx/credentials.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
-import { FailoverRig } from '../../support/ground.ts'
+import { FailoverRig } from '../../support/failover-rig.ts'
 import { hasInflux, needsInflux } from '../../support/influx.ts'
-import { SampledHosts } from '../../support/sampled.ts'
+import { SampledHosts } from '../../support/sampled-hosts.ts'
 import { until } from '../../support/until.ts'
 
 /** One cluster for all of these: each begins with three servers that hold everything, and ends so. */

@@ -10,7 +10,7 @@ import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { callAsAdmin } from '../../../support/admin.ts'
 import { RecordingAgents, runOn } from '../../../support/backups.ts'
 import { TestCluster } from '../../../support/cluster.ts'
-import { prepareKill, whenLogged, whenReplyMatches } from '../../../support/moments.ts'
+import { prepareKill, whenLogged, whenReplyMatches } from '../../../support/triggers.ts'
 import { until } from '../../../support/until.ts'
 
 let cluster: TestCluster

@@ -13,7 +13,7 @@ import {
   createReaderConnection,
   type LocalRedisConnection,
 } from '../../../../src/store/client/local-connection.ts'
-import { startFakeRedis } from '../../../support/answering.ts'
+import { startFakeRedis } from '../../../support/fake-redis.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 

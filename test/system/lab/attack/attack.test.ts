@@ -6,7 +6,7 @@ import type { AttackName } from '../../../../lab/attack/kinds/index.ts'
 import { runAttack } from '../../../../lab/attack/trial.ts'
 import { TestCluster } from '../../../support/cluster.ts'
 import { until } from '../../../support/until.ts'
-import { expectHarmless } from './harmless.ts'
+import { expectHarmless } from './expect-impact.ts'
 
 /** For how long each attack goes on, in milliseconds; `npm run lab -- attack` takes longer ones. */
 const ATTACK_MS = 3000

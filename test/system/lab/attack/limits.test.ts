@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { AttackName } from '../../../../lab/attack/kinds/index.ts'
 import { runAttack } from '../../../../lab/attack/trial.ts'
 import { TestCluster } from '../../../support/cluster.ts'
-import { expectHarmless } from './harmless.ts'
+import { expectHarmless } from './expect-impact.ts'
 
 /** For how long each attack goes on, in milliseconds; `npm run lab -- attack` takes longer ones. */
 const ATTACK_MS = 8000

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../../src/store/client/constants.ts'
 import { MasterFinder } from '../../../../src/store/ingest/master-discovery.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
-import { encodeReply, startFakeRedis } from '../../../support/answering.ts'
+import { encodeReply, startFakeRedis } from '../../../support/fake-redis.ts'
 import { until } from '../../../support/until.ts'
 
 test('keeps one connection to a Sentinel that does not answer, however often it asks, and none when it ends', async () => {

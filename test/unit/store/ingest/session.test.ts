@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { BatchRejectedError, IngestSession, RetryLaterError } from '../../../../src/store/ingest/session.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
-import { encodeReply, startFakeRedis } from '../../../support/answering.ts'
 import { connect } from '../../../support/connection.ts'
+import { encodeReply, startFakeRedis } from '../../../support/fake-redis.ts'
 
 /*
  * In clear text anybody may be in the place of the master. What a real one answers is tested in push.test.ts.

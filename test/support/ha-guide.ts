@@ -15,7 +15,7 @@ export interface GuideStep {
 
 /** Returns the guide's commands by section heading. */
 export function readGuideSections(): Map<string, GuideStep[]> {
-  const text = readFileSync(join(import.meta.dirname, '../machines/page.txt'), 'utf8')
+  const text = readFileSync(join(import.meta.dirname, '../machines/ha-guide.txt'), 'utf8')
   const sections = new Map<string, GuideStep[]>()
   for (const part of text.split(/^== /m).slice(1)) {
     const [heading = '', ...lines] = part.trimEnd().split('\n')

@@ -6,9 +6,9 @@ import { LabServer } from '../../lab/cluster/server.ts'
 import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { MachineSet } from '../../lab/machines/machine-set.ts'
 import { skip } from '../setup/skip.ts'
+import { expectHealthy, expectTable, readGuideSections, runGuideStep } from '../support/ha-guide.ts'
 import { Load } from '../support/load.ts'
 import { installOn, readLoggedErrors, saveLogsOnFailure } from '../support/machines.ts'
-import { expectHealthy, expectTable, readGuideSections, runGuideStep } from '../support/page.ts'
 import { until } from '../support/until.ts'
 
 const blocker = findMachineBlocker()

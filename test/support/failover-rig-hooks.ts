@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, onTestFinished } from 'vitest'
 import { findNetworkBlocker, type LabNetwork } from '../../lab/cluster/netns.ts'
 import { skip } from '../setup/skip.ts'
-import { FailoverRig } from './ground.ts'
-import { useSharedFixture } from './shared.ts'
+import { FailoverRig } from './failover-rig.ts'
+import { useSharedFixture } from './shared-fixture.ts'
 
 /** The current test's cluster and, if it runs in namespaces, its network. */
 export let rig: FailoverRig

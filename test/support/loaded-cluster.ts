@@ -1,7 +1,7 @@
 import { afterEach, beforeEach } from 'vitest'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import { TestCluster } from './cluster.ts'
-import { useSharedFixture } from './shared.ts'
+import { useSharedFixture } from './shared-fixture.ts'
 
 /** The current test's cluster. */
 export let cluster: TestCluster
