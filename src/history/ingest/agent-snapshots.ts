@@ -3,22 +3,25 @@ import { computeHeartbeatTimeoutMs } from '../../model/protocol/heartbeat.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
 import type { HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
 
-/** What is kept of an agent besides its rows: it says how far they are to be believed, and changes rarely. */
+/**
+ * The recorded part of an agent's status. It changes rarely, and shows how far the agent's rows can be
+ * trusted.
+ */
 export type StoredAgent = Omit<AgentRecord, 'hostname' | 'mark' | 'bytes' | 'limited' | 'seen'> & {
-  /** When it was heard last, if it is silent; ms since the epoch. */
+  /** The last heartbeat in ms since the epoch; set only while the agent is silent. */
   readonly seen?: number
 }
 
-/** The same of the cluster. */
+/** The recorded part of the cluster's status. */
 export type StoredCluster = Pick<StoreHealth, 'writableSince'>
 
-/** The cluster stands among the hosts under this name, which no host has. */
+/** The pseudo host under which the cluster's status is recorded. */
 export const CLUSTER_HOST = ''
 
-/** A clock is kept as wrong in steps of this, in milliseconds: it drifts by a little all the time. */
+/** Clock skew is rounded to this step, so that constant small drift does not create records. */
 const SKEW_STEP_MS = 1000
 
-/** Of an agent that has just come; what it says of itself is looked at a little later. */
+/** Stands in for a new agent until its status is first polled. */
 export const PLACEHOLDER_AGENT: StoredAgent = {
   skew: 0,
   initialized: 0,
@@ -33,14 +36,14 @@ export const PLACEHOLDER_AGENT: StoredAgent = {
 }
 
 /**
- * Keeps since when there are the hosts of these entries, to the entry: whoever asks for that moment is shown
- * their rows.
+ * Records hosts as added or decommissioned at the exact time of their log entries, so that a query for that
+ * time sees their rows.
  */
 export function recordHostMembership(db: HistoryDb, entries: readonly StoredLogEntry[]): void {
   const hasAgentByHost = new Map<string, boolean>()
   for (const { host, id, seq, text } of entries) {
     const isDecommission = text.startsWith('X')
-    // What the servers write of themselves is of no agent.
+    // Entries with sequence number 0 are written by servers, not by agents.
     if (seq === 0 && !isDecommission) continue
     if ((hasAgentByHost.get(host) ?? db.hasAgent(host)) === isDecommission)
       db.addAgent(host, parseEntryTime(id), isDecommission ? '' : JSON.stringify(PLACEHOLDER_AGENT))
@@ -48,7 +51,7 @@ export function recordHostMembership(db: HistoryDb, entries: readonly StoredLogE
   }
 }
 
-/** Keeps what is known of the agents now, where it differs from what was known. */
+/** Records the status of every agent, and of the cluster, that has changed since the last call. */
 export async function recordAgents(store: StoreReader, db: HistoryDb, now: number): Promise<void> {
   const [agents, health] = await Promise.all([store.agents(), store.health()])
   const records = new Map(agents.map((agent) => [agent.hostname, JSON.stringify(toStoredAgent(agent, now))]))
@@ -64,12 +67,12 @@ export async function recordAgents(store: StoreReader, db: HistoryDb, now: numbe
 }
 
 function toStoredAgent({ seen, skew, initialized, info }: AgentRecord, now: number): StoredAgent {
-  // Half of the silence for which it is called rotten: whoever asks for a moment after that is told so.
+  // Record silence at half the Rotten threshold, so that queries for later times report Rotten on time.
   const isSilent = now - seen > computeHeartbeatTimeoutMs(info.heartbeatMs) / 2
   return {
     skew: Math.round(skew / SKEW_STEP_MS) * SKEW_STEP_MS,
     initialized,
-    // How much waits in its spool is no matter of the past.
+    // Spool sizes change constantly and are of no historical interest.
     info: { ...info, spooledBatches: 0, spooledBytes: 0 },
     ...(isSilent ? { seen } : {}),
   }

@@ -8,19 +8,19 @@ import { encodeChunk, type TableState } from '../storage/chunk.ts'
 import type { EncodedChunk, HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
 import { RECORDED_TABLES } from './compactor.ts'
 
-/** With what the past begins, or goes on after a while of which nothing is known. */
+/** A full snapshot from which the history starts, or resumes after a gap. */
 interface Baseline {
   readonly chunks: readonly EncodedChunk[]
-  /** From when on it holds, ms since the epoch. */
+  /** The time from which the snapshot is valid. */
   readonly startMs: number
-  /** The entry from which the log is followed; undefined: there is none yet. */
+  /** The log entry to continue from; undefined if the log is empty. */
   readonly newest: StoredLogEntry | undefined
   readonly replid: string
 }
 
 /**
- * The rows as they are now, host by host. The log goes on meanwhile: what it says from `newest` on is applied
- * to them again, and as every change has the whole row, all is right by the moment at which this ends.
+ * Reads the current rows host by host while writes continue. The log is later replayed from `newest`, and
+ * every change carries the full row, so the state is consistent as of `startMs`.
  */
 export async function readBaseline({ redis, keys }: StoreHandle, db: HistoryDb): Promise<Baseline> {
   const [raw] = (await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)) as RawStreamEntry[]
@@ -36,7 +36,7 @@ export async function readBaseline({ redis, keys }: StoreHandle, db: HistoryDb):
       const base = isObserved
         ? new Map(observedRows.map(({ key, stored }) => [key, stored]))
         : await readTableState({ redis }, keys.state(table, host))
-      // After a restore the servers look again: an agent that they have not seen yet is not gone.
+      // After a restore the servers observe agents afresh. One they have not seen yet is not deleted.
       if (base.size > 0 || (previousTables.has(table) && !isObserved))
         chunks.push({ host, table, ms: 0, bytes: encodeChunk({ base, changes: [] }) })
     }
@@ -53,7 +53,7 @@ export async function readBaseline({ redis, keys }: StoreHandle, db: HistoryDb):
   }
 }
 
-/** What the servers saw last of the agents and of themselves, by host. Since when it is so, nobody says. */
+/** Groups the servers' latest observations of agents and servers by host. They have no timestamps. */
 function parseObservedRows(fields: Readonly<Record<string, string>>) {
   const rows = Object.entries(fields).map(([field, row]) => {
     const [table = '', host = '', key = ''] = field.split('\t')
@@ -62,7 +62,7 @@ function parseObservedRows(fields: Readonly<Record<string, string>>) {
   return Map.groupBy(rows, ({ host }) => host)
 }
 
-/** What is there from beginning to end comes, once or twice. */
+/** HSCAN returns every row that exists throughout the scan, possibly twice. */
 async function readTableState({ redis }: Pick<StoreHandle, 'redis'>, key: string): Promise<TableState> {
   const state: TableState = new Map()
   for await (const [field, text] of scanHash(redis, key)) state.set(field, parseStoredRowText(text))

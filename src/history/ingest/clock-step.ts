@@ -1,19 +1,19 @@
 import type { HistoryGap } from '../../model/queries/store-reader.ts'
 
-/** By how much the log may seem to be ahead of the clock, in milliseconds: the two are read one by one. */
+/** The log may appear this far ahead of the clock, because the two are not read atomically. */
 const TOLERANCE_MS = 5000
 
 /**
- * Notices that the clock by which the log is written was ahead, and is set back. The ids of the log cannot go
- * back: until the clock has come there again, Redis gives every entry the last time. So of that while, and of
- * the one in which the clock was ahead, nobody can say what was when.
+ * Detects that the master's clock was ahead and has been set back. Stream IDs never decrease, so Redis gives
+ * every entry the latest timestamp until the clock catches up. Timestamps are meaningless for that period and
+ * for the one in which the clock was ahead.
  */
 export class ClockStepDetector {
-  /** What the clock said last, and when that was by one that nobody sets. */
+  /** The previous wall-clock reading, and the monotonic time at which it was seen. */
   private lastSample: { readonly time: number; readonly at: number } | undefined
-  /** What it said before it went ahead, and after that. */
+  /** The readings before and after the last forward step. */
   private forwardStep: { readonly from: number; readonly to: number } | undefined
-  /** Of which time nothing is known, while the clock has not come there again. */
+  /** The range without valid timestamps, while the clock has not caught up. */
   private gap: HistoryGap | undefined
 
   /**
@@ -32,9 +32,9 @@ export class ClockStepDetector {
       this.gap = undefined
       return undefined
     }
-    // The last entries of before it was set back may be read only now.
+    // Extend the gap only if more entries from before the correction have been read.
     if (gap && gap.until > newestEntryMs) return undefined
-    // One that was set right weeks ago has come beyond that since: only what follows now has no times.
+    // A forward step that the clock has long passed was a valid correction and is not part of the gap.
     const isUndoingStep = this.forwardStep !== undefined && time < this.forwardStep.to
     const from = gap?.from ?? (isUndoingStep ? Math.min(time, this.forwardStep!.from) : time)
     this.gap = { from, until: newestEntryMs + 1, why: "the master's clock was ahead and has been set back" }

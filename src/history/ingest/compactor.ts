@@ -4,28 +4,30 @@ import { applyChange, type Chunk, encodeChunk, type RowChange, type TableState }
 import type { EncodedChunk, HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
 import { affectsTable, parseRowChanges } from '../storage/row-changes.ts'
 
-/**
- * What is younger stays as it came: a change of master can take back what the lost one had given out last.
- * Milliseconds.
- */
+/** Younger entries are not compacted, because a failover can discard the old master's last writes. */
 export const FINALITY_DELAY_MS = 15 * 60_000
-/** A piece takes so many changes at least, and as many as its base has rows: then reading it costs twice. */
+/**
+ * A chunk holds this many changes, or as many as its base has rows, so a read costs at most twice the base.
+ */
 const MIN_CHUNK_CHANGES = 500
-/** The same in letters, or half of its base, as a row may have a million of them: it has to fit in memory. */
+/**
+ * A chunk holds this many characters of changes, or half its base. One row may be 1 MB, and a chunk must fit
+ * in memory.
+ */
 const MIN_CHUNK_CHARS = 2 ** 20
-/** So many bytes of entries are packed at once. Anybody can send more than there is memory. */
+/** Bounds the memory of one compaction step, however much an agent sends. */
 const COMPACTION_BATCH_BYTES = 8 * 2 ** 20
 
-/** What is kept is of these; where there are others now, the past starts over (log-consumer.ts). */
+/** Stored in the checkpoint. When the list changes, the log consumer takes a new baseline. */
 export const RECORDED_TABLE_LIST = [...tables.map(({ name }) => name), ...SERVER_WRITTEN_TABLES].join(' ')
 export const RECORDED_TABLES: ReadonlySet<string> = new Set(RECORDED_TABLE_LIST.split(' '))
 
-/** Brings the entries of a host up to a moment into its pieces, a table each. */
+/** Compacts a host's log entries up to `until` into per-table chunks. */
 export function compactHost(db: HistoryDb, host: string, until: number): void {
   while (compactBatch(db, host, until));
 }
 
-/** Does a part of that. @returns whether there is more */
+/** Compacts one batch. Returns false if nothing was left to compact. */
 export function compactBatch(db: HistoryDb, host: string, until: number): boolean {
   const entries = db.readHostEntries(host, until, COMPACTION_BATCH_BYTES)
   const last = entries.at(-1)
@@ -53,7 +55,7 @@ function groupChangesByTable(
   }
   for (const tableChange of entries.flatMap(parseRowChanges)) {
     const { table, ...change } = tableChange
-    // Anybody can make up tables; nobody can ask for one that this version does not know.
+    // Agents can push arbitrary table names, but only known tables can be queried.
     if (table !== undefined && !RECORDED_TABLES.has(table)) continue
     const names = table === undefined ? new Set([...db.listTables(host), ...byTable.keys()]) : [table]
     for (const name of names) if (affectsTable(tableChange, name)) listFor(name).push(change)
@@ -86,7 +88,7 @@ function appendChanges(
   }
 }
 
-/** How many of these still go into a piece; one at least into one that has none. */
+/** Returns how many pending changes fit into a chunk. An empty chunk accepts at least one. */
 function countFitting({ base, changes }: Chunk, pending: readonly RowChange[]): number {
   const maxChanges = Math.max(0, Math.max(MIN_CHUNK_CHANGES, base.size) - changes.length)
   let chars = Math.max(MIN_CHUNK_CHARS, countChars(base.values()) / 2) - countChars(changes)
@@ -103,7 +105,6 @@ function countChars(rows: Iterable<{ readonly row?: string }>): number {
   return chars
 }
 
-/** The rows at the end of a piece. */
 function toFinalState({ base, changes }: Chunk): TableState {
   const state = new Map(base)
   for (const change of changes) applyChange(state, change)

@@ -16,28 +16,24 @@ import { readBaseline } from './baseline.ts'
 import { ClockStepDetector } from './clock-step.ts'
 import { compactBatch, compactHost, FINALITY_DELAY_MS, RECORDED_TABLE_LIST } from './compactor.ts'
 
-/** Entries read and written at once. */
 const BATCH_ENTRIES = 500
-/** The same on the way back after a change of master, which is a short one. */
+/** Batch size when searching for the last common entry after a failover, which is never far back. */
 const REWIND_BATCH_ENTRIES = 50
-/** How long to wait once all of the log is here, in milliseconds. */
 const IDLE_WAIT_MS = 500
-/** What is known of the agents themselves is looked at this often, in milliseconds. */
 const AGENT_POLL_INTERVAL_MS = 15_000
-/** The same for what is old enough to be packed. */
 const COMPACTION_INTERVAL_MS = 10_000
-/** A host's entries are packed once the first of them is so old, in milliseconds. */
+/** A host's entries are compacted once the oldest reaches this age. */
 const COMPACTION_AGE_MS = 2 * FINALITY_DELAY_MS
 /**
- * Those of a host that sends more than so many bytes do not wait for that, but so long: who looks into the
- * past reads all that is not packed. Where a lost master takes back more than that, the past has a gap.
+ * A host with more uncompacted bytes is compacted after NOISY_HOST_AGE_MS, because queries scan all
+ * uncompacted entries. If a failover discards more than that, the history gets a gap.
  */
 const NOISY_HOST_BYTES = 8 * 2 ** 20
 const NOISY_HOST_AGE_MS = 20_000
 
 /**
- * Follows the log in this server's own copy, and keeps it. Each step asks the file how far it got, so that
- * whatever dies, nothing is missing and nothing is there twice.
+ * Copies the change log from the local Redis into the history database. Each step resumes from the stored
+ * checkpoint, so a crash neither loses nor duplicates entries.
  */
 export class LogConsumer {
   private readonly connection: Pick<LocalRedisConnection, 'get'>
@@ -45,7 +41,6 @@ export class LogConsumer {
   private readonly log: Log
   private lastAgentPollMs = Number.NEGATIVE_INFINITY
   private lastCompactionScanMs = Number.NEGATIVE_INFINITY
-  /** Whose entries are to be packed, and up to when. */
   private compactionQueue: { readonly host: string; readonly until: number }[] = []
   private readonly pageSize = new AdaptivePageSize(BATCH_ENTRIES)
   private readonly clockSteps = new ClockStepDetector()
@@ -56,16 +51,16 @@ export class LogConsumer {
     this.log = log
   }
 
-  /** @returns the milliseconds until the next step; rejects with a sentence if Redis does not answer */
+  /** @returns the milliseconds until the next step */
   async step(): Promise<number> {
     const handle = await this.connection.get()
     const { redis, keys } = handle
-    // Read first: every entry up to this moment is then among those that are read after it.
+    // Read the master's time first: the log read afterwards then includes every entry up to that time.
     const [time, restored, format] = await redis.hmget(keys.cluster, 'marker-time', 'restored', 'format')
     requireSupportedStore(format)
     const checkpoint = this.db.readCheckpoint()
     const now = Number(time ?? 0)
-    // A new server has no mark yet, and so no time at which anything is known.
+    // A new server has no master heartbeat yet, and so no time to record anything at.
     if (now === 0) return IDLE_WAIT_MS
     if (!checkpoint) return this.rebaseline(handle, restored ?? '')
     const store = computeStoreDigest(handle.keys)
@@ -97,18 +92,18 @@ export class LogConsumer {
       until: isAll ? Math.max(checkpoint.until, now) : checkpoint.until,
     })
     if (!isAll) return 0
-    // Not before all of the log is here: the other tables would lose what is left of it.
+    // Rebaseline only after catching up, or the intact tables would lose the rest of the log.
     if (this.db.readCorruptRanges().some(({ until }) => until === OPEN_END))
       return this.rebaseline(handle, checkpoint.restored, 'part of the history was corrupt')
     if (performance.now() - this.lastAgentPollMs > AGENT_POLL_INTERVAL_MS) {
-      // A master's clock may be set back; what is known last stays the last.
+      // Keep the records in order even if the master's clock is set back.
       await recordAgents(new LocalStoreReader(this.connection), this.db, Math.max(checkpoint.until, now))
       this.lastAgentPollMs = performance.now()
     }
     return this.compactNext(now) ? 0 : IDLE_WAIT_MS
   }
 
-  /** What follows the entry that was taken last, and that one first. */
+  /** Reads a page of the log that starts with the entry at the cursor. */
   private async readLog(
     handle: StoreHandle,
     cursor: string,
@@ -138,8 +133,8 @@ export class LogConsumer {
   }
 
   /**
-   * What the lost master had given out last, the new one never had: agents send it again, and then it is
-   * there under other numbers.
+   * Discards the entries that the previous master wrote but the new one never received. Agents resend them,
+   * and they reappear under new IDs.
    */
   private async rewind({ redis, keys }: StoreHandle, checkpoint: HistoryCheckpoint): Promise<number> {
     for (let offset = 0; ; offset += REWIND_BATCH_ENTRIES) {
@@ -179,7 +174,7 @@ export class LogConsumer {
     const { chunks, startMs, newest, replid } = await readBaseline(handle, this.db)
     const previous = this.db.readCheckpoint()
     await recordAgents(new LocalStoreReader(this.connection), this.db, startMs)
-    // What came before it is not to be applied to what is now.
+    // Compact first, so that older entries are not replayed on top of the baseline.
     for (const { host } of this.db.listUncompactedHosts(Number.MAX_SAFE_INTEGER))
       compactHost(this.db, host, Number.MAX_SAFE_INTEGER)
     this.db.writeTransaction(() => {
@@ -205,7 +200,7 @@ export class LogConsumer {
     return 0
   }
 
-  /** @returns whether there is more to do */
+  /** Compacts one batch. Returns true if more work is queued. */
   private compactNext(now: number): boolean {
     if (this.compactionQueue.length === 0) {
       if (performance.now() - this.lastCompactionScanMs < COMPACTION_INTERVAL_MS) return false
@@ -218,7 +213,7 @@ export class LogConsumer {
   }
 
   private findHostsToCompact(now: number) {
-    // The newest stays: by it the next step knows whether the log goes on.
+    // The newest entry stays uncompacted: the next step compares it with the log to detect a fork.
     const newest = parseEntryTime(this.db.readNewestEntries(1)[0]?.id ?? '0-0') - 1
     return this.db
       .listUncompactedHosts(Math.min(now - NOISY_HOST_AGE_MS, newest))
@@ -231,7 +226,10 @@ export class LogConsumer {
   }
 }
 
-/** What follows the newest entry that is here; or that the log has forgotten it, or never had it. */
+/**
+ * Returns the entries after the newest stored one; 'gap' if the log has trimmed it, 'fork' if the log never
+ * had it.
+ */
 function findNewEntries(
   { entries, oldestRetainedId }: RedisStreamPage,
   newest: StoredLogEntry | undefined,
@@ -244,7 +242,7 @@ function findNewEntries(
   return first || oldestRetainedId !== cursor ? 'gap' : []
 }
 
-/** The same id is given twice where two masters wrote in the same millisecond. */
+/** Compares contents too: two masters can assign the same ID within one millisecond. */
 function isSameEntry(stored: StoredLogEntry, logged: LogEntry | undefined): boolean {
   return (
     logged !== undefined &&

@@ -3,15 +3,15 @@ import { errorMessage, type Log } from '../../platform/log.ts'
 import { HistoryDb } from '../storage/history-db.ts'
 import { CorruptFileError } from './scrub.ts'
 
-/** SQLite's numbers for a file that is damaged, that is none of its own, and that cannot be opened. */
+/** SQLITE_CORRUPT, SQLITE_NOTADB and SQLITE_CANTOPEN. */
 const SQLITE_CORRUPTION_CODES = new Set([11, 26, 14])
 
-/** Where a file is kept that is of no use; the one before it goes. */
+/** Only the most recent unusable file is retained. */
 export const toQuarantinePath = (path: string) => `${path}.aside`
 
 /**
- * Opens the past. A file that cannot be read is put aside, and the past begins again from now: the other
- * servers have theirs. A file of another format version is intact: it is left in place, and this throws.
+ * Opens the history database. An unreadable file is quarantined and replaced by an empty one, which peers
+ * then backfill. A file of another format version is intact: it is left in place, and this throws.
  */
 export function openHistory(path: string, log: Log): HistoryDb {
   try {
@@ -22,9 +22,9 @@ export function openHistory(path: string, log: Log): HistoryDb {
   }
 }
 
-/** Puts a file aside for which another is needed, and which is closed. */
+/** Quarantines the database, which must be closed, and opens a new one. */
 export function replaceHistory(path: string, cause: unknown, log: Log): HistoryDb {
-  // Each server that comes to a cluster was alone before.
+  // A mismatch is normal: every server runs standalone before it joins a cluster.
   const level = cause instanceof ClusterMismatchError ? 'info' : 'error'
   log[level](
     `${path} is unusable (${errorMessage(cause)}); moved it to ${toQuarantinePath(path)} and started a new history`,
@@ -33,7 +33,7 @@ export function replaceHistory(path: string, cause: unknown, log: Log): HistoryD
   return new HistoryDb(path)
 }
 
-/** Whether another file is needed; anything else may pass, as a full disk does. */
+/** True if the file must be replaced. Other errors, such as a full disk, may be transient. */
 export function isUnusableFileError(error: unknown): boolean {
   const { errcode = 0 } = error as { errcode?: number }
   return (
@@ -43,7 +43,7 @@ export function isUnusableFileError(error: unknown): boolean {
   )
 }
 
-/** What the file has is no past of this server's store. */
+/** The database holds the history of a different cluster. */
 export class ClusterMismatchError extends Error {}
 
 function quarantine(path: string): void {

@@ -4,19 +4,15 @@ import { CorruptChunkError, isChunkIntact } from '../storage/chunk.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 import { MAX_CORRUPT_RANGES, OPEN_END } from '../storage/metadata.ts'
 
-/** Bytes that are looked at in a second: 3.8 GB in an hour. */
+/** At one step per second, this is 3.8 GB per hour. */
 const BYTES_PER_STEP = 2 ** 20
 const STEP_INTERVAL_MS = 1000
 /** The wait after a complete pass. */
 export const SCRUB_INTERVAL_MS = 86_400_000
 
-/**
- * Reads all of the past once a day, so that what the disk has damaged is found while the other servers still
- * have it.
- */
+/** Verifies every chunk once a day, so that corruption is found while peers still have the data. */
 export class Scrubber {
   private readonly log: Log
-  /** The number of the piece that was read last. */
   private lastChunkId = 0
 
   constructor(log: Log) {
@@ -33,10 +29,9 @@ export class Scrubber {
 }
 
 /**
- * Takes a damaged piece out, and keeps of which while of its table nothing is known then: answers say so, and
- * `Backfill` has it from another server. Leaves a piece that is whole or gone. Throws a RottenFile where so
- * many are damaged that the disk is not to be believed.
- * @param id its number in the file
+ * Deletes a corrupt chunk and records its time range, which queries then report and backfill repairs. Does
+ * nothing if the chunk is intact or gone.
+ * @throws CorruptFileError if so many chunks are corrupt that the file cannot be trusted
  */
 export function removeCorruptChunk(db: HistoryDb, id: number, log: Log): void {
   const [chunk] = db.readChunksAfterId(id - 1, 1)
@@ -45,7 +40,7 @@ export function removeCorruptChunk(db: HistoryDb, id: number, log: Log): void {
   if (corruptRanges.length >= MAX_CORRUPT_RANGES)
     throw new CorruptFileError(`more than ${MAX_CORRUPT_RANGES} chunks are corrupt`)
   const { host, table, ms } = chunk
-  // From the moment before it: what changed in its first millisecond is in it, too.
+  // Start 1 ms early: the chunk also holds the changes of its first millisecond.
   const [from, until] = [Math.max(ms - 1, db.readStartTime() ?? 0), db.readChunkEnd(chunk) ?? OPEN_END]
   db.writeTransaction(() => {
     db.deleteChunk(id)
@@ -57,7 +52,7 @@ export function removeCorruptChunk(db: HistoryDb, id: number, log: Log): void {
   )
 }
 
-/** Does a step of a loop; a damaged piece that it meets is cut out, and the next step follows at once. */
+/** Runs one loop step. If it hits a corrupt chunk, removes the chunk and requests an immediate retry. */
 export async function runRemovingCorruptChunks(
   step: () => Promise<number> | number,
   db: HistoryDb,

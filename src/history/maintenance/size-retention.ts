@@ -7,17 +7,18 @@ import type { HistoryDb } from '../storage/history-db.ts'
 import { toQuarantinePath } from './recover.ts'
 import { pruneBefore } from './time-retention.ts'
 
-/** The past takes this share of the disk at most, and leaves that share of it free. */
 const MAX_DISK_FRACTION = 1 / 3
 const MIN_FREE_FRACTION = 0.05
-/** Where that is too little, so much of it is used after others have gone. */
+/** When the disk is the limit, prune down to this fraction of the disk budget. */
 const DISK_PRUNE_TARGET = 0.9
-/** Of what is more than an operator's limit so much stays each time: that may have been mistyped. */
+/**
+ * Fraction retained per pass while over the configured limit. Pruning is gradual, so that a mistyped limit
+ * can be corrected.
+ */
 const LIMIT_PRUNE_TARGET = 0.998
-/** Bytes given back to the disk at once. */
 const VACUUM_BATCH_BYTES = 100 * 2 ** 20
 
-/** How many bytes the past at `path` may take of its disk now. */
+/** Returns the smaller of the configured limit and the disk budget, in bytes. */
 export function readSizeLimit(db: HistoryDb, path: string): number {
   return Math.min(resolveLimits(db.readLimits())['past-gigabytes'] * BYTES_PER_GB, readDiskBudget(db, path))
 }
@@ -30,7 +31,7 @@ function readDiskBudget(db: HistoryDb, path: string): number {
   )
 }
 
-/** Keeps the past within its share of the disk at `path`. */
+/** Prunes the history to its size limit and returns free pages to the file system. */
 export function enforceSizeLimit(db: HistoryDb, path: string, log: Log): void {
   if (readUsedBytes(db) > readDiskBudget(db, path))
     rmSync(toQuarantinePath(path), { force: true, recursive: true })
@@ -47,13 +48,13 @@ export function enforceSizeLimit(db: HistoryDb, path: string, log: Log): void {
 }
 
 /**
- * Makes the past of those hosts shorter that have most of it, until all of it has so many bytes. One that
- * changes all the time thus forgets its own past, and that of the others stays.
+ * Prunes the hosts with the most history until the total is `bytes`. A noisy host thus loses its own history,
+ * not that of other hosts.
  */
 export function pruneLargestHosts(db: HistoryDb, bytes: number, log: Log): void {
   const sizes = readHostSizes(db)
   sizes.delete(CLUSTER_HOST)
-  // Indexes, what is not sealed yet, and the record of the cluster take room that no host can give.
+  // Indexes, uncompacted entries and the cluster's records cannot be pruned per host.
   const overheadBytes = [...sizes.values()].reduce((remaining, size) => remaining - size, readUsedBytes(db))
   const quota = computeFairQuota([...sizes.values()], bytes - overheadBytes)
   const pruned: string[] = []
@@ -67,7 +68,7 @@ export function pruneLargestHosts(db: HistoryDb, bytes: number, log: Log): void 
   log.warning(`history size limit reached; pruned the oldest data of ${first}${suffix}`)
 }
 
-/** How many bytes the past of each host takes; that of the cluster has the host ''. */
+/** Returns the bytes of history per host, including CLUSTER_HOST. */
 export function readHostSizes(db: HistoryDb): Map<string, number> {
   const rows = db.all(
     `select host, sum(size) as size from (select host, length(bytes) as size from piece
@@ -76,7 +77,7 @@ export function readHostSizes(db: HistoryDb): Map<string, number> {
   return new Map(rows.map(({ host, size }) => [String(host), Number(size)]))
 }
 
-/** How much each may have, so that all have so much together. */
+/** Returns the per-host cap at which the sizes add up to `budget` (max-min fairness). */
 export function computeFairQuota(sizes: readonly number[], budget: number): number {
   let remaining = budget
   const ascending = [...sizes].sort((a, b) => a - b)
@@ -89,9 +90,9 @@ export function computeFairQuota(sizes: readonly number[], budget: number): numb
 }
 
 /**
- * Forgets so many bytes of the oldest of one host: whoever asks for that time is told. A piece can go where
- * the next one of its table begins, and so the newest never does.
- * @returns how many pieces that were
+ * Prunes about `bytes` of a host's oldest history. A chunk can be deleted only if it has a successor, so the
+ * newest of each table remains.
+ * @returns the number of chunks deleted
  */
 function pruneHostBytes(db: HistoryDb, host: string, bytes: number): number {
   let [freed, cutoff] = [0, 0]
@@ -111,8 +112,8 @@ function pruneHostBytes(db: HistoryDb, host: string, bytes: number): number {
 }
 
 /**
- * Forgets what was of one host before a moment, and keeps that it did; ms since the epoch.
- * @returns how many pieces that were
+ * Prunes a host's history before `cutoff` and records the cutoff, so that queries report it.
+ * @returns the number of chunks deleted
  */
 export function pruneHostBefore(db: HistoryDb, host: string, cutoff: number): number {
   const [first] = db.all('select min(ms) as ms from agent where host = ?', host)
@@ -126,6 +127,6 @@ export function pruneHostBefore(db: HistoryDb, host: string, cutoff: number): nu
   return chunks
 }
 
-/** Of its bytes those that hold something. */
+/** The file size minus free pages. */
 export const readUsedBytes = (db: HistoryDb) =>
   db.bytes() - db.pragma('freelist_count') * db.pragma('page_size')

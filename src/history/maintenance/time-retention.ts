@@ -3,15 +3,15 @@ import { getTableTitle, tables } from '../../tables/index.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 
 const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000]
-/** What belongs to each table as operators know it. */
+/** Retention limits are set per display name, which can cover several stored tables. */
 const TABLES_BY_DISPLAY_NAME = Map.groupBy(
   tables.map(({ name }) => name),
   getTableTitle,
 )
 
 /**
- * Forgets what is older than it is to be kept, or more, an hour of it at most: neither a clock that is wrong
- * for a moment nor a limit that was mistyped must cost the past of a month.
+ * Applies the age limits and the per-table size limits. Each call prunes at most one hour, so that a clock
+ * glitch or a mistyped limit does not erase a month of history.
  * @param now ms since the epoch
  */
 export function enforceRetention(db: HistoryDb, limits: LimitOverrides, now: number): void {
@@ -39,7 +39,7 @@ export function enforceRetention(db: HistoryDb, limits: LimitOverrides, now: num
   })
 }
 
-/** Of before this moment nothing is to be kept; ms since the epoch. */
+/** Returns the time before which no table is retained, in ms since the epoch. */
 export function readRetentionCutoff(db: HistoryDb, now: number): number {
   const limits = db.readLimits()
   return Math.min(
@@ -50,7 +50,7 @@ export function readRetentionCutoff(db: HistoryDb, now: number): number {
 const toAgeCutoff = (limits: LimitOverrides, displayName: string, now: number) =>
   now - resolveHistoryDays(limits, displayName) * DAY_MS
 
-/** When what fits into the limit of a table begins; 0 if all does, or there is none. */
+/** Returns the cutoff at which a table fits its size limit; 0 if it already fits or has no limit. */
 function readSizeCutoff(
   db: HistoryDb,
   limits: LimitOverrides,
@@ -69,8 +69,8 @@ function readSizeCutoff(
 }
 
 /**
- * Forgets what was before a moment, as far as nothing later is made of it; of one host, or of all.
- * @returns how many pieces that were
+ * Deletes the data before `cutoff` that no later state depends on, for one host or all.
+ * @returns the number of chunks deleted
  */
 export function pruneBefore(db: HistoryDb, cutoff: number, host?: string): number {
   const [hostFilter, values] =
@@ -87,7 +87,7 @@ export function pruneBefore(db: HistoryDb, cutoff: number, host?: string): numbe
     ...values,
   )
   if (host !== undefined) return chunks
-  // Of hosts that are no more nothing is left then, however many were made up.
+  // Remove decommissioned hosts entirely, so that fake hostnames do not accumulate.
   const removedHostsSql =
     "select host from agent where record = '' and ms < ? and not exists (select 1 from agent as next where next.host = agent.host and next.ms > agent.ms)"
   chunks += db.run(`delete from piece where host in (${removedHostsSql})`, cutoff)
@@ -101,7 +101,6 @@ export function pruneBefore(db: HistoryDb, cutoff: number, host?: string): numbe
   return chunks
 }
 
-/** The same of single tables. */
 function pruneTablesBefore(db: HistoryDb, names: readonly string[], cutoff: number): void {
   db.run(
     `delete from piece where tbl in (select value from json_each(?)) and ms < ? and exists (

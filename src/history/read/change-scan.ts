@@ -5,22 +5,22 @@ import { indexChangesByTable } from '../storage/row-changes.ts'
 import { Shelf } from './newest-buffer.ts'
 import { readCorruptRangesAt, replayChunk, TIME_SLICE_MS } from './snapshot-reader.ts'
 
-/** What became of a row: one that is new or gone lacks one of its texts. Times in ms since the epoch. */
+/** A change of one row. `before` is absent for a new row, `after` for a deleted one. */
 export interface Transition {
   readonly hostname: string
   readonly table: string
   readonly key: string
-  /** When the master took it. */
+  /** When the master applied the change, in ms since the epoch. */
   readonly at: number
-  /** When the agent saw it, by the master's clock. */
+  /** When the agent saw the change, on the master's clock. */
   readonly changed: number
   readonly before?: string | undefined
   readonly after?: string | undefined
-  /** The host was decommissioned, and the row went with it. */
+  /** The row was deleted because its host was decommissioned. */
   readonly withHost?: true
 }
 
-/** After `from`, up to `to`; ms since the epoch. */
+/** The half-open range (from, to], in ms since the epoch. */
 export interface HistoryRange {
   readonly from: number
   readonly to: number
@@ -29,10 +29,7 @@ export interface HistoryRange {
 type Series = Pick<Transition, 'hostname' | 'table'>
 type Emit = (transition: Transition) => void
 
-/**
- * Tells what changed in these tables of a host, table by table, each in the order of the log: as far back as
- * each is kept.
- */
+/** Emits a host's changes table by table, each in log order, as far back as the table is retained. */
 export function forEachTransition(
   db: HistoryDb,
   hostname: string,
@@ -53,8 +50,8 @@ export function forEachTransition(
 }
 
 /**
- * Tells which rows of these tables of a host differ between the two moments, whatever was meanwhile. Of a
- * table that is not kept since the first of them, or is damaged at one, nothing is said.
+ * Emits the rows that differ between two points in time, ignoring changes in between. Skips tables that are
+ * pruned at `from` or corrupt at either time.
  */
 export function forEachDifference(
   db: HistoryDb,
@@ -86,7 +83,7 @@ export function forEachDifference(
   })
 }
 
-/** Of the tables that there are a host has a few: to look for the others is most of the work. */
+/** A host uses few of the known tables, and looking up the others would dominate the cost. */
 function selectTablesWithRows(
   db: HistoryDb,
   hostname: string,
@@ -97,7 +94,7 @@ function selectTablesWithRows(
   return tables.filter((table) => compacted.has(table) || uncompacted(table).length > 0)
 }
 
-/** What is not packed yet came after the newest piece: of before it there is nothing to add. */
+/** Uncompacted changes follow the newest chunk, so they apply only if `at` is in that chunk. */
 function selectUncompacted(
   db: HistoryDb,
   { hostname, table }: Series,
@@ -128,7 +125,7 @@ function emitChanges(
     if (!state && next.done && within.length === 0) return
     const start = new Map(chunk.base)
     for (const change of changes) if (change.at < ms) applyChange(start, change)
-    // They differ only where the past has a gap: when in it that came to be, nobody knows.
+    // Consecutive chunks differ only across a gap. The time of such a change is unknown.
     if (state) emitDifferences({ hostname, table }, state, start, ms, emit)
     state = start
     for (const change of within) {
@@ -181,16 +178,15 @@ export async function forEachHost(
   return true
 }
 
-/** The newest of many changes. */
 export interface NewestChanges<T> {
-  /** The last first. */
+  /** Newest first. */
   readonly found: readonly T[]
   readonly count: number
-  /** After this moment none is missing; ms since the epoch. */
+  /** The result is complete after this time, in ms since the epoch. */
   readonly since: number
 }
 
-/** The while that is looked through first; each one before that is four times as long. */
+/** The first window searched. Each earlier window is four times as long. */
 const FIRST_WINDOW_MS = 15 * 60_000
 
 /**

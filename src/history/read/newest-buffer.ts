@@ -1,4 +1,4 @@
-/** Letters of all rows that are kept. One may have a million: anybody can send it. */
+/** Bounds memory: an agent can send rows of a million characters. */
 const MAX_CHARS = 16 * 2 ** 20
 
 interface TimedChange {
@@ -14,14 +14,13 @@ interface Entry<T> {
   readonly value: T
 }
 
-/** Keeps the newest of what is put on it, as many as there is room for. */
+/** Bounded buffer that retains the newest N changes, up to MAX_CHARS of row data. */
 export class Shelf<T> {
   private readonly capacity: number
   private entries: Entry<T>[] = []
   private chars = 0
-  /** How many were put on it. */
+  /** Includes evicted entries. */
   count = 0
-  /** Whether it has let go of one. */
   private isTruncated = false
 
   constructor(capacity: number) {
@@ -39,7 +38,10 @@ export class Shelf<T> {
     if (this.entries.length > 2 * this.capacity || this.chars > 2 * MAX_CHARS) this.trim()
   }
 
-  /** What is later than this, the newest first; `oldest`: when the last of it was, if others were let go. */
+  /**
+   * Returns the entries after `since`, newest first. `oldest` is the time of the last one, if any were
+   * evicted.
+   */
   listAfter(since: number): { found: T[]; oldest: number | undefined } {
     this.trim()
     const later = this.entries.filter(({ at }) => at > since)

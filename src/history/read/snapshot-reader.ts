@@ -24,10 +24,10 @@ import type { HistoryDb } from '../storage/history-db.ts'
 import type { CorruptRange } from '../storage/metadata.ts'
 import { parseTableChanges } from '../storage/row-changes.ts'
 
-/** Others are answered in between, while many hosts are read; milliseconds. */
+/** Long scans yield to the event loop this often. */
 export const TIME_SLICE_MS = 10
 
-/** The store as it was at a moment, by this server's history: all that is asked of it is of one moment. */
+/** A StoreReader that shows the store as it was at one point in time, from the local history. */
 export class SnapshotReader implements StoreReader {
   private readonly db: HistoryDb
   private readonly at: number
@@ -35,7 +35,7 @@ export class SnapshotReader implements StoreReader {
 
   /**
    * @param at ms since the epoch
-   * @param server whose past it is, as answers name it
+   * @param server the name of this server in responses
    */
   constructor(db: HistoryDb, at: number, server = 'this server') {
     this.server = server
@@ -63,7 +63,7 @@ export class SnapshotReader implements StoreReader {
     return agents
   }
 
-  /** Who asked to be let in is a matter of now. */
+  /** Pending enrollments are not recorded. */
   async asking(): Promise<[]> {
     return []
   }
@@ -98,13 +98,13 @@ export class SnapshotReader implements StoreReader {
     }
   }
 
-  /** The notifier's list is one of now. */
+  /** The notification log is not recorded. */
   async notifications(): Promise<[]> {
     return []
   }
 
   async validations(): Promise<ValidationStatus[]> {
-    // No agent stands for them, of which it could be said.
+    // These rows belong to no agent, so the corruption cannot be reported as an unreadable table.
     if (readCorruptRangesAt(this.db, this.at).some(({ table }) => table === 'cluster'))
       throw new CorruptChunkError(undefined)
     const rows = [...readStateAt(this.db, 'cluster', 'cluster', this.at)]
@@ -118,17 +118,17 @@ export class SnapshotReader implements StoreReader {
   }
 }
 
-/** Of what nothing is kept that is as old as a moment, and why that is. */
+/** Tables and hosts whose history was pruned, each with the reason. */
 interface PrunedHistory {
-  /** By the name by which operators know it. */
+  /** Keyed by display name. */
   readonly tables: ReadonlyMap<string, string>
   readonly hosts: ReadonlyMap<string, string>
 }
 
-/** What the past of a moment lacks, though it reaches back to it. */
+/** Returns what retention has pruned at a time that the history otherwise covers. */
 export function readPrunedAt(db: HistoryDb, at: number): PrunedHistory {
   const describe = (subject: string, since: number, why: string) =>
-    `nothing from before ${formatIsoSeconds(since)} is kept of ${subject}, ${why}`
+    `history of ${subject} before ${formatIsoSeconds(since)} was pruned (${why})`
   const isLater = ({ since }: { readonly since: number }) => since > at
   return {
     tables: new Map(
@@ -152,7 +152,7 @@ export function readPrunedAt(db: HistoryDb, at: number): PrunedHistory {
   }
 }
 
-/** A host's tables that are forgotten, as if its agent had not read them. */
+/** Reports a host's pruned tables as unreadable, so that they do not look empty. */
 function toUnreadableTables(
   { tables, hosts }: PrunedHistory,
   host: string,
@@ -164,18 +164,17 @@ function toUnreadableTables(
   return Object.fromEntries([...reasons].map(([table, why]) => [table, { since: at, why, forgotten: true }]))
 }
 
-/** Of which tables nothing is known at a moment. */
 export const readCorruptRangesAt = (db: HistoryDb, at: number) =>
   db.readCorruptRanges().filter(({ from, until }) => from <= at && at < until)
 
-/** The rows of a damaged table are from before, as if the agent could not read it. Times by its clock. */
+/** Reports a corrupt table as unreadable, because its rows are stale. Times are on the agent's clock. */
 const toUnreadableEntry = ({ table, from }: CorruptRange, skew: number) =>
   [
     getTableTitle(table),
     { since: from - skew, read: from - skew, why: 'its history is corrupt on this server' },
   ] as const
 
-/** The rows of a table of a host at a moment, by their keys. */
+/** Returns the rows of one table of one host at a point in time. */
 export function readStateAt(db: HistoryDb, host: string, table: string, at: number): TableState {
   const [chunk, entries] = db.readTransaction(() => [
     db.readChunkAt(host, table, at),

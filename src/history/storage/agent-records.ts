@@ -1,11 +1,11 @@
 import type { HistoryGap } from '../../model/queries/store-reader.ts'
 import { HistoryMetadata } from './metadata.ts'
 
-/** What the file of the past has of the agents themselves. Times in ms since the epoch. */
+/** The `agent` table: each agent's status as JSON, one record per change. Times are in ms since the epoch. */
 export class AgentRecords extends HistoryMetadata {
-  /** What was known of each agent at a moment, by its host; the host '' is the cluster. */
+  /** Returns each host's record at a point in time. The host '' is the cluster. */
   readAgentsAt(at: number, matches: (host: string) => boolean = () => true): Map<string, string> {
-    // From host to host by the index: an agent may have said something else every 15 s for a month.
+    // Skip-scan the index: an agent may have a record every 15 s for a month.
     const hosts = this.all(
       `with recursive known(host) as (select min(host) from agent union all
          select (select min(host) from agent where host > known.host) from known where known.host is not null)
@@ -20,14 +20,13 @@ export class AgentRecords extends HistoryMetadata {
     )
   }
 
-  /** The same of one agent; undefined: there was none. */
   readAgentAt(host: string, at: number): string | undefined {
     const sql = 'select record from agent where host = ? and ms <= ? order by ms desc limit 1'
     const [{ record } = { record: '' }] = this.all(sql, host, at)
     return record === '' ? undefined : String(record)
   }
 
-  /** What was known of an agent in a while, the record that is valid at its beginning first. */
+  /** Returns a host's records in a range, starting with the one in effect at `from`. */
   readAgentBetween(
     host: string,
     from: number,
@@ -42,23 +41,22 @@ export class AgentRecords extends HistoryMetadata {
     return rows.map(({ ms, record }) => ({ ms: Number(ms), record: String(record) }))
   }
 
-  /** The hosts of which nothing is known before a while, and something in it. */
+  /** Returns the hosts whose first record is inside the range. */
   listAgentsFirstSeen({ from, until }: Pick<HistoryGap, 'from' | 'until'>): string[] {
     const sql = 'select host from agent group by host having min(ms) > ? and min(ms) < ?'
     return this.all(sql, from, until).map(({ host }) => String(host))
   }
 
-  /** Forgets what was known of an agent in a while. */
   deleteAgent(host: string, { from, until }: Pick<HistoryGap, 'from' | 'until'>): void {
     this.run('delete from agent where host = ? and ms >= ? and ms < ?', host, from, until)
   }
 
-  /** Whether a host has an agent, by what is known last. */
+  /** True if the host's latest record is not a removal. */
   hasAgent(host: string): boolean {
     return this.readAgentAt(host, Number.MAX_SAFE_INTEGER) !== undefined
   }
 
-  /** The hosts that there were at a moment, or came until another. */
+  /** Returns the hosts that existed at any time in the range. */
   listHostsBetween(from: number, to: number): string[] {
     const rows = this.all(
       `select distinct host from agent where ms <= ? and host != '' and record != '' and not exists
@@ -68,7 +66,7 @@ export class AgentRecords extends HistoryMetadata {
     return rows.map(({ host }) => String(host))
   }
 
-  /** @param record '' for an agent that is no more */
+  /** @param record '' marks the agent as removed */
   addAgent(host: string, ms: number, record: string): void {
     this.run('insert or replace into agent values (?, ?, ?)', host, ms, record)
   }

@@ -1,39 +1,38 @@
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import type { StoredRowText } from '../../model/protocol/batch.ts'
 
-/** The rows of one table of one host, by their keys. */
+/** The rows of one table of one host, by key. */
 export type TableState = Map<string, StoredRowText>
 
-/** What became of one row. Times are in milliseconds since the epoch. */
+/** A change of one row. */
 export interface RowChange {
-  /** When the master took it. */
+  /** When the master applied the change, in ms since the epoch. */
   readonly at: number
-  /** When the agent saw it, by the master's clock. */
+  /** When the agent saw the change, on the master's clock. */
   readonly changed: number
-  /** '' for all rows of the table. */
+  /** '' addresses all rows of the table. */
   readonly key: string
-  /** As JSON; undefined: the row is gone. */
+  /** The row as JSON; absent for a deletion. */
   readonly row?: string
 }
 
 /**
- * The past of one table of one host for a while: how its rows were when it begins, and what changed since. So
- * one piece answers for any moment in it, and the oldest can be thrown away.
+ * A time slice of one table of one host: the rows at its start, and the changes since. A chunk is
+ * self-contained, so the oldest can be deleted.
  */
 export interface Chunk {
   readonly base: TableState
   readonly changes: readonly RowChange[]
 }
 
-/** More than the rows of a host may have, and the longest text that there can be, in bytes. */
+/** V8's maximum string length, which exceeds the quota for a host's rows. */
 const MAX_TEXT_BYTES = 2 ** 29 - 24
-/** What the numbers of a row take at most, in bytes. */
 const MAX_NUMBER_BYTES_PER_ROW = 48
-/** Most pieces have fewer bytes, and are then decompressed in one call. */
+/** Most chunks are smaller, and so decompress in one call. */
 const TYPICAL_TEXT_BYTES = 2 ** 17
 const DECOMPRESS_OPTIONS = { maxOutputLength: MAX_TEXT_BYTES, chunkSize: TYPICAL_TEXT_BYTES }
 
-/** With a checksum, which zstd looks at: a damaged piece is an error, and no wrong row. */
+/** With the checksum, a corrupt chunk causes an error instead of wrong rows. */
 const COMPRESS_OPTIONS = { params: { [constants.ZSTD_c_checksumFlag]: 1 } }
 
 /**
@@ -64,9 +63,9 @@ export function encodeChunk({ base, changes }: Chunk, maxBytes = MAX_TEXT_BYTES)
 }
 
 /**
- * In so many bytes. What is longer could not be unpacked, and would cost the past of all as damage does; a
- * host gets there with bytes that are no UTF-8, of which each becomes three. Its long rows are then kept as
- * texts that are no rows, which `show` tells of.
+ * Formats the rows within `maxBytes`. A larger text could not be decoded and would count as corruption. A
+ * host can exceed the limit with invalid UTF-8, where each byte becomes three. Its long rows are then
+ * replaced by `?`, which `show` reports as invalid rows.
  */
 function formatLines(records: readonly RowChange[], maxBytes: number): string[] {
   const lines = records.map(({ key, row }) => (row === undefined ? key : `${key}\t${row}`))
@@ -79,9 +78,10 @@ function formatLines(records: readonly RowChange[], maxBytes: number): string[] 
 }
 
 /**
- * Throws a DamagedPiece if it is one. A question about all hosts unpacks millions of changes, so no text is
- * made of their numbers, and lines of one key share its text: a Map then finds it without reading it.
- * @param id its number in the file
+ * A query over all hosts decodes millions of changes. So numbers are parsed straight from the bytes, and
+ * lines with the same key share one string, which speeds up Map lookups.
+ * @param id the chunk's row ID, for the error
+ * @throws CorruptChunkError
  */
 export function decodeChunk(bytes: Uint8Array, id?: number): Chunk {
   try {
@@ -91,7 +91,6 @@ export function decodeChunk(bytes: Uint8Array, id?: number): Chunk {
   }
 }
 
-/** Whether it can be unpacked. */
 export function isChunkIntact(bytes: Uint8Array): boolean {
   try {
     return decodeChunk(bytes) !== undefined
@@ -101,7 +100,7 @@ export function isChunkIntact(bytes: Uint8Array): boolean {
   }
 }
 
-/** Where there is no memory for a piece, it may be whole: it must not be thrown away for that. */
+/** False for out-of-memory errors: the chunk may be intact and must not be deleted. */
 export const isDataError = (error: unknown) =>
   !['ERR_MEMORY_ALLOCATION_FAILED', 'ZSTD_error_memory_allocation'].includes(
     (error as { code?: string }).code ?? '',
@@ -124,7 +123,7 @@ function parseChunk(reader: ChunkTextReader): Chunk {
     at += times[2 * i]!
     const changed = at - times[2 * i + 1]!
     const { key, row } = distinct[lineIndexes[i]!]!
-    // Not by `...`, which takes as long as all else here.
+    // Object spread would double the decoding time.
     const change = row === undefined ? { at, changed, key } : { at, changed, key, row }
     if (i < rowCount) applyChange(base, change)
     else changes.push(change)
@@ -134,7 +133,7 @@ function parseChunk(reader: ChunkTextReader): Chunk {
 
 const [SPACE, ZERO, NINE] = [0x20, 0x30, 0x39]
 
-/** The text of a piece, from its beginning on. */
+/** Reads a decompressed chunk sequentially. */
 class ChunkTextReader {
   private readonly bytes: Buffer
   private offset = 0
@@ -143,7 +142,7 @@ class ChunkTextReader {
     this.bytes = bytes
   }
 
-  /** After each is a space, or the end of a line. */
+  /** Each number is followed by a space or a newline. */
   readNumbers(count: number): number[] {
     const { bytes } = this
     const { length } = bytes
@@ -162,14 +161,14 @@ class ChunkTextReader {
     return numbers
   }
 
-  /** All that is left. */
+  /** Reads the rest of the text. */
   readLines(): string[] {
     return this.bytes.toString('utf8', this.offset).split('\n')
   }
 }
 
 export class CorruptChunkError extends Error {
-  /** Its number in the file; undefined: it is in none. */
+  /** The chunk's row ID; undefined if it is not stored in the local database. */
   readonly id: number | undefined
 
   constructor(id: number | undefined) {
@@ -178,7 +177,6 @@ export class CorruptChunkError extends Error {
   }
 }
 
-/** Carries out on the state what became of a row. */
 export function applyChange(state: TableState, { at, changed, key, row }: RowChange): void {
   if (row !== undefined) state.set(key, { taken: at, changed, row })
   else if (key === '') state.clear()

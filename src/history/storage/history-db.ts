@@ -5,9 +5,8 @@ import { AgentRecords } from './agent-records.ts'
 import { type Chunk, decodeChunk } from './chunk.ts'
 
 /**
- * `entry` is the newest part of the log as it came. `piece` is all before that: one row for a while of one
- * table of one host (chunk.ts). `agent` is what was known of each agent itself, where that changed; the host
- * '' is the cluster. `gap` is when nobody here knows what happened.
+ * `entry` holds the newest log entries verbatim. `piece` holds everything older as chunks (chunk.ts). `agent`
+ * holds agent status records, `gap` the time ranges without history, and `mark` key-value metadata.
  */
 const SCHEMA = `
 create table entry (id integer primary key, ms integer not null, n integer not null, host text not null,
@@ -23,10 +22,10 @@ create table gap (ms integer primary key, until integer not null, why text not n
 create table mark (name text primary key, value text not null) without rowid;
 `
 
-/** An entry of the log, as it is kept until it is older than any change of master can take back. */
+/** A log entry, stored verbatim until no failover can discard it. */
 export type StoredLogEntry = Pick<LogEntry, 'id' | 'host' | 'seq' | 'changed' | 'text'>
 
-/** A piece as it is written; `ms` is when it begins. */
+/** A compressed chunk. `ms` is its start time. */
 export interface EncodedChunk {
   readonly host: string
   readonly table: string
@@ -34,17 +33,16 @@ export interface EncodedChunk {
   readonly bytes: Uint8Array
 }
 
-/** The same with its number in the file. */
 export interface StoredChunk extends EncodedChunk {
   readonly id: number
 }
 
 /**
- * The file in which a server keeps the past: one process writes, others read. All in it is SQL with one
- * meaning each; what they mean together is in compactor.ts and snapshot-reader.ts.
+ * A server's history database, with one writer process and many readers. It provides the SQL operations;
+ * compactor.ts and snapshot-reader.ts combine them.
  */
 export class HistoryDb extends AgentRecords {
-  /** Throws if it cannot be opened, or is no such file. */
+  /** Throws if the file cannot be opened or is not a history database. */
   constructor(path: string, readOnly = false) {
     super(path, { readOnly, schema: SCHEMA })
     if (readOnly) return
@@ -56,7 +54,7 @@ export class HistoryDb extends AgentRecords {
     }
   }
 
-  /** What it takes of the disk. */
+  /** The file size. */
   bytes(): number {
     return this.pragma('page_count') * this.pragma('page_size')
   }
@@ -69,18 +67,18 @@ export class HistoryDb extends AgentRecords {
     )
   }
 
-  /** The newest entries, the last first. */
+  /** Newest first. */
   readNewestEntries(count: number, offset = 0): StoredLogEntry[] {
     return this.all('select * from entry order by id desc limit ? offset ?', count, offset).map(toLogEntry)
   }
 
-  /** Forgets every entry after this one; undefined: all. */
+  /** Deletes all entries if `id` is undefined. */
   deleteEntriesAfter(id: string | undefined): void {
     const [ms = -1, n = -1] = id?.split('-').map(Number) ?? []
     this.run('delete from entry where (ms, n) > (?, ?)', ms, n)
   }
 
-  /** The entries of a host up to a moment that name a table, or all tables; in order. */
+  /** Returns a host's entries up to `until` that affect a table, in log order. */
   readTableEntries(host: string, table: string, until: number): StoredLogEntry[] {
     const rows = this.all(
       "select * from entry where host = ? and ms <= ? and (instr(text, ?) > 0 or text glob 'X*') order by id",
@@ -89,20 +87,20 @@ export class HistoryDb extends AgentRecords {
     return rows.map(toLogEntry)
   }
 
-  /** The first entries of a host, up to a moment, until they have so many bytes. */
+  /** Returns a host's oldest entries up to `until`, stopping once they reach `bytes`. */
   readHostEntries(host: string, until: number, bytes = Number.POSITIVE_INFINITY): StoredLogEntry[] {
     const rows = this.iterate('select * from entry where host = ? and ms <= ? order by id', host, until)
     return takeUpToBytes(rows, toLogEntry, ({ text }) => text.length, bytes)
   }
 
-  /** Forgets the entries of a host up to this one: they are in pieces now. */
+  /** Deletes a host's entries up to and including this ID, and advances the compaction time. */
   deleteCompactedEntries(host: string, upTo: string): void {
     const [ms = 0, n = 0] = upTo.split('-').map(Number)
     this.run('delete from entry where host = ? and (ms, n) <= (?, ?)', host, ms, n)
     this.setCompactedUntil(Math.max(ms, this.readCompactedUntil()))
   }
 
-  /** The hosts with entries of before a moment: since when, and how many bytes. */
+  /** Returns the hosts with entries before `ms`, with the size and first timestamp of those entries. */
   listUncompactedHosts(
     ms: number,
   ): { readonly host: string; readonly bytes: number; readonly first: number }[] {
@@ -118,7 +116,7 @@ export class HistoryDb extends AgentRecords {
     }))
   }
 
-  /** The piece that a moment is in; undefined: there was no row of this table yet. */
+  /** Returns the chunk that covers `at`; undefined if the table had no rows yet. */
   readChunkAt(host: string, table: string, at: number): Chunk | undefined {
     const [row] = this.all(
       'select id, bytes from piece where host = ? and tbl = ? and ms <= ? order by ms desc, id desc limit 1',
@@ -127,7 +125,7 @@ export class HistoryDb extends AgentRecords {
     return row ? decodeChunk(row.bytes as Uint8Array, Number(row.id)) : undefined
   }
 
-  /** The pieces that begin after one moment, up to another, in order. They may not all fit in memory. */
+  /** Yields the chunks that start in (from, to] one at a time, because they may not all fit in memory. */
   *readChunksBetween(
     host: string,
     table: string,
@@ -138,7 +136,7 @@ export class HistoryDb extends AgentRecords {
       yield { ms, piece: decodeChunk(bytes, id) }
   }
 
-  /** The same as they are kept. */
+  /** Like `readChunksBetween`, without decoding. */
   *readStoredChunksBetween(host: string, table: string, from: number, to: number): Generator<StoredChunk> {
     const rows = this.iterate(
       'select * from piece where host = ? and tbl = ? and ms > ? and ms <= ? order by ms, id',
@@ -147,13 +145,13 @@ export class HistoryDb extends AgentRecords {
     for (const row of rows) yield toStoredChunk(row)
   }
 
-  /** Those of all hosts whose numbers follow this one, until they have so many bytes. */
+  /** Returns the chunks of all hosts in ID order, stopping once they reach `bytes`. */
   readChunksAfterId(id: number, bytes: number): StoredChunk[] {
     const rows = this.iterate('select * from piece where id > ? order by id', id)
     return takeUpToBytes(rows, toStoredChunk, (chunk) => chunk.bytes.length, bytes)
   }
 
-  /** When the next piece of its table begins; undefined: it is the newest. */
+  /** Returns the start of the table's next chunk; undefined for the newest. */
   readChunkEnd({ id, host, table, ms }: StoredChunk): number | undefined {
     const sql = 'select min(ms) as ms from piece where host = ? and tbl = ? and (ms, id) > (?, ?)'
     const [{ ms: end } = {}] = this.all(sql, host, table, ms, id)
@@ -164,12 +162,11 @@ export class HistoryDb extends AgentRecords {
     this.run('delete from piece where id = ?', id)
   }
 
-  /** @param bytes as `packed` makes them */
   addChunk({ host, table, ms, bytes }: EncodedChunk): void {
     this.run('insert into piece (host, tbl, ms, bytes) values (?, ?, ?, ?)', host, table, ms, bytes)
   }
 
-  /** Puts other bytes into the piece that a moment is in; it begins when it did. */
+  /** Replaces the contents of the chunk that covers `ms`. Its start time is unchanged. */
   replaceChunk({ host, table, ms, bytes }: EncodedChunk): void {
     this.run(
       `update piece set bytes = ? where id = (select id from piece where host = ? and tbl = ? and ms <= ?
@@ -178,18 +175,18 @@ export class HistoryDb extends AgentRecords {
     )
   }
 
-  /** Forgets the pieces of a table that begin in a while. */
+  /** Deletes the chunks of a table that start in the range. */
   deleteChunks(host: string, table: string, { from, until }: Pick<HistoryGap, 'from' | 'until'>): void {
     this.run('delete from piece where host = ? and tbl = ? and ms >= ? and ms < ?', host, table, from, until)
   }
 
-  /** Whether a piece of this table begins after a moment, up to another. */
+  /** True if a chunk of the table starts in (at, to]. */
   hasChunkAfter(host: string, table: string, at: number, to = Number.MAX_SAFE_INTEGER): boolean {
     const sql = 'select 1 from piece where host = ? and tbl = ? and ms > ? and ms <= ? limit 1'
     return this.all(sql, host, table, at, to).length > 0
   }
 
-  /** How many bytes the pieces of these tables have, the newest first. */
+  /** Newest first. */
   *readChunkSizes(tables: readonly string[]): Generator<{ readonly ms: number; readonly bytes: number }> {
     const sql = `select ms, length(bytes) as size from piece where tbl in (select value from json_each(?))
       order by ms desc`
@@ -197,24 +194,23 @@ export class HistoryDb extends AgentRecords {
       yield { ms: Number(ms), bytes: Number(size) }
   }
 
-  /** How many bytes those of each table have together. */
   readTableSizes(): { readonly table: string; readonly bytes: number }[] {
     const rows = this.all('select tbl, sum(length(bytes)) as size from piece group by tbl')
     return rows.map(({ tbl, size }) => ({ table: String(tbl), bytes: Number(size) }))
   }
 
-  /** The tables of which a host has, or had, rows in pieces. */
+  /** Returns the tables for which a host has chunks. */
   listTables(host: string): string[] {
     return this.all('select distinct tbl from piece where host = ?', host).map(({ tbl }) => String(tbl))
   }
 
-  /** The hosts and tables that have a past. */
+  /** Returns every host and table pair that has chunks. */
   listSeries(): { readonly host: string; readonly table: string }[] {
     const rows = this.all('select distinct host, tbl from piece')
     return rows.map(({ host, tbl }) => ({ host: String(host), table: String(tbl) }))
   }
 
-  /** The first name after this one under which there is anything; undefined: there is none. */
+  /** Returns the next hostname, in sort order, that has any data. */
   findNextHost(after: string): string | undefined {
     const first = (table: string) => `select min(host) as host from ${table} where host > ?`
     const sql = `select min(host) as host from (${['agent', 'piece', 'entry'].map(first).join(' union all ')})`
@@ -222,9 +218,9 @@ export class HistoryDb extends AgentRecords {
     return typeof host === 'string' ? host : undefined
   }
 
-  /** Under which names there is something of the servers themselves, that is of no agent. */
+  /** Returns the names under which servers, rather than agents, have recorded data. */
   listServerNames(): string[] {
-    // From name to name by the index: there may be millions of entries.
+    // Skip-scan the index: there may be millions of entries.
     const rows = this.all(
       `with recursive known(host) as (select min(host) from entry union all
          select (select min(host) from entry where host > known.host) from known where known.host is not null)
@@ -236,7 +232,7 @@ export class HistoryDb extends AgentRecords {
   }
 }
 
-/** What is made of the first rows, until that has so many bytes. */
+/** Converts rows until their total size reaches `bytes`. */
 function takeUpToBytes<T>(
   rows: Iterable<Record<string, unknown>>,
   convert: (row: Record<string, unknown>) => T,

@@ -2,33 +2,32 @@ import type { HistoryGap } from '../../model/queries/store-reader.ts'
 import type { LimitOverrides } from '../../model/settings/limits.ts'
 import { SqliteDatabase } from './sqlite.ts'
 
-/** How far the past is known, and of which line of the log. */
+/** How far the log has been consumed. The property names are stored as keys of the `mark` table. */
 export interface HistoryCheckpoint {
-  /** The id of the newest entry that was taken. */
+  /** The ID of the newest consumed entry. */
   readonly cursor: string
   readonly replid: string
-  /** What the store says of the last restore, '' if there was none. */
+  /** The store's record of its last restore; '' if there was none. */
   readonly restored: string
-  /** The tables of which rows are kept. */
+  /** The recorded tables, separated by spaces. */
   readonly tables: string
-  /** Everything up to this moment is here; ms since the epoch. */
+  /** The history is complete up to this time, in ms since the epoch. */
   readonly until: number
-  /** Of which store it is; undefined: nobody has said it yet. */
+  /** Identifies the store that the history belongs to; absent until first recorded. */
   readonly store?: string
 }
 
-/** A while of one table of one host of which nothing is known, as its piece was damaged (scrub.ts). */
+/** A time range of one table of one host that was lost to a corrupt chunk (scrub.ts). */
 export interface CorruptRange extends Pick<HistoryGap, 'from' | 'until'> {
   readonly host: string
   readonly table: string
 }
 
-/** The end of the damage of a newest piece, until the past has begun again with the rows of now. */
+/** The `until` of a corrupt range in a table's newest chunk, until a new baseline closes it. */
 export const OPEN_END = Number.MAX_SAFE_INTEGER
-/** A file keeps so many at most. */
 export const MAX_CORRUPT_RANGES = 1000
 
-/** What the file of the past says of itself: of which time it knows what. Times in ms since the epoch. */
+/** The `mark` and `gap` tables: which time ranges the history covers. Times are in ms since the epoch. */
 export class HistoryMetadata extends SqliteDatabase {
   readCheckpoint(): HistoryCheckpoint | undefined {
     const cursor = this.readValue('cursor')
@@ -48,7 +47,6 @@ export class HistoryMetadata extends SqliteDatabase {
     for (const [name, value] of Object.entries(checkpoint)) this.setValue(name, String(value))
   }
 
-  /** Since when there is a past at all. */
   readStartTime(): number | undefined {
     return this.readNumber('begin')
   }
@@ -57,7 +55,7 @@ export class HistoryMetadata extends SqliteDatabase {
     this.setValue('begin', String(ms))
   }
 
-  /** How much of it is to be kept, as of the last look. */
+  /** Returns the retention limits as last copied from the store. */
   readLimits(): LimitOverrides {
     return JSON.parse(this.readValue('limits') ?? '{}') as LimitOverrides
   }
@@ -66,7 +64,7 @@ export class HistoryMetadata extends SqliteDatabase {
     this.setValue('limits', JSON.stringify(limits))
   }
 
-  /** The tables of which less is kept than of others, and since when that is there. */
+  /** Returns the tables with a shorter retention than the rest, and where their history starts. */
   readTableCutoffs(): { readonly table: string; readonly since: number }[] {
     const rows = this.all("select substr(name, 7) as tbl, value from mark where name glob 'table:*'")
     return rows.map(({ tbl, value }) => ({ table: String(tbl), since: Number(value) }))
@@ -76,14 +74,14 @@ export class HistoryMetadata extends SqliteDatabase {
     this.setValue(`table:${table}`, String(ms))
   }
 
-  /** Since when the rows of a host are kept, by table: what was before is forgotten, and not unchanged. */
+  /** Returns where a host's history starts, per table. Earlier state is unknown, not unchanged. */
   readRetentionStart(host: string): (table: string) => number {
     const hostCutoff = this.readNumber(`since:${host}`) ?? 0
     const tables = new Map(this.readTableCutoffs().map(({ table, since }) => [table, since]))
     return (table) => Math.max(hostCutoff, tables.get(table) ?? 0)
   }
 
-  /** Of before this moment there may be entries in pieces, which are not taken back. */
+  /** Entries before this time may be in chunks and can no longer be discarded. */
   readCompactedUntil(): number {
     return this.readNumber('sealed') ?? 0
   }
@@ -106,7 +104,7 @@ export class HistoryMetadata extends SqliteDatabase {
     this.setValue('restored-until', String(Math.max(ms, this.readRestoredUntil() ?? 0)))
   }
 
-  /** What is being fetched from another server, as `Backfill` left it; undefined: nothing. */
+  /** Returns the backfill transfer in progress, as JSON. */
   readTransfer(): string | undefined {
     return this.readValue('fetching')
   }
@@ -137,7 +135,7 @@ export class HistoryMetadata extends SqliteDatabase {
     this.setValue('damages', JSON.stringify(ranges))
   }
 
-  /** Of which whiles something is not known: of all rows, or of one table of one host. */
+  /** Returns the gaps and the corrupt ranges. */
   readUnknownRanges(): HistoryGap[] {
     const end = this.readCheckpoint()?.until ?? 0
     const corrupt = this.readCorruptRanges().map(({ host, table, from, until }) => {
@@ -147,7 +145,7 @@ export class HistoryMetadata extends SqliteDatabase {
     return [...this.readGaps(), ...corrupt]
   }
 
-  /** As `keptSince`, and since when nothing of it is damaged, up to a moment. */
+  /** Like `readRetentionStart`, but also starts after the last corrupt range before `to`. */
   readIntactStart(host: string, to: number): (table: string) => number {
     const retentionStart = this.readRetentionStart(host)
     const corruptRanges = this.readCorruptRanges().filter((range) => range.host === host && range.from < to)
@@ -156,13 +154,13 @@ export class HistoryMetadata extends SqliteDatabase {
     return (table) => Math.max(retentionStart(table), ...ends(table))
   }
 
-  /** The hosts whose past was made shorter than that of the others, and since when it is there. */
+  /** Returns the hosts pruned by the size limit, and where their history starts. */
   readHostCutoffs(): { readonly host: string; readonly since: number }[] {
     const rows = this.all("select substr(name, 7) as host, value from mark where name glob 'since:*'")
     return rows.map(({ host, value }) => ({ host: String(host), since: Number(value) }))
   }
 
-  /** Never earlier than it was: what is forgotten does not come back. */
+  /** A cutoff never moves back, because pruned data does not return. */
   setHostCutoff(host: string, since: number): void {
     const name = `since:${host}`
     this.setValue(name, String(Math.max(since, this.readNumber(name) ?? 0)))

@@ -4,12 +4,12 @@ import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import type { RowChange } from './chunk.ts'
 import type { StoredLogEntry } from './history-db.ts'
 
-/** What an entry of the log says of the rows of a table; undefined: of all tables of its host. */
+/** `table` is undefined for a decommission, which affects all tables of the host. */
 export interface TableRowChange extends RowChange {
   readonly table: string | undefined
 }
 
-/** In the order of the log. */
+/** Returns the changes in log order. */
 export function parseRowChanges({ id, seq, changed, text }: StoredLogEntry): TableRowChange[] {
   const at = parseEntryTime(id)
   return parsePayload(text).flatMap((change): TableRowChange[] => {
@@ -27,16 +27,15 @@ export function parseRowChanges({ id, seq, changed, text }: StoredLogEntry): Tab
   })
 }
 
-/** A host that is decommissioned takes along what it sent, and not what the servers saw of it. */
+/** A decommission deletes the rows that the host sent, but not the servers' observations of it. */
 export const affectsTable = ({ table }: TableRowChange, name: string) =>
   table === name || (table === undefined && !SERVER_WRITTEN_TABLES.includes(name))
 
-/** Those of one table. */
 export function parseTableChanges(entries: readonly StoredLogEntry[], table: string): RowChange[] {
   return entries.flatMap(parseRowChanges).filter((change) => affectsTable(change, table))
 }
 
-/** The same of each table that is asked for, without looking at the entries again. */
+/** Parses the entries once and returns a lookup by table. */
 export function indexChangesByTable(
   entries: readonly StoredLogEntry[],
 ): (table: string) => readonly RowChange[] {

@@ -1,18 +1,18 @@
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
 import { FORMAT_VERSIONS, requireSupportedVersion } from '../../platform/storage-format.ts'
 
-/** What is left in the log of the database after it was written into the file, in bytes. */
+/** The WAL is truncated to this size after a checkpoint. */
 const WAL_SIZE_LIMIT_BYTES = 64 * 2 ** 20
-/** Of a new file. What is kept is some 6 kB at a time: in larger pages a tenth more would stay empty. */
+/** Applies to new files. Chunks average 6 kB, so larger pages would waste about 10% more space. */
 const PAGE_BYTES = 2048
 
 interface OpenOptions {
   readonly readOnly: boolean
-  /** Makes the tables of a new file. */
+  /** SQL that creates the tables of a new file. */
   readonly schema: string
 }
 
-/** A file of SQLite that one process writes, while others read. */
+/** An SQLite connection with a statement cache. One process writes the file while others read it. */
 export class SqliteDatabase {
   private readonly path: string
   private readonly database: DatabaseSync
@@ -55,7 +55,7 @@ export class SqliteDatabase {
     this.database.close()
   }
 
-  /** What `read` reads is of one moment, whatever another process writes meanwhile. */
+  /** Runs `read` against a consistent snapshot, regardless of concurrent writes. */
   readTransaction<T>(read: () => T): T {
     this.database.exec('begin')
     try {
@@ -65,7 +65,6 @@ export class SqliteDatabase {
     }
   }
 
-  /** All of what `write` does, or nothing of it. */
   writeTransaction(write: () => void): void {
     this.database.exec('begin immediate')
     try {
@@ -77,12 +76,10 @@ export class SqliteDatabase {
     }
   }
 
-  /** A number that SQLite itself knows. */
   pragma(name: 'user_version' | 'page_count' | 'page_size' | 'freelist_count'): number {
     return Number(this.all(`pragma ${name}`)[0]?.[name] ?? 0)
   }
 
-  /** Gives so many free pages back to the disk. */
   releaseFreePages(pages: number): void {
     this.database.exec(`pragma incremental_vacuum(${pages})`)
   }
@@ -91,12 +88,11 @@ export class SqliteDatabase {
     return this.prepare(sql).all(...values) as Record<string, unknown>[]
   }
 
-  /** The same one by one, for who needs the first of many. */
   iterate(sql: string, ...values: readonly (string | number)[]): Iterable<Record<string, unknown>> {
     return this.prepare(sql).iterate(...values) as Iterable<Record<string, unknown>>
   }
 
-  /** @returns how many rows were changed */
+  /** @returns the number of rows changed */
   run(sql: string, ...values: readonly (string | number | Uint8Array)[]): number {
     return Number(this.prepare(sql).run(...values).changes)
   }

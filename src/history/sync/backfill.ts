@@ -16,15 +16,15 @@ import {
 } from './export.ts'
 
 const [MINUTE_MS, HOUR_MS] = [60_000, 3_600_000]
-/** How long to wait while nothing is missing, or nobody has it; milliseconds. */
+/** The wait while nothing is missing, or no peer has what is missing. */
 export const BACKFILL_IDLE_MS = 10_000
-/** The least between two portions, in milliseconds; one that took longer is followed by a rest as long. */
+/** Minimum pause between pages. A slower page is followed by a pause as long as it took. */
 const MIN_PAUSE_MS = 20
-/** A server that failed so often is not asked for a while, in milliseconds: another may have the same. */
+/** After this many consecutive failures a peer is skipped for a while, so that another can take over. */
 const MAX_FAILURES = 5
 const PEER_BACKOFF_MS = 600_000
 
-/** The other servers of the cluster. All reject with a sentence if one cannot be asked. */
+/** The other servers of the cluster, as sources of history. */
 export interface HistoryPeers {
   listServers(): Promise<readonly string[]>
   fetchAvailability(server: string): Promise<HistoryAvailability>
@@ -33,30 +33,30 @@ export interface HistoryPeers {
 
 type Range = Pick<HistoryGap, 'from' | 'until'>
 
-/** A gap; with `only`, one of a single table of one host. */
+/** A gap in the history. With `only`, it affects a single table of one host. */
 interface MissingRange extends HistoryGap {
   readonly only?: Pick<CorruptRange, 'host' | 'table'>
 }
 
-/** What is being had of another server, and how far that is. */
+/** A transfer in progress. Stored as JSON, so that it resumes after a restart. */
 interface Transfer extends Range {
   readonly server: string
-  /** In which gap it is. */
+  /** The gap that this transfer fills, wholly or in part. */
   readonly gap: MissingRange
   readonly after?: ExportRequest['after']
 }
 
 /**
- * Fills the gaps in the past of this server from those of the others: after it was away for longer than the
- * log reaches back, after it lost its disk or a part of it, and where it takes the place of another one. Only
- * what is settled is given out: the last quarter of an hour before a server came is there as much later.
- * A gap stays one until all of it is here, whatever dies meanwhile.
+ * Fills gaps in the local history from peers: after an outage longer than the change log covers, after disk
+ * loss or corruption, and on a replacement server. Peers export only final history, so the last 15 minutes
+ * before a server joined arrive 15 minutes late. A gap stays recorded until its transfer completes, which
+ * makes a crash at any point safe.
  */
 export class HistoryBackfill {
   private readonly peers: HistoryPeers
   private readonly log: Log
   private failures = 0
-  /** Until when each is not asked, as performance.now() has it. */
+  /** When each failed peer may be tried again, on the performance.now() clock. */
   private readonly backoffUntil = new Map<string, number>()
 
   constructor(peers: HistoryPeers, log: Log) {
@@ -65,9 +65,9 @@ export class HistoryBackfill {
   }
 
   /**
-   * Takes the next portion. @returns the milliseconds until the next step; rejects with a sentence if a
-   * server stopped giving
-   * @param oldest of before this moment nothing is kept; ms since the epoch
+   * Fetches and stores the next page.
+   * @param oldest the retention cutoff, in ms since the epoch
+   * @returns the milliseconds until the next step
    */
   async step(db: HistoryDb, oldest: number): Promise<number> {
     const transfer = readPendingTransfer(db) ?? (await this.chooseTransfer(db, oldest))
@@ -79,7 +79,7 @@ export class HistoryBackfill {
       const request = {
         what: 'parts',
         from,
-        // What changed as a damage ends is in the next piece here, and would be there twice.
+        // A change at the very end of a corrupt range is already in the next local chunk.
         until: only && until === transfer.gap.until ? until - 1 : until,
         ...(after ? { after } : {}),
         ...(only ? { only } : {}),
@@ -104,10 +104,10 @@ export class HistoryBackfill {
       const scope = only ? ` of table ${only.table} of ${only.host}` : ''
       if (!next)
         this.log.info(
-          `${server} gave the past${scope} from ${formatIsoSeconds(from)} to ${formatIsoSeconds(until)}`,
+          `${server} supplied the missing history${scope} from ${formatIsoSeconds(from)} to ${formatIsoSeconds(until)}`,
         )
     } catch (error) {
-      // One of this server's own is no fault of the other.
+      // A corrupt local chunk is not the peer's fault.
       if (error instanceof CorruptChunkError && error.id !== undefined) throw error
       if (++this.failures >= MAX_FAILURES) {
         this.backoffUntil.set(server, performance.now() + PEER_BACKOFF_MS)
@@ -119,7 +119,7 @@ export class HistoryBackfill {
     return Math.max(MIN_PAUSE_MS, performance.now() - startedMs)
   }
 
-  /** The longest while that another server knows and this one does not. */
+  /** Starts a transfer of the longest missing range that any peer has. */
   private async chooseTransfer(db: HistoryDb, oldest: number): Promise<Transfer | undefined> {
     const gaps = readMissingRanges(db, oldest)
     if (gaps.length === 0) return undefined
@@ -133,7 +133,7 @@ export class HistoryBackfill {
           if (range) offers.push({ server, gap, span, ...range })
         }
       } catch (error) {
-        // Who is away is said elsewhere, and can be asked later.
+        // Unreachable peers are reported elsewhere, and the next step retries.
         this.log.debug(`cannot query the available history of ${server}: ${errorMessage(error)}`)
       }
     }
@@ -148,7 +148,7 @@ export class HistoryBackfill {
   }
 }
 
-/** What the other server lacks of single hosts and tables, this one will lack, too. */
+/** Copies the peer's per-host and per-table cutoffs: what it pruned will be missing here too. */
 function adoptCutoffs(db: HistoryDb, span: HistoryAvailability, { from, gap }: Transfer): void {
   for (const { host, since } of span.shortened)
     if (since > from) db.setHostCutoff(host, Math.min(since, gap.until))
@@ -158,7 +158,7 @@ function adoptCutoffs(db: HistoryDb, span: HistoryAvailability, { from, gap }: T
       db.setTableCutoff(table, Math.min(since, gap.until))
 }
 
-/** Of which time a server knows one table of one host. */
+/** Narrows a peer's availability to one table of one host. */
 function narrowToSeries(
   span: HistoryAvailability,
   only: NonNullable<MissingRange['only']>,
@@ -180,7 +180,7 @@ function readPendingTransfer(db: HistoryDb): Transfer | undefined {
   const text = db.readTransfer()
   if (text === undefined) return undefined
   const transfer = JSON.parse(text) as Transfer
-  // It may be forgotten meanwhile, as too old.
+  // Retention may have pruned the gap in the meantime.
   const { until, only } = transfer.gap
   return readMissingRanges(db, 0).some(
     (range) => range.until === until && isDeepStrictEqual(range.only, only),
@@ -189,7 +189,7 @@ function readPendingTransfer(db: HistoryDb): Transfer | undefined {
     : undefined
 }
 
-/** Of which time this server knows nothing. The time before its past begins is a gap from 0 on. */
+/** The time before the history starts counts as a gap from 0. */
 function readMissingRanges(db: HistoryDb, oldest: number): MissingRange[] {
   const begin = db.readStartTime()
   if (begin === undefined) return []
@@ -204,8 +204,8 @@ function readMissingRanges(db: HistoryDb, oldest: number): MissingRange[] {
 }
 
 /**
- * The longest part of a gap that another server knows, if it is worth its rows: each while brings all of
- * them, as they were at its beginning.
+ * Returns the longest part of a gap that a peer has. Short parts are skipped, because every transfer starts
+ * with a full snapshot of all rows.
  */
 export function findBackfillRange(
   gap: HistoryGap,
@@ -215,7 +215,7 @@ export function findBackfillRange(
   const [from, until] = [Math.max(gap.from, begin, oldest), Math.min(gap.until, settled)]
   const peerGaps = gaps.filter((range) => range.until > from && range.from < until)
   const ends = [...peerGaps.map((range) => range.from), until]
-  // One may lie within another.
+  // The peer's gaps may be nested.
   let start = from
   const ranges = ends.map((end, i) => {
     start = Math.max(start, peerGaps[i - 1]?.until ?? 0)
@@ -225,12 +225,12 @@ export function findBackfillRange(
   const length = longest!.until - longest!.from
   const coversGap = longest!.from === gap.from && longest!.until === gap.until
   const isRestored = restoredUntil !== undefined && longest!.until <= restoredUntil
-  // What is not settled yet comes soon, and with it the rest.
+  // If the peer's history is not final yet, wait: the rest of the gap is available soon.
   const minLengthMs = settled < gap.until ? HOUR_MS : MINUTE_MS
   return length > 0 && (coversGap || isRestored || length >= minLengthMs) ? longest : undefined
 }
 
-/** All of it is here now. What is left of the gap stays one. */
+/** Records a completed transfer. Any part of the gap outside it remains a gap. */
 function markFilled(db: HistoryDb, { gap, from, until }: Transfer): void {
   const { only } = gap
   if (only) {
@@ -252,12 +252,12 @@ function markFilled(db: HistoryDb, { gap, from, until }: Transfer): void {
   if (until < gap.until) db.addGap({ ...gap, from: until })
 }
 
-/** @param within from where on the part is of use, and the end of the gap: from there on this server knows */
+/** @param within from the start of the transfer to the end of the gap, where local history resumes */
 function importChunk(db: HistoryDb, part: EncodedChunk, within: Range): void {
   const { host, table, ms, bytes } = part
   if (bytes.length === 0) pruneHostBefore(db, host, within.until)
   else {
-    // Also to see that it is whole.
+    // Decoding also verifies the checksum.
     const chunk = decodeChunk(bytes)
     if (table === '') importAgentRecords(db, part, chunk, within)
     if (!RECORDED_TABLES.has(table) || ms < within.from || ms >= within.until) return
@@ -267,8 +267,8 @@ function importChunk(db: HistoryDb, part: EncodedChunk, within: Range): void {
 }
 
 /**
- * Forgets what is here of a table in a gap: a lost master may have given it out. How it was at the end of the
- * gap stays as this server has it.
+ * Deletes the local chunks of a table inside a gap, which may hold writes that were lost in a failover. The
+ * state at the end of the gap is preserved.
  */
 function clearSeries(
   db: HistoryDb,
@@ -287,7 +287,7 @@ function clearSeries(
   db.replaceChunk({ host, table, ms: from, bytes: encodeChunk({ base: before.base, changes }) })
 }
 
-/** Does the same where the other server knows nothing of a table or an agent: a lost master alone did. */
+/** Clears the tables and agents for which the peer sent nothing: only a failed master ever saw them. */
 function clearUnreceived(db: HistoryDb, within: Range, only: MissingRange['only']): void {
   const { from } = within
   for (const series of only ? [only] : db.listSeries())
@@ -297,7 +297,7 @@ function clearUnreceived(db: HistoryDb, within: Range, only: MissingRange['only'
     importAgentRecords(db, { host, ms: from }, { base: new Map(), changes: [] }, within)
 }
 
-/** The same for what was known of an agent itself. */
+/** Replaces an agent's records inside a gap with those of the chunk. */
 function importAgentRecords(
   db: HistoryDb,
   { host, ms }: Pick<EncodedChunk, 'host' | 'ms'>,

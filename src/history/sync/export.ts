@@ -6,30 +6,29 @@ import type { EncodedChunk, HistoryDb } from '../storage/history-db.ts'
 import { type CorruptRange, MAX_CORRUPT_RANGES } from '../storage/metadata.ts'
 import { indexChangesByTable } from '../storage/row-changes.ts'
 
-/** Parts in one answer, and their bytes: it ends with the first that goes beyond. */
+/** A page ends with the first chunk that reaches either limit. */
 const MAX_PAGE_CHUNKS = 2000
 const MAX_PAGE_BYTES = 2 ** 20
-/** A part of more bytes is left out: one host must not keep the past of the others from being had. */
+/** Larger chunks are omitted, so that one host cannot block the backfill of the others. */
 const MAX_CHUNK_BYTES = 40 * 2 ** 20
-/** Gaps that are named; what is before them counts as unknown. */
+/** Only the newest gaps are listed. History before them is reported as unavailable. */
 const MAX_GAPS = 1000
-/** Records of an agent in one part. */
 const MAX_RECORDS_PER_CHUNK = 500
 
 export type ExportRequest = Extract<HistoryPeerRequest, { readonly what: 'parts' }>
-/** Where a portion ends: the next begins after this table of this host, or in it, with what is of `ms`. */
+/** The next page starts after this table of this host or, with `ms`, at that time within it. */
 type PageCursor = NonNullable<ExportRequest['after']>
 
-/** Of which time a server can tell another. Times in ms since the epoch. */
+/** The time ranges that a server can export. Sent to peers; times are in ms since the epoch. */
 export interface HistoryAvailability {
   readonly begin: number
-  /** What is younger can still be taken back by a change of master, and is not given out. */
+  /** Newer history could still be discarded by a failover and is not exported. */
   readonly settled: number
   /** History up to this time came from a backup. It is final, however recent or short it is. */
   readonly restoredUntil?: number
   readonly gaps: readonly { readonly from: number; readonly until: number }[]
   readonly shortened: readonly { readonly host: string; readonly since: number }[]
-  /** Tables of which it keeps less. */
+  /** Tables with a shorter retention. */
   readonly tables: readonly { readonly table: string; readonly since: number }[]
   readonly damages: readonly CorruptRange[]
 }
@@ -48,8 +47,8 @@ export function readAvailability(db: HistoryDb): HistoryAvailability {
       gaps.at(-MAX_GAPS - 1)?.until ?? 0,
       damages.at(-MAX_CORRUPT_RANGES - 1)?.until ?? 0,
     ),
-    // By how far the log was followed, not by the clock: a lost master that is back after an hour still has
-    // what it gave out last.
+    // Use the log position, not the clock: a failed master that returns an hour later still has its last,
+    // unreplicated writes.
     settled: Math.max(
       checkpoint.until - FINALITY_DELAY_MS,
       Math.min(checkpoint.until, restoredUntil ?? Number.NEGATIVE_INFINITY),
@@ -62,13 +61,13 @@ export function readAvailability(db: HistoryDb): HistoryAvailability {
   }
 }
 
-/** Whether something is of the one table that is asked for, or all are. */
+/** Without `only`, everything matches. */
 export const matchesSeries = (
   only: ExportRequest['only'],
   { host, table }: Pick<CorruptRange, 'host' | 'table'>,
 ) => !only || (only.host === host && only.table === table)
 
-/** As far as they lie in a while. */
+/** Returns the corrupt ranges, clipped to the requested range. */
 function readCorruptRangesWithin(
   db: HistoryDb,
   { from, until, only }: Pick<ExportRequest, 'from' | 'until' | 'only'>,
@@ -79,16 +78,18 @@ function readCorruptRangesWithin(
     .filter((range) => range.from < range.until && matchesSeries(only, range))
 }
 
-/** Parts of the past of a while: host by host, table by table, each in the order of the log. */
+/** One page of exported chunks, ordered by host, table and time. */
 export interface ExportPage {
   /**
-   * The table '' is what was known of the agent itself. The first of each table begins with the while. One
-   * without bytes was too large.
+   * The table '' holds the agent's status records. Each table's first chunk starts at the requested time. A
+   * chunk without bytes was too large to send.
    */
   readonly parts: readonly EncodedChunk[]
-  /** What is missing in that while. With each portion: a piece may be cut out between two. */
+  /**
+   * Corrupt ranges in the requested range. Sent with every page, because the scrub may find more in between.
+   */
   readonly damages: readonly CorruptRange[]
-  /** Absent: that is all. */
+  /** Absent on the last page. */
   readonly next?: PageCursor
 }
 
@@ -123,7 +124,7 @@ function* exportChunks(
       for (const part of table === ''
         ? exportAgentRecords(db, range)
         : exportTableChunks(db, range, uncompacted(table))) {
-        // Of one moment there may be several: then no portion ends between them.
+        // A page must not end between two chunks with the same start time.
         if (pending)
           yield { part: pending, after: pending.ms < part.ms ? { host, table, ms: part.ms } : undefined }
         pending = part
@@ -142,7 +143,7 @@ interface SeriesRange {
   readonly table: string
   readonly from: number
   readonly until: number
-  /** What was before this was given out. */
+  /** Chunks before this time were sent in earlier pages. */
   readonly next?: number
 }
 
@@ -171,12 +172,12 @@ function* exportTableChunks(
   yield { ...pending, bytes: encodeChunk(pending.ms === from ? sliceChunkFrom(last, from) : last) }
 }
 
-/** A piece as it is from a moment on. */
+/** Returns a chunk that starts at `ms`, with the earlier changes folded into its base. */
 export function sliceChunkFrom(chunk: Chunk, ms: number): Chunk {
   return { base: replayChunk(chunk, [], ms), changes: chunk.changes.filter(({ at }) => at > ms) }
 }
 
-/** What was known of an agent, as the only row of a table. */
+/** Encodes an agent's status records as a table with a single row. */
 function* exportAgentRecords(
   db: HistoryDb,
   { host, table, from, until, next }: SeriesRange,

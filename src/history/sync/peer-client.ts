@@ -7,10 +7,10 @@ import { fetchPeerAddresses } from '../../platform/net/peer-addresses.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'
 import type { HistoryPeers } from './backfill.ts'
 
-/** How long a portion may take, in milliseconds: two servers hand it on. */
+/** Allows for the request being relayed by both servers' cts-auth. */
 const REQUEST_TIMEOUT_MS = 15_000
 
-/** The other servers, asked by way of this server's cts-auth: it alone has the key by which they know it. */
+/** Reaches peers through the local cts-auth, which alone holds this server's TLS key. */
 export function createHistoryPeers(ctsAuthSocket: string): HistoryPeers {
   const send = (server: string, request: HistoryPeerRequest) =>
     callDaemon(ctsAuthSocket, '/v1/past/ask', { server, ...request }, REQUEST_TIMEOUT_MS, {

@@ -15,7 +15,6 @@ import { readRetentionCutoff } from '../maintenance/time-retention.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 import { readAvailability, readExportPage } from './export.ts'
 
-/** The most that a question may have, in bytes. */
 const MAX_REQUEST_BYTES = 4096
 
 /**

@@ -11,7 +11,7 @@ import type { CheckDefinition } from './engine/types.ts'
 import { CHECK_VERDICTS, EXIT_BY_VERDICT } from './handler.ts'
 import { ALL_CHECKS } from './index.ts'
 
-/** All checks at once, of one reading of the store: what to look at first. */
+/** Handles `netq check all`: runs every check on one snapshot and prints a line for each. */
 export const checkAllHandler: QueryHandler = {
   name: checkSpecs.all.name,
   command: {
@@ -31,11 +31,11 @@ export const checkAllHandler: QueryHandler = {
   hasVerdict: true,
   async execute(params, sources, at) {
     const declared = ALL_CHECKS.filter(({ target }) => target === undefined || isUnscopedLiveQuery(params))
-    // Where it cannot be read what they judge by, they have no test, and are unknown.
+    // A check whose inputs cannot be loaded has no tests, and so reports unknown.
     const prepared = await Promise.all(
       declared.map(async (item) => (await item.prepare?.(sources).catch(() => item)) ?? item),
     )
-    // What operators have not said is not missed.
+    // Skip checks that the operator has not configured.
     const runnable = prepared.filter(({ missingInput }) => missingInput === undefined)
     const judged = await runChecks(runnable, params, sources, at)
     const { results } = judged
@@ -89,12 +89,12 @@ export const checkAllHandler: QueryHandler = {
 }
 
 /**
- * Whether a network may have nothing that a check judges: where all nodes say that they have no OSPF, nothing
- * of it is unknown. But ports on which LLDP hears nobody have cables all the same.
+ * True if a check with nothing to evaluate means that the feature is unused, as when no node runs OSPF. Link
+ * checks are the exception: ports without LLDP neighbors still have cables.
  */
 const mayBeAbsent = ({ target, tests, columns }: CheckDefinition, hasPorts: boolean) =>
   target === undefined && tests.length > 0 && !(hasPorts && columns === LINK_COLUMNS)
 
-/** Whether it is asked of everything as it is now: of the servers no past is kept, and they are no hosts. */
+/** Server checks run only in such queries: servers have no history and are not hosts. */
 const isUnscopedLiveQuery = ({ hostname, args }: QueryParams) =>
   [hostname, args.hostnames, args.around, args.against].every((item) => item === undefined)

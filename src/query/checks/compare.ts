@@ -14,10 +14,10 @@ import { type CheckRun, runChecks } from './engine/run.ts'
 import type { CheckSnapshot } from './engine/snapshot.ts'
 import type { CheckDefinition } from './engine/types.ts'
 
-/** What has become of a thing that a check judged at two moments, the worst first. */
+/** How a finding changed between the two times, worst first. These are values in the JSON output. */
 const CHANGE_KINDS = ['new', 'not judged then', 'not judged any more', 'still failing', 'healed'] as const
 type ChangeKind = (typeof CHANGE_KINDS)[number]
-/** It is counted only where there is any: most pasts know the earlier moment. */
+/** This kind is rare, because the history usually covers the earlier time. */
 const OMITTED_IF_ZERO: ChangeKind = 'not judged then'
 
 interface FindingChange {
@@ -29,13 +29,13 @@ interface CheckChange extends FindingChange {
   readonly check: string
 }
 
-/** What failed then and what fails now: whether a change of the network did harm. */
+/** The failures at two points in time, which show whether a network change broke anything. */
 export interface CheckComparison {
   readonly text: string
   readonly records: readonly object[]
-  /** What is to be known of then. */
+  /** Warnings that apply only to the earlier time. */
   readonly notes: readonly Warning[]
-  /** 1 if something fails that did not, 2 if that cannot be said of something, or of anything. */
+  /** 1 if there is a new failure; otherwise 2 if a result is unknown or nothing was checked. */
   readonly exit: number
 }
 
@@ -57,10 +57,7 @@ export const comparisonSchema = {
   description: 'Only with `against`: findings that differ from the earlier time',
 }
 
-/**
- * Judges by the same tests as they were at an earlier moment, and says what is different now.
- * @param judgement what these checks say now
- */
+/** Runs the same checks at the time given by `against`, and compares the results with the current run. */
 export async function compareWithEarlier(
   checks: readonly CheckDefinition[],
   { results, snapshot, notes }: CheckRun,
@@ -94,22 +91,22 @@ export async function compareWithEarlier(
 }
 
 /**
- * By each test: what failed before and does not now has healed only if the same test judged it now, whatever
- * another one cannot judge.
+ * Compares per test. A failure has healed only if the same test evaluated it now, regardless of what other
+ * tests could not evaluate.
  */
 function classifyChanges(
   before: CheckResult,
   current: CheckResult,
   snapshot: CheckSnapshot,
 ): FindingChange[] {
-  // What is suppressed has not healed by that, and is not new when the suppression ends.
+  // A suppressed failure has not healed, and is not new when the suppression ends.
   const failedBefore = createFindingMatcher([...before.failed, ...before.suppressed])
   const failsNow = createFindingMatcher([...current.failed, ...current.suppressed])
   const wasUnknown = createFindingMatcher(before.unknownByTest)
   const isUnknown = createFindingMatcher(current.unknownByTest)
   const classifyFailure = (finding: CheckFinding): ChangeKind => {
     if (failedBefore(finding)) return 'still failing'
-    // It may have failed for weeks.
+    // If it was unknown then, it may have been failing for weeks.
     return appliesToFindingOrHost(wasUnknown, finding) ? 'not judged then' : 'new'
   }
   return [
@@ -125,25 +122,24 @@ function classifyChanges(
         ]
       if (isLinkGone(finding, snapshot))
         return [{ finding: { ...finding, reason: 'no LLDP neighbor' }, change: 'not judged any more' }]
-      // The whole host cannot be judged, or this alone: it is among those above.
+      // If it is unknown now, it was already listed above.
       return appliesToFindingOrHost(isUnknown, finding) ? [] : [{ finding, change: 'healed' }]
     }),
   ]
 }
 
-/** Whether that is so of its whole host, or of this alone. */
 const appliesToFindingOrHost = (matches: (finding: CheckFinding) => boolean, finding: CheckFinding) =>
   matches({ ...finding, about: {} }) || matches(finding)
 
-/** Whether it is about both ends of a cable that is gone: nothing is compared there, and nothing mended. */
+/** True if the finding compared two ends of a link that no longer exists. That is not a fix. */
 function isLinkGone({ hostname, about }: CheckFinding, snapshot: CheckSnapshot): boolean {
   const neighbors = about.peerInterface === undefined ? undefined : snapshot.rows(lldpTable, hostname)
-  // A blueprint may call a port by its MAC address, and has failed by itself where nobody is heard.
+  // A blueprint may name a port by MAC address. Its test already fails if there is no LLDP neighbor.
   const isPort = snapshot.findRows(linkTable, hostname, 'interface', about.interface).length > 0
   return isPort && neighbors?.every(({ row }) => row.interface !== about.interface) === true
 }
 
-/** Whether the same test found the same thing among these. */
+/** Returns a predicate that matches findings of the same test and subject. */
 function createFindingMatcher(findings: readonly CheckFinding[]): (finding: CheckFinding) => boolean {
   const toKey = (finding: CheckFinding) => `${finding.test}\t${toFindingKey(finding)}`
   const keys = new Set(findings.map(toKey))

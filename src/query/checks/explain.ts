@@ -8,33 +8,33 @@ import { type CheckFinding, toFindingKey } from './engine/evaluate.ts'
 import type { CheckSnapshot } from './engine/snapshot.ts'
 import type { CheckDefinition, CheckTest } from './engine/types.ts'
 
-/** All failures of a check are looked into for so long, in milliseconds. */
+/** For all failures of a check together. */
 const SEARCH_TIMEOUT_MS = 10_000
-/** How many changes are looked at first; then four times as many, and so on: most failures are young. */
+/** Each further batch is four times as large. Most failures are recent. */
 const FIRST_BATCH_CHANGES = 50
-/** What is told of as the cause came so long before a failure at most, in milliseconds. */
+/** Changes this long before a failure are shown as possible causes. */
 const CAUSE_WINDOW_MS = 60_000
-/** The other end may tell the servers later than the one that failed, and its clock may be a little off. */
+/** The peer may report its change later than the failing node, and its clock may be slightly off. */
 const [PEER_DELAY_MS, CLOCK_SLACK_MS] = [15_000, 1000]
-/** Changes that are told of for one moment: a link that goes down may take thousands of routes along. */
+/** Per failure time: one link going down can remove thousands of routes. */
 const MAX_CAUSE_CHANGES = 500
 const HISTORY_EXHAUSTED = 'this server has no older history'
 
-/** When something began to fail; ms since the epoch. */
+/** The start of a failure, in ms since the epoch. */
 interface Onset {
-  /** When the master took the change that made it so. */
+  /** When the master applied the change that caused it. */
   readonly at: number
-  /** When the agent saw that. */
+  /** When the agent saw that change. */
   readonly changed: number
 }
 
-/** Since when each failure is one, and what changed before. */
+/** When each failure started, and what changed just before. */
 export interface FailureExplanation {
-  /** Those that are not here failed already as far back as is known. */
+  /** Failures without an entry predate `searchedFrom`. */
   readonly onsets: ReadonlyMap<CheckFinding, Onset>
-  /** Everything failed that is not in `begun` failed at this moment already; ms since the epoch. */
+  /** How far back the search went, in ms since the epoch. */
   readonly searchedFrom: number
-  /** On both ends of what failed, in the minute before it did, the newest first. */
+  /** Changes on both ends of each failure in the preceding minute, newest first. */
   readonly changes: readonly ParsedChange[]
   readonly notes: readonly Warning[]
 }
@@ -72,7 +72,7 @@ export async function explainFailures(
     searchedFrom,
     changes: await findPrecedingChanges(onsets, snapshot, range),
     notes: [
-      // Of all that the past lacks, what lies in the time that was looked at.
+      // Report only the history gaps within the searched range.
       ...range.warnings.filter((note) =>
         note.code === 'changes-unknown' ? Date.parse(note.facts.until) >= oldest : first < range.from,
       ),
@@ -89,17 +89,17 @@ export async function explainFailures(
 interface SearchContext {
   readonly snapshot: CheckSnapshot
   readonly range: AvailableRange
-  /** When to give up, as performance.now() has it. */
+  /** On the performance.now() clock. */
   readonly deadline: number
 }
 
-/** How far back was looked for what is not found, and why no further. */
+/** How far back an unsuccessful search went, and why it stopped. */
 interface SearchLimit {
   readonly searchedFrom: number
   readonly why: string
 }
 
-/** Finds when these began to fail by this test. */
+/** Adds the start times of one test's failures to `onsets`. */
 async function searchOnsets(
   test: CheckTest,
   failed: readonly CheckFinding[],
@@ -116,7 +116,7 @@ async function searchOnsets(
     )
     return new Set(found.filter(({ verdict }) => verdict === 'failed').map(toFindingKey))
   }
-  // A verdict hangs on what its test reads, and on nothing else.
+  // Only changes to the rows that the test reads can affect its result.
   const [tables, hosts] = [new Set<string>(), new Set<string>()]
   findFailing(
     snapshot.withReadListener((table, hostname) => {
@@ -124,7 +124,7 @@ async function searchOnsets(
       hosts.add(hostname)
     }),
   )
-  // An agent that is silent is no row that changed: the check knows since when.
+  // Some failures, such as a silent agent, are not row changes. They carry their own start time.
   for (const found of tables.size === 0 || test.usesHistory ? failed : [])
     if (found.since !== undefined) onsets.set(found, { at: found.since, changed: found.since })
   const from = readIntactStart(range, hosts, tables)
@@ -164,7 +164,7 @@ async function searchOnsets(
   }
 }
 
-/** Since when all of these rows are kept. */
+/** Returns the time from which the history of all these tables and hosts is intact. */
 function readIntactStart(
   { file, from, to }: AvailableRange,
   hosts: ReadonlySet<string>,
@@ -178,7 +178,7 @@ function readIntactStart(
   return latest
 }
 
-/** What changed on both ends of each failure in the minute before it, and then. */
+/** Returns the changes on both ends of each failure, from a minute before it up to its start. */
 async function findPrecedingChanges(
   onsets: ReadonlyMap<CheckFinding, Onset>,
   snapshot: CheckSnapshot,
@@ -207,7 +207,7 @@ async function findPrecedingChanges(
   return [...changes.values()].sort((a, b) => b.changed - a.changed)
 }
 
-/** Where it failed, and who is at the other end of that, by its own word or by that of LLDP. */
+/** Returns the failing host and its peer, taken from the finding or from LLDP. */
 function listEndHosts({ hostname, about }: CheckFinding, snapshot: CheckSnapshot): string[] {
   const port = about.interface ?? about.peerName
   const neighbor = snapshot.rows(lldpTable, hostname)?.find(({ row }) => row.interface === port)

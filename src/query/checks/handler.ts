@@ -27,7 +27,6 @@ import type { CheckDefinition, CheckVerdict } from './engine/types.ts'
 import { explainFailures, type FailureExplanation } from './explain.ts'
 import { renderNumbered } from './render-numbered.ts'
 
-/** The exit status of a check, for pipelines. */
 export const EXIT_BY_VERDICT: Readonly<Record<CheckVerdict, number>> = {
   passed: EXIT.success,
   failed: EXIT.negative,
@@ -35,7 +34,7 @@ export const EXIT_BY_VERDICT: Readonly<Record<CheckVerdict, number>> = {
 }
 export const CHECK_VERDICTS: readonly CheckVerdict[] = ['passed', 'failed', 'unknown']
 
-/** The question that a check is. */
+/** Creates the handler of `netq check <name>`. */
 export function createCheckHandler(declared: CheckDefinition): QueryHandler {
   return {
     name: declared.line.name,
@@ -81,9 +80,9 @@ export function createCheckHandler(declared: CheckDefinition): QueryHandler {
 interface CheckReport {
   readonly check: CheckDefinition
   readonly result: CheckResult
-  /** Where it was asked for, and something failed. */
+  /** Set if `explain` was given and something failed. */
   readonly explanation: FailureExplanation | undefined
-  /** Where an earlier moment was named. */
+  /** Set if `against` was given. */
   readonly comparison: CheckComparison | undefined
   readonly at: number
 }
@@ -119,7 +118,6 @@ function formatReport({ check, result, explanation, at }: CheckReport): string {
   ].join('\n')
 }
 
-/** The last column of a table. */
 interface LastColumn<F extends CheckFinding = CheckFinding> {
   readonly head: string
   cell(finding: F): string

@@ -19,7 +19,7 @@ import { vxlanCheck } from './builtin/vxlan.ts'
 import { customCheck } from './custom/check.ts'
 import type { CheckDefinition } from './engine/types.ts'
 
-/** Every check, in the order of the help. */
+/** In the order of the help output. */
 export const ALL_CHECKS: readonly CheckDefinition[] = [
   agentsCheck,
   bgpCheck,

@@ -6,7 +6,6 @@ import type { CheckFinding, CheckResult } from './engine/evaluate.ts'
 import type { CheckSnapshot } from './engine/snapshot.ts'
 import type { CheckDefinition, SummaryCounter } from './engine/types.ts'
 
-/** What is to be said in the form of NetQ 2.4 and later, in which each test stands by itself. */
 interface NumberedReport {
   readonly check: CheckDefinition
   readonly result: CheckResult
@@ -80,7 +79,6 @@ function formatNumbered(
   ].join('\n')
 }
 
-/** Lines of a name and a value, with the colons below each other. */
 function alignColons(lines: readonly (readonly [string, string | number])[]): string {
   const width = Math.max(...lines.map(([name]) => name.length))
   return lines.map(([name, value]) => `${name.padEnd(width)} : ${value}\n`).join('')
@@ -124,7 +122,6 @@ function toNumberedRecord({ hostname, about, reason, since }: CheckFinding): obj
   return { hostname, ...Object.fromEntries(subject), reason, last_changed: changed }
 }
 
-/** `peerHostname` and `Total Sessions` as `peer_hostname` and `total_sessions`. */
 const toSnakeCase = (name: string) =>
   name
     .replace(/([a-z])([A-Z])/g, '$1_$2')

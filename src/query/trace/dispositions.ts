@@ -1,3 +1,5 @@
+/** The message catalogs of a trace. Messages are phrases without a final period. */
+
 import {
   type CatalogValue,
   defineCatalog,
@@ -9,14 +11,13 @@ import {
 } from '../../model/messages/catalog.ts'
 import { appendWarning, type PartialPath, type TracePath } from './path.ts'
 
-/** Who looks into what: `leaf01`, or `leaf01 in VRF red`. */
 const router = { hostname: safeName, vrf: safeName }
 const formatRouter = (f: { readonly hostname: string; readonly vrf: string }) =>
   f.vrf === 'default' ? f.hostname : `${f.hostname} in VRF ${f.vrf}`
 const nameResolutionProtocol = (ip: string) => (ip.includes(':') ? 'NDP' : 'ARP')
 const port = { hostname: safeName, interface: safeName }
 
-/** Why a packet gets no further. Words without a full stop. */
+/** Reasons why a packet is dropped. */
 export const dropReasons = defineCatalog({
   'no-route': template({ ...router, ip: safeName }, (f) => `${formatRouter(f)} has no route to ${f.ip}`),
   'route-to-nowhere': template(
@@ -53,7 +54,7 @@ export const dropReasons = defineCatalog({
   ),
 })
 
-/** Why it is not known what becomes of a packet, and where it would go on. Words without a full stop. */
+/** Reasons why a path cannot be traced further. */
 export const unknownReasons = defineCatalog({
   'no-agent': template({ hostname: safeName }, (f) => `${f.hostname} has no agent`),
   'not-current': template(
@@ -94,7 +95,7 @@ export const unknownReasons = defineCatalog({
   ),
 })
 
-/** What to know of a way that is no reason for it to end. Words without a full stop. */
+/** Conditions worth reporting that do not end a path. */
 export const pathWarnings = defineCatalog({
   'mtu-differs': template(
     { ...port, mtu: numberFact, peerHostname: safeName, peerInterface: safeName, peerMtu: numberFact },

@@ -31,7 +31,7 @@ const EXIT_BY_VERDICT: Readonly<Record<Verdict, number>> = {
   unknown: EXIT.indeterminate,
 }
 
-/** Where packets go, and where they end. A host before `trace` asks for the ways by it alone. */
+/** Handles `netq trace`. A hostname before `trace` selects the paths through that host. */
 export const traceHandler: QueryHandler = {
   name: builtinQueries.trace.name,
   command: { line: builtinQueries.trace, records: describeRecords() },
@@ -80,7 +80,7 @@ function parseTraceRequest({ args }: QueryParams): TraceRequest {
   return { from, to, ...(vrf === undefined ? {} : { vrf }) }
 }
 
-/** A way that was not looked at to its end is no way on which all is well. */
+/** An incomplete or truncated trace never counts as delivered. */
 function toVerdict(results: readonly TraceResult[]): Verdict {
   const ends = new Set(results.flatMap(({ paths }) => paths.map(({ end }) => end.verdict)))
   if (ends.has('dropped')) return 'dropped'

@@ -23,10 +23,10 @@ import {
 } from './path.ts'
 import type { NetworkSnapshot, PortRef, TraceInterface, VniMapping } from './snapshot.ts'
 
-/** What VXLAN puts around a frame: Ethernet 14, IP 20 or 40, UDP 8, VXLAN 8 bytes. */
+/** Ethernet 14, IP 20 or 40, UDP 8 and VXLAN 8 bytes. */
 const getVxlanOverhead = (vtep: string) => (vtep.includes(':') ? 70 : 50)
 
-/** The VNI into which a VXLAN interface sends the frames of a VLAN. */
+/** Returns the VNI to which a VXLAN interface maps a VLAN. */
 export function findVni(
   network: NetworkSnapshot,
   hostname: string,
@@ -40,8 +40,8 @@ export function findVni(
 }
 
 /**
- * The way of a frame that has passed a tunnel, with the MTU that this leaves it.
- * @param before the way to the tunnel; `path` is the one through it
+ * Returns the path after decapsulation, with its MTU reduced by the VXLAN overhead.
+ * @param before the path up to the tunnel; `path` includes the underlay
  */
 export function applyTunnelMtu(
   network: NetworkSnapshot,
@@ -65,27 +65,26 @@ export function applyTunnelMtu(
     : decapsulated
 }
 
-/** What a frame is sent to. */
 export interface EthernetFrame {
   readonly mac: string
   /**
-   * Where it has been flooded, as one flood. It comes to each bridge once: all ways through a flooded network
-   * would be more than anybody can count.
+   * The bridges that this flood has visited. Each is visited once, because the number of paths through a
+   * flooded network is exponential.
    */
   readonly flooded?: Set<string>
 }
 
-/** The way of a frame that has come to the interface of that MAC address, at the last node. */
+/** A path whose last hop owns the destination MAC address, on `interface`. */
 export interface ArrivedPath extends PartialPath {
   readonly interface: string
 }
 
-/** Ways by which a packet of a VTEP gets to another, through the network below. */
+/** Routes an encapsulated packet to a remote VTEP. */
 type Underlay = (vtep: string, partial: PartialPath) => PathStream
 
 /**
- * A frame's way from the interface by which a node sends it to the one that has its MAC address: over cables,
- * through bridges, VLANs, bonds and VXLAN tunnels, by what each switch has learned.
+ * Follows a frame from the sending interface to the owner of its destination MAC address: across cables,
+ * bridges, VLANs, bonds and VXLAN tunnels, using each switch's FDB.
  */
 export class L2Forwarder {
   private readonly network: NetworkSnapshot
@@ -97,8 +96,8 @@ export class L2Forwarder {
   }
 
   /**
-   * Out of an interface of the node where it is; from virtual ones down to the port.
-   * @param vlan its tag; null: none
+   * Sends a frame from an interface of the current node, descending through virtual interfaces to a port.
+   * @param vlan the tag; null if untagged
    */
   *transmit(
     name: string,
@@ -127,7 +126,7 @@ export class L2Forwarder {
     else yield* this.transmitOnCable(device, vlan, frame, next)
   }
 
-  /** Through a bridge of the node where it is. */
+  /** Forwards a frame through a bridge of the current node. */
   private *switchFrame(
     bridge: TraceInterface,
     vlan: number | null,
@@ -160,7 +159,7 @@ export class L2Forwarder {
     }
   }
 
-  /** What a bridge takes for its own node goes to the interface of its VLAN. */
+  /** Delivers a frame addressed to the bridge itself to the SVI of its VLAN. */
   private deliverToBridge(
     bridge: TraceInterface,
     vlan: number | null,
@@ -179,7 +178,7 @@ export class L2Forwarder {
     )
   }
 
-  /** Out of a port of a bridge, if that is in the VLAN. */
+  /** Sends a frame from a bridge port, if the port is in the VLAN. */
   private *egressPort(
     name: string,
     vlan: number | null,
@@ -191,11 +190,11 @@ export class L2Forwarder {
     const isVlanAware = this.network.isVlanAware(hostname, port?.master)
     if (port && vlan !== null && isVlanAware && !isInRanges(port.vlans, vlan))
       yield markDropped(partial, dropReasons.create('vlan-missing', { hostname, interface: name, vlan }))
-    // The VLAN of untagged frames is untagged on its way out, too.
+    // The PVID is also untagged on egress.
     else yield* this.transmit(name, vlan === port?.pvid ? null : vlan, frame, partial)
   }
 
-  /** To every port of the VLAN; what comes to nobody who has the address is of no interest. */
+  /** Floods a frame to every port of the VLAN. Copies that do not reach the destination are not reported. */
   private *flood(
     bridge: TraceInterface,
     vlan: number | null,
@@ -241,7 +240,7 @@ export class L2Forwarder {
     const blocker = this.network.findBlocker(hostname, vxlanTable)
     for (const port of ports) {
       if (port.type !== 'vxlan') yield* this.egressPort(port.name, vlan, frame, partial)
-      // What came by a tunnel goes into no other: each VTEP floods to all others itself.
+      // Split horizon: each VTEP replicates to all others itself.
       else if (fromTunnel) continue
       else if (blocker) yield markUnknown(partial, blocker)
       else
@@ -250,7 +249,7 @@ export class L2Forwarder {
     }
   }
 
-  /** One way for each node to which the members of a bond lead: of an MLAG pair, two. */
+  /** Yields one path per node that the bond's members lead to: two for an MLAG pair. */
   private *transmitOnBond(
     bond: TraceInterface,
     vlan: number | null,
@@ -272,7 +271,6 @@ export class L2Forwarder {
     for (const member of peers.values()) yield* this.transmitOnCable(member, vlan, frame, next)
   }
 
-  /** Over the cable at a port. */
   private *transmitOnCable(
     port: TraceInterface,
     vlan: number | null,
@@ -291,7 +289,7 @@ export class L2Forwarder {
     for (const end of ends) yield* this.arrive(port, end, vlan, frame, next)
   }
 
-  /** At the other end of the cable of `port`. */
+  /** Continues at the far end of the cable attached to `port`. */
   private *arrive(
     port: TraceInterface,
     end: PortRef,
@@ -322,7 +320,7 @@ export class L2Forwarder {
     }
   }
 
-  /** Into a port, or what it belongs to: a bond, a bridge; or into the interface of a VLAN on it. */
+  /** Receives a frame on a port and passes it to a VLAN subinterface, bond or bridge. */
   private *receive(
     port: TraceInterface,
     tag: number | null,
@@ -333,7 +331,7 @@ export class L2Forwarder {
     const links = this.network.links(hostname)
     const master = port.master === null ? undefined : links.get(port.master)
     const location = { hostname, interface: port.name }
-    // Linux asks for it before the bridge: so `peerlink.4094` is beside the bridge that `peerlink` is in.
+    // Linux matches subinterfaces before the bridge, so `peerlink.4094` bypasses the bridge of `peerlink`.
     const [subinterface] = tag === null ? [] : this.network.findVlanInterfaces(hostname, port.name, tag)
     if (subinterface) yield* this.receive(subinterface, null, frame, partial)
     else if (master?.type === 'bond') yield* this.receive(master, tag, frame, partial)
@@ -357,7 +355,7 @@ export class L2Forwarder {
     }
   }
 
-  /** Through a tunnel to another VTEP, and there into the bridge. */
+  /** Sends a frame through a VXLAN tunnel and into the bridge of the remote VTEP. */
   private *encapsulate(
     name: string,
     vlan: number | null,
@@ -385,7 +383,6 @@ export class L2Forwarder {
     }
   }
 
-  /** Out of a tunnel, at the node where it is. */
   private *decapsulate(
     vni: number,
     frame: EthernetFrame,

@@ -18,14 +18,13 @@ import { lookUpRoute, type ResolvedRoute } from './route-lookup.ts'
 import type { NetworkSnapshot, TraceInterface } from './snapshot.ts'
 
 /**
- * The ways of a packet through the network, found one after the other: from a node by its route to the next
- * hop's MAC address, by that to whoever has it, and so on. Nodes are asked for nothing: what their agents
- * told decides. A way that comes to where it was ends there, so each ends.
+ * Follows a packet hop by hop: route lookup, next-hop MAC resolution, L2 delivery, and again on the next
+ * node. It uses only state reported by agents and sends no probes. Loop detection ends every path.
  */
 export class L3Forwarder {
   private readonly network: NetworkSnapshot
   private readonly l2: L2Forwarder
-  /** What was found already, by node, VRF and address: many ways come to the same. */
+  /** Keyed by node, VRF and address. Many paths repeat the same lookups. */
   private readonly routeCache = new Map<string, ResolvedRoute | undefined>()
 
   constructor(network: NetworkSnapshot) {
@@ -34,8 +33,8 @@ export class L3Forwarder {
   }
 
   /**
-   * From the last node of a way to an address.
-   * @param ip as programs write it
+   * Routes from the last hop of a path to an IP address.
+   * @param ip in canonical form
    */
   *route(vrf: string, ip: string, path: PartialPath): PathStream {
     yield undefined
@@ -67,15 +66,14 @@ export class L3Forwarder {
   }
 
   /**
-   * From the last node of a way to a MAC address.
-   * @param tag the VLAN with which it leaves by that interface; null: none
+   * Switches from the last hop of a path to a MAC address.
+   * @param tag the VLAN tag on the egress interface; null if untagged
    */
   *bridge(out: TraceInterface, tag: number | null, address: string, path: PartialPath): PathStream {
     for (const candidate of this.l2.transmit(out.name, tag, { mac: address }, path))
       yield !candidate || 'end' in candidate ? candidate : markDelivered(candidate, candidate.interface)
   }
 
-  /** One way of a route. */
   private *forwardToNextHop(
     prefix: string,
     nextHop: Nexthop | undefined,
@@ -92,7 +90,7 @@ export class L3Forwarder {
       return
     }
     const routing = { route: prefix, via: nextHop.gateway ?? null, outRouterIf: out.name, outVrf: out.vrf }
-    // Of a node where a tunnel begins, the way of the packet within is told.
+    // At a tunnel's ingress node, the hop shows the routing of the inner packet.
     const next = outTunnel === null ? updateLastHop(path, routing) : path
     if (out.type === 'vrf') {
       yield* this.route(out.name, ip, next)
@@ -131,7 +129,7 @@ export class L3Forwarder {
 
   private findRoute(hostname: string, vrf: string, ip: string): ResolvedRoute | undefined {
     const key = `${hostname} ${vrf} ${ip}`
-    // An agent may have called anything a VTEP.
+    // An agent can report any string as a VTEP address.
     const prefix = parsePrefix(ip)
     if (prefix && !this.routeCache.has(key))
       this.routeCache.set(key, lookUpRoute(this.network.rows(routeTable, hostname), vrf, prefix))
@@ -145,7 +143,7 @@ export class L3Forwarder {
     return row && String(row.macAddress)
   }
 
-  /** The MAC address of the one other interface that has an address. */
+  /** Returns the MAC address for an IP address on another node, if it is unambiguous. */
   private findOwnerMac(ip: string, hostname: string): string | undefined {
     const owners = this.network.findPortsByIp(ip).filter((candidate) => candidate.hostname !== hostname)
     const addresses = owners.map(
@@ -157,7 +155,7 @@ export class L3Forwarder {
     return first && others.length === 0 ? first : undefined
   }
 
-  /** Whether a node chooses routes by more than the kernel's own rules do. */
+  /** True if the node has rules besides the kernel's defaults. */
   private hasPolicyRules(hostname: string): boolean {
     if (this.network.findBlocker(hostname, ruleTable)) return false
     return this.network.rows(ruleTable, hostname).some((row) => !isDefaultRule(row))

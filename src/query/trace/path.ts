@@ -1,14 +1,14 @@
 import type { Message } from '../../model/messages/catalog.ts'
 
-/** A node on the way of a packet, with how it comes in and goes out. What does not apply is null. */
+/** One node on a path, with ingress and egress details. Fields that do not apply are null. */
 export interface TraceHop {
   readonly hostname: string
   readonly inPort: string | null
   readonly inVlan: number | null
-  /** The VNI of a tunnel that ends, or begins, at this node. */
+  /** The VNIs of the tunnels that end and start at this node. */
   readonly inTunnel: number | null
   readonly outTunnel: number | null
-  /** Where it is routed: between which interfaces and VRFs, by which route, to which next hop. */
+  /** For a routed hop: the L3 interfaces and VRFs, the matched route and the next hop. */
   readonly inRouterIf: string | null
   readonly inVrf: string | null
   readonly route: string | null
@@ -17,19 +17,19 @@ export interface TraceHop {
   readonly outVrf: string | null
   readonly outPort: string | null
   readonly outVlan: number | null
-  /** The smallest of the interfaces that it passes here. */
+  /** The smallest MTU of the interfaces traversed on this node. */
   readonly mtu: number | null
 }
 
-/** The way until now. Ways that part have their beginning in common, so nothing in one is ever changed. */
+/** A path under construction. It is immutable, because branching paths share their prefix. */
 export interface PartialPath {
   readonly hops: readonly TraceHop[]
   readonly warnings: readonly Message[]
-  /** Where the packet was looked at already, and as what: a second time is a loop. */
+  /** Forwarding lookups already made on this path. Repeating one means a loop. */
   readonly visited: ReadonlySet<string>
 }
 
-/** How a way ends. Only who has the destination itself, and says so now, has got the packet. */
+/** A packet is delivered only if a live agent reports the destination as its own. */
 type PathEnd =
   | { readonly verdict: 'delivered'; readonly interface: string }
   | { readonly verdict: 'dropped' | 'unknown'; readonly reason: Message }
@@ -39,8 +39,8 @@ export interface TracePath extends PartialPath {
 }
 
 /**
- * Ways as they are found. At each place comes `undefined` first: there may be more ways than anybody can
- * wait for, and whoever takes them can let others have a turn, or give up.
+ * A stream of paths. Every forwarding lookup first yields `undefined`, so that the consumer can yield to the
+ * event loop or give up: the number of paths is unbounded.
  */
 export type PathStream<T = TracePath> = Generator<T | undefined>
 
@@ -55,7 +55,6 @@ export function startPath(hostname: string): PartialPath {
 
 export const getLastHop = ({ hops }: PartialPath) => hops.at(-1)!
 
-/** The way with the next node, into which the packet comes by a port. */
 export function appendHop(
   path: PartialPath,
   hop: Pick<TraceHop, 'hostname' | 'inPort' | 'inVlan'>,
@@ -63,12 +62,11 @@ export function appendHop(
   return { ...path, hops: [...path.hops, { ...EMPTY_HOP, ...hop }] }
 }
 
-/** The way with more known of the node where it is. */
 export function updateLastHop(path: PartialPath, fields: Partial<TraceHop>): PartialPath {
   return { ...path, hops: [...path.hops.slice(0, -1), { ...getLastHop(path), ...fields }] }
 }
 
-/** The way through an interface of the node where it is. */
+/** Lowers the MTU of the last hop to that of an interface it traverses. */
 export function limitMtu(path: PartialPath, mtu: number | null): PartialPath {
   const current = getLastHop(path).mtu
   return mtu === null || (current !== null && current <= mtu) ? path : updateLastHop(path, { mtu })
@@ -79,12 +77,12 @@ export function appendWarning(path: PartialPath, warning: Message): PartialPath 
   return isDuplicate ? path : { ...path, warnings: [...path.warnings, warning] }
 }
 
-/** The way with one more place where the packet was looked at; undefined: it was there before. */
+/** Returns undefined if the path has already visited `key`. */
 export function markVisited(path: PartialPath, key: string): PartialPath | undefined {
   return path.visited.has(key) ? undefined : { ...path, visited: new Set([...path.visited, key]) }
 }
 
-/** The largest packet that passes whole, in bytes; null: no MTU is known. */
+/** Returns the smallest MTU on the path in bytes; null if none is known. */
 export function getPathMtu({ hops }: Pick<PartialPath, 'hops'>): number | null {
   const mtus = hops.flatMap(({ mtu }) => mtu ?? [])
   return mtus.length > 0 ? Math.min(...mtus) : null

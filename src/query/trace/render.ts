@@ -16,10 +16,9 @@ const COLUMNS: readonly (readonly [head: string, field: keyof TraceHop])[] = [
   ['OutVlan', 'outVlan'],
 ]
 
-/** How a way reads that has not come to its end, by its verdict. */
 const END_LABELS = { dropped: 'dropped', unknown: 'incomplete' } as const
 
-/** The words of NetQ for the first lines, and what is counted. */
+/** Computes the counters of the NetQ trace summary. */
 export function summarizeTrace({ paths }: TraceResult) {
   const mtus = paths.flatMap((path) => getPathMtu(path) ?? [])
   return {
@@ -31,7 +30,7 @@ export function summarizeTrace({ paths }: TraceResult) {
   }
 }
 
-/** The ways as text: as lines, one a path, or with `detail` as a table of all that is known of each node. */
+/** Formats one line per path or, with `detail`, a table with one row per hop. */
 export function formatTrace(result: TraceResult, form: 'plain' | 'pretty' | 'detail'): string {
   const { pathCount, errorCount, unknownCount, warningCount, pathMtu } = summarizeTrace(result)
   const warnings = new Set(result.paths.flatMap((path) => path.warnings.map(({ sentence }) => sentence)))
@@ -49,7 +48,7 @@ export function formatTrace(result: TraceResult, form: 'plain' | 'pretty' | 'det
   ].join('')
 }
 
-/** Its number, and the way; below that why it ends before its end. */
+/** Formats the numbered path and, below it, why it was not delivered. */
 function formatPath(path: TracePath, id: number, form: 'plain' | 'pretty'): string {
   const { end } = path
   const prefix = `${id}  `
@@ -65,7 +64,7 @@ function formatPlainPath({ hops, end }: TracePath): string {
   const ports = hops.flatMap(({ hostname, outPort }) => (outPort === null ? [] : [`${hostname}:${outPort}`]))
   const { hostname } = hops.at(-1)!
   const last = end.verdict === 'delivered' ? [`${hostname}:${end.interface}`] : []
-  // Of a node where the way ends its name is to be seen all the same.
+  // Show the last node even if the packet stops there.
   const stopped = last.length === 0 && hops.length > 1 && hops.at(-1)!.outPort === null ? [hostname] : []
   return [hops[0]!.hostname, ...ports, ...last, ...stopped].join(' -- ')
 }
@@ -93,7 +92,7 @@ function formatPrettyPath(path: TracePath): string {
 }
 
 function formatDetailTable(paths: readonly TracePath[]): string {
-  // Where nothing is in a VLAN, a tunnel or a VRF, there is no column for it.
+  // Omit the VLAN, tunnel and VRF columns when no hop uses them.
   const usedColumns = COLUMNS.filter(([, field]) =>
     paths.some(({ hops }) => hops.some((hop) => hop[field] !== null && hop[field] !== 'default')),
   )

@@ -2,26 +2,26 @@ import type { Row } from '../../tables/core/table.ts'
 import { type Nexthop, parseNexthop, parseRouteKeyPrefix } from '../../tables/l3/route.ts'
 import { containsPrefix, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 
-/** The route that the kernel takes to an address. */
+/** The route that the kernel selects for an address. */
 export interface ResolvedRoute {
   readonly prefix: string
-  /** `local`: the address is the node's own; `unicast`; or one that leads nowhere, such as `blackhole`. */
+  /** `local`, `unicast`, or a discard type such as `blackhole`. */
   readonly type: string
-  /** All ways that are used; undefined stands for one that agents do not tell in full. */
+  /** The usable next hops. An entry is undefined if the agent did not report it in full. */
   readonly nextHops: readonly (Nexthop | undefined)[]
 }
 
 /**
- * What the kernel finds for an address in a VRF: its own addresses first, then the longest prefix, then the
- * lowest metric. A VRF in which there is nothing, not even a route to nowhere, leaves it to the default one:
- * so the rules are that the kernel makes with the first VRF.
+ * Mirrors the kernel's lookup: local addresses, then the longest prefix, then the lowest metric. A VRF
+ * without any match, not even an unreachable route, falls through to the default VRF, as with the kernel's
+ * default rules.
  */
 export function lookUpRoute(rows: readonly Row[], vrf: string, ip: IpPrefix): ResolvedRoute | undefined {
   const separator = ip.version === 4 ? '.' : ':'
   const candidates = rows.flatMap((row) => {
     const text = String(row.prefix)
     if (row.vrf !== vrf || !text.includes(separator)) return []
-    // One for packets of certain sources alone, `::/0 from fd00::/64`, is no prefix.
+    // Source-specific routes (`::/0 from fd00::/64`) do not parse and are skipped.
     const prefix = parsePrefix(text)
     if (!prefix || !containsPrefix(prefix, ip)) return []
     const nextHops = listUsableNextHops(row)
@@ -31,14 +31,14 @@ export function lookUpRoute(rows: readonly Row[], vrf: string, ip: IpPrefix): Re
   const [best] = candidates.sort((a, b) => rank(b) - rank(a) || Number(a.row.metric) - Number(b.row.metric))
   if (best && best.row.type !== 'throw')
     return { prefix: String(best.row.prefix), type: String(best.row.type), nextHops: best.ways }
-  // The kernel's last rule looks into the table `default`.
+  // The kernel's last rule looks up the table `default`.
   if (vrf === 'table-default') return undefined
   return lookUpRoute(rows, vrf === 'default' ? 'table-default' : 'default', ip)
 }
 
 /**
- * Whether a route, by its key, leads to one of these addresses. Nodes have mostly the same prefixes: each is
- * looked at once. And there may be many addresses: agents may call anything a VTEP.
+ * Returns a predicate that selects the route keys covering any of the addresses. Results are cached, because
+ * nodes share most prefixes. There may be many addresses: agents can report any number of VTEPs.
  */
 export function createRouteFilter(ips: Iterable<string>): (key: string) => boolean {
   const wanted = [...ips].flatMap((ip) => parsePrefix(ip) ?? []).sort(compareAddresses)
@@ -51,7 +51,7 @@ export function createRouteFilter(ips: Iterable<string>): (key: string) => boole
   }
 }
 
-/** Whether a prefix has one of these addresses: the first that does not come before all of its own. */
+/** Binary-searches for the first address that is not below the prefix, and tests that one. */
 function coversAny(prefix: IpPrefix | undefined, sorted: readonly IpPrefix[]): boolean {
   if (!prefix) return false
   const lowest = { ...prefix, bits: toNetworkAddress(prefix) }
@@ -69,7 +69,7 @@ function compareAddresses(a: IpPrefix, b: IpPrefix): number {
   return a.bits < b.bits ? -1 : a.bits > b.bits ? 1 : 0
 }
 
-/** Undefined where the kernel passes over the route, as all its ways are dead, or are for marked packets. */
+/** Returns undefined if the kernel skips the route: all its next hops are dead or TOS-specific. */
 function listUsableNextHops({ nexthops }: Row): ResolvedRoute['nextHops'] | undefined {
   const nextHops = (Array.isArray(nexthops) ? (nexthops as readonly string[]) : []).map(parseNexthop)
   const usable = nextHops.filter((nextHop) => !nextHop?.isDead && !nextHop?.isForTos)

@@ -6,27 +6,27 @@ import { createRouteFilter } from './route-lookup.ts'
 import { type LoadState, NetworkSnapshot, PER_NODE_TABLES } from './snapshot.ts'
 import { MAX_TRACE_CPU_MS, MAX_TRACE_WALL_MS, readThreadCpuMs } from './trace.ts'
 
-/** What was missing on the ways. */
+/** The data that a pass asked for but that was not loaded. */
 interface Missing {
   readonly nodes: Set<string>
-  /** Tables of all nodes. */
+  /** Tables to load for all nodes. */
   readonly tables: Set<Table>
-  /** Nodes of whose routes some are wanted, and where packets are sent from there. */
+  /** Nodes whose routes are needed, and the addresses to load routes for. */
   readonly routers: Set<string>
   readonly ips: Set<string>
 }
 
 /**
- * The network as far as a trace leads: nobody knows before by which nodes that is, and all routes of 1,000
- * nodes are more than there is room for. So it is traced, what was missing on the way is read, and it is
- * traced again. That is once for each node on the longest way, and takes less than to read them all.
+ * Loads only the part of the network that a trace touches. The nodes are not known in advance, and all routes
+ * of 1,000 nodes do not fit in memory. So it traces, loads what was missing, and repeats: one pass per hop of
+ * the longest path, which is still faster than loading everything.
  */
 export class SnapshotLoader {
   private readonly store: StoreReader
   private snapshot: CheckSnapshot
   private readonly nodes = new Set<string>()
   private readonly fullTables = new Set<Table>()
-  /** All addresses to which packets were sent, and those to which the routes of a node are there. */
+  /** All destination addresses so far, and per node the addresses whose routes are loaded. */
   private ips: ReadonlySet<string> = new Set()
   private readonly routes = new Map<string, ReadonlySet<string>>()
 
@@ -37,8 +37,8 @@ export class SnapshotLoader {
   }
 
   /**
-   * Resolves to what `walk` finds in a network in which nothing was missing, or once that took too much: any
-   * host may tell of ways to ever more others. What it takes to read the store does not count.
+   * Repeats `walk` until nothing is missing or a time limit is reached: a host can report paths to ever more
+   * nodes. Reading the store does not count toward the CPU limit.
    */
   async run<T>(walk: (network: NetworkSnapshot) => Promise<T>): Promise<T> {
     const startedMs = performance.now()
@@ -54,7 +54,6 @@ export class SnapshotLoader {
     }
   }
 
-  /** What is there; what is asked for and is not, is missing from then on. */
   private trackMissing(missing: Missing): LoadState {
     return {
       hasNode: (hostname) => {

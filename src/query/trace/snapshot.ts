@@ -12,7 +12,7 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
 import { type PathWarning, pathWarnings, type UnknownReason, unknownReasons } from './dispositions.ts'
 
-/** The tables that are read of each node on the way; of its routes those alone that lead where it is sent. */
+/** Tables loaded in full for each node on a path. Routes are loaded only for the traced addresses. */
 export const PER_NODE_TABLES: readonly Table[] = [
   addressTable,
   clagTable,
@@ -25,7 +25,7 @@ export const PER_NODE_TABLES: readonly Table[] = [
   vxlanTable,
 ]
 
-/** What a trace needs of an interface. Anybody can push a row that lacks what its table says. */
+/** The fields of an interface that a trace uses, normalized: an agent may push incomplete rows. */
 export interface TraceInterface {
   readonly name: string
   readonly type: string
@@ -37,18 +37,17 @@ export interface TraceInterface {
   readonly parent: string | null
   readonly vlans: readonly string[]
   readonly pvid: number | null
-  /** Of a bond: its members that carry traffic, and those that should and do not. */
+  /** For a bond: the members that carry traffic, and those that should but do not. */
   readonly active: readonly string[]
   readonly idle: readonly string[]
 }
 
-/** A place in the network. */
 export interface PortRef {
   readonly hostname: string
   readonly interface: string
 }
 
-/** A VNI of a node: the interface that has it, its VLAN in the bridge, and to whom it floods. */
+/** A VNI on one node: its VXLAN interface, its bridge VLAN, and the VTEPs it floods to. */
 export interface VniMapping {
   readonly vni: number
   readonly interface: string
@@ -60,17 +59,17 @@ const stringOrNull = (value: FieldValue | undefined) => (typeof value === 'strin
 const numberOrNull = (value: FieldValue | undefined) => (typeof value === 'number' ? value : null)
 const toStrings = (value: FieldValue | undefined): readonly string[] => (Array.isArray(value) ? value : [])
 
-/** What is read already; what is not is read once it was asked for (Gathering). */
+/** Reports which data is loaded. Asking for missing data schedules it for loading (see SnapshotLoader). */
 export interface LoadState {
-  /** Whether all of `TABLES` are there, of this node. */
+  /** True if all of `PER_NODE_TABLES` are loaded for the node. */
   hasNode(hostname: string): boolean
-  /** Whether the routes of this node are there that lead to an address. */
+  /** True if the node's routes that cover the address are loaded. */
   hasRoutes(hostname: string, ip: string): boolean
-  /** Whether these tables are there, of all nodes. */
+  /** True if the tables are loaded for all nodes. */
   hasTables(...tables: readonly Table[]): boolean
 }
 
-/** The network as its agents know it now, for one who goes through it. What is from before is not there. */
+/** The forwarding state of the network, as reported by live agents. Stale data is excluded. */
 export class NetworkSnapshot {
   private readonly snapshot: CheckSnapshot
   private readonly loadState: LoadState
@@ -84,7 +83,7 @@ export class NetworkSnapshot {
     this.loadState = loadState
   }
 
-  /** Why these tables of a node cannot be gone by; undefined: they can. To be asked before they are read. */
+  /** Returns why these tables of a node cannot be used, if so. Call it before reading them. */
   findBlocker(hostname: string, ...tables: readonly Table[]): UnknownReason | undefined {
     if (!this.snapshot.getLiveness(hostname)) return unknownReasons.create('no-agent', { hostname })
     if (!this.loadState.hasNode(hostname)) return unknownReasons.create('not-read', { hostname })
@@ -96,20 +95,19 @@ export class NetworkSnapshot {
     })
   }
 
-  /** The same of where a node sends what is for an address. */
+  /** Like `findBlocker`, for the tables needed to route to an address. */
   findRoutingBlocker(ip: string, hostname: string): UnknownReason | undefined {
-    // Asked for first: what is missing of a node is read together.
+    // Ask for the routes first, so that they load in the same round as the node's other tables.
     const isLoaded = !this.snapshot.getLiveness(hostname) || this.loadState.hasRoutes(hostname, ip)
     const blocker = this.findBlocker(hostname, linkTable, routeTable, neighborTable)
     return blocker ?? (isLoaded ? undefined : unknownReasons.create('not-read', { hostname }))
   }
 
-  /** The host that is called so, by whoever speaks of it; undefined: no agent is. */
   resolveHost(name: string): string | undefined {
     return this.snapshot.resolveHost(name)
   }
 
-  /** The rows of a node that has no gap there. */
+  /** Requires that `findBlocker` found nothing for this table. */
   rows(table: Table, hostname: string): readonly Row[] {
     return this.snapshot.rows(table, hostname)!.map(({ row }) => row)
   }
@@ -124,7 +122,7 @@ export class NetworkSnapshot {
     return links
   }
 
-  /** Whether a bridge goes by VLANs: one that does has some on itself, or on a port. */
+  /** A bridge is VLAN-aware if it, or one of its ports, has VLANs. */
   isVlanAware(hostname: string, bridge: string | null | undefined): boolean {
     return [...this.links(hostname).values()].some(
       ({ name, type, master, vlans }) =>
@@ -132,7 +130,7 @@ export class NetworkSnapshot {
     )
   }
 
-  /** What a bridge knows of an address. The VLAN of one behind a tunnel may not be known. */
+  /** Looks up a MAC address in a bridge's FDB. Entries behind a tunnel may have no VLAN. */
   findFdbEntry(
     hostname: string,
     { name }: TraceInterface,
@@ -146,7 +144,7 @@ export class NetworkSnapshot {
     return rows.find((row) => row.vlan === fdbVlan) ?? rows.find((row) => row.vlan === null)
   }
 
-  /** Whether the spanning tree is known to let nothing through a port. */
+  /** True only if STP is known to block the port. */
   isBlocked(hostname: string, port: string): boolean {
     return (
       !this.findBlocker(hostname, stpTable) &&
@@ -154,14 +152,17 @@ export class NetworkSnapshot {
     )
   }
 
-  /** The interfaces of a VLAN that lie on another interface. */
+  /** Returns the subinterfaces or SVIs for a VLAN on top of an interface. */
   findVlanInterfaces(hostname: string, name: string, vlan: number): readonly TraceInterface[] {
     return [...this.links(hostname).values()].filter(
       ({ type, parent, vlans }) => type === 'vlan' && parent === name && vlans[0] === String(vlan),
     )
   }
 
-  /** The interface with this MAC address that takes what comes to `base` in a VLAN; a gateway lies on it. */
+  /**
+   * Returns the local interface that receives frames for this MAC address on `base`, including macvlan (VRR)
+   * gateways.
+   */
   findMacOwner(
     base: TraceInterface,
     vlan: number | null,
@@ -176,7 +177,7 @@ export class NetworkSnapshot {
     return [...macvlans, ...candidates].find(({ macAddress, isUp }) => isUp && macAddress === address)?.name
   }
 
-  /** What a bond does without: some of its links, or the other switch of an MLAG pair. */
+  /** Warns if a bond has inactive members or is singly attached in an MLAG pair. */
   listBondWarnings(hostname: string, { name, idle }: TraceInterface): PathWarning[] {
     const port = { hostname, interface: name }
     const [pair] = this.findBlocker(hostname, clagTable) ? [] : this.rows(clagTable, hostname)
@@ -194,11 +195,11 @@ export class NetworkSnapshot {
       vni: Number(row.vni),
       interface: String(row.interface),
       vlan: numberOrNull(row.vlan),
-      flooding: toStrings(row.replicationList),
+      floodList: toStrings(row.replicationList),
     }))
   }
 
-  /** Who is at the other end of a cable, by what either end hears. The interface may be a MAC address. */
+  /** Returns the peer port according to LLDP on either end. Its interface may be a MAC address. */
   findLldpPeer({ hostname, interface: name }: PortRef): PortRef | undefined {
     const lldpRow = this.snapshot.rows(lldpTable, hostname)?.find(({ row }) => row.interface === name)?.row
     if (lldpRow) {
@@ -215,8 +216,8 @@ export class NetworkSnapshot {
   }
 
   /**
-   * Who may be at the other end of a cable on which nobody is heard: whoever has learned the port's MAC
-   * address on such a port, too; or else the one node that has the MAC address to which something is sent.
+   * Infers the peer of a port without LLDP: other ports without LLDP that learned this port's MAC address, or
+   * else the only node that owns the destination MAC address.
    */
   inferPeers(localPort: PortRef, destinationMac: string | undefined): readonly PortRef[] {
     if (!this.loadState.hasTables(lldpTable) || !this.loadState.hasTables(linkTable, macTable)) return []
@@ -239,12 +240,12 @@ export class NetworkSnapshot {
       String(row.interface),
     ])
     const owners = (this.macOwnerIndex.get(destinationMac) ?? []).filter(isOther)
-    // A bond and its members have the same, and a bridge that of a port.
+    // A bond shares its MAC address with its members, and a bridge with one of its ports.
     const top = owners.find((port) => this.links(port.hostname).get(port.interface)?.master === null)
     return top && owners.every(({ hostname }) => hostname === top.hostname) ? [top] : []
   }
 
-  /** The interface that LLDP calls so: by its name, or by its MAC address. */
+  /** Resolves an LLDP port ID, which is an interface name or a MAC address. */
   resolvePort({ hostname, interface: name }: PortRef): TraceInterface | undefined {
     const links = this.links(hostname)
     const isPort = ({ type, parent }: TraceInterface) =>
@@ -255,22 +256,22 @@ export class NetworkSnapshot {
     )
   }
 
-  /** The interfaces that have an IP address, as programs write it. */
+  /** @param ip in canonical form */
   findPortsByIp(ip: string): readonly PortRef[] {
     if (!this.loadState.hasTables(addressTable)) return []
     return this.findPorts(addressTable, (row) => String(row.address).split('/')[0] === ip)
   }
 
-  /** Where an IP address is known as a neighbour's, but for what other switches tell. */
+  /** Returns the ports with a locally learned neighbor entry for the address. */
   findPortsByNeighbor(ip: string): readonly PortRef[] {
-    // It is looked for where nobody has the address, and that has to be known first.
+    // This is the fallback when no node owns the address, so the address table must be loaded first.
     if (!this.loadState.hasTables(addressTable) || !this.loadState.hasTables(neighborTable)) return []
     return this.findPorts(neighborTable, (row) => row.ipAddress === ip && row.remote !== true)
   }
 
   /**
-   * The nodes that have a MAC address, and the IP addresses that go with it: those of its interfaces, or,
-   * where no agent has it, those by which it is known as a neighbour.
+   * Returns the nodes that own a MAC address and the IP addresses on those interfaces. If no node owns it,
+   * the IP addresses come from neighbor entries.
    */
   findByMac(macAddress: string): { readonly hostnames: readonly string[]; readonly ips: readonly string[] } {
     if (!this.loadState.hasTables(linkTable, addressTable)) return { hostnames: [], ips: [] }
@@ -299,7 +300,7 @@ export class NetworkSnapshot {
     )
   }
 
-  /** Interfaces of all nodes by what the rows of a table say of them; undefined: nothing. */
+  /** Indexes the ports of all nodes by a key derived from a table's rows. */
   private indexPorts(
     table: Table,
     toEntry: (stored: StoredRow) => readonly [key: string, name: string] | undefined,
@@ -321,7 +322,7 @@ const listHosts = (ports: readonly PortRef[]) => [...new Set(ports.map(({ hostna
 
 function toInterface(row: Row): TraceInterface {
   const active = toStrings(row.active)
-  // All but one of its members wait for that one to fail.
+  // Standby members of an active-backup bond are idle by design.
   const isActiveBackup = row.mode === 'active-backup'
   return {
     name: String(row.interface),

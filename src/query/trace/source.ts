@@ -15,7 +15,7 @@ import {
 import { type PartialPath, startPath, type TracePath } from './path.ts'
 import type { NetworkSnapshot, PortRef, TraceInterface } from './snapshot.ts'
 
-/** Where a way begins: at a node, in a VRF. */
+/** The node and VRF where a path starts. */
 export interface TraceStart {
   readonly path: PartialPath
   readonly hostname: string
@@ -23,9 +23,10 @@ export interface TraceStart {
 }
 
 /**
- * Who sends, as a host or an IP address; or why that is not known. A MAC address stands for its one IP
- * address, or for its one node where it has none. Of several none is chosen: they may be in several VRFs.
- * @param version of what is sent; undefined: frames
+ * Resolves the source argument to a hostname or IP address, or returns an incomplete path. A MAC address
+ * resolves to its only IP address, or to its only node if it has none. Several candidates are an error,
+ * because they may be in different VRFs.
+ * @param version the IP version of the destination; undefined for an L2 trace
  */
 export function resolveSender(
   network: NetworkSnapshot,
@@ -46,9 +47,9 @@ export function resolveSender(
 }
 
 /**
- * Where packets of a host, or from an address, begin their way; or why that is not known. An address that
- * several nodes have begins at each.
- * @param vrf undefined: that of the address, and of a host the default one
+ * Returns the start points for a hostname or IP address, or an incomplete path. An anycast address starts at
+ * every node that has it.
+ * @param vrf defaults to the VRF of the address, or to the default VRF for a hostname
  */
 export function findStarts(
   network: NetworkSnapshot,
@@ -79,7 +80,7 @@ export function findStarts(
     ports.flatMap((port) => {
       const local = findVrf(port)
       const matches = local !== undefined && (vrf === undefined || vrf === local)
-      return matches ? [{ trail: createPath(port), hostname: port.hostname, vrf: local }] : []
+      return matches ? [{ path: createPath(port), hostname: port.hostname, vrf: local }] : []
     })
   const local = toStarts(network.findPortsByIp(ip), ({ hostname }) => startPath(hostname))
   if (local.length > 0) return local
@@ -91,8 +92,8 @@ export function findStarts(
 }
 
 /**
- * Whether a switch is at the cable of an interface. Who knows an address there is not where its packets
- * come in: it may be their destination, on the far side of the network.
+ * True if the interface is cabled to a switch. A neighbor entry there does not mark the ingress node: it may
+ * be on the destination, at the far side of the network.
  */
 function leadsToSwitch(network: NetworkSnapshot, { hostname, interface: name }: PortRef): boolean {
   if (network.findBlocker(hostname, linkTable)) return false
@@ -102,7 +103,7 @@ function leadsToSwitch(network: NetworkSnapshot, { hostname, interface: name }: 
   return ports.some((port) => findPeerSwitchPort(network, { hostname, interface: port }) !== undefined)
 }
 
-/** The port of a bridge at the other end of a cable, which may be a bond. */
+/** Returns the bridge port, or bridged bond, at the other end of a cable. */
 function findPeerSwitchPort(network: NetworkSnapshot, local: PortRef): TraceInterface | undefined {
   const peer = network.findLldpPeer(local)
   if (!peer || network.findBlocker(peer.hostname, linkTable)) return undefined
@@ -114,8 +115,8 @@ function findPeerSwitchPort(network: NetworkSnapshot, local: PortRef): TraceInte
 }
 
 /**
- * The address by which a node sends, and is answered: one of the interface by which it does, or else one of
- * its loopback, or of its VRF. Of several it is the lowest, as agents do not tell which was there first.
+ * Selects the source address: from the egress interface, else the loopback, else anywhere in the VRF. Agents
+ * do not report which address is primary, so the lowest is used.
  */
 export function selectSourceAddress(
   network: NetworkSnapshot,
@@ -139,9 +140,9 @@ export function selectSourceAddress(
 const isLinkLocal = (text: string) => /^fe[89ab]/i.test(text)
 
 /**
- * The interfaces by which a node sends into a VLAN, each with the tag that it puts on: one of the VLAN
- * itself, a bridge that has it, or a port at whose other end it is the VLAN of untagged frames. A bridge
- * without VLANs counts if it knows the address.
+ * Returns the interfaces through which a node reaches a VLAN, each with the tag it adds: an SVI or
+ * subinterface, a VLAN-aware bridge, or a port that faces an access port of the VLAN. A traditional bridge
+ * counts if it has learned the destination MAC address.
  */
 export function findVlanEgresses(
   network: NetworkSnapshot,

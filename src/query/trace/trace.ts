@@ -12,45 +12,42 @@ import {
   type TraceStart,
 } from './source.ts'
 
-/** So many milliseconds of a processor at most: any host may tell of ways without an end. */
+/** Limits the work per trace: any host can report state that yields endless paths. */
 export const MAX_TRACE_CPU_MS = 5000
-/** And so much time where others have the processor, as nobody waits for it any longer. */
+/** Limits the duration on a busy machine, after which the client has given up. */
 export const MAX_TRACE_WALL_MS = 20_000
 
-/** How long this thread had a processor, in milliseconds. A busy machine takes longer for the same. */
+/** CPU time, unlike wall time, does not depend on the load of the machine. */
 export function readThreadCpuMs(): number {
   const { user, system } = process.threadCpuUsage()
   return (user + system) / 1000
 }
 
-/** What packets are sent to: an IP address, or a MAC address in a VLAN. */
+/** An IP address, or a MAC address in a VLAN. */
 type Destination = { readonly ip: string } | { readonly mac: string; readonly vlan: number }
 
-/** What is to be traced. */
 export interface TraceRequest {
-  /** A host, or an IP address; as it is asked for, also a MAC address. */
+  /** A hostname or IP address. A MAC address is accepted, and resolved to one of those. */
   readonly from: string
   readonly to: Destination
-  /** Undefined: that of the address that sends, and of a host the default one. */
+  /** Defaults to the VRF of the source address, or to the default VRF for a hostname. */
   readonly vrf?: string
-  /** Of several nodes that have the address that sends, those that count. */
+  /** Restricts the start nodes when several have the source address. */
   readonly hostnames?: readonly string[]
 }
 
-/** All ways from one place to another; those that do not come to their end first. */
+/** All paths from a source to a destination, with dropped and incomplete ones first. */
 export interface TraceResult extends TraceRequest {
   readonly paths: readonly TracePath[]
-  /** Whether there are more. */
   readonly isTruncated: boolean
 }
 
-/** Ways that are followed at most: who has more does not read them all either. */
 const MAX_PATHS = 1000
-/** For so long they are looked for at once, in milliseconds: others are answered in between. */
+/** The search yields to the event loop this often. */
 const TIME_SLICE_MS = 10
 const VERDICT_ORDER: readonly TracePath['end']['verdict'][] = ['dropped', 'unknown', 'delivered']
 
-/** The ways by which packets go now, as far as their nodes tell, and as far as there is time. */
+/** Finds all paths to the destination, within the path and time limits. */
 export async function traceForward(network: NetworkSnapshot, request: TraceRequest): Promise<TraceResult> {
   const from = resolveSender(
     network,
@@ -79,8 +76,8 @@ export async function traceForward(network: NetworkSnapshot, request: TraceReque
 }
 
 /**
- * The ways, those with a warning that are longer than another from the same node: what is sent by them comes
- * later, and has more that may fail.
+ * Warns on delivered paths that are longer than another from the same node: they add latency and points of
+ * failure.
  */
 function warnOfUnequalLengths(paths: readonly TracePath[]): TracePath[] {
   const fewest = new Map<string, number>()
@@ -123,7 +120,7 @@ function* generateL2Paths(
   for (const { out, tag } of egresses) yield* forwarder.bridge(out, tag, mac, path)
 }
 
-/** The ways of the answers: from where the packets come to their end, to who sent them. */
+/** Traces the reply: from the nodes that the forward trace reached, back to its source. */
 export async function traceReturn(
   network: NetworkSnapshot,
   { from, to, vrf, paths }: TraceResult,
@@ -141,7 +138,7 @@ export async function traceReturn(
   })
   if ('ip' in to) {
     const { version } = parsePrefix(to.ip)!
-    // Who sends to an address of its own does it by that address.
+    // A packet to a local address also has that address as its source.
     const isLocal = first?.outRouterIf === null && hostnames.length > 0
     const sender = isLocal
       ? to.ip

@@ -6,10 +6,10 @@ import { linkTable } from '../../../tables/link/link.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
 import { type CheckDefinition, type CheckTest, evaluateRows } from '../engine/types.ts'
 
-/** The address without its prefix length, which may differ. */
+/** Strips the prefix length, which may differ between duplicates. */
 const toBareAddress = ({ row }: StoredRow) => String(row.address).split('/')[0]!
 
-/** What means something on one link only, as on each peer link; or behind the NAT of Docker or libvirt. */
+/** Link-local addresses, and those behind Docker or libvirt NAT, may legitimately repeat. */
 const isLocallyScoped = ({ row }: StoredRow) =>
   /^(fe80:|169\.254\.)/.test(String(row.address)) ||
   /^(docker0|docker_gwbridge|br-[\da-f]{12}|virbr\d+)$/.test(String(row.interface))
@@ -17,8 +17,8 @@ const isLocallyScoped = ({ row }: StoredRow) =>
 const TUNNEL = 'tunnel'
 
 /**
- * What several nodes have on purpose: an anycast address. That of a gateway is on an interface with the same
- * MAC address everywhere, that of a pair's tunnels is the local end of them.
+ * Returns a key that intentional duplicates share. An anycast gateway has the same MAC address on every node,
+ * and an MLAG pair's anycast VTEP address is the local end of its tunnels.
  */
 function findAnycastKey(snapshot: CheckSnapshot, stored: StoredRow): string | undefined {
   const findLinks = (field: string, value: FieldValue | undefined) =>
@@ -28,7 +28,7 @@ function findAnycastKey(snapshot: CheckSnapshot, stored: StoredRow): string | un
   return typeof macAddress === 'string' ? macAddress : undefined
 }
 
-/** Whether two are known to be no pair. Without clagd, something else may make them one. */
+/** True only if clagd reports different pairs. Without clagd, another mechanism may pair the nodes. */
 function areKnownNonPeers(snapshot: CheckSnapshot, ...hostnames: [string, string]): boolean {
   const [first, second] = hostnames.map((hostname) => snapshot.rows(clagTable, hostname)?.[0]?.row.sysMac)
   return first !== undefined && second !== undefined && first !== second
@@ -40,8 +40,9 @@ interface Owner {
 }
 
 /**
- * Adds an owner of an address, host after host. Of one host two are enough that share it in different ways:
- * whoever else has the address finds one that differs. Any host may say ten thousand times that it has it.
+ * Adds an owner; calls must be grouped by host. Two entries with different anycast keys are enough per host,
+ * since any other owner conflicts with one of them. This bounds the list if a host repeats an address 10,000
+ * times.
  */
 function addOwner(owners: Owner[], owner: Owner): void {
   const isSameHost = (other: Owner | undefined) => other?.stored.hostname === owner.stored.hostname

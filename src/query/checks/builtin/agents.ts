@@ -1,7 +1,7 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { CheckDefinition } from '../engine/types.ts'
 
-/** `Rotten` has failed; of who is `Waiting` nobody knows: the servers could not hear it. */
+/** `Rotten` fails. `Waiting` is unknown, because the servers could not receive heartbeats. */
 export const agentsCheck: CheckDefinition = {
   line: checkSpecs.agents,
   reads: [],

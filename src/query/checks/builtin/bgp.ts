@@ -26,7 +26,7 @@ const toSubject = (row: Row) => ({
 const LOCAL_FIELDS = ['routerId', 'localAddress']
 const REMOTE_FIELDS = ['peerRouterId', 'peerAddress']
 
-/** What the other end of each session tells of it, as far as it is known who that is. */
+/** Returns a lookup from a session to the row that its peer reports for it. */
 function indexRemoteEnds(snapshot: CheckSnapshot): (row: Row) => StoredRow | undefined {
   const toKey = (row: Row, fields: readonly string[]) => {
     const names = fields.map((field) => row[field])
@@ -40,7 +40,7 @@ function indexRemoteEnds(snapshot: CheckSnapshot): (row: Row) => StoredRow | und
   return (row) => byEndpoints.get(toKey(row, [...REMOTE_FIELDS, ...LOCAL_FIELDS]))
 }
 
-/** Why the other end of a session is not known, though it is on a node with an agent. */
+/** Explains why the remote end is unknown although the peer has an agent. */
 function explainUnknownPeer({ hostname, row }: StoredRow, needs: readonly Table[], snapshot: CheckSnapshot) {
   const session = snapshot
     .findRows(table, hostname, 'peerName', row.peerName)
@@ -51,7 +51,7 @@ function explainUnknownPeer({ hostname, row }: StoredRow, needs: readonly Table[
   return missing ? `${peer}: ${snapshot.explainUnknown(missing, peer)}` : undefined
 }
 
-/** By address family, from `ipv4Unicast: 360`. */
+/** Parses entries such as `ipv4Unicast: 360`, keyed by address family. */
 function parseStalePathTimes(row: Row): ReadonlyMap<string, string> {
   const times = Array.isArray(row.stalePathTimes) ? row.stalePathTimes.map(String) : []
   return new Map(times.map((text) => text.split(': ') as [string, string]))
@@ -97,7 +97,7 @@ function createPeerComparisonTest(
   }
 }
 
-/** Of the interface on which the peer of a session is; undefined where there are routers between them. */
+/** Returns the MTU of the interface facing the peer; undefined for a multihop session. */
 function findSessionMtu({ hostname, row }: StoredRow, snapshot: CheckSnapshot): FieldValue | undefined {
   const findLinkMtu = (name: FieldValue | undefined) =>
     snapshot.findRows(linkTable, hostname, 'interface', name)[0]?.row.mtu
@@ -111,7 +111,7 @@ function findSessionMtu({ hostname, row }: StoredRow, snapshot: CheckSnapshot): 
   return subnet && containsPrefix(subnet, peer) ? findLinkMtu(localAddress?.interface) : undefined
 }
 
-/** Rows that are looked through for each session: a host may tell 10,000 of both. */
+/** Bounds a quadratic search: a host can report 10,000 sessions and as many addresses. */
 const MAX_ROWS_PER_SESSION = 500
 
 export const bgpCheck: CheckDefinition = {
@@ -136,7 +136,7 @@ export const bgpCheck: CheckDefinition = {
         }),
     },
     {
-      // A family that one side alone offers carries nothing, and the session is up all the same.
+      // A family that only one side offers carries no routes, although the session is up.
       name: 'Address Families',
       needs: [bgpDetailsTable],
       createEvaluator: (snapshot) => (hostname) =>
@@ -176,7 +176,7 @@ export const bgpCheck: CheckDefinition = {
       toKey: (row) => (row.routerId === null ? undefined : `${row.routerId} (VRF ${row.vrf})`),
       toSubject,
     }),
-    // How long who restarts is waited for: if one end gives up before the other, packets go one way only.
+    // If one end drops stale routes of a graceful restart earlier, traffic flows in one direction only.
     createPeerComparisonTest('Stale-path Time', [], (localEnd, remoteEnd) => {
       const remote = parseStalePathTimes(remoteEnd.row)
       return [...parseStalePathTimes(localEnd.row)].flatMap(([family, time]) => {
@@ -184,7 +184,7 @@ export const bgpCheck: CheckDefinition = {
         return remoteTime === time ? [] : [`${family}: Stale-path time mismatch (${time}, ${remoteTime})`]
       })
     }),
-    // Keepalives are small: the session is up, and large packets are lost.
+    // Keepalives are small, so the session stays up while large packets are dropped.
     createPeerComparisonTest('Interface MTU', [linkTable, addressTable], (localEnd, remoteEnd, snapshot) => {
       const [local, remote] = [findSessionMtu(localEnd, snapshot), findSessionMtu(remoteEnd, snapshot)]
       if (typeof local !== 'number' || typeof remote !== 'number') return undefined

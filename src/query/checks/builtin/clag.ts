@@ -25,20 +25,17 @@ function createRowTest(name: string, findProblem: (row: Row) => string | undefin
   }
 }
 
-/** A switch of a pair, as it tells of itself. */
+/** The state that one switch of an MLAG pair reports. */
 interface MlagSwitch {
   readonly pair: Row | undefined
-  /** An interface, by its name. */
   findLink(name: string): Row | undefined
-  /** Interfaces of one type. */
   listLinks(type: string): readonly Row[]
-  /** What it has in one of the other tables that are compared. */
   listRows(table: Table): readonly Row[]
 }
 
 /**
- * A test that both switches of a pair have something alike: who is behind them does not know to which of the
- * two a packet comes.
+ * Creates a test that both switches of a pair agree. Attached hosts cannot choose which of the two receives a
+ * packet.
  */
 function createPeerComparisonTest(
   name: string,
@@ -61,7 +58,7 @@ function createPeerComparisonTest(
         }
       }
       return (hostname) =>
-        // It is of one pair, whatever a host may tell.
+        // A switch belongs to one pair, however many rows it reports.
         evaluateRows((snapshot.rows(table, hostname) ?? []).slice(0, 1), ({ row }) => {
           const unknown = (reason: string) => ({ verdict: 'unknown', about: toSubject(row), reason }) as const
           const peer = snapshot.resolveHost(String(row.peer))
@@ -77,7 +74,7 @@ function createPeerComparisonTest(
   }
 }
 
-/** In which of these fields two rows differ: `bond1: MTU mismatch (9216, 1500)`, that of this end first. */
+/** Lists differing fields as `bond1: MTU mismatch (9216, 1500)`, with the local value first. */
 function findMismatches(
   prefix: string,
   self: Row,
@@ -92,13 +89,13 @@ function findMismatches(
   })
 }
 
-/** The interfaces of VLANs of a bridge, by the VLAN. */
+/** Returns the VLAN interfaces on bridges, keyed by VLAN. */
 function indexSvis({ listLinks, findLink }: MlagSwitch): ReadonlyMap<string, Row> {
   const svis = listLinks('vlan').filter(({ parent }) => findLink(String(parent))?.type === 'bridge')
   return new Map(svis.map((row) => [String(toStrings(row.vlans)[0]), row]))
 }
 
-/** The spanning tree of the bridge that has the peerlink; undefined: there is none. */
+/** Returns the STP row of the bridge that contains the peerlink. */
 function findSpanningTree({ pair, findLink, listRows }: MlagSwitch): Row | undefined {
   const peerlink = findLink(String(pair?.peerInterface))
   const port = peerlink?.type === 'vlan' ? findLink(String(peerlink.parent)) : peerlink
@@ -134,7 +131,7 @@ export const clagCheck: CheckDefinition = {
       toSubject,
     }),
     {
-      // What comes for a bond whose own link is down goes by the peer.
+      // When a bond's local link is down, its traffic crosses the peerlink.
       name: 'Peerlink VLANs',
       needs: [table, linkTable],
       createEvaluator: (snapshot) => (hostname) =>
@@ -156,7 +153,7 @@ export const clagCheck: CheckDefinition = {
         ? findMismatches('', self.pair, peer.pair, [['Anycast address', 'anycastIp']])
         : [],
     ),
-    // Which belong together clagd does not say: those of one name.
+    // clagd does not report which bonds form a pair, so they are matched by name.
     createPeerComparisonTest('Dual Bonds', (self, peer) =>
       toStrings(self.pair?.dual).flatMap((name) => {
         const [local, remote] = [self.findLink(name), peer.findLink(name)]
@@ -187,7 +184,7 @@ export const clagCheck: CheckDefinition = {
         const [local, remote] = [findSpanningTree(self), findSpanningTree(peer)]
         if (!local || !remote)
           return local || remote ? [`only ${local ? 'this switch' : 'the peer'} has a spanning tree`] : []
-        // For the others in it both are one bridge. mstpd may not say how its tree is.
+        // The pair must appear as one bridge. Fields that mstpd does not report are skipped.
         const fields = [
           ['STP protocol', 'protocol'],
           ['Bridge ID', 'bridgeId'],

@@ -7,19 +7,18 @@ import { formatIsoSeconds } from '../../../text/parse/time.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
 
 type Server = ClusterView['servers'][number]
-/** What is wrong with a server, or why that cannot be said, in a few words. */
+/** A failure, or the reason why the result is unknown. */
 type Problem = { readonly failed: string } | { readonly unknown: string }
 
-/** So long before its end a certificate is to be replaced, in milliseconds. */
 const CERTIFICATE_WARNING_MS = 30 * 86_400_000
-/** Clocks that differ by more make the times on the screens doubtful, in milliseconds. */
+/** A larger skew makes displayed timestamps unreliable. */
 const MAX_CLOCK_SKEW_MS = 5000
-/** A backup may take so long, and its timer looks every 5 minutes; milliseconds. */
+/** Covers the duration of a backup and its 5-minute timer. */
 const BACKUP_GRACE_MS = 15 * 60_000
 
 /**
- * The telemetry servers themselves, by what their cts-auths know of each other. A server that does not answer
- * is not judged: what is wrong with it nobody can say.
+ * Checks the telemetry servers, using the reports that they exchange. An unresponsive server is reported as
+ * unknown.
  */
 export const clusterCheck: CheckDefinition = {
   line: checkSpecs.cluster,
@@ -75,7 +74,7 @@ function checkBackups({ role, backups }: Server, { servers }: ClusterView, at: n
   if (!backups) return [{ unknown: 'backup status not reported yet' }]
   const { every, since, onMaster } = backups
   if (onMaster && role !== 'master') return []
-  // Who has just become the master goes on from what the former one made.
+  // A newly promoted master continues the previous master's backups.
   const schedules = (onMaster ? servers : [{ backups }]).flatMap((item) => item.backups ?? [])
   const checkAge = (label: string, timesMs: readonly number[]): Problem[] => {
     const last = timesMs.length > 0 ? Math.max(...timesMs) : undefined
@@ -102,7 +101,7 @@ function checkBackups({ role, backups }: Server, { servers }: ClusterView, at: n
   )
 }
 
-/** A test of each server that answers. */
+/** Creates a test that runs on each responsive server. */
 function createServerTest(
   name: string,
   findProblems: (server: Server, view: ClusterView, at: number) => readonly Problem[],

@@ -3,7 +3,9 @@ import { lldpTable } from '../../../tables/link/lldp.ts'
 import { pluralize } from '../../../text/format/plural.ts'
 import { type CheckDefinition, evaluateRows } from '../engine/types.ts'
 
-/** How much of the network the other checks can judge: what is silent, unread, or has no agent at all. */
+/**
+ * Reports blind spots of the other checks: silent agents, unreadable tables and neighbors without an agent.
+ */
 export const coverageCheck: CheckDefinition = {
   line: checkSpecs.coverage,
   reads: [lldpTable],

@@ -8,25 +8,27 @@ import { findMostCommon, formatShortList } from '../engine/consistency.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
 import { type CheckTest, evaluateRows } from '../engine/types.ts'
 
-/** A host that has just moved is where it was for some, and where it is for others; milliseconds. */
+/** Newer entries are ignored: VTEPs briefly disagree after a host moves. */
 const CONVERGENCE_MS = 60_000
-/** Of the addresses behind a VTEP so many are looked for: who has none of these has none of the others. */
+/**
+ * Only this many MACs per VTEP are looked up. A node that has none of them is assumed to have none at all.
+ */
 const MAX_SAMPLED_MACS = 16
 
-/** What a VTEP knows of the hosts in an L2 VNI. */
+/** One VTEP's view of the hosts in an L2 VNI. */
 interface VtepView {
   readonly hostname: string
   readonly vtep: string
-  /** By the MAC address. */
+  /** Keyed by MAC address. */
   readonly macs: ReadonlyMap<string, StoredRow>
-  /** Those of hosts at its own ports. */
+  /** MAC addresses learned on local ports. */
   readonly localMacs: readonly string[]
   readonly neighbors: readonly StoredRow[]
 }
 
 /**
- * Whether all VTEPs of an L2 VNI have each host in the same place, and with the same MAC address: where one
- * does not, the host is reached from some of the network, and not from the rest.
+ * Checks that all VTEPs of an L2 VNI agree on each host's location and MAC address. If they do not, the host
+ * is reachable from only part of the network.
  */
 export const macConsistencyTest: CheckTest = {
   name: 'MAC Consistency',
@@ -73,7 +75,7 @@ function buildViews(snapshot: CheckSnapshot, hostname: string, isConverged: (sto
         ...{ vni: String(row.vni), hostname, vtep },
         macs: new Map(macs.map((entry) => [String(entry.row.macAddress), entry])),
         localMacs: localMacs.map((entry) => String(entry.row.macAddress)),
-        // An address that is valid on its link only may be on each gateway.
+        // A link-local address may exist on every gateway.
         neighbors: snapshot
           .findRows(neighborTable, hostname, 'interface', row.svi)
           .filter((entry) => !String(entry.row.ipAddress).startsWith('fe80:') && isConverged(entry)),
@@ -82,11 +84,11 @@ function buildViews(snapshot: CheckSnapshot, hostname: string, isConverged: (sto
   })
 }
 
-/** Where an address is learned once: a VLAN of a bridge, or a bridge that knows of none. */
+/** A MAC address is unique per bridge and VLAN, or per traditional bridge. */
 const toBridgeDomain = (bridge: FieldValue | undefined, vlan: FieldValue | undefined) =>
   `${bridge} ${vlan ?? '-'}`
 
-/** What is wrong with the view that one VTEP of a VNI has, by those of all. */
+/** Returns a function that lists where one VTEP's view disagrees with the others. */
 function createViewChecker(views: readonly VtepView[], isConverged: (stored: StoredRow) => boolean) {
   const locations = Map.groupBy(
     views.flatMap(({ vtep, localMacs }) => localMacs.map((address) => ({ address, vtep }))),
@@ -123,5 +125,5 @@ function createViewChecker(views: readonly VtepView[], isConverged: (stored: Sto
   ]
 }
 
-/** The VTEPs behind which an address is; several where a host is connected to several. */
+/** A multihomed host is behind several VTEPs. */
 const listVteps = ({ vtep }: Row) => (typeof vtep === 'string' ? vtep.split(' ') : [])

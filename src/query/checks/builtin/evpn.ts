@@ -12,7 +12,7 @@ import { macConsistencyTest } from './evpn-mac-consistency.ts'
 const toSubject = ({ vni }: Row) => ({ vni: String(vni) })
 const toVni = ({ vni }: Row) => String(vni)
 
-/** Whether a session is established of which no end is known to leave EVPN out. */
+/** True if the host has an established session on which neither end is known to omit the EVPN family. */
 function hasEvpnSession(snapshot: CheckSnapshot, hostname: string): boolean {
   const lacksEvpn = (families: unknown) => Array.isArray(families) && !families.includes('l2VpnEvpn')
   const details = snapshot.rows(bgpDetailsTable, hostname) ?? []
@@ -53,7 +53,7 @@ export const evpnCheck: CheckDefinition = {
         }),
     },
     {
-      // Where EVPN does not announce what is there, or the kernel learns besides it, hosts come and go.
+      // Hosts become intermittently unreachable if a VNI is not advertised, or the kernel also learns MACs.
       name: 'Announcement and Learning',
       needs: [table, linkTable],
       createEvaluator: (snapshot) => (hostname) =>
@@ -74,7 +74,7 @@ export const evpnCheck: CheckDefinition = {
       label: 'type',
       toSubject,
     }),
-    // Only an L3 VNI stands for one VRF everywhere.
+    // Only an L3 VNI must map to the same VRF on every node.
     createConsistencyTest({
       name: 'VRF Consistency',
       table,
@@ -85,7 +85,7 @@ export const evpnCheck: CheckDefinition = {
     }),
     macConsistencyTest,
     {
-      // One is enough here: `check bgp` judges each.
+      // One session is enough here; `check bgp` checks each one.
       name: 'EVPN BGP Session',
       needs: [table, bgpTable, bgpDetailsTable],
       createEvaluator: (snapshot) => (hostname) => {

@@ -10,15 +10,14 @@ import { isCabledPort } from '../engine/link-pairs.ts'
 import type { CheckSnapshot, LinkFlaps } from '../engine/snapshot.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 
-/** A link that is lost so often within this time is flapping: whoever moves a cable does it less often. */
+/** A link that goes down this often within the window is flapping. Recabling stays below that. */
 const FLAP_THRESHOLD = 5
 const FLAP_WINDOW_MS = 3_600_000
-/** Where many links changed, the past is looked through for so long, in milliseconds. */
 const SCAN_TIMEOUT_MS = 4000
-/** A past begins a moment after the network that it is of, and is as much behind; milliseconds. */
+/** History starts shortly after the network does, and lags behind it by up to this much. */
 const HISTORY_LAG_MS = 60_000
 
-/** Links that come and go, of which a check that looks at them while they are up would know nothing. */
+/** Finds flapping links, which the other tests miss whenever the link happens to be up. */
 export const flapsTest: CheckTest = {
   name: 'Flaps',
   needs: [linkTable],
@@ -41,8 +40,8 @@ export const flapsTest: CheckTest = {
 }
 
 /**
- * How often links were lost in the last hour, by their hosts. A port that did not change in that while has
- * lost none: only where some did is the past asked.
+ * Returns the link-down times of the last hour, by host. History is read only for hosts with a port that
+ * changed in that time.
  */
 export async function loadLinkFlaps(
   snapshot: CheckSnapshot,
@@ -61,7 +60,7 @@ export async function loadLinkFlaps(
       flapsByHost.set(hostname, readHostFlaps(hostname, from, range)),
     )
   } catch {
-    // It is kept by another service. What else is judged has no need of it.
+    // History is a separate service, and the other tests do not depend on it.
     unknownReason = 'history is unavailable'
   }
   for (const hostname of changed)
@@ -74,7 +73,7 @@ function readHostFlaps(hostname: string, from: number, range: AvailableRange): L
   forEachTransition(range.file, hostname, [linkTable.name], range, (transition) => {
     const { before, after, changed } = parseTransition(transition) ?? {}
     if (!before || !after || !isCabledPort(after)) return
-    // As the notifier tells it: what an administrator shuts down is not lost.
+    // Use the notifier's classification, in which admin down is not a failure.
     const event = toLinkEvent({ hostname, before: before.row, after: after.row })
     if (event?.severity === 'ERROR') losses.push({ name: String(after.row.interface), at: changed! })
   })
@@ -84,7 +83,7 @@ function readHostFlaps(hostname: string, from: number, range: AvailableRange): L
   return { downTimes, ...(unknownReason === undefined ? {} : { unknownReason }) }
 }
 
-/** Why links may have been lost more often than is known; undefined: they were not. */
+/** Explains why the history may be missing flaps; undefined if it is complete. */
 function explainIncomplete(
   hostname: string,
   from: number,
@@ -108,7 +107,7 @@ function explainIncomplete(
       return stored && isCabledPort(stored) ? changed : []
     },
   )
-  // No link was lost unseen where all ports were the same since before the hour, or all came with the past.
+  // Nothing was missed if no port changed within the window, or all ports appeared when the history started.
   const mayHaveMissedFlaps =
     changes.some((ms) => ms > from) && changes.some((ms) => ms < begin - HISTORY_LAG_MS)
   return mayHaveMissedFlaps ? `history starts ${formatAge(to - begin)} ago` : undefined

@@ -7,7 +7,7 @@ import { createLinkTest, isCabledPort, LINK_COLUMNS } from '../engine/link-pairs
 import { type CheckDefinition, type CheckTest, evaluateRows } from '../engine/types.ts'
 import { flapsTest } from './flaps.ts'
 
-/** A field that both ends tell has to be the same: `Speed mismatch (100G, 40G)`, this end first. */
+/** Creates a test that a field matches on both ends: `Speed mismatch (100G, 40G)`, local value first. */
 function createMatchTest(name: string, table: Table, field: string): CheckTest {
   return createLinkTest({
     name,
@@ -21,7 +21,7 @@ function createMatchTest(name: string, table: Table, field: string): CheckTest {
   })
 }
 
-/** LLDP forgets who was at the other end of a cable that is cut: the other tests never see that one. */
+/** LLDP drops the neighbor of a cut cable, so the link comparisons never see that port. */
 const carrierTest: CheckTest = {
   name: 'Carrier',
   needs: [linkTable],
@@ -32,7 +32,7 @@ const carrierTest: CheckTest = {
     }),
 }
 
-/** A member that is cabled to the wrong switch is up, and so is its bond, by the others. */
+/** A member cabled to the wrong switch is up, and the other members keep its bond up. */
 const lacpTest: CheckTest = {
   name: 'LACP',
   needs: [linkTable],

@@ -2,7 +2,7 @@ import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { licenseTable as table } from '../../../tables/host/inventory.ts'
 import { type CheckDefinition, evaluateRows } from '../engine/types.ts'
 
-/** A switch without a chip, as a virtual one, needs no license, and is not judged. */
+/** A switch without an ASIC, such as a virtual one, needs no license and is skipped. */
 export const licenseCheck: CheckDefinition = {
   line: checkSpecs.license,
   reads: [table],

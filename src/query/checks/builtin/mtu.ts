@@ -7,7 +7,6 @@ import type { CheckSnapshot } from '../engine/snapshot.ts'
 import { type CheckDefinition, evaluateRows } from '../engine/types.ts'
 
 const getMtu = (row: Row) => (typeof row.mtu === 'number' ? row.mtu : undefined)
-/** The interface that one lies on; undefined: none that is known. */
 const findParent = (snapshot: CheckSnapshot, { hostname, row }: StoredRow) =>
   snapshot.findRows(linkTable, hostname, 'interface', row.parent)[0]?.row
 
@@ -27,7 +26,7 @@ export const mtuCheck: CheckDefinition = {
       },
     }),
     {
-      // A VLAN interface that is larger than what it lies on sends what that one drops.
+      // A VLAN interface with a larger MTU than its parent sends frames that the parent drops.
       name: 'VLAN interface',
       needs: [linkTable],
       createEvaluator: (snapshot) => (hostname) => {

@@ -3,7 +3,7 @@ import { inventoryBriefTable, osTable as table } from '../../../tables/host/inve
 import { findMostCommon } from '../engine/consistency.ts'
 import type { CheckDefinition, TestFinding } from '../engine/types.ts'
 
-/** Servers have releases of their own: only switches are compared, with those of the same system. */
+/** Compares the OS releases of switches that run the same OS. Servers are skipped. */
 export const osCheck: CheckDefinition = {
   line: checkSpecs.os,
   reads: [table, inventoryBriefTable],

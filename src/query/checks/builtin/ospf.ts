@@ -8,10 +8,13 @@ import { createLinkTest, LINK_COLUMNS } from '../engine/link-pairs.ts'
 import { type CheckDefinition, type CheckTest, evaluateRows } from '../engine/types.ts'
 
 const toSubject = ({ interface: name }: Row) => ({ interface: String(name) })
-/** Two that are not elected on a link with several routers stay so. */
+/** On a multi-access network, routers that are neither DR nor BDR stay at 2-Way. */
 const STABLE_STATES = ['Full', '2-Way']
 
-/** What both ends of a cable have to be told alike, or they never meet. Of OSPFv3 the adjacency has to do. */
+/**
+ * Creates a test of a parameter that must match for an adjacency to form. OSPFv3 is covered only by the
+ * adjacency test.
+ */
 function createMatchTest(name: string, field: string): CheckTest {
   return createLinkTest({
     name,
@@ -45,7 +48,7 @@ export const ospfCheck: CheckDefinition = {
         const active = rows.filter(({ row }) => row.type !== 'Loopback' && row.passive !== true)
         return evaluateRows(active, ({ row }) => {
           const states = Array.isArray(row.neighborStates) ? row.neighborStates : []
-          // Without a designated router all stay at 2-Way, and no route is told.
+          // Without a designated router, all neighbors stay at 2-Way and exchange no routes.
           if (states.includes('Full') && states.every((state) => STABLE_STATES.includes(state)))
             return undefined
           return { verdict: 'failed', about: toSubject(row), reason: String(row.state) }

@@ -2,7 +2,7 @@ import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { sensorsTable as table } from '../../../tables/host/sensors.ts'
 import { type CheckDefinition, type CheckTest, evaluateRows } from '../engine/types.ts'
 
-/** A test of the sensors of one type, as `show sensors` has them. */
+/** @param type a sensor type of `show sensors` */
 function createSensorTest(name: string, type: string): CheckTest {
   return {
     name,

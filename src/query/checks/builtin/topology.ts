@@ -9,7 +9,7 @@ import { LINK_COLUMNS, LINK_SUMMARY_FIELDS } from '../engine/link-pairs.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
 import type { CheckDefinition, CheckTest, TestFinding } from '../engine/types.ts'
 
-/** Whether the cables are where the blueprint of the operators has them, by what LLDP hears. */
+/** Compares the cabling seen by LLDP with the operator's blueprint. */
 export const topologyCheck: CheckDefinition = {
   line: checkSpecs.topology,
   reads: [lldpTable, linkTable],
@@ -27,7 +27,7 @@ export const topologyCheck: CheckDefinition = {
   },
 }
 
-/** Of a cable between two nodes without an agent nothing is known. */
+/** A cable with no agent on either end is reported as unknown, under its first node. */
 function listUnmonitoredNodes([node, , peer]: ExpectedCable, hasAgent: (name: string) => boolean): string[] {
   return hasAgent(node) || hasAgent(peer) ? [] : [node]
 }
@@ -74,7 +74,7 @@ function checkCable(
       since: actual.agentTime,
     }
   }
-  // Who does not speak LLDP, or is not heard, may well be there.
+  // A peer without an agent or without current data may still be connected.
   if (host === undefined) return { verdict: 'unknown', about, reason: 'no LLDP neighbor' }
   if (!snapshot.rows(lldpTable, host))
     return { verdict: 'unknown', about, reason: `${host}: ${snapshot.explainUnknown(lldpTable, host)}` }
@@ -87,7 +87,7 @@ function checkCable(
   }
 }
 
-/** Whether a neighbour is this interface of this node: LLDP may name it with a domain, or by its MAC. */
+/** LLDP may add a domain to the hostname and identify the port by its MAC address. */
 function isExpectedPeer(snapshot: CheckSnapshot, { row }: StoredRow, peer: string, port: string): boolean {
   const advertisedName = String(row.peerHostname)
   const host = snapshot.resolveHost(advertisedName)
@@ -98,10 +98,10 @@ function isExpectedPeer(snapshot: CheckSnapshot, { row }: StoredRow, peer: strin
   return isHost && isSamePort(snapshot, host ?? advertisedName, port, String(row.peerInterface))
 }
 
-/** Whether two names are of one interface: either may be its MAC address. */
+/** Either name may be the interface's MAC address. */
 function isSamePort(snapshot: CheckSnapshot, hostname: string, first: string, second: string): boolean {
   if (first.toLowerCase() === second.toLowerCase()) return true
-  // Not one's against the other's: the members of a bond have the same.
+  // Do not compare the two interfaces' MAC addresses: bond members share one.
   const hasAddress = (name: string, address: string) =>
     snapshot.findRows(linkTable, hostname, 'interface', name)[0]?.row.macAddress === address.toLowerCase()
   return hasAddress(first, second) || hasAddress(second, first)

@@ -21,7 +21,7 @@ export const vlanCheck: CheckDefinition = {
       useBond: true,
       findMismatch(localRow, remoteRow) {
         const [local, remote] = [listVlans(localRow), listVlans(remoteRow)]
-        // Where one end is no port of a bridge with VLANs, there is nothing to agree on.
+        // There is nothing to compare unless both ends are ports of VLAN-aware bridges.
         if (local.length === 0 || remote.length === 0 || local.join() === remote.join()) return undefined
         return `VLAN set mismatch (${local.join(' ')}, ${remote.join(' ')})`
       },
@@ -36,7 +36,7 @@ export const vlanCheck: CheckDefinition = {
         return `PVID mismatch (${local}, ${remote})`
       },
     }),
-    // A server sends untagged, and knows of no VLAN: by its address alone its port is found in a wrong one.
+    // A server sends untagged frames, so only its subnet reveals that its port is in the wrong VLAN.
     createLinkTest({
       name: 'Link Network',
       table: linkTable,

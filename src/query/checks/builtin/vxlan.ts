@@ -10,7 +10,6 @@ import type { CheckSnapshot } from '../engine/snapshot.ts'
 import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/subnets.ts'
 import { type CheckDefinition, type CheckTest, evaluateRows } from '../engine/types.ts'
 
-/** The rows of all nodes of which they are known, by VNI. */
 function groupByVni(snapshot: CheckSnapshot): ReadonlyMap<string, readonly StoredRow[]> {
   const rows = snapshot.hostnames.flatMap((hostname) => snapshot.rows(table, hostname) ?? [])
   return Map.groupBy(rows, ({ row }) => String(row.vni))
@@ -21,8 +20,8 @@ const getReplicationList = (row: Row) =>
 const toSubject = (row: Row) => ({ vni: String(row.vni), vtepIp: String(row.vtepIp ?? '-') })
 
 /**
- * With a bridge for each VLAN, a VNI has no number of a VLAN. That it is in a wrong bridge shows by the IP
- * network there; who differs from most has failed, and of two that differ, both.
+ * With one bridge per VLAN, a VNI has no VLAN ID, so only the subnet reveals that it is in the wrong bridge.
+ * Nodes that differ from the majority fail; in a tie, both sides do.
  */
 const subnetConsistencyTest: CheckTest = {
   name: 'Network Consistency',
@@ -53,13 +52,12 @@ const subnetConsistencyTest: CheckTest = {
   },
 }
 
-/** The L3 VNIs. */
 function findL3Vnis(snapshot: CheckSnapshot): ReadonlySet<string> {
   const rows = snapshot.hostnames.flatMap((hostname) => snapshot.rows(evpnTable, hostname) ?? [])
   return new Set(rows.flatMap(({ row }) => (row.type === 'L3' ? [String(row.vni)] : [])))
 }
 
-/** The VLAN of an L3 VNI is each switch's own matter: NVUE chooses it by itself. */
+/** The VLAN of an L3 VNI is locally significant, and NVUE assigns it automatically. */
 const vlanConsistencyTest: CheckTest = {
   name: 'VLAN Consistency',
   needs: [table],
@@ -94,13 +92,13 @@ export const vxlanCheck: CheckDefinition = {
   tests: [
     vlanConsistencyTest,
     {
-      // What is not known, such as a broadcast, goes to whom the list names, and to nobody else. An L3 VNI
-      // carries what is routed only, and has no list.
+      // BUM traffic reaches only the VTEPs in the replication list. An L3 VNI carries only routed traffic and
+      // has no list.
       name: 'BUM Replication',
       needs: [table, evpnTable],
       createEvaluator(snapshot) {
         const l3Vnis = findL3Vnis(snapshot)
-        // One of each host, however many it may say that it has.
+        // Count one VTEP per host, however many it reports.
         const listVteps = (rows: readonly StoredRow[]) =>
           new Map(rows.map(({ hostname, row }) => [hostname, row.vtepIp])).values()
         const vtepsByVni = new Map(
@@ -112,7 +110,7 @@ export const vxlanCheck: CheckDefinition = {
             const list = getReplicationList(row)
             const missing = new Set(vtepsByVni.get(String(row.vni)))
             for (const covered of [null, row.vtepIp, ...list]) missing.delete(covered ?? null)
-            // A multicast group stands for all that listen to it.
+            // A multicast group reaches all VTEPs.
             if (missing.size === 0 || list.some((ip) => /^(22[4-9]|23\d)\.|^ff/.test(ip))) return undefined
             const reason = `replication list is missing VTEP ${formatShortList([...missing].map(String))}`
             return { verdict: 'failed', about: toSubject(row), reason }

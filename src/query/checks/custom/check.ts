@@ -8,7 +8,7 @@ import { compileCondition, formatConditionValue } from '../../../text/parse/cond
 import type { CheckDefinition, CheckTest, TestFinding } from '../engine/types.ts'
 import { createSqlTest } from './sql-check.ts'
 
-/** The checks that operators have written: each is a test of this one. */
+/** Runs the operator-defined checks, each as one test. */
 export const customCheck: CheckDefinition = {
   line: checkSpecs.own,
   reads: [],
@@ -23,7 +23,7 @@ export const customCheck: CheckDefinition = {
   async prepare({ customChecks }) {
     const loaded = (await customChecks()).flatMap((definition) => {
       if ('query' in definition) return { test: createSqlTest(definition), reads: [] }
-      // One of another version may judge a table that is not known here.
+      // A check distributed by another release may name a table that this one lacks.
       const table = findTable(definition.table)
       return table ? { test: createTableTest(definition, table), reads: [table] } : []
     })
@@ -44,7 +44,7 @@ function createTableTest(
   const [evaluateWhere, evaluateMust] = [compileConditions(where), compileConditions(must)]
   return {
     name,
-    // Of hosts that it does not concern nothing has to be known.
+    // Hosts outside the check's scope need no data.
     needs: [],
     createEvaluator: (snapshot) => (hostname) => {
       if (!isHost(hostname)) return { checked: 0, findings: [] }
@@ -81,14 +81,14 @@ function toFinding(
   }
 }
 
-/** Whether all conditions hold; undefined: that of this field cannot be judged. */
+/** `verdict` is undefined if a condition cannot be evaluated. */
 interface ConditionResult {
   readonly verdict: boolean | undefined
-  /** The first that does not hold. */
+  /** The first field whose condition failed or could not be evaluated. */
   readonly field?: string
 }
 
-/** One column is right where one of its conditions holds. */
+/** Every column must match at least one of its conditions. */
 function compileConditions(conditions: CustomTableCheck['where']): (row: Row) => ConditionResult {
   const columns = Object.entries(conditions).map(([field, predicates]) => ({
     field,

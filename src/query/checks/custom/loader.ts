@@ -16,15 +16,14 @@ import { findTable, tables } from '../../../tables/index.ts'
 import { formatConditionValue, validateCondition } from '../../../text/parse/condition.ts'
 import { customCheckFieldsByView } from '../../sql/views.ts'
 
-/** More checks than these nobody has written by hand. */
 const MAX_CHECKS = 100
-/** Of a query, at most: all checks of a server go to the others in one request. */
+/** Bounds the single request in which a server distributes all its checks. */
 const MAX_SQL_CHARS = 4000
 
 /**
- * The checks that operators have written: a file each, `uplinks.yml` is the check uplinks. Without the folder
- * there are none. They are parsed again only when a text is another one: the time of a file does not
- * tell, as an editor may empty and write it within one tick of the kernel's clock.
+ * Loads custom checks from a directory, one per file: `uplinks.yml` defines the check `uplinks`. The cache
+ * compares file contents, not mtimes, because an editor can truncate and rewrite a file within one clock
+ * tick.
  */
 export class CustomCheckLoader {
   private readonly directory: string
@@ -34,7 +33,7 @@ export class CustomCheckLoader {
     this.directory = directory
   }
 
-  /** Rejects with ConfigMistakes, the mistakes of all files together. */
+  /** Returns no checks if the directory is missing. Rejects with the errors of all files combined. */
   async checks(): Promise<CustomCheck[]> {
     const paths = listCheckFiles(this.directory)
     const texts = paths.slice(0, MAX_CHECKS).map((path) => readFileIfExists(path) ?? '')
@@ -87,7 +86,7 @@ async function parseCheck(path: string, text: string): Promise<CustomCheck> {
           { path, message: 'the check name must be at most 64 letters, digits, dots, dashes or underscores' },
         ]),
     ...(parsed.success ? [] : parsed.error.issues.flatMap((issue) => toConfigIssues(issue, file))),
-    // Also where something else is wrong: all is said at once.
+    // Validate further even after a schema error, to report all errors at once.
     ...(isQuery ? await validateSql(file) : validateTable(file)),
   ]
   if (!parsed.success || errors.length > 0) throw new ConfigError(errors)
@@ -147,7 +146,7 @@ async function loadSchemas() {
   return { ofQuery, ofRows }
 }
 
-/** What is wrong with the query of a file. It is read here, and not run. */
+/** Parses the query without running it. */
 async function validateSql(file: ParsedYamlFile): Promise<ConfigIssue[]> {
   const { query: sql } = file.value
   if (typeof sql !== 'string' || sql.length > MAX_SQL_CHARS) return []
@@ -166,7 +165,7 @@ async function validateSql(file: ParsedYamlFile): Promise<ConfigIssue[]> {
   }
 }
 
-/** What is wrong with the table that a file names, and the columns. */
+/** Validates the table and column names. */
 function validateTable(file: ParsedYamlFile): ConfigIssue[] {
   const { table: name, where, must } = file.value
   if (typeof name !== 'string') return []

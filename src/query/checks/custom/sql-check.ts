@@ -11,12 +11,11 @@ import { customCheckFieldsByView, sqlViews } from '../../sql/views.ts'
 import type { CheckSnapshot, TestQueryResult } from '../engine/snapshot.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 
-/** What all queries of one judgement may take together, and each of memory, in MiB. */
+/** Time for all queries of one run, and memory per query in MiB. */
 const LIMITS = { seconds: 20, memory: 512 }
-/** Letters of what a failure is about. */
 const MAX_SUBJECT_CHARS = 200
 
-/** A test that fails for each row of an operator's query, on the host that the row names. */
+/** Creates a test that reports each row of a query as a failure of the host named in the row. */
 export function createSqlTest({ name, query, message }: CustomSqlCheck): CheckTest {
   return {
     name,
@@ -38,8 +37,8 @@ export function createSqlTest({ name, query, message }: CustomSqlCheck): CheckTe
 }
 
 /**
- * What the queries of these tests select at the moment of the evidence, by their texts. Never rejects: one
- * that cannot be answered says why.
+ * Runs the tests' queries at the time of the snapshot, keyed by SQL text. Never rejects: a failed query has
+ * an `unknownReason`.
  */
 export async function runTestQueries(
   tests: readonly CheckTest[],
@@ -49,7 +48,7 @@ export async function runTestQueries(
   const results = new Map<string, TestQueryResult>()
   const deadline = performance.now() + 1000 * LIMITS.seconds
   for (const sql of new Set(tests.flatMap(({ query }) => query ?? []))) {
-    // One that is slow leaves the others as much.
+    // Give each query half the remaining time, so that a slow one cannot starve the rest.
     const seconds = Math.round((deadline - performance.now()) / 2000)
     const failed = (error: unknown) => toIncompleteResult(`query failed: ${errorMessage(error)}`)
     if (seconds < 1)
@@ -65,7 +64,6 @@ const toIncompleteResult = (unknownReason: string): TestQueryResult => ({
   unknownReason,
 })
 
-/** That changes are missing. */
 const INCOMPLETE_HISTORY_CODES: readonly Warning['code'][] = [
   'past-begins',
   'changes-unknown',

@@ -2,7 +2,6 @@ import type { Row, StoredRow, Table } from '../../../tables/core/table.ts'
 import type { CheckSnapshot } from './snapshot.ts'
 import { type CheckTest, evaluateRows, type TestFinding } from './types.ts'
 
-/** Of a table's rows everywhere, the values by what they are of: all that have to agree, or may not. */
 function groupAllRows(
   snapshot: CheckSnapshot,
   table: Table,
@@ -12,10 +11,10 @@ function groupAllRows(
   return Map.groupBy(rows, ({ row }) => toKey(row))
 }
 
-/** Names in a reason, at most: made-up hosts may be thousands. */
+/** Bounds the length of a reason, which could otherwise list thousands of hosts. */
 const MAX_LISTED_NAMES = 5
 
-/** Some names, and how many more there are. */
+/** Lists the first few names and counts the rest. */
 export function formatShortList(names: readonly string[]): string {
   const omitted = names.length - MAX_LISTED_NAMES
   return `${names.slice(0, MAX_LISTED_NAMES).join(', ')}${omitted > 0 ? ` and ${omitted} more` : ''}`
@@ -24,12 +23,12 @@ export function formatShortList(names: readonly string[]): string {
 interface GroupingOptions {
   readonly name: string
   readonly table: Table
-  /** What the rows have in common that are compared; undefined: this row is not. */
+  /** Returns the key shared by the rows to compare; undefined to skip the row. */
   toKey(row: Row): string | undefined
   toSubject(row: Row): TestFinding['about']
 }
 
-/** A test that an identity, such as a router id, is on so many nodes at most. */
+/** Creates a test that an identifier, such as a router ID, is used by at most `maxOwners` nodes. */
 export function createUniquenessTest({
   name,
   table,
@@ -63,7 +62,7 @@ export function createUniquenessTest({
   }
 }
 
-/** A test that a field, called `word`, is the same on all nodes; who differs from most has failed. */
+/** Creates a test that a field is equal on all nodes. Nodes that differ from the majority fail. */
 export function createConsistencyTest({
   name,
   table,
@@ -94,7 +93,7 @@ export function createConsistencyTest({
   }
 }
 
-/** The value that most of them have; undefined: none is told. */
+/** Ignores null and undefined. */
 export function findMostCommon(values: readonly unknown[]): unknown {
   const reported = values.filter((value) => value !== null && value !== undefined)
   const groups = Map.groupBy(reported, (value) => value)

@@ -3,7 +3,7 @@ import type { CheckSnapshot } from './snapshot.ts'
 import type { SuppressionLookup } from './suppression.ts'
 import type { CheckDefinition, CheckTest, CheckVerdict, SummaryCounter, TestFinding } from './types.ts'
 
-/** A finding with where and by which test it was made. */
+/** A finding with the host and the test that produced it. */
 export interface CheckFinding extends TestFinding {
   readonly hostname: string
   readonly test: string
@@ -12,7 +12,7 @@ export interface CheckFinding extends TestFinding {
 interface TestResult {
   readonly number: number
   readonly name: string
-  /** `skipped`: it was not asked for, and nothing is said of it. */
+  /** `skipped` means that the test was not selected. */
   readonly verdict: CheckVerdict | 'skipped'
   readonly judged: number
   readonly failed: number
@@ -26,19 +26,19 @@ export interface SuppressedFailure extends CheckFinding {
 
 export interface CheckResult {
   readonly verdict: CheckVerdict
-  /** All nodes that were asked for, whether or not they could be judged. */
+  /** All selected nodes, including those that could not be checked. */
   readonly hostnames: readonly string[]
   readonly counts: Readonly<Record<SummaryCounter, number>>
   readonly failed: readonly CheckFinding[]
-  /** What failed, and is not counted. */
+  /** Failures that do not count toward the verdict. */
   readonly suppressed: readonly SuppressedFailure[]
   readonly unknown: readonly CheckFinding[]
-  /** The same by each test that could not judge it. */
+  /** Like `unknown`, but with one entry per test instead of deduplicated. */
   readonly unknownByTest: readonly CheckFinding[]
   readonly tests: readonly TestResult[]
 }
 
-/** What a check says of these hosts, by the tests that are asked for. */
+/** Evaluates the selected tests of a check on the given hosts. */
 export function evaluateCheck(
   check: CheckDefinition,
   snapshot: CheckSnapshot,
@@ -59,7 +59,7 @@ export function evaluateCheck(
   })
   const findings = evaluated.flatMap(({ findings }) => findings)
   const failed = findings.filter(({ verdict }) => verdict === 'failed')
-  // What two tests could not judge for the same reason is said once.
+  // Report a finding once if several tests are unknown for the same reason.
   const unknownByTest = findings.filter(({ verdict }) => verdict === 'unknown')
   const unknown = dedupeFindings(unknownByTest)
   const countNodes = (subset: readonly CheckFinding[]) => new Set(subset.map(({ hostname }) => hostname)).size
@@ -78,7 +78,7 @@ export function evaluateCheck(
       judgedNodes: hostnames.length - skippedHosts.size,
       failedNodes: countNodes(failed),
       unknownNodes: countNodes(unknown),
-      // Of tests that judge the same things the most that one has seen.
+      // Tests that cover the same items must not count them twice.
       things: check.hasDisjointTests
         ? sum(({ things: checked }) => checked)
         : Math.max(0, ...evaluated.map(({ things: checked }) => checked)),
@@ -123,17 +123,17 @@ function evaluateTest(test: CheckTest, snapshot: CheckSnapshot, hostnames: reado
   return { things: checked, found, notJudged: skippedHosts }
 }
 
-/** Nothing that was looked at is nothing that has passed. */
+/** A check that evaluated nothing has not passed. */
 function toVerdict(checked: number, failed: number, unknown: number): CheckVerdict {
   if (failed > 0) return 'failed'
   return unknown > 0 || checked === 0 ? 'unknown' : 'passed'
 }
 
-/** What it is about, whatever is wrong with that. */
+/** Identifies the subject of a finding, regardless of its reason. */
 export const toFindingKey = ({ hostname, about }: CheckFinding) => `${hostname}\t${JSON.stringify(about)}`
 const countSubjects = (findings: readonly CheckFinding[]) => new Set(findings.map(toFindingKey)).size
 
-/** Whatever tests found it: once, if the reason is the same. */
+/** Keeps one finding per subject and reason, across tests. */
 export function dedupeFindings(findings: readonly CheckFinding[]): CheckFinding[] {
   return [...new Map(findings.map((item) => [`${toFindingKey(item)}\t${item.reason}`, item])).values()]
 }

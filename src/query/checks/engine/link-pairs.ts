@@ -4,14 +4,12 @@ import { lldpTable } from '../../../tables/link/lldp.ts'
 import type { CheckSnapshot } from './snapshot.ts'
 import type { CheckDefinition, CheckTest, TestFinding } from './types.ts'
 
-/** The columns of what is wrong with a cable. */
 export const LINK_COLUMNS = [
   ['Interface', 'interface'],
   ['Peer Hostname', 'peerHostname'],
   ['Peer Interface', 'peerInterface'],
 ] as const
 
-/** The first line of a check of cables. */
 export const LINK_SUMMARY_FIELDS: CheckDefinition['summary'] = [
   ['Checked Nodes', 'checkedNodeCount', 'judgedNodes'],
   ['Checked Links', 'totalLinkCount', 'things'],
@@ -20,26 +18,26 @@ export const LINK_SUMMARY_FIELDS: CheckDefinition['summary'] = [
   ['Unverified Links', 'unverifiedLinkCount', 'unknownThings'],
 ]
 
-/** Whether an interface has a cable, or several. */
+/** True for physical ports and bonds. */
 export const isCabledPort = ({ row }: StoredRow) => ['bond', 'eth', 'swp'].includes(String(row.type))
 
-/** What is compared at both ends of a cable. */
+/** Describes a comparison of the two ends of a link. */
 interface LinkComparison {
   readonly name: string
-  /** Has what is compared, and the field `interface`. */
+  /** The table to compare. It must have an `interface` field. */
   readonly table: Table
-  /** Whether it is that of the bond, where the interface is a member of one. */
+  /** Compare the bond instead of its member port. */
   readonly useBond?: true
-  /** Other tables that it looks into, for what an interface itself does not tell. */
+  /** Further tables that `findMismatch` reads. */
   readonly extraTables?: readonly Table[]
-  /** A field without which nothing is compared: where this end alone tells it, the cable is unknown. */
+  /** If only the local end reports this field, the link is unknown. */
   readonly requiredField?: string
-  /** Which of several rows of one interface counts. */
+  /** Selects the row to compare if an interface has several. */
   matches?(row: Row): boolean
   /**
-   * What is wrong, in a few words; undefined: nothing is, or it does not concern this cable. An interface
-   * that is not in the table, such as a virtual one among the ports, has no fields.
-   * @param hosts of whom the rows are, this end first
+   * Returns the reason for a failure, if any. An interface without a row in the table, such as a virtual one
+   * in `port`, is passed as an empty row.
+   * @param hosts the local and the remote hostname
    */
   findMismatch(
     local: Row,
@@ -49,12 +47,11 @@ interface LinkComparison {
   ): string | undefined
 }
 
-/** What the table has of an interface that is not in it. */
 const NO_ROW: Pick<StoredRow, 'row' | 'agentTime'> = { row: {}, agentTime: 0 }
 
 /**
- * A test that compares both ends of each cable, by who LLDP says is there. A cable whose far end has no agent
- * is unknown; where nobody is heard, or the table has nothing of this end, there is nothing to compare.
+ * Creates a test that compares both ends of each link found by LLDP. A link whose peer has no agent is
+ * unknown. Ports without a neighbor, or without a row in the table, are skipped.
  */
 export function createLinkTest(comparison: LinkComparison): CheckTest {
   return {
@@ -104,8 +101,8 @@ function evaluateLink(
 }
 
 /**
- * What the table has of one end; LLDP names the far one by its interface, or by the MAC address of that.
- * undefined: the host has no such interface.
+ * Returns the row for one end of a link; undefined if the host has no such interface. LLDP identifies a
+ * remote port by name or by MAC address.
  */
 function findLinkEnd(
   snapshot: CheckSnapshot,

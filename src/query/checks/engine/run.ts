@@ -19,7 +19,7 @@ import { CheckSnapshot } from './snapshot.ts'
 import { SuppressionFilter } from './suppression.ts'
 import type { CheckDefinition } from './types.ts'
 
-/** What was judged, by what, and what is to be known before it is believed. */
+/** The results of a run, the snapshot they are based on, and warnings about its data. */
 export interface CheckRun {
   readonly results: readonly CheckResult[]
   readonly snapshot: CheckSnapshot
@@ -27,8 +27,7 @@ export interface CheckRun {
 }
 
 /**
- * Judges the hosts that were asked for, by one reading of all tables that these checks need, and the
- * telemetry servers, where a check is of them.
+ * Loads one snapshot of all tables that the checks need, and evaluates them on the selected hosts or servers.
  */
 export async function runChecks(
   checks: readonly CheckDefinition[],
@@ -42,7 +41,7 @@ export async function runChecks(
   const [agents, health, suppressed, view] = await Promise.all([
     store.agents(),
     store.health(),
-    // The past can be judged while the store does not answer: then everything counts.
+    // History can be checked while the store is down. No failures are suppressed then.
     suppressions().catch(() => []),
     needsServers
       ? servers().catch((error: unknown) => {
@@ -56,7 +55,7 @@ export async function runChecks(
   const tables = [
     ...checks.flatMap(({ reads }) => reads),
     ...tests.flatMap(({ needs }) => needs),
-    // By LLDP it is known who is at the other end, by the interfaces which VRFs there are.
+    // `explain` finds peers through LLDP; the `vrf` filter finds the VRFs through the interfaces.
     ...(params.args.explain === true ? [lldpTable] : []),
     ...(vrf === undefined ? [] : [linkTable]),
   ]
@@ -64,7 +63,7 @@ export async function runChecks(
   const vrfs = new Set<string>()
   const loaded = await CheckSnapshot.load(tables, store, agents, health, at, ({ row }) => {
     if (typeof row.vrf === 'string') vrfs.add(row.vrf)
-    // What is of no VRF, such as who is at the other end of a cable, is of each.
+    // Rows without a VRF, such as LLDP neighbors, apply to every VRF.
     return row.vrf === undefined || inVrf(row.vrf)
   })
   if (vrf !== undefined && vrfs.size > 0 && ![...vrfs].some(inVrf))
@@ -93,7 +92,7 @@ export async function runChecks(
     snapshot,
     results,
     notes: [
-      // Of the servers this server's copy of the store says nothing.
+      // Server checks do not read the local replica, so its staleness is irrelevant to them.
       ...(checks.every(isServerCheck)
         ? []
         : [
@@ -107,7 +106,7 @@ export async function runChecks(
   }
 }
 
-/** What a check judges besides the agents' nodes, unless some of these were asked for. */
+/** Returns the nodes without an agent that a check covers, unless the query selects hosts. */
 function listExtraNodes(
   { listExtraNodes }: CheckDefinition,
   { hostname, args }: QueryParams,
@@ -118,6 +117,5 @@ function listExtraNodes(
 }
 
 const isServerCheck = ({ target }: CheckDefinition) => target === 'servers'
-/** Whether everything is asked for that a check can judge. */
 const isUnscoped = ({ hostname, args }: QueryParams) =>
   [hostname, args.hostnames, args.tests, args.vrf].every((item) => item === undefined)

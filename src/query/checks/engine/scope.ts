@@ -9,13 +9,10 @@ import { isInRanges } from '../../../text/parse/ranges.ts'
 import { createHostFilter, type QueryParams } from '../../core/handler.ts'
 import type { CheckDefinition } from './types.ts'
 
-/** Whether a test of a check is asked for, by its number. */
+/** Returns true if the test with this number should run. */
 export type TestSelector = (number: number) => boolean
 
-/**
- * The tests that `include` and `exclude` leave of a check. Throws Declined if one that is named does not
- * exist, or if none is left.
- */
+/** Applies `include` and `exclude`. Throws if they name an unknown test or leave none. */
 export function selectTests({ tests }: CheckDefinition, { args }: QueryParams): TestSelector {
   const spec = stringArgument(args, 'tests')
   const isDefault = (number: number) => {
@@ -38,7 +35,7 @@ export function selectTests({ tests }: CheckDefinition, { args }: QueryParams): 
   return isSelected
 }
 
-/** The hosts that are asked for, in natural order, and names in the list that are those of no agent. */
+/** Returns the selected hosts in natural order, and the listed names that match no agent. */
 export function selectHosts(
   agents: readonly AgentRecord[],
   { hostname, args }: QueryParams,
@@ -54,7 +51,7 @@ export function selectHosts(
   }
 }
 
-/** Of hosts that were not asked about nothing is said: neither that they are right, nor that they are not. */
+/** Warns that only some hosts were checked, so that a pass is not read as covering the rest. */
 export function buildScopeWarnings(checked: number, hosts: number): Warning[] {
   return checked === 0 || checked === hosts
     ? []

@@ -16,29 +16,29 @@ import type { ParsedChange } from '../../changes/range.ts'
 import { type AgentLiveness, evaluateLiveness } from '../../core/agent-liveness.ts'
 import { isTableCurrent, listUnreadableTables, type UnreadableTable } from '../../core/collection-warnings.ts'
 
-/** What the past says of the links of a host. */
+/** The recent link failures of one host, from the history. */
 export interface LinkFlaps {
-  /** When each was lost, by its interface, the first time first; ms since the epoch. */
+  /** Link-down times per interface, oldest first, in ms since the epoch. */
   readonly downTimes: ReadonlyMap<string, readonly number[]>
-  /** Why that may have been more often than is known. */
+  /** Set if the history may be missing some. */
   readonly unknownReason?: string
 }
 
-/** What the query of a test has found. */
+/** The result of a custom check's SQL query. */
 export interface TestQueryResult {
-  /** Those that it reads. */
+  /** The tables that the query reads. */
   readonly tables: readonly Table[]
-  /** Each as one text, by their hosts. */
+  /** The result rows as text, by host. */
   readonly rows: ReadonlyMap<string, readonly string[]>
-  /** Why there may be more. */
+  /** Set if the result may be incomplete. */
   readonly unknownReason: string | undefined
 }
 
 interface SnapshotData {
   readonly agents: ReadonlyMap<string, AgentRecord>
-  /** By table and host. */
+  /** Keyed by table, then host. */
   readonly rows: ReadonlyMap<string, ReadonlyMap<string, readonly StoredRow[]>>
-  /** Hosts with more rows than there is room for. */
+  /** Hosts whose rows exceeded the read buffer. */
   readonly oversizedHosts: ReadonlySet<string>
   readonly health: StoreHealth
   readonly at: number
@@ -50,21 +50,21 @@ interface SnapshotData {
 }
 
 /**
- * Rows of a table that are judged of one host, at most: many are compared with others, and any host may push
- * 250,000. Of routes and of addresses that were learned a host has more, and they are only looked up.
+ * Per table. Many tests compare rows with each other, and a host can push 250,000. Routes, neighbors and MACs
+ * are exempt, because they are only looked up.
  */
 const MAX_ROWS_PER_HOST = 10_000
 const UNLIMITED_TABLES: ReadonlySet<string> = new Set([routeTable.name, neighborTable.name, macTable.name])
 
 /**
- * What is known of the network now, for checks: rows of hosts that are heard and can read the table. What is
- * from before is no evidence, however right it looks.
+ * The network state that checks and traces evaluate. It exposes only tables that a live agent can currently
+ * read: stale rows are treated as unknown, however healthy they look.
  */
 export class CheckSnapshot {
   private readonly data: SnapshotData
-  /** Rows by the value of a field, "<table> <host> <field>" -> value -> rows. */
+  /** Lazy indexes: "<table> <host> <field>" -> value -> rows. */
   private readonly indexes = new Map<string, ReadonlyMap<FieldValue | undefined, readonly StoredRow[]>>()
-  /** What `rows` has answered, by host: it is asked some ten times for each cable in each test. */
+  /** Caches `rows`, which each test calls about ten times per link. */
   private readonly rowCache = new Map<Table, Map<string, readonly StoredRow[] | undefined>>()
 
   private constructor(data: SnapshotData) {
@@ -96,8 +96,8 @@ export class CheckSnapshot {
   }
 
   /**
-   * The same, with these tables of these hosts, which are read now.
-   * @param isWanted which of their rows, by their keys
+   * Returns a copy with additional tables loaded for the given hosts.
+   * @param isWanted selects rows by key
    */
   async loadMore(
     tables: readonly Table[],
@@ -120,7 +120,7 @@ export class CheckSnapshot {
     return new CheckSnapshot({ ...this.data, rows, oversizedHosts })
   }
 
-  /** The same, with the rows as they were before these changes, the last of which comes first. */
+  /** Returns a copy with the changes undone. They must be ordered newest first. */
   revert(changes: readonly ParsedChange[]): CheckSnapshot {
     const rows = new Map(this.data.rows)
     for (const { hostname, table, before, after } of changes) {
@@ -133,12 +133,12 @@ export class CheckSnapshot {
     return new CheckSnapshot({ ...this.data, rows })
   }
 
-  /** The same, which tells of whose rows it is asked for. */
+  /** Returns a copy that reports every table and host that is read. */
   withReadListener(onRead: NonNullable<SnapshotData['onRead']>): CheckSnapshot {
     return new CheckSnapshot({ ...this.data, onRead })
   }
 
-  /** The same, with what is in no table: what the telemetry servers know of each other, and what has been. */
+  /** Returns a copy with data that does not come from tables. */
   with(extra: Pick<SnapshotData, 'servers' | 'flaps' | 'queryResults'>): CheckSnapshot {
     return new CheckSnapshot({ ...this.data, ...extra })
   }
@@ -147,22 +147,22 @@ export class CheckSnapshot {
     return this.data.servers
   }
 
-  /** What the past says of links, of the hosts where some changed lately. */
+  /** Only for hosts with recently changed ports. */
   get flaps(): ReadonlyMap<string, LinkFlaps> | undefined {
     return this.data.flaps
   }
 
-  /** By the texts of the queries. */
+  /** Keyed by SQL text. */
   get queryResults(): ReadonlyMap<string, TestQueryResult> | undefined {
     return this.data.queryResults
   }
 
-  /** The moment that is judged, ms since the epoch. */
+  /** The time of the snapshot, in ms since the epoch. */
   get at(): number {
     return this.data.at
   }
 
-  /** Whether there is an agent, or a telemetry server, of this name. */
+  /** True for the name of an agent or of a telemetry server. */
   hasHost(name: string): boolean {
     return this.data.agents.has(name) || this.servers?.servers.some(({ server }) => server === name) === true
   }
@@ -172,7 +172,7 @@ export class CheckSnapshot {
     return [...this.data.agents.keys()]
   }
 
-  /** The rows of a host as they are now; undefined: that is not known (`whyUnknown`). */
+  /** Returns undefined if the host's current rows are unknown; `explainUnknown` gives the reason. */
   rows(table: Table, hostname: string): readonly StoredRow[] | undefined {
     this.data.onRead?.(table, hostname)
     const byHost = this.rowCache.get(table) ?? new Map()
@@ -189,10 +189,7 @@ export class CheckSnapshot {
     return this.isOversized(table, hostname) ? undefined : (rows.get(table.name)?.get(hostname) ?? [])
   }
 
-  /**
-   * Those of them in which a field has this value: to look through all of them for each of as many others has
-   * no end.
-   */
+  /** Returns the rows in which a field has a value. Indexed, to avoid quadratic scans. */
   findRows(
     table: Table,
     hostname: string,
@@ -211,7 +208,7 @@ export class CheckSnapshot {
     return this.data.oversizedHosts.has(hostname) || (rows > MAX_ROWS_PER_HOST && !UNLIMITED_TABLES.has(name))
   }
 
-  /** How an agent is heard; undefined: there is none of this name. */
+  /** Returns undefined if the host has no agent. */
   getLiveness(hostname: string): AgentLiveness | undefined {
     const { agents, health, at } = this.data
     const agent = agents.get(hostname)
@@ -219,23 +216,24 @@ export class CheckSnapshot {
     return agent && evaluateLiveness(agent, health, at)
   }
 
-  /** When an agent was last heard, ms since the epoch. */
+  /** In ms since the epoch. */
   getLastHeartbeat(hostname: string): number | undefined {
     return this.data.agents.get(hostname)?.seen
   }
 
-  /** The tables that the agent of a host cannot read. */
   listUnreadableTables(hostname: string): readonly UnreadableTable[] {
     const agent = this.data.agents.get(hostname)
     return agent ? listUnreadableTables([agent]) : []
   }
 
-  /** How many rows of each table the agent of a host has no room for: any of them may be the wrong one. */
+  /**
+   * Returns the number of rows per table that the agent dropped at its limit. Any of them could be a failure.
+   */
   getOmittedRows(hostname: string): Readonly<Record<string, number>> {
     return this.data.agents.get(hostname)?.info.leftOut ?? {}
   }
 
-  /** Why the rows of a host are not known to be so now, in a few words. */
+  /** Explains why `rows` returned undefined. */
   explainUnknown(table: Table, hostname: string): string {
     const liveness = this.getLiveness(hostname)
     if (!liveness) return `${hostname} has no agent`
@@ -248,10 +246,7 @@ export class CheckSnapshot {
     return `table ${name} cannot be read: ${unreadable?.reason ?? 'reason unknown'}`
   }
 
-  /**
-   * The host that a neighbour calls so: LLDP has names as hosts give them, with a domain or without.
-   * undefined: no agent has that name.
-   */
+  /** Resolves a name as advertised by a neighbor, with or without a domain, to an agent's hostname. */
   resolveHost(name: string): string | undefined {
     const full = normalizeHostname(name)
     return [full, full.split('.')[0]!].find((candidate) => this.data.agents.has(candidate))

@@ -8,7 +8,7 @@ const getFirstVlan = ({ vlans }: Row) => (Array.isArray(vlans) ? vlans[0] : unde
 
 const vlanIndexCache = new WeakMap<readonly StoredRow[], ReadonlyMap<unknown, readonly StoredRow[]>>()
 
-/** The interfaces of VLANs among these. Made once: a host may tell 10,000, and as many ports that ask. */
+/** Cached, because a host can report 10,000 VLAN interfaces and as many ports. */
 function indexByVlan(links: readonly StoredRow[]): ReadonlyMap<unknown, readonly StoredRow[]> {
   const index =
     vlanIndexCache.get(links) ?? Map.groupBy(links, ({ row }) => row.type === 'vlan' && getFirstVlan(row))
@@ -16,13 +16,12 @@ function indexByVlan(links: readonly StoredRow[]): ReadonlyMap<unknown, readonly
   return index
 }
 
-/** An interface with more addresses says nothing: each is compared with each at the other end. */
+/** Interfaces with more addresses are skipped, because the comparison is quadratic. */
 const MAX_ADDRESSES = 16
 
 /**
- * The IP networks, of one version, of what an interface sends and takes untagged: those of the interface
- * itself or, where it is the port of a bridge, of its VLAN's interface. Addresses that are valid on one link
- * only, and those without a network, say nothing.
+ * Returns the subnets of a port's untagged traffic: its own or, for a bridge port, those of the SVI of its
+ * PVID. Link-local and host addresses are ignored.
  */
 export function listUntaggedSubnets(
   snapshot: CheckSnapshot,
@@ -53,7 +52,7 @@ export function listUntaggedSubnets(
     })
 }
 
-/** Whether both have networks, and none in common. */
+/** True if both lists are non-empty and no subnets overlap. */
 export function areSubnetsDisjoint(local: readonly string[], remote: readonly string[]): boolean {
   const overlaps = (first: string, second: string) => {
     const [a, b] = [parsePrefix(first)!, parsePrefix(second)!]

@@ -6,16 +6,16 @@ import type { TestFinding } from './types.ts'
 
 type HostFinding = TestFinding & { readonly hostname: string }
 
-/** What of a check could not be judged, and which tests were made. */
+/** The part of a check result that shows what was not evaluated. */
 interface Outcome {
   readonly unknownByTest: readonly HostFinding[]
   readonly tests: readonly { readonly number: number; readonly verdict: string }[]
 }
 
-/** By which of these a failure of the test of that number is suppressed; undefined: it counts. */
+/** Returns the name of the suppression that covers a failure, if any. */
 export type SuppressionLookup = (failure: HostFinding, test: number) => string | undefined
 
-/** What the operators' suppressions do with the failures of one check at a moment, and what is to be said. */
+/** Applies the active suppressions to the failures of one check, and reports what they matched. */
 export class SuppressionFilter {
   private readonly rules: readonly (Suppression & { readonly matches: FailureMatcher })[]
   private readonly counts = new Map<string, { suppressed: number; changed: number }>()
@@ -33,7 +33,7 @@ export class SuppressionFilter {
       if (!rule.matches(failure, test)) continue
       const counted = this.counts.get(rule.name) ?? { suppressed: 0, changed: 0 }
       this.counts.set(rule.name, counted)
-      // Made for this failure: one that has changed since is another.
+      // A suppression without an end time covers only failures that have not changed since it was created.
       const hasChanged = rule.until === undefined && (failure.since ?? 0) > rule.created
       counted[hasChanged ? 'changed' : 'suppressed'] += 1
       if (!hasChanged) suppressedBy ??= rule.name
@@ -42,9 +42,8 @@ export class SuppressionFilter {
   }
 
   /**
-   * Of each that had to do with the answer, and of each whose cause has ended: nothing fails any more of what
-   * it was made for.
-   * @param result undefined: not everything was asked for
+   * Reports the suppressions that matched, and those whose failure has cleared.
+   * @param result undefined if the query was scoped, so that nothing can be declared cleared
    */
   buildWarnings(result: Outcome | undefined): Warning[] {
     const isUndecided = ({ hostname = '*', tests }: Suppression) =>

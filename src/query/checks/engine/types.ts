@@ -1,54 +1,53 @@
+/**
+ * A check is a declaration of its name, tables and tests. Each test evaluates one node at a time against a
+ * snapshot. The verdict, text and JSON are derived from the findings (evaluate.ts, ../handler.ts).
+ */
+
 import type { Warning } from '../../../model/messages/warnings.ts'
 import type { QuerySpec, StoredRow, Table } from '../../../tables/core/table.ts'
 import type { QuerySources } from '../../core/handler.ts'
 import type { CheckSnapshot } from './snapshot.ts'
 
-/**
- * A check of the network is a declaration: what it is called, the tables it reads, its tests. A test judges
- * one node after the other, by what is known to be so now. The verdicts, the screen and the JSON follow from
- * that (evaluate.ts, query/checks/handler.ts).
- *
- * There are three verdicts. Where nothing was looked at, nothing has passed: it is unknown.
- */
+/** A check that evaluated nothing is `unknown`, never `passed`. */
 export type CheckVerdict = 'passed' | 'failed' | 'unknown'
 
-/** What is wrong with one thing that was judged, such as a session, or why it could not be judged. */
+/** An item, such as a session, that failed or could not be checked. */
 export interface TestFinding {
   readonly verdict: 'failed' | 'unknown'
-  /** What it is about, by the check's columns. */
+  /** Identifies the item, keyed like the check's columns. */
   readonly about: Readonly<Record<string, string>>
-  /** A few words, without a full stop. */
+  /** A short phrase without a final period. Suppressions can match it: see legacy-reasons.ts. */
   readonly reason: string
-  /** When what it was judged by changed last, ms since the epoch; undefined: that is not known. */
+  /** When the underlying data last changed, in ms since the epoch. */
   readonly since?: number
 }
 
-/** What a test made of one node. */
+/** The outcome of one test on one node. */
 export interface HostOutcome {
-  /** How many things there were to judge: those that are unknown count, too. */
+  /** The number of items, including unknown ones. */
   readonly checked: number
   readonly findings: readonly TestFinding[]
 }
 
 export interface CheckTest {
-  /** As operators name it: `Session Establishment`. */
+  /** For example `Session Establishment`. It is a key in the `numbered` JSON output. */
   readonly name: string
-  /** What has to be known of a node before it can be judged. */
+  /** Tables that must be current on a node for the test to run there. */
   readonly needs: readonly Table[]
-  /** It costs much, and is made only where this word, or its number, asks for it. */
+  /** For expensive tests: run only if this keyword or the test's number is given. */
   readonly keyword?: string
-  /** It judges what has been, and what follows from that: it has no earlier moment at which it began. */
+  /** The test evaluates a time range, so `explain` cannot search for the start of its failures. */
   readonly usesHistory?: true
-  /** SQL whose rows it needs (`Evidence.selected`). */
+  /** SQL whose result the test reads from `CheckSnapshot.queryResults`. */
   readonly query?: string
   /**
-   * Prepares what is the same for all nodes, and returns what judges one. Only nodes of which all that it
-   * needs is known are given to that.
+   * Does the work shared by all nodes and returns the per-node evaluator. That is called only for nodes with
+   * all tables in `needs`.
    */
   createEvaluator(snapshot: CheckSnapshot): (hostname: string) => HostOutcome
 }
 
-/** What can be counted of a check. `things` are what the tests judge: sessions, links, ports. */
+/** `things` are the items that the tests evaluate: sessions, links or ports. */
 export type SummaryCounter =
   | 'nodes'
   | 'judgedNodes'
@@ -60,26 +59,25 @@ export type SummaryCounter =
 
 export interface CheckDefinition {
   readonly line: QuerySpec
-  /** It judges the telemetry servers, as they are now, and no node. */
+  /** Set if the check evaluates the telemetry servers, live, instead of nodes. */
   readonly target?: 'servers'
-  /** The tables that it reads, those of the far ends among them. */
+  /** Includes the tables read on peers. */
   readonly reads: readonly Table[]
-  /** Between Hostname and Reason: the head, and the key of `about` and of the JSON. */
+  /** The columns between Hostname and Reason: the header, and the key in `about` and in JSON. */
   readonly columns: readonly (readonly [head: string, key: string])[]
-  /** The line that comes first: the words of NetQ 1.x, its keys in JSON, and what is counted. */
+  /** The summary line: the NetQ 1.x label, the JSON key and the counter of each field. */
   readonly summary: readonly (readonly [label: string, key: string, counted: SummaryCounter])[]
   readonly tests: readonly CheckTest[]
-  /** Each test judges things of its own, such as sensors of one type; else all judge the same. */
+  /** Set if each test covers different items, such as one sensor type, so that their counts add up. */
   readonly hasDisjointTests?: true
-  /** Whether it judges by what operators have said: the same with that. */
+  /** Loads operator-supplied input, such as the blueprint, and returns the check with its tests. */
   prepare?(sources: QuerySources): Promise<CheckDefinition>
-  /** Why it has nothing to judge by. */
+  /** Set if that input is not configured. */
   readonly missingInput?: Warning
-  /** What is to be judged besides the nodes that have an agent. */
+  /** Returns nodes to evaluate in addition to those with an agent. */
   listExtraNodes?(hasAgent: (name: string) => boolean): readonly string[]
 }
 
-/** The first line of a check of sessions. */
 export const SESSION_SUMMARY_FIELDS: CheckDefinition['summary'] = [
   ['Total Nodes', 'checkedNodeCount', 'nodes'],
   ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
@@ -88,7 +86,7 @@ export const SESSION_SUMMARY_FIELDS: CheckDefinition['summary'] = [
   ['Failed Sessions', 'failedSessionCount', 'failedThings'],
 ]
 
-/** What a test makes of the rows of a node that it judges one by one: undefined where a row is right. */
+/** Evaluates rows one by one. `evaluate` returns undefined for a row that passes. */
 export function evaluateRows(
   rows: readonly StoredRow[],
   evaluate: (stored: StoredRow) => Omit<TestFinding, 'since'> | undefined,
