@@ -7,13 +7,13 @@ import type { Agent } from '../../../src/agent/agent.ts'
 import { EXIT } from '../../../src/model/messages/exit.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { TestCluster } from '../../support/cluster.ts'
-import { MadeUp } from '../../support/query/made-up.ts'
+import { FakeNetwork } from '../../support/query/made-up.ts'
 import { until } from '../../support/until.ts'
 
 const NAMES = ['ts01', 'ts02', 'ts03']
 
 /** Two leaves and a spine, and a cable to exit01, which has no agent. */
-const network = new MadeUp()
+const network = new FakeNetwork()
   .node('leaf01', '10.0.0.11')
   .node('leaf02', '10.0.0.12')
   .node('spine01', '10.0.0.21')

@@ -25,7 +25,7 @@ export const HOUR = 3_600_000
 /** A healthy agent, heard 10 s ago. */
 export function agent(
   hostname: string,
-  changed: Partial<AgentRecord> = {},
+  overrides: Partial<AgentRecord> = {},
   info: Partial<AgentInfo> = {},
 ): AgentRecord {
   return {
@@ -44,7 +44,7 @@ export function agent(
       heartbeatMs: 30_000,
       ...info,
     },
-    ...changed,
+    ...overrides,
   }
 }
 
@@ -55,47 +55,47 @@ export function stored(hostname: string, row: Row, agentTime = NOW - HOUR, serve
 }
 
 /** A telemetry server that is in order. */
-export const wellServer = (server: string, role = 'replica'): ClusterView['servers'][number] => ({
+export const healthyServer = (server: string, role = 'replica'): ClusterView['servers'][number] => ({
   ...{ server, role, status: serverStatuses.create('ok'), clock: NOW, certificateEnd: NOW + 365 * 24 * HOUR },
   room: { memoryUsed: 10, memoryMax: 100, diskFree: 50, diskTotal: 100 },
   backups: { every: HOUR, since: NOW - 24 * HOUR, last: NOW - HOUR },
 })
-const wellServers: ClusterView = {
+const healthyCluster: ClusterView = {
   ...{ self: '10.0.0.5', formed: true },
-  servers: [wellServer('10.0.0.5', 'master'), wellServer('10.0.0.6'), wellServer('10.0.0.7')],
+  servers: [healthyServer('10.0.0.5', 'master'), healthyServer('10.0.0.6'), healthyServer('10.0.0.7')],
 }
 
 /** The store as far as `show` sees it; remembers which hosts' rows were asked for. */
 export class FakeReader implements StoreReader {
-  readonly asked: string[] = []
+  readonly requestedHosts: string[] = []
   /** Who asks for names. */
-  askers: readonly PendingAgent[] = []
+  pendingAgents: readonly PendingAgent[] = []
   /** The host of each text that is held as a row and is none. */
-  none: readonly string[] = []
+  malformedRowHosts: readonly string[] = []
   /** The checks that the servers make by themselves. */
   scheduled: readonly ValidationStatus[] = []
   /** Hosts with more rows than there is room for. */
-  large: readonly string[] = []
-  private readonly known: readonly AgentRecord[]
-  private readonly held: Readonly<Record<string, readonly StoredRow[]>>
-  private readonly now: StoreHealth
+  oversizedHosts: readonly string[] = []
+  private readonly agentRecords: readonly AgentRecord[]
+  private readonly rowsByTable: Readonly<Record<string, readonly StoredRow[]>>
+  private readonly storeHealth: StoreHealth
 
   constructor(
-    known: readonly AgentRecord[],
-    held: Readonly<Record<string, readonly StoredRow[]>> = {},
-    now: StoreHealth = healthy,
+    agentRecords: readonly AgentRecord[],
+    rowsByTable: Readonly<Record<string, readonly StoredRow[]>> = {},
+    storeHealth: StoreHealth = healthy,
   ) {
-    this.known = known
-    this.held = held
-    this.now = now
+    this.agentRecords = agentRecords
+    this.rowsByTable = rowsByTable
+    this.storeHealth = storeHealth
   }
 
-  async agents(fits: (hostname: string) => boolean = () => true) {
-    return this.known.filter(({ hostname }) => fits(hostname))
+  async agents(matches: (hostname: string) => boolean = () => true) {
+    return this.agentRecords.filter(({ hostname }) => matches(hostname))
   }
 
   async asking(): Promise<readonly PendingAgent[]> {
-    return this.askers
+    return this.pendingAgents
   }
 
   async rows(
@@ -104,20 +104,20 @@ export class FakeReader implements StoreReader {
     onMissing?: MissingRowsCallback,
     isWanted: (key: string) => boolean = () => true,
   ) {
-    this.asked.push(...hostnames)
-    for (const hostname of this.none) onMissing?.(hostname, 'no-row')
+    this.requestedHosts.push(...hostnames)
+    for (const hostname of this.malformedRowHosts) onMissing?.(hostname, 'no-row')
     const wanted = new Set(hostnames)
-    for (const hostname of this.large) if (wanted.delete(hostname)) onMissing?.(hostname, 'no-room')
+    for (const hostname of this.oversizedHosts) if (wanted.delete(hostname)) onMissing?.(hostname, 'no-room')
     return tables.map((name) => {
       const table = findTable(name)
-      return (this.held[name] ?? []).filter(
+      return (this.rowsByTable[name] ?? []).filter(
         ({ hostname, row }) => wanted.has(hostname) && (!table || isWanted(formatRowKey(table, row))),
       )
     })
   }
 
   async health() {
-    return this.now
+    return this.storeHealth
   }
 
   async notifications() {
@@ -138,23 +138,23 @@ export function show(
   request: ShowRequest,
   store: StoreReader,
   at: number,
-  past = new LocalHistory('/nowhere', 'ts01'),
+  history = new LocalHistory('/nowhere', 'ts01'),
   suppressions: readonly Suppression[] = [],
-  servers: QuerySources['servers'] = async () => wellServers,
-  said: Partial<Pick<QuerySources, 'blueprint' | 'customChecks' | 'statistics'>> = {},
+  servers: QuerySources['servers'] = async () => healthyCluster,
+  overrides: Partial<Pick<QuerySources, 'blueprint' | 'customChecks' | 'statistics'>> = {},
 ): Promise<QueryResponse> {
   return executeQuery(
     request,
     {
       store,
-      history: past,
+      history: history,
       suppressions: async () => suppressions,
       servers,
       snapshots: async () => [{ name: 'before-upgrade', time: at, created: at, by: 'alice on ts01' }],
       blueprint: async () => undefined,
       customChecks: async () => [],
       statistics: new InfluxStore({ socket: '/nowhere', passwordFile: '/nowhere' }),
-      ...said,
+      ...overrides,
     },
     at,
   )

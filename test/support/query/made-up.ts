@@ -3,50 +3,65 @@ import type { Row, StoredRow } from '../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, healthy, NOW, stored } from './fake-reader.ts'
 
 /** A network that is written down and not there: the rows that its agents would have pushed. */
-export class MadeUp {
+export class FakeNetwork {
   readonly agents = new Map<string, AgentRecord>()
-  private readonly held: Record<string, StoredRow[]> = {}
-  private interfaces = 0
+  private readonly rowsByTable: Record<string, StoredRow[]> = {}
+  private interfaceCount = 0
 
   /** Nodes with an agent, each with its loopback address. */
   node(hostname: string, loopback?: string): this {
     this.agents.set(hostname, agent(hostname))
     this.link(hostname, 'lo', { type: 'loopback', macAddress: null, mtu: 65536 })
-    return loopback === undefined ? this : this.own(hostname, 'lo', `${loopback}/32`)
+    return loopback === undefined ? this : this.address(hostname, 'lo', `${loopback}/32`)
   }
 
   /** An agent that was not heard for an hour; or one that is heard, and cannot read these tables. */
   silent(hostname: string, unreadable?: AgentInfo['unreadable']): this {
-    const changed = unreadable ? agent(hostname, {}, { unreadable }) : agent(hostname, { seen: NOW - HOUR })
-    this.agents.set(hostname, changed)
+    const overrides = unreadable ? agent(hostname, {}, { unreadable }) : agent(hostname, { seen: NOW - HOUR })
+    this.agents.set(hostname, overrides)
     return this
   }
 
   /** An interface; returns its MAC address. */
-  link(hostname: string, name: string, changed: Partial<Row> = {}): string {
-    this.interfaces++
-    const macAddress = `02:00:00:00:00:${this.interfaces.toString(16).padStart(2, '0')}`
-    const usual = { interface: name, type: 'swp', state: 'up', adminState: 'up', vrf: 'default', mtu: 9216 }
-    const bare = { macAddress, master: null, parent: null, vlans: [], pvid: null, members: [], active: [] }
-    const row = { ...usual, ...bare, ...changed } as Row
+  link(hostname: string, name: string, overrides: Partial<Row> = {}): string {
+    this.interfaceCount++
+    const macAddress = `02:00:00:00:00:${this.interfaceCount.toString(16).padStart(2, '0')}`
+    const defaults = {
+      interface: name,
+      type: 'swp',
+      state: 'up',
+      adminState: 'up',
+      vrf: 'default',
+      mtu: 9216,
+    }
+    const emptyFields = {
+      macAddress,
+      master: null,
+      parent: null,
+      vlans: [],
+      pvid: null,
+      members: [],
+      active: [],
+    }
+    const row = { ...defaults, ...emptyFields, ...overrides } as Row
     this.put('link', hostname, row)
     return String(row.macAddress)
   }
 
   /** An address of a node's own, as the kernel has it: with the route to its network. */
-  own(hostname: string, name: string, address: string, vrf = 'default'): this {
+  address(hostname: string, name: string, address: string, vrf = 'default'): this {
     const [ip, length = ''] = address.split('/')
-    const whole = ip!.includes(':') ? '128' : '32'
+    const hostLength = ip!.includes(':') ? '128' : '32'
     this.put('address', hostname, { address, interface: name, vrf })
-    this.route(hostname, `${ip}/${whole}`, [name], { type: 'local', vrf, origin: true })
+    this.route(hostname, `${ip}/${hostLength}`, [name], { type: 'local', vrf, origin: true })
     const network = `${ip!.replace(/[^.:]+$/, ip!.includes(':') ? '' : '0')}/${length}`
-    return length === whole ? this : this.route(hostname, network, [name], { vrf, origin: true })
+    return length === hostLength ? this : this.route(hostname, network, [name], { vrf, origin: true })
   }
 
   /** @param nexthops as `netq show ip routes` has them: `10.9.2.2: swp2`, or `swp2` */
-  route(hostname: string, prefix: string, nexthops: readonly string[], changed: Partial<Row> = {}): this {
-    const usual = { vrf: 'default', prefix, type: 'unicast', metric: 0, origin: false, protocol: 'bgp' }
-    return this.put('route', hostname, { ...usual, nexthops, ...changed } as Row)
+  route(hostname: string, prefix: string, nexthops: readonly string[], overrides: Partial<Row> = {}): this {
+    const defaults = { vrf: 'default', prefix, type: 'unicast', metric: 0, origin: false, protocol: 'bgp' }
+    return this.put('route', hostname, { ...defaults, nexthops, ...overrides } as Row)
   }
 
   neighbor(hostname: string, name: string, ipAddress: string, macAddress: string, remote = false): this {
@@ -54,8 +69,8 @@ export class MadeUp {
   }
 
   /** What a bridge has learned. */
-  learned(hostname: string, macAddress: string, egressPort: string, changed: Partial<Row> = {}): this {
-    const usual = {
+  learned(hostname: string, macAddress: string, egressPort: string, overrides: Partial<Row> = {}): this {
+    const defaults = {
       macAddress,
       vlan: 10,
       bridge: 'bridge',
@@ -64,51 +79,51 @@ export class MadeUp {
       vtep: null,
       remote: false,
     }
-    return this.put('mac', hostname, { ...usual, ...changed } as Row)
+    return this.put('mac', hostname, { ...defaults, ...overrides } as Row)
   }
 
   /** A cable of which LLDP tells at both ends. */
-  cable(one: string, ownPort: string, other: string, otherPort: string): this {
-    this.put('lldp', one, { interface: ownPort, peerHostname: other, peerInterface: otherPort })
-    return this.put('lldp', other, { interface: otherPort, peerHostname: one, peerInterface: ownPort })
+  cable(hostA: string, portA: string, hostB: string, portB: string): this {
+    this.put('lldp', hostA, { interface: portA, peerHostname: hostB, peerInterface: portB })
+    return this.put('lldp', hostB, { interface: portB, peerHostname: hostA, peerInterface: portA })
   }
 
   /** Two ports with a cable between them, that know each other by their link-local addresses. */
-  routed(one: string, ownPort: string, other: string, otherPort: string, changed: Partial<Row> = {}): this {
-    const [own, far] = [this.link(one, ownPort, changed), this.link(other, otherPort, changed)]
-    this.neighbor(one, ownPort, linkLocal(other, otherPort), far)
-    this.neighbor(other, otherPort, linkLocal(one, ownPort), own)
-    return this.cable(one, ownPort, other, otherPort)
+  routed(hostA: string, portA: string, hostB: string, portB: string, overrides: Partial<Row> = {}): this {
+    const [macA, macB] = [this.link(hostA, portA, overrides), this.link(hostB, portB, overrides)]
+    this.neighbor(hostA, portA, linkLocal(hostB, portB), macB)
+    this.neighbor(hostB, portB, linkLocal(hostA, portA), macA)
+    return this.cable(hostA, portA, hostB, portB)
   }
 
   put(table: string, hostname: string, row: Row): this {
-    this.held[table] ??= []
-    this.held[table].push(stored(hostname, row))
+    this.rowsByTable[table] ??= []
+    this.rowsByTable[table].push(stored(hostname, row))
     return this
   }
 
   /** Takes rows away again. */
-  drop(table: string, fits: (stored: StoredRow) => boolean): this {
-    this.held[table] = (this.held[table] ?? []).filter((one) => !fits(one))
+  drop(table: string, matches: (stored: StoredRow) => boolean): this {
+    this.rowsByTable[table] = (this.rowsByTable[table] ?? []).filter((item) => !matches(item))
     return this
   }
 
   /** Changes the fields of an interface. */
-  change(hostname: string, name: string, changed: Partial<Row>): this {
-    this.held.link = this.held.link!.map((one) =>
-      one.hostname === hostname && one.row.interface === name
-        ? { ...one, row: { ...one.row, ...changed } as Row }
-        : one,
+  change(hostname: string, name: string, overrides: Partial<Row>): this {
+    this.rowsByTable.link = this.rowsByTable.link!.map((item) =>
+      item.hostname === hostname && item.row.interface === name
+        ? { ...item, row: { ...item.row, ...overrides } as Row }
+        : item,
     )
     return this
   }
 
   rows(table: string): readonly StoredRow[] {
-    return this.held[table] ?? []
+    return this.rowsByTable[table] ?? []
   }
 
   reader(health: StoreHealth = healthy): FakeReader {
-    return new FakeReader([...this.agents.values()], this.held, health)
+    return new FakeReader([...this.agents.values()], this.rowsByTable, health)
   }
 }
 

@@ -13,33 +13,33 @@ import { findTable } from '../../../src/tables/index.ts'
 import { FakeReader, NOW, show } from './fake-reader.ts'
 
 /** A past in which a test says what happened, and of which it asks. */
-export class PastMade {
+export class HistoryFixture {
   readonly file: HistoryDb
-  readonly kept: LocalHistory
-  private readonly folder: string
-  private entries = 0
+  readonly history: LocalHistory
+  private readonly directory: string
+  private entryCount = 0
 
   /** @param begin ms since the epoch */
   constructor(begin: number) {
-    this.folder = mkdtempSync(join(tmpdir(), 'past-'))
-    this.file = new HistoryDb(join(this.folder, 'history.db'))
-    this.kept = new LocalHistory(join(this.folder, 'history.db'), 'ts01')
+    this.directory = mkdtempSync(join(tmpdir(), 'past-'))
+    this.file = new HistoryDb(join(this.directory, 'history.db'))
+    this.history = new LocalHistory(join(this.directory, 'history.db'), 'ts01')
     this.file.setStartTime(begin)
     this.file.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: NOW })
   }
 
   close(): void {
-    this.kept.close()
+    this.history.close()
     this.file.close()
-    rmSync(this.folder, { recursive: true })
+    rmSync(this.directory, { recursive: true })
   }
 
   /** @param rows by their tables, as they are from then on; a text is the key of one that is gone */
   add(at: number, host: string, rows: Readonly<Record<string, string | Row | readonly Row[]>>): void {
-    const lines = Object.entries(rows).flatMap(([name, given]) =>
-      typeof given === 'string'
-        ? batchLines.delete(name, given)
-        : [given]
+    const lines = Object.entries(rows).flatMap(([name, value]) =>
+      typeof value === 'string'
+        ? batchLines.delete(name, value)
+        : [value]
             .flat()
             .map((row) => batchLines.put(name, formatRowKey(findTable(name)!, row), JSON.stringify(row))),
     )
@@ -47,7 +47,7 @@ export class PastMade {
   }
 
   /** What the servers see of an agent or of themselves. @param row undefined: it is gone */
-  see(at: number, table: 'agent' | 'cluster', host: string, key: string, row: Row | undefined): void {
+  observe(at: number, table: 'agent' | 'cluster', host: string, key: string, row: Row | undefined): void {
     this.write(
       at,
       host,
@@ -58,12 +58,12 @@ export class PastMade {
 
   /** An entry of the log. @param seq 0: the servers wrote it */
   write(at: number, host: string, seq: number, text: string): void {
-    const entry = { id: `${at}-${this.entries++}`, host, seq, changed: at, text }
+    const entry = { id: `${at}-${this.entryCount++}`, host, seq, changed: at, text }
     this.file.appendEntry(entry)
     recordHostMembership(this.file, [entry])
   }
 
-  ask(request: ShowRequest, store: StoreReader = new FakeReader([]), at = NOW): Promise<QueryResponse> {
-    return show(request, store, at, this.kept)
+  query(request: ShowRequest, store: StoreReader = new FakeReader([]), at = NOW): Promise<QueryResponse> {
+    return show(request, store, at, this.history)
   }
 }

@@ -24,8 +24,8 @@ import type { Row } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { HOUR, NOW, SECOND, show } from '../../support/query/fake-reader.ts'
-import { linkLocal, MadeUp } from '../../support/query/made-up.ts'
-import { PastMade } from '../../support/query/past-kept.ts'
+import { FakeNetwork, linkLocal } from '../../support/query/made-up.ts'
+import { HistoryFixture } from '../../support/query/past-kept.ts'
 
 export const BEGIN = NOW - 48 * HOUR
 
@@ -34,7 +34,7 @@ export const BEGIN = NOW - 48 * HOUR
  * doors and the answers are the real ones, the agents and the store are not there.
  */
 export class MadeUpConsole {
-  readonly past = new PastMade(BEGIN)
+  readonly past = new HistoryFixture(BEGIN)
   /** What else the answers are made of, besides the network: the statistics, a blueprint ... */
   said: Parameters<typeof show>[6] = {}
   /** Where packets are traced, if that is another network. */
@@ -53,7 +53,7 @@ export class MadeUpConsole {
       createRestListener({ ...parts, show }),
     )
     const accounts = {
-      personOf: async () => ({ user: 'root', administers: true }),
+      fetchAccount: async () => ({ user: 'root', administers: true }),
       logIn: async () => ({ ok: false, why: 'somebody is logged in already' }) as const,
       logOut: async () => {},
     }
@@ -87,7 +87,7 @@ export class MadeUpConsole {
   }
 
   private async show(request: ShowRequest) {
-    const { kept: past } = this.past
+    const { history: past } = this.past
     const at = parseAroundTime(request, NOW) ?? NOW
     const [suppressions, servers] = [undefined, undefined]
     const store = (request.question === 'trace' && this.traced) || past.openAt(at, NOW)
@@ -147,10 +147,10 @@ const ctsAuth: RequestListener = ({ url }, response) => {
 
 /** A fabric of leaves and spines whose agents have told all of it from the beginning. */
 export class MadeUpFabric {
-  private readonly past: PastMade
+  private readonly past: HistoryFixture
   private readonly topology: ReturnType<typeof buildLeafSpine>
 
-  constructor(past: PastMade, sizes: FabricSizes) {
+  constructor(past: HistoryFixture, sizes: FabricSizes) {
     this.past = past
     this.topology = buildLeafSpine(sizes)
     past.file.addAgent(CLUSTER_HOST, BEGIN, JSON.stringify({ writableSince: BEGIN }))
@@ -234,13 +234,13 @@ const sessionRow = (port: string, own: Node, peer: Node, state: string) =>
   })
 
 /** server01 reaches 10.1.2.101 of server02 by two spines; the second does not know the way. */
-export function twoWays(): MadeUp {
-  const network = new MadeUp()
+export function twoWays(): FakeNetwork {
+  const network = new FakeNetwork()
   for (const i of [1, 2]) {
     const [leaf, server, subnet] = [`leaf0${i}`, `server0${i}`, `10.1.${i}`]
     network.node(leaf, `10.0.0.1${i}`).node(`spine0${i}`, `10.0.0.2${i}`).node(server)
     const [gateway, card] = [network.link(leaf, 'swp1'), network.link(server, 'eth1', { type: 'eth' })]
-    network.own(leaf, 'swp1', `${subnet}.1/24`).own(server, 'eth1', `${subnet}.101/24`)
+    network.address(leaf, 'swp1', `${subnet}.1/24`).address(server, 'eth1', `${subnet}.101/24`)
     network.neighbor(leaf, 'swp1', `${subnet}.101`, card).neighbor(server, 'eth1', `${subnet}.1`, gateway)
     network.cable(leaf, 'swp1', server, 'eth1').route(server, '0.0.0.0/0', [`${subnet}.1: eth1`])
   }

@@ -41,7 +41,7 @@ beforeAll(async () => {
   fabric.silence(NOW - 10 * 60 * SECOND, 'server04')
   for (let hour = 24; hour > 0; hour--)
     for (const { name } of withBuiltinValidations([]).filter(({ name }) => name !== 'upkeep'))
-      console_.past.see(NOW - hour * HOUR, 'cluster', 'cluster', `validation ${name}`, {
+      console_.past.observe(NOW - hour * HOUR, 'cluster', 'cluster', `validation ${name}`, {
         ...{ check: name, every: HOUR, at: NOW - hour * HOUR, judged: 72, failed: 0, unknown: 0 },
         verdict: name === 'bgp' && [9, 8, 1].includes(hour) ? 'failed' : 'passed',
       })

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from
 import { join } from 'node:path'
 import { parquetMetadata, parquetReadObjects } from 'hyparquet'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import { run } from '../../../src/cli/main.ts'
+import { runCommandLine } from '../../../src/cli/main.ts'
 import { toErrorReply } from '../../../src/http/reply.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import { createLog } from '../../../src/platform/log.ts'
@@ -10,9 +10,9 @@ import { resolvePaths } from '../../../src/platform/paths.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
 import { agent, FakeReader, HOUR, NOW, show } from '../../support/query/fake-reader.ts'
-import { PastMade } from '../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../support/query/past-kept.ts'
 
-const past = new PastMade(NOW - 5 * HOUR)
+const past = new HistoryFixture(NOW - 5 * HOUR)
 const port = { interface: 'swp1', members: ['a', 'b'], learning: true }
 past.add(NOW - 2000, 'leaf01', { link: { ...port, mtu: 1500 } })
 past.add(NOW - 1000, 'leaf01', { link: { ...port, mtu: 9216 } })
@@ -24,9 +24,12 @@ let path: string
 beforeAll(async () => {
   program = Program.make()
   daemon = await Daemon.listen(resolvePaths(program.root).netqdSocket, async ({ body }, response) => {
-    const answer = await show(body as ShowRequest, new FakeReader([agent('leaf01')]), NOW, past.kept).catch(
-      (error: unknown) => toErrorReply(error, createLog('netqd')),
-    )
+    const answer = await show(
+      body as ShowRequest,
+      new FakeReader([agent('leaf01')]),
+      NOW,
+      past.history,
+    ).catch((error: unknown) => toErrorReply(error, createLog('netqd')))
     response.statusCode = 'status' in answer ? answer.status : 200
     response.end(answer.body)
   })
@@ -87,7 +90,9 @@ it.each([
     said += text
   }
   const io = { out: tell, err: tell, confirm: async () => undefined }
-  expect(await run(['query', sql, 'parquet', join(folder, name)], { NETQ_ROOT: program.root }, io)).toBe(1)
+  expect(
+    await runCommandLine(['query', sql, 'parquet', join(folder, name)], { NETQ_ROOT: program.root }, io),
+  ).toBe(1)
   expect(said).toContain(why)
   expect(readdirSync(folder)).toEqual([])
 })

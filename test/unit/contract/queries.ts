@@ -5,7 +5,7 @@ import { buildOpenApiDocument } from '../../../src/query/rest/openapi.ts'
 import { sqlViews } from '../../../src/query/sql/views.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { agent, FakeReader, HOUR, NOW, stored } from '../../support/query/fake-reader.ts'
-import { PastMade } from '../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../support/query/past-kept.ts'
 import { describeColumns, describeJson, SAMPLE_DURATION_MS } from './describe.ts'
 
 interface Schema {
@@ -133,16 +133,16 @@ async function describeSampleQueries(): Promise<string[]> {
       notifications: async () => [{ ...notification, event: { ...event, message: 'up', subject: 'swp1' } }],
     },
   )
-  const history = new PastMade(NOW - 3 * HOUR)
+  const history = new HistoryFixture(NOW - 3 * HOUR)
   try {
     history.add(NOW - 2.5 * HOUR, 'leaf01', { link })
     history.add(NOW - HOUR / 2, 'leaf01', { link: { ...link, state: 'down' }, address, mac })
-    history.see(NOW - HOUR / 4, 'cluster', 'cluster', 'validation peering', result)
+    history.observe(NOW - HOUR / 4, 'cluster', 'cluster', 'validation peering', result)
     const facts: string[] = []
     for (const { question, args } of SAMPLE_QUERIES) {
       const name = args.changes ? `${question} changes` : question
-      const text = await history.ask({ question, args }, store)
-      const json = await history.ask({ question, args: { ...args, json: true } }, store)
+      const text = await history.query({ question, args }, store)
+      const json = await history.query({ question, args: { ...args, json: true } }, store)
       facts.push(...describeColumns(name, text.body), ...describeJson(`json ${name}`, JSON.parse(json.body)))
     }
     return facts

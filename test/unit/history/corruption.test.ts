@@ -10,7 +10,7 @@ import { formatWarnings } from '../../../src/model/messages/warnings.ts'
 import { changesOf, filled, rowsAt, spoil } from '../../support/history/copies.ts'
 import { HOSTS, steps, written } from '../../support/history/random.ts'
 import { HOUR, NOW } from '../../support/query/fake-reader.ts'
-import { PastMade } from '../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../support/query/past-kept.ts'
 
 const said: string[] = []
 const tell = (text: string) => void said.push(text)
@@ -115,7 +115,7 @@ test('the verdicts of a damaged while are not those of before it', async () => {
 })
 
 test('every answer over a damaged while says so, and has the other hosts', async () => {
-  const past = new PastMade(NOW - 5 * HOUR)
+  const past = new HistoryFixture(NOW - 5 * HOUR)
   onTestFinished(() => past.close())
   for (const host of HOSTS) {
     // A piece has 500 changes: one of each hour.
@@ -129,22 +129,22 @@ test('every answer over a damaged while says so, and has the other hosts', async
   scrubbed(past.file)
   expect(said.at(-1)).toMatch(/^the past of the table link of leaf01 is damaged from 2026-11-23T12:00:00Z on/)
 
-  const then = past.kept.openAt(NOW - 2.5 * HOUR, NOW)
-  const { body, notes } = await past.ask(
+  const then = past.history.openAt(NOW - 2.5 * HOUR, NOW)
+  const { body, warnings } = await past.query(
     { question: 'interfaces', args: { json: true } },
     then,
     NOW - 2.5 * HOUR,
   )
   expect(JSON.parse(body).link).toMatchObject([{ mtu: 1499, current: false }, { mtu: 1999 }])
-  expect(formatWarnings(notes)).toContain(
+  expect(formatWarnings(warnings)).toContain(
     'UNREADABLE: link of leaf01 (for 29m:59s): its past is damaged on this server',
   )
 
   const over = { 'text-time': '150m', 'text-endtime': '90m' }
-  const diff = await past.ask({ question: 'diff', args: { ...over, json: true } })
+  const diff = await past.query({ question: 'diff', args: { ...over, json: true } })
   expect(JSON.parse(diff.body)).toMatchObject({ complete: false, differences: [{ hostname: 'leaf02' }] })
   for (const question of ['changes', 'past'])
-    expect(formatWarnings((await past.ask({ question, args: over })).notes)).toContain(
+    expect(formatWarnings((await past.query({ question, args: over })).warnings)).toContain(
       'is not known on this server, as what it kept of the table link of leaf01 was damaged',
     )
 })

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { HOUR, NOW, SECOND } from '../../../support/query/fake-reader.ts'
-import { PastMade } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/past-kept.ts'
 
 const MINUTE = 60 * SECOND
 const MAC = '00:02:00:00:00:11'
@@ -15,14 +15,14 @@ const known = (macAddress: string, remote = false): Row => ({
   ...{ ipAddress: '10.1.10.11', interface: 'vlan10', macAddress, vrf: 'default', remote },
 })
 
-function made(): PastMade {
-  const past = new PastMade(NOW - 48 * HOUR)
+function made(): HistoryFixture {
+  const past = new HistoryFixture(NOW - 48 * HOUR)
   onTestFinished(() => past.close())
   return past
 }
 
-async function told(past: PastMade, question: string, args: Readonly<Record<string, string>>) {
-  const { body } = await past.ask({ question, args })
+async function told(past: HistoryFixture, question: string, args: Readonly<Record<string, string>>) {
+  const { body } = await past.query({ question, args })
   return body.split('\n').slice(3, -1)
 }
 
@@ -90,7 +90,7 @@ it('an IP address was configured on a node, and others knew it by one MAC addres
     '7h:0m:0s  changed from leaf01 vlan10 (00:02:00:00:00:11) to leaf01 vlan10 (00:02:00:00:00:12)',
     '6h:0m:0s  removed from server01 eth1',
   ])
-  const { body } = await past.ask({ question: 'address-history', args: { ip: '10.1.10.11', json: true } })
+  const { body } = await past.query({ question: 'address-history', args: { ip: '10.1.10.11', json: true } })
   expect(JSON.parse(body)['address-history'][0]).toEqual({
     ...{ time: (NOW - 9 * HOUR) / 1000, hostname: 'server01', what: 'configured', vlan: null },
     ...{ from: null, to: 'server01 eth1', sentence: 'configured on server01 eth1' },

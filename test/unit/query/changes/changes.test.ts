@@ -6,7 +6,7 @@ import { batchLines } from '../../../../src/model/protocol/batch.ts'
 import { MAX_CHANGES_PER_RESULT } from '../../../../src/query/changes/range.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { HOUR, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
-import { PastMade } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/past-kept.ts'
 
 const MINUTE = 60 * SECOND
 const session = { vrf: 'default', peerName: 'swp51', peerHostname: 'spine01', asn: 65011, peerAsn: 65020 }
@@ -27,8 +27,8 @@ const port = (state: string, mtu = 9216): Row => ({
 })
 
 /** A link that goes down and takes a BGP session along, after a change of its MTU; another host is quiet. */
-function made(): PastMade {
-  const past = new PastMade(NOW - 5 * HOUR)
+function made(): HistoryFixture {
+  const past = new HistoryFixture(NOW - 5 * HOUR)
   onTestFinished(() => past.close())
   past.add(NOW - 4 * HOUR, 'leaf01', { link: port('up', 1500), bgp: established })
   past.add(NOW - 4 * HOUR, 'leaf02', { bgp: established })
@@ -44,7 +44,7 @@ const between = (one: string, other: string) => ({ ...changes, 'text-time': one,
 describe('a show with changes', () => {
   it('has the newest first, and of each only what differs', async () => {
     const past = made()
-    const { body, warnings } = await past.ask({ question: 'bgp', args: changes })
+    const { body, warnings } = await past.query({ question: 'bgp', args: changes })
     expect(formatWarnings(warnings)).toMatch(/^PAST: this is what changed in the last hour, as ts01 has it\./)
     expect(body).toBe(`Matching bgp records:
 Hostname    Neighbor        VRF      ASN    Peer ASN    State                                   DB State    Last Changed
@@ -52,14 +52,14 @@ Hostname    Neighbor        VRF      ASN    Peer ASN    State                   
 leaf02      swp51(spine01)  default  65011  65020       established                             Del         5m:0s
 leaf01      swp51(spine01)  default  65011  65020       established -> failed (Interface down)  Update      9m:59s
 `)
-    const links = await past.ask({ question: 'interfaces', args: changes })
+    const links = await past.query({ question: 'interfaces', args: changes })
     expect(links.body).toContain('up -> down')
     expect(links.body).toContain('MTU: 1500 -> 9216')
     expect(links.body.match(/MTU/g)).toHaveLength(1)
   })
 
   it('has in JSON the whole row before and after', async () => {
-    const { body } = await made().ask({ question: 'bgp', args: { ...changes, json: true } })
+    const { body } = await made().query({ question: 'bgp', args: { ...changes, json: true } })
     const { bgp, truncatedResult } = JSON.parse(body)
     expect(truncatedResult).toBe(false)
     const key = { vrf: 'default', peerName: 'swp51' }
@@ -85,14 +85,14 @@ leaf01      swp51(spine01)  default  65011  65020       established -> failed (I
     [{ question: 'interfaces', args: { ...changes, state: 'down' } }, 1],
     [{ question: 'interfaces', args: { ...changes, 'remote-interface': 'swp5*' } }, 2],
   ])('counts what is asked for: %j', async ({ args, ...asked }, count) => {
-    const { body } = await made().ask({ ...asked, args: { ...args, count: true } })
+    const { body } = await made().query({ ...asked, args: { ...args, count: true } })
     expect(body).toMatch(new RegExp(`^Count of matching \\w+ records: ${count}\n$`))
   })
 
   it('shows a change that no column has', async () => {
     const past = made()
     past.add(NOW - MINUTE, 'leaf01', { link: { ...port('down'), macAddress: '44:38:39:00:00:99' } })
-    const { body } = await past.ask({ question: 'interfaces', args: between('2m', 'now') })
+    const { body } = await past.query({ question: 'interfaces', args: between('2m', 'now') })
     expect(body).toContain('mac address: 44:38:39:00:00:5d -> 44:38:39:00:00:99')
   })
 
@@ -102,15 +102,15 @@ leaf01      swp51(spine01)  default  65011  65020       established -> failed (I
     past.add(NOW - 50 * MINUTE, 'leaf01', { vlan: { ...bridge, ports: ['swp1 10', 'swp2 20'] } })
     past.add(NOW - 40 * MINUTE, 'leaf01', { vlan: { ...bridge, ports: ['swp1 10', 'swp2 20', 'swp3 20'] } })
     const ask = (vlan: string) =>
-      past.ask({ question: 'vlan-ports', args: { ...between('45m', 'now'), '1-4096': vlan } })
+      past.query({ question: 'vlan-ports', args: { ...between('45m', 'now'), '1-4096': vlan } })
     expect((await ask('20')).body).toContain('+swp3')
     expect((await ask('10')).body).toBe('No matching vlan records found\n')
   })
 })
 
 describe('what is not known of a while', () => {
-  const told = async (past: PastMade, args: ReturnType<typeof between>, hostname = 'leaf*') =>
-    formatWarnings((await past.ask({ question: 'bgp', hostname, args })).warnings)
+  const told = async (past: HistoryFixture, args: ReturnType<typeof between>, hostname = 'leaf*') =>
+    formatWarnings((await past.query({ question: 'bgp', hostname, args })).warnings)
 
   it('is said: what was before the past, and in a gap of it', async () => {
     const past = made()
@@ -139,7 +139,7 @@ describe('what is not known of a while', () => {
     const ofHost =
       'FORGOTTEN: nothing from before 2026-11-23T14:45:00Z is kept of leaf02, as it took most of the room.'
     const told = async (question: string, args: Readonly<Record<string, string | true>>, hostname = '*') => {
-      const { body, warnings } = await past.ask({ question, hostname, args })
+      const { body, warnings } = await past.query({ question, hostname, args })
       const said = formatWarnings(warnings).split('\n')
       return { body, said: said.filter((note) => note.startsWith('FORGOTTEN')) }
     }
@@ -175,14 +175,14 @@ describe('what is not known of a while', () => {
     past.add(older, 'leaf01', { link: ports })
     past.add(older + SECOND, 'leaf01', { link: port('up') })
     past.add(older + SECOND, 'leaf01', { link: port('down') })
-    const { body, warnings } = await past.ask({ question: 'interfaces', args: { ...changes, json: true } })
+    const { body, warnings } = await past.query({ question: 'interfaces', args: { ...changes, json: true } })
     const { link, truncatedResult } = JSON.parse(body)
     expect([link.length, truncatedResult]).toEqual([MAX_CHANGES_PER_RESULT, true])
     expect(link[0].after.state).toBe('down')
     expect(formatWarnings(warnings)).toContain(
       `only what changed since ${new Date(older).toISOString()} is here`,
     )
-    const { body: counted } = await past.ask({ question: 'interfaces', args: { ...changes, count: true } })
+    const { body: counted } = await past.query({ question: 'interfaces', args: { ...changes, count: true } })
     expect(counted).toBe(`Count of matching link records: ${MAX_CHANGES_PER_RESULT + 3}\n`)
   })
 })
@@ -195,7 +195,7 @@ it('show changes has them of all tables, in the order in which they came, and ma
   })
   for (let n = 0; n < 4; n++) past.add(NOW - 4 * HOUR, 'leaf01', { route: route(n, '10.9.1.1: swp51') })
   for (let n = 0; n < 4; n++) past.add(NOW - 9 * MINUTE, 'leaf01', { route: route(n, '10.9.2.1: swp52') })
-  const { body } = await past.ask({ question: 'changes', hostname: 'leaf01', args: {} })
+  const { body } = await past.query({ question: 'changes', hostname: 'leaf01', args: {} })
   expect(body).toBe(`Matching changes records:
 When    Hostname    Table    What                    Change
 ------  ----------  -------  ----------------------  ----------------------------------------------------
@@ -204,9 +204,9 @@ When    Hostname    Table    What                    Change
 10m:0s  leaf01      link     swp51                   state: up -> down
 30m:0s  leaf01      link     swp51                   mtu: 1500 -> 9216
 `)
-  const { changes } = JSON.parse((await past.ask({ question: 'changes', args: { json: true } })).body)
+  const { changes } = JSON.parse((await past.query({ question: 'changes', args: { json: true } })).body)
   expect(changes).toHaveLength(8)
-  const links = await past.ask({ question: 'changes', args: { link: true, json: true } })
+  const links = await past.query({ question: 'changes', args: { link: true, json: true } })
   expect(JSON.parse(links.body).changes).toMatchObject([{ table: 'link' }, { table: 'link' }])
   expect(changes[0]).toMatchObject({ hostname: 'leaf02', table: 'bgp', dbState: 'Del', after: null })
 })
@@ -221,7 +221,7 @@ describe('diff', () => {
     const past = made()
     past.add(NOW - 2 * MINUTE, 'leaf01', { link: port('up') })
     past.add(NOW - MINUTE, 'leaf01', { neighbor: [] })
-    const { body, warnings, exit } = await past.ask(diff('1h', 'now'))
+    const { body, warnings, exit } = await past.query(diff('1h', 'now'))
     expect(formatWarnings(warnings)).toContain(
       'PAST: this is what was different on 2026-11-23T15:00:00Z from how it was on 2026-11-23T14:00:00Z, as ts01 has it.',
     )
@@ -242,28 +242,31 @@ bgp      leaf02      swp51(spine01)  gone: spine01, 65011, 65020, established
   it('ends with 0 where nothing is, whatever was meanwhile, and with 3 for a host that is not known', async () => {
     const past = made()
     past.add(NOW - 2 * MINUTE, 'leaf01', { link: port('up') })
-    expect(await past.ask(diff('29m', 'now', { link: true }))).toMatchObject({
+    expect(await past.query(diff('29m', 'now', { link: true }))).toMatchObject({
       body: 'Nothing is different.\n',
       exit: 0,
     })
-    await expect(past.ask(diff('1d', 'now'))).rejects.toThrow('The past is kept since')
+    await expect(past.query(diff('1d', 'now'))).rejects.toThrow('The past is kept since')
     const nobody = { ...diff('1h', 'now'), hostname: 'leaf99' }
-    expect(await past.ask(nobody)).toMatchObject({ body: 'Nothing was compared.\n', exit: 3 })
+    expect(await past.query(nobody)).toMatchObject({ body: 'Nothing was compared.\n', exit: 3 })
   })
 
   it('ends with 2 where nothing is known to be different, and not everything is known', async () => {
     const past = made()
     const alone = diff('2h', '90m', { link: true })
-    expect(await past.ask(alone)).toMatchObject({ exit: 0 })
+    expect(await past.query(alone)).toMatchObject({ exit: 0 })
     past.file.addGap({ from: NOW - 3 * HOUR, until: NOW - 100 * MINUTE, why: 'a backup was restored' })
-    expect(await past.ask(alone)).toMatchObject({
+    expect(await past.query(alone)).toMatchObject({
       body: 'Nothing is different, as far as is known.\n',
       exit: 2,
     })
   })
 
   it('has in JSON each row, as it was and as it is', async () => {
-    const { body } = await made().ask({ ...diff('now', '1h', { bgp: true, json: true }), hostname: 'leaf01' })
+    const { body } = await made().query({
+      ...diff('now', '1h', { bgp: true, json: true }),
+      hostname: 'leaf01',
+    })
     expect(JSON.parse(body)).toMatchObject({
       tables: [{ table: 'bgp', added: 0, removed: 0, changed: 1 }],
       differences: [
@@ -283,13 +286,13 @@ describe('show events', () => {
   })
 
   /** What is made above; and the agent of leaf02 is silent, a server fails, and leaf03 is decommissioned. */
-  function seen(): PastMade {
+  function seen(): HistoryFixture {
     const past = made()
-    past.see(NOW - 4 * HOUR, 'agent', 'leaf02', 'leaf02', agentWas('Fresh'))
-    past.see(NOW - 4 * HOUR, 'cluster', '10.0.0.6', 'server 10.0.0.6', { status: 'ok', role: 'replica' })
+    past.observe(NOW - 4 * HOUR, 'agent', 'leaf02', 'leaf02', agentWas('Fresh'))
+    past.observe(NOW - 4 * HOUR, 'cluster', '10.0.0.6', 'server 10.0.0.6', { status: 'ok', role: 'replica' })
     past.add(NOW - 4 * HOUR, 'leaf03', { link: port('up') })
-    past.see(NOW - 3 * MINUTE, 'agent', 'leaf02', 'leaf02', agentWas('Rotten'))
-    past.see(NOW - 2 * MINUTE, 'cluster', '10.0.0.6', 'server 10.0.0.6', {
+    past.observe(NOW - 3 * MINUTE, 'agent', 'leaf02', 'leaf02', agentWas('Rotten'))
+    past.observe(NOW - 2 * MINUTE, 'cluster', '10.0.0.6', 'server 10.0.0.6', {
       status: 'unreachable',
       role: 'replica',
     })
@@ -302,7 +305,7 @@ describe('show events', () => {
     for (const isPacked of [false, true]) {
       if (isPacked)
         for (const host of ['leaf01', 'leaf02', 'leaf03', '10.0.0.6']) compactHost(past.file, host, NOW)
-      const { body, warnings } = await past.ask(events())
+      const { body, warnings } = await past.query(events())
       expect(formatWarnings(warnings)).toBe(
         'PAST: this is what changed in the last hour, as ts01 has it. Another while: between 3h and 2h',
       )
@@ -329,7 +332,7 @@ more, or the neighbor was taken out of its configuration
     [{}, '10.0.0.6', 1],
     [{ 'text-time': '4m', 'text-endtime': '150s' }, undefined, 1],
   ] as const)('has of them what is asked for: %j of %s', async (args, hostname, count) => {
-    const { body } = await seen().ask(events({ ...args, count: true }, hostname))
+    const { body } = await seen().query(events({ ...args, count: true }, hostname))
     expect(body).toBe(`Count of matching events records: ${count}\n`)
   })
 
@@ -337,7 +340,7 @@ more, or the neighbor was taken out of its configuration
     const past = seen()
     past.write(NOW - 50 * SECOND, 'leaf02', 7, batchLines.put('agent', 'leaf02', '{"status":"Fresh"}'))
     past.write(NOW - 40 * SECOND, 'leaf02', 8, batchLines.put('cluster', 'master', '{"master":"10.9.9.9"}'))
-    expect((await past.ask(events({ 'text-time': '55s', 'text-endtime': 'now' }))).body).toMatch(
+    expect((await past.query(events({ 'text-time': '55s', 'text-endtime': 'now' }))).body).toMatch(
       /^No matching/,
     )
   })
@@ -348,10 +351,10 @@ it('show retention says since when each table is kept, for how long at most, and
   compactHost(past.file, 'leaf01', NOW)
   past.file.setLimits({ 'past-days': '60', 'past-days:link': '7', 'past-gigabytes:link': '2' })
   past.file.setTableCutoff('link', NOW - 2 * HOUR)
-  const { body } = await past.ask({ question: 'retention', args: {} })
+  const { body } = await past.query({ question: 'retention', args: {} })
   expect(body).toMatch(/^link +7d, 2 GB +2026-11-23T13:00:00Z +0\.0 MiB +0\.0 MiB$/m)
   expect(body).toMatch(/^route +60d +2026-11-23T10:00:00Z +0\.0 MiB +0\.0 MiB$/m)
-  const { retention } = JSON.parse((await past.ask({ question: 'retention', args: { json: true } })).body)
+  const { retention } = JSON.parse((await past.query({ question: 'retention', args: { json: true } })).body)
   expect(retention.find(({ table }: { table: string }) => table === 'link')).toEqual({
     ...{ table: 'link', days: 7, gigabytes: 2, since: (NOW - 2 * HOUR) / 1000 },
     ...{ bytes: expect.any(Number), bytesPerDay: expect.any(Number) },
@@ -363,7 +366,7 @@ it.each(['past', 'retention', 'validation-history', 'changes'])(
   async (question) => {
     const past = made()
     past.file.setCheckpoint({ ...past.file.readCheckpoint()!, until: NOW - HOUR })
-    const { warnings } = await past.ask({ question, args: {} })
+    const { warnings } = await past.query({ question, args: {} })
     expect(formatWarnings(warnings)).toMatch(
       /^STALE: this is as of 1h:0m:0s earlier, .* netq-history does not run/m,
     )
@@ -371,13 +374,13 @@ it.each(['past', 'retention', 'validation-history', 'changes'])(
 )
 
 it('show past says since when it is kept, and which hosts take the room', async () => {
-  const { body, warnings } = await made().ask({ question: 'past', args: {} })
+  const { body, warnings } = await made().query({ question: 'past', args: {} })
   expect(formatWarnings(warnings)).toMatch(
     /^PAST: it is kept on this server since 2026-11-23T10:00:00Z, for 30 days\. It takes 0\.\d MiB, .* more a day, and may take [\d.]+ [GT]iB\.$/m,
   )
   expect(body).toMatch(/^leaf01 +2026-11-23T10:00:00Z +0\.0 MiB\nleaf02 /m)
   const { past } = JSON.parse(
-    (await made().ask({ question: 'past', hostname: 'leaf02', args: { json: true } })).body,
+    (await made().query({ question: 'past', hostname: 'leaf02', args: { json: true } })).body,
   )
   expect(past).toEqual([{ hostname: 'leaf02', since: (NOW - 5 * HOUR) / 1000, bytes: expect.any(Number) }])
 })

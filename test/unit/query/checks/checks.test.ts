@@ -57,7 +57,7 @@ describe('netq check bgp', () => {
 
   it('does not judge a host for whose rows there is no room', async () => {
     const reader = new FakeReader([agent('leaf01')], { bgp: [session('leaf01', 'swp51')] })
-    reader.large = ['leaf01']
+    reader.oversizedHosts = ['leaf01']
     const { lines, exit } = await check(reader, 'bgp')
     expect(lines).toContainEqual(expect.stringMatching(/^leaf01 +it has more rows of bgp than are looked/))
     expect(exit).toBe(2)

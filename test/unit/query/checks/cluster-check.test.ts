@@ -1,7 +1,15 @@
 import { expect, it } from 'vitest'
 import { serverStatuses } from '../../../../src/model/messages/server-status.ts'
 import type { ClusterView } from '../../../../src/model/protocol/local-api.ts'
-import { agent, FakeReader, HOUR, NOW, SECOND, show, wellServer } from '../../../support/query/fake-reader.ts'
+import {
+  agent,
+  FakeReader,
+  HOUR,
+  healthyServer,
+  NOW,
+  SECOND,
+  show,
+} from '../../../support/query/fake-reader.ts'
 
 const DAY = 24 * HOUR
 type Server = ClusterView['servers'][number]
@@ -9,9 +17,9 @@ type Server = ClusterView['servers'][number]
 /** What `netq check <name>` says while the replica 10.0.0.6 is so. */
 async function check(changed: Partial<Server>, name = 'cluster', args = {}, master: Partial<Server> = {}) {
   const servers = [
-    { ...wellServer('10.0.0.5', 'master'), ...master },
-    { ...wellServer('10.0.0.6'), ...changed },
-    wellServer('10.0.0.7'),
+    { ...healthyServer('10.0.0.5', 'master'), ...master },
+    { ...healthyServer('10.0.0.6'), ...changed },
+    healthyServer('10.0.0.7'),
   ]
   const view = async () => ({ self: '10.0.0.5', formed: true, servers })
   const request = { question: `check-${name}`, args }
@@ -25,7 +33,7 @@ it('three servers that are in order have passed', async () => {
   expect(body).toContain('0       Writes, Copy, Quorum  passed     3         0         0\n')
 })
 
-const room = wellServer('').room!
+const room = healthyServer('').room!
 const backups = { every: HOUR, since: NOW - 9 * DAY }
 
 it.each<[string, Partial<Server>, string]>([

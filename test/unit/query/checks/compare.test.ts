@@ -1,15 +1,15 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { PLACEHOLDER_AGENT } from '../../../../src/history/ingest/agent-snapshots.ts'
 import { HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
-import { PastMade } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/past-kept.ts'
 
 const session = (peerName: string, state: string) => ({
   ...{ vrf: 'default', peerName, peerHostname: 'spine01', asn: 65011, peerAsn: 65020, state },
 })
 
 /** An upgrade an hour ago: one session has failed since, one has healed, one fails as before. */
-function upgraded(): PastMade {
-  const past = new PastMade(NOW - 2 * HOUR)
+function upgraded(): HistoryFixture {
+  const past = new HistoryFixture(NOW - 2 * HOUR)
   onTestFinished(() => past.close())
   past.add(NOW - 2 * HOUR, 'leaf01', {
     bgp: [session('swp1', 'established'), session('swp2', 'failed'), session('swp3', 'failed')],
@@ -18,10 +18,10 @@ function upgraded(): PastMade {
   return past
 }
 
-const compare = (past: PastMade, name: string, args = {}, at = NOW) =>
+const compare = (past: HistoryFixture, name: string, args = {}, at = NOW) =>
   show(
     { question: `check-${name}`, args: { against: true, 'text-endtime': '1h', ...args } },
-    ...([past.kept.openAt(at, NOW), at, past.kept] as const),
+    ...([past.history.openAt(at, NOW), at, past.history] as const),
   )
 const onlySessions = { include: true, tests: '0' }
 
@@ -74,7 +74,7 @@ it('a failure is not new where the past knows nothing of then', async () => {
 })
 
 it('what one test cannot judge, then and now, hides nothing of what another one judges', async () => {
-  const past = new PastMade(NOW - 2 * HOUR)
+  const past = new HistoryFixture(NOW - 2 * HOUR)
   onTestFinished(() => past.close())
   const vlan = (mtu: number) => ({ interface: 'vlan10', type: 'vlan', parent: 'swp1', mtu })
   past.add(NOW - 2 * HOUR, 'leaf01', { link: [{ interface: 'swp1', type: 'swp', mtu: 1500 }, vlan(9000)] })
@@ -101,9 +101,9 @@ it.each([
   ['begins', { created: NOW - HOUR / 4 }],
   ['ends', { created: NOW - 2 * HOUR, until: NOW - HOUR / 4 }],
 ])('a failure has neither healed nor is it new because a suppression %s', async (_, when) => {
-  const { kept } = upgraded()
+  const { history } = upgraded()
   const rule = { name: 'known', check: 'bgp', about: 'swp3', by: 'alice', ...when }
   const args = { against: true, 'text-endtime': '20m', include: true, tests: '0' } as const
-  const { body } = await show({ question: 'check-bgp', args }, kept.openAt(NOW, NOW), NOW, kept, [rule])
+  const { body } = await show({ question: 'check-bgp', args }, history.openAt(NOW, NOW), NOW, history, [rule])
   expect(body).toMatch(/ 0 new, .* 0 healed/)
 })

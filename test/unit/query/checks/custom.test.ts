@@ -6,7 +6,7 @@ import type { ConfigError } from '../../../../src/config/yml-file.ts'
 import { CustomCheckLoader } from '../../../../src/query/checks/custom/loader.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
-import { PastMade } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/past-kept.ts'
 
 let folder: string
 beforeEach(() => {
@@ -135,13 +135,13 @@ it.each([
 
 it('a query judges the changes of the last hour, and passes only where all of it is known', async () => {
   writeQuery("select hostname, interface from link_changes where stateAfter = 'down'")
-  const past = new PastMade(NOW - 3 * HOUR)
+  const past = new HistoryFixture(NOW - 3 * HOUR)
   onTestFinished(() => past.close())
   past.add(NOW - 3 * HOUR, 'leaf01', { link: link('leaf01', 'swp1').row })
   past.add(NOW - HOUR / 2, 'leaf01', { link: link('leaf01', 'swp1', { state: 'down' }).row })
   const ownChecks = () => new CustomCheckLoader(folder).checks()
   const asked = (at: number, args = {}) =>
-    show({ question: 'check-own', args }, past.kept.openAt(at, NOW), at, past.kept, [], undefined, {
+    show({ question: 'check-own', args }, past.history.openAt(at, NOW), at, past.history, [], undefined, {
       customChecks: ownChecks,
     })
   expect((await asked(NOW - 2.5 * HOUR)).exit).toBe(2)
@@ -151,7 +151,7 @@ it('a query judges the changes of the last hour, and passes only where all of it
 
   past.file.setCheckpoint({ ...past.file.readCheckpoint()!, until: NOW - HOUR / 4 })
   const query = { question: 'query', args: { sql: 'select count(*) from link_changes' } }
-  expect((await past.ask(query)).warnings.map(({ code }) => code)).toContain('stale')
+  expect((await past.query(query)).warnings.map(({ code }) => code)).toContain('stale')
 })
 
 it.each([

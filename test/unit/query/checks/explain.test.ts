@@ -1,19 +1,19 @@
 import fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
-import { PastMade } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/past-kept.ts'
 
 const MINUTE = 60 * SECOND
 
-function made(begin: number): PastMade {
-  const past = new PastMade(begin)
+function made(begin: number): HistoryFixture {
+  const past = new HistoryFixture(begin)
   onTestFinished(() => past.close())
   return past
 }
 
 /** What a check says of a moment, by what is kept. */
-const check = (past: PastMade, name: string, args = {}, at = NOW) =>
-  show({ question: `check-${name}`, args }, past.kept.openAt(at, NOW), at, past.kept)
+const check = (past: HistoryFixture, name: string, args = {}, at = NOW) =>
+  show({ question: `check-${name}`, args }, past.history.openAt(at, NOW), at, past.history)
 
 const session = (state: string, reason: string | null = null) => ({
   ...{ vrf: 'default', peerName: 'swp51', peerHostname: 'spine01', asn: 65011, peerAsn: 65020 },
@@ -28,7 +28,7 @@ const cable = (own: string, peerHostname: string, peerInterface: string) => ({
 
 describe('netq check bgp explain', () => {
   /** A port of the spine is shut down, and what the leaf says of its session changes once more later. */
-  function broken(begin: number): PastMade {
+  function broken(begin: number): HistoryFixture {
     const past = made(begin)
     past.add(begin, 'leaf01', { bgp: session('established'), link: port('swp51') })
     past.add(begin, 'spine01', { link: [port('swp1'), port('swp2')] })
@@ -62,7 +62,7 @@ When    Hostname    Table    What            Change
   })
 
   const since = NOW - 620 * SECOND
-  it.each<[string, number, (past: PastMade) => void, string[]]>([
+  it.each<[string, number, (past: HistoryFixture) => void, string[]]>([
     ['all', NOW - 60 * MINUTE, () => {}, []],
     ['the past begins in it', since, () => {}, ['past-begins']],
     [
@@ -110,7 +110,7 @@ it('a failure began where the check, asked of each moment, fails ever since', as
   await fc.assert(
     fc.asyncProperty(changes, async (steps) => {
       const begin = NOW - 60 * MINUTE
-      const past = new PastMade(begin)
+      const past = new HistoryFixture(begin)
       past.add(begin, 'leaf01', { link: port('swp51'), lldp: cable('swp51', 'spine01', 'swp1') })
       past.add(begin, 'spine01', { link: port('swp1'), lldp: cable('swp1', 'leaf01', 'swp51') })
       const moments = [begin]

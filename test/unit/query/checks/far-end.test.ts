@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
-import { MadeUp } from '../../../support/query/made-up.ts'
+import { FakeNetwork } from '../../../support/query/made-up.ts'
 
 /** What a check has against leaf01, or cannot judge of it. */
-async function found(network: MadeUp, name: string): Promise<string[]> {
+async function found(network: FakeNetwork, name: string): Promise<string[]> {
   const asked = { question: `check-${name}`, hostname: 'leaf01', args: { json: true } } as const
   const { failedNodes, unknownNodes } = JSON.parse((await show(asked, network.reader(), NOW)).body)
   return [...failedNodes, ...unknownNodes].map(({ reason }) => reason)
 }
 
-function peering(state: string, families: readonly string[]): MadeUp {
+function peering(state: string, families: readonly string[]): FakeNetwork {
   const session = { vrf: 'default', peerName: 'swp51' }
-  return new MadeUp()
+  return new FakeNetwork()
     .node('leaf01')
     .put('evpn', 'leaf01', { vni: 10, type: 'L2', inKernel: true, duplicates: [] })
     .put('bgp', 'leaf01', { ...session, peerHostname: 'spine01', state })
@@ -37,7 +37,7 @@ it.each([
   ['a', []],
   ['b', ['leaf02 has it too, on lo']],
 ])('only the switches of one pair share the address of a VTEP: a and %s', async (other, reasons) => {
-  const network = new MadeUp()
+  const network = new FakeNetwork()
   for (const [name, sysMac] of Object.entries({ leaf01: 'a', leaf02: other })) {
     network.node(name, '10.0.0.112').put('clag', name, { sysMac })
     network.link(name, 'vni10', { type: 'vxlan', vtep: '10.0.0.112' })
@@ -46,14 +46,17 @@ it.each([
 })
 
 it('each pair, and each host with Docker, may have the addresses that all have', async () => {
-  const network = new MadeUp()
+  const network = new FakeNetwork()
   for (const name of ['leaf01', 'leaf03'])
-    network.node(name).own(name, 'peerlink.4094', '169.254.1.1/30').own(name, 'docker0', '172.17.0.1/16')
+    network
+      .node(name)
+      .address(name, 'peerlink.4094', '169.254.1.1/30')
+      .address(name, 'docker0', '172.17.0.1/16')
   expect(await found(network, 'addresses')).toEqual([])
 })
 
 it('an L3 VNI may be in any VLAN, and has to be up', async () => {
-  const network = new MadeUp()
+  const network = new FakeNetwork()
   for (const [name, vlan] of Object.entries({ leaf01: 4024, leaf02: 4036, leaf03: 4036 })) {
     network.node(name).put('evpn', name, { vni: 4001, type: 'L3' }).link(name, 'vxlan99', { type: 'vxlan' })
     network.put('vxlan', name, { vni: 4001, interface: 'vxlan99', vlan, vtepIp: name, replicationList: [] })
@@ -65,7 +68,7 @@ it('an L3 VNI may be in any VLAN, and has to be up', async () => {
 })
 
 it('a port that is up has failed where LACP does not use it, or one end alone negotiates', async () => {
-  const network = new MadeUp().node('leaf01').node('leaf02').routed('leaf01', 'swp1', 'leaf02', 'swp1')
+  const network = new FakeNetwork().node('leaf01').node('leaf02').routed('leaf01', 'swp1', 'leaf02', 'swp1')
   network.change('leaf01', 'swp1', { master: 'bond1', lacp: 'not aggregated' })
   network
     .put('port', 'leaf01', { interface: 'swp1', autoneg: 'on' })

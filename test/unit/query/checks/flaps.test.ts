@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { encodeChunk } from '../../../../src/history/storage/chunk.ts'
 import { agent, FakeReader, NOW, SECOND, show, stored } from '../../../support/query/fake-reader.ts'
-import { PastMade } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/past-kept.ts'
 
 const MINUTE = 60 * SECOND
 
@@ -10,15 +10,15 @@ const swp1 = (state: string, adminState = 'up') => ({
   ...{ interface: 'swp1', type: 'swp', state, adminState, vrf: 'default', mtu: 9216 },
 })
 /** What the test of flaps says of now. */
-async function flapsIn(past: PastMade, more = {}) {
+async function flapsIn(past: HistoryFixture, more = {}) {
   const args = { include: true, tests: '4', ...more } as const
-  return show({ question: 'check-interfaces', args }, past.kept.openAt(NOW, NOW), NOW, past.kept)
+  return show({ question: 'check-interfaces', args }, past.history.openAt(NOW, NOW), NOW, past.history)
 }
 
 /** A port goes down and up again, or is shut down and let up: the first times first. */
 type Step = { readonly minute: number; readonly isShut: boolean }
-function pastOf(begin: number, steps: readonly Step[]): PastMade {
-  const past = new PastMade(begin)
+function pastOf(begin: number, steps: readonly Step[]): HistoryFixture {
+  const past = new HistoryFixture(begin)
   past.add(begin, 'leaf01', { link: swp1('up') })
   for (const { minute, isShut } of steps) {
     const at = NOW - minute * MINUTE
@@ -41,7 +41,7 @@ it.each([
   ['30 minutes ago', 30, 2],
   ['2 hours ago', 120, 0],
 ])('of a server that keeps the past for 10 minutes, and a link that changed %s', async (_, ago, status) => {
-  const past = new PastMade(NOW - 10 * MINUTE)
+  const past = new HistoryFixture(NOW - 10 * MINUTE)
   const row = JSON.stringify(swp1('up'))
   const base = new Map([['swp1', { taken: NOW, changed: NOW - ago * MINUTE, row }]])
   past.file.addChunk({
@@ -56,7 +56,7 @@ it.each([
 
 it('a port that changed just before the past began may have done so all the time', async () => {
   const begin = NOW - MINUTE
-  const past = new PastMade(begin)
+  const past = new HistoryFixture(begin)
   const kept = (name: string, changed: number) =>
     [name, { taken: begin, changed, row: JSON.stringify({ ...swp1('up'), interface: name }) }] as const
   const base = new Map([kept('swp1', begin - 20 * SECOND), kept('swp2', NOW - 600 * MINUTE)])
@@ -72,7 +72,7 @@ it('nothing has passed while the past has no times', async () => {
   const past = pastOf(NOW - 120 * MINUTE, times([50]))
   past.file.addGap({ from: NOW - 20 * MINUTE, until: NOW + 20 * MINUTE, why: 'the clock was set back' })
   const now = new FakeReader([agent('leaf01')], { link: [stored('leaf01', swp1('up'), NOW - MINUTE)] })
-  const { body, exit } = await past.ask(
+  const { body, exit } = await past.query(
     { question: 'check-interfaces', args: { include: true, tests: '4' } },
     now,
   )

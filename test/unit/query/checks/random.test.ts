@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
-import { MadeUp } from '../../../support/query/made-up.ts'
+import { FakeNetwork } from '../../../support/query/made-up.ts'
 
 /**
  * Small random networks, in which each pair of nodes is looked at as a child would. A check that passes what
@@ -48,8 +48,8 @@ function endOf({ cables }: Model, here: number, there: number) {
   return both?.[here < there ? 0 : 1]
 }
 
-function networkOf(random: Model): MadeUp {
-  const network = new MadeUp()
+function networkOf(random: Model): FakeNetwork {
+  const network = new FakeNetwork()
   for (const node of nodes) network.node(called(node))
   for (const node of random.silent) network.silent(called(node))
   for (const [a, b] of pairs) {

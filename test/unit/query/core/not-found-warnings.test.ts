@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
-import { PastMade } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/past-kept.ts'
 
 /* What is not known has not passed, is not healed, and is not the same. */
 
@@ -12,8 +12,8 @@ const port = (changed: Row = {}): Row => ({
 const heard = (peerHostname: string) => ({ interface: 'swp1', peerHostname, peerInterface: 'swp1' })
 const both = [agent('leaf01'), agent('leaf02')]
 
-function pastMade(): PastMade {
-  const past = new PastMade(NOW - 5 * HOUR)
+function pastMade(): HistoryFixture {
+  const past = new HistoryFixture(NOW - 5 * HOUR)
   onTestFinished(() => past.close())
   return past
 }
@@ -23,7 +23,8 @@ it('a moment in a gap of the past is not judged by the rows of before', async ()
   past.add(NOW - 4 * HOUR, 'leaf01', { bgp: session })
   past.file.addGap({ from: NOW - 3 * HOUR, until: NOW - HOUR, why: 'it was away' })
   for (const question of ['check-bgp', 'check-agents']) {
-    const around = (at: number) => show({ question, args: {} }, past.kept.openAt(at, NOW), at, past.kept)
+    const around = (at: number) =>
+      show({ question, args: {} }, past.history.openAt(at, NOW), at, past.history)
     expect((await around(NOW - 3.5 * HOUR)).exit).toBe(0)
     expect(await around(NOW - 2 * HOUR)).toMatchObject({
       exit: 2,
@@ -50,7 +51,12 @@ it('a cable that is cut has failed, and what was wrong with it has not healed', 
     lldp: 'swp1 leaf01 swp1',
   })
   const args = { against: true, 'text-endtime': '3h' } as const
-  const { body } = await show({ question: 'check-all', args }, past.kept.openAt(NOW, NOW), NOW, past.kept)
+  const { body } = await show(
+    { question: 'check-all', args },
+    past.history.openAt(NOW, NOW),
+    NOW,
+    past.history,
+  )
   expect(body).toContain('1 new, 2 not judged any more, 0 still failing, 0 healed')
   expect(body).toMatch(/^new +interfaces +leaf01 +swp1 +it has no link/m)
 })
@@ -88,7 +94,7 @@ it('two moments are not the same where a table could not be read at the first', 
   past.file.addAgent('leaf01', NOW - 3 * HOUR, record({ unreadable }))
   past.file.addAgent('leaf01', NOW - HOUR, record({}))
   const since = (time: string) =>
-    past.ask({ question: 'diff', args: { 'text-time': time, 'text-endtime': 'now' } })
+    past.query({ question: 'diff', args: { 'text-time': time, 'text-endtime': 'now' } })
   expect((await since('30m')).exit).toBe(0)
   expect(await since('2h')).toMatchObject({ exit: 2, body: 'Nothing is different, as far as is known.\n' })
 })

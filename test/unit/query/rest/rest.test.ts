@@ -12,7 +12,7 @@ import { queryHandlers } from '../../../../src/query/service/registry.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { linkTable } from '../../../../src/tables/link/link.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
-import { PastMade } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/past-kept.ts'
 import { requiredArgs } from '../../../support/required-args.ts'
 import { type RestResponse, TestQueryServer } from '../../../support/rest.ts'
 import { shownRows } from '../../tables/shown.ts'
@@ -72,7 +72,7 @@ const reader = Object.assign(
 )
 
 /** Interfaces are new, and go down; addresses are new. */
-const past = new PastMade(NOW - 2 * HOUR)
+const past = new HistoryFixture(NOW - 2 * HOUR)
 const learned = { macAddress: '00:02:00:00:00:11', vlan: 10, bridge: 'bridge', egressPort: 'swp1' }
 past.add(NOW - HOUR / 2, 'leaf01', {
   link: shownRows(linkTable).map((row) => ({ ...row, state: 'up' })),
@@ -80,7 +80,7 @@ past.add(NOW - HOUR / 2, 'leaf01', {
   address: { address: '10.0.0.1/24', interface: 'swp1', vrf: 'default' },
 })
 past.add(NOW - HOUR / 3, 'leaf01', { link: shownRows(linkTable).map((row) => ({ ...row, state: 'down' })) })
-past.see(NOW - HOUR / 3, 'cluster', 'cluster', 'validation peering', {
+past.observe(NOW - HOUR / 3, 'cluster', 'cluster', 'validation peering', {
   ...{ check: 'bgp', every: HOUR, verdict: 'failed', at: NOW - HOUR / 3, since: NOW - HOUR / 3 },
   ...{ judged: 8, failed: 1, unknown: 0, what: 'leaf01 swp51: not established' },
 })
@@ -94,7 +94,7 @@ const parts: ConstructorParameters<typeof TestQueryServer>[0] = {
   async show(request) {
     asked.push(request)
     if (instead) return instead(request)
-    const { body } = await show(request, reader, NOW, past.kept)
+    const { body } = await show(request, reader, NOW, past.history)
     return { status: 200, type: 'application/json', body }
   },
   token: async (text) =>
@@ -129,7 +129,7 @@ describe('every question is answered over REST as by its command with `json`', (
     expect(status).toBe(200)
     expect(headers['content-type']).toBe('application/json')
     expect(headers['cache-control']).toBe('no-store')
-    const typed = await show({ question, args: { ...args, json: true } }, reader, NOW, past.kept)
+    const typed = await show({ question, args: { ...args, json: true } }, reader, NOW, past.history)
     expect(JSON.parse(body)).toEqual(JSON.parse(typed.body))
     // People read what they have typed; of what programs read half would be indentation.
     expect(typed.body).toMatch(/^\{\n {4}"/)

@@ -4,7 +4,7 @@ import { queryHandlers } from '../../../../src/query/service/registry.ts'
 import type { Row, StoredRow } from '../../../../src/tables/core/table.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { agent, FakeReader, HOUR, NOW, SECOND, show, stored } from '../../../support/query/fake-reader.ts'
-import { PastMade } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/past-kept.ts'
 
 /*
  * Any host on the network may push what it likes as rows, a megabyte each: what it costs to answer may not
@@ -94,7 +94,7 @@ it('checks judge the others beside a host with as many rows as it may have', asy
 })
 
 it('what changed is told beside a row whose lists were exchanged', async () => {
-  const past = new PastMade(NOW - 5 * HOUR)
+  const past = new HistoryFixture(NOW - 5 * HOUR)
   onTestFinished(() => past.close())
   const vni = (replicationList: readonly string[]) => ({
     vxlan: { vni: 10, interface: 'vni10', protocol: 'evpn', vtepIp: '10.0.0.1', vlan: 10, replicationList },
@@ -106,7 +106,7 @@ it('what changed is told beside a row whose lists were exchanged', async () => {
     expect(
       await costOf(async () => {
         const times = { 'text-time': '1h', 'text-endtime': 'now' }
-        expect((await past.ask({ question, args: times })).body).toMatch(/leaf01 /)
+        expect((await past.query({ question, args: times })).body).toMatch(/leaf01 /)
       }),
     ).toBeLessThan(MOST_MS)
 })

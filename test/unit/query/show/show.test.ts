@@ -92,17 +92,17 @@ describe('show', () => {
   it('says where the store holds what is no row', async () => {
     const reader = fabric()
     expect(await text(reader)).not.toContain('UNREADABLE')
-    reader.none = ['leaf2', 'leaf2', 'leaf\u001b10']
+    reader.malformedRowHosts = ['leaf2', 'leaf2', 'leaf\u001b10']
     expect(await text(reader)).toMatch(
       /^UNREADABLE: 2 rows of leaf2, 1 row of leaf\S*10: what was sent as a row is none, and is not shown\.\n/,
     )
-    reader.none = Array.from({ length: 9 }, (_, i) => `leaf${i}`)
+    reader.malformedRowHosts = Array.from({ length: 9 }, (_, i) => `leaf${i}`)
     expect(await text(reader)).toMatch(/^UNREADABLE: .* of leaf4, and those of 4 more hosts: /)
   })
 
   it('names a host for whose rows there is no room, and shows the others', async () => {
     const reader = fabric()
-    reader.large = ['leaf2']
+    reader.oversizedHosts = ['leaf2']
     const shown = await text(reader)
     expect(shown).toMatch(
       /^INCOMPLETE: leaf2: more rows than one answer has room for: not all are shown\. Ask for one host alone\.\n/,
@@ -122,8 +122,8 @@ describe('show', () => {
     })
     const asked = { question: 'ospf', hostname: 'leaf01' } as const
     expect(await text(reader, asked)).toMatch(/^leaf01 .* Full +spine01 +swp1 /m)
-    expect(reader.asked).toEqual(['leaf01', 'spine01'])
-    reader.large = ['spine01']
+    expect(reader.requestedHosts).toEqual(['leaf01', 'spine01'])
+    reader.oversizedHosts = ['spine01']
     expect(await text(reader, asked)).toMatch(
       /^INCOMPLETE: spine01: .*\n(.*\n)*leaf01 .* Full +10\.0\.0\.2 +- /,
     )
@@ -132,7 +132,7 @@ describe('show', () => {
   it('reads only the rows of the hosts that were asked for', async () => {
     const reader = fabric()
     await text(reader, { hostname: 'leaf2' })
-    expect(reader.asked).toEqual(['leaf2'])
+    expect(reader.requestedHosts).toEqual(['leaf2'])
   })
 
   it('counts', async () => {
@@ -382,7 +382,7 @@ describe('show agents', () => {
     const since = NOW - 3 * 60 * SECOND
     const asked = NOW - 4 * SECOND
     const digest = '3f0a915cd27708ee0011223344556677889900aa'
-    asking.askers = [
+    asking.pendingAgents = [
       { hostname: 'leaf01', since, asked, digest, address: '10.0.1.1' },
       { hostname: 'new1', since, asked },
       { hostname: 'new2', since, asked },

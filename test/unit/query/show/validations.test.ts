@@ -3,7 +3,7 @@ import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
 import { withBuiltinValidations } from '../../../../src/model/settings/validation.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
-import { PastMade } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/past-kept.ts'
 
 const reader = new FakeReader([])
 const of = (name: string, check: string) => ({ name, check, every: HOUR })
@@ -50,17 +50,17 @@ it('one is shown by its name, and a name that there is not is said', async () =>
 })
 
 it('what came of them is known of the past, and is an event where it changed', async () => {
-  const past = new PastMade(NOW - 3 * HOUR)
+  const past = new HistoryFixture(NOW - 3 * HOUR)
   onTestFinished(() => past.close())
   const made = (at: number, more: object) => {
     const result = { check: 'bgp', every: HOUR, at, judged: 8, failed: 0, unknown: 0, verdict: 'passed' }
-    past.see(at, 'cluster', 'cluster', 'validation peering', { ...result, ...more } as never)
+    past.observe(at, 'cluster', 'cluster', 'validation peering', { ...result, ...more } as never)
   }
   made(NOW - 2 * HOUR, {})
   made(NOW - HOUR, { verdict: 'failed', failed: 1, since: NOW - HOUR, what: 'leaf01 swp51: not established' })
   made(NOW - 60 * SECOND, {})
   const at = async (time: number) => {
-    const { body } = await show({ question: 'validation', args: {} }, past.kept.openAt(time, NOW), time)
+    const { body } = await show({ question: 'validation', args: {} }, past.history.openAt(time, NOW), time)
     return body.split('\n').filter((line) => line.startsWith('peering'))
   }
   expect(await at(NOW - 90 * 60 * SECOND)).toEqual([expect.stringMatching(/ passed +30m:0s ago +8 /)])
@@ -69,7 +69,7 @@ it('what came of them is known of the past, and is an event where it changed', a
   ])
   expect(await at(NOW - 150 * 60 * SECOND)).toEqual([])
 
-  const { body } = await past.ask({
+  const { body } = await past.query({
     question: 'events',
     args: { validation: true, json: true, 'text-time': '3h', 'text-endtime': 'now' },
   })
@@ -111,17 +111,17 @@ it('what is checked without being asked for can be asked', async () => {
 })
 
 it('what came of a check each time is told, the newest first', async () => {
-  const past = new PastMade(NOW - 48 * HOUR)
+  const past = new HistoryFixture(NOW - 48 * HOUR)
   onTestFinished(() => past.close())
   const results = ['passed', 'failed', 'failed', 'passed'] as const
   for (const [i, verdict] of results.entries()) {
     const at = NOW - (4 - i) * HOUR
     const counts = { judged: 8, failed: verdict === 'failed' ? 1 : 0, unknown: 0 }
     const row = { check: 'bgp', every: HOUR, verdict, at, ...counts }
-    past.see(at, 'cluster', 'cluster', 'validation bgp', row)
-    past.see(at, 'cluster', 'cluster', 'validation mtu', { ...row, check: 'mtu', verdict: 'passed' })
+    past.observe(at, 'cluster', 'cluster', 'validation bgp', row)
+    past.observe(at, 'cluster', 'cluster', 'validation mtu', { ...row, check: 'mtu', verdict: 'passed' })
   }
-  const asked = async (args: ShowRequest['args']) => past.ask({ question: 'validation-history', args })
+  const asked = async (args: ShowRequest['args']) => past.query({ question: 'validation-history', args })
   const all = JSON.parse((await asked({ name: 'bgp', json: true })).body)['validation-history'] as Row[]
   expect(all.map(({ verdict, time }) => [verdict, (NOW / 1000 - Number(time)) / 3600])).toEqual([
     ...[

@@ -7,7 +7,7 @@ import { type SqlEngineMessage, serveSqlRequest } from '../../../../src/query/sq
 import { runSqlInSandbox } from '../../../../src/query/sql/engine-client.ts'
 import { sqlFieldsByView, sqlViews } from '../../../../src/query/sql/views.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
-import { PastMade } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/past-kept.ts'
 
 const session = (peerName: string, state: string) => ({
   ...{ vrf: 'default', peerName, peerHostname: 'spine01', asn: 65011, peerAsn: 65020, state },
@@ -27,7 +27,7 @@ const reader = new FakeReader([agent('leaf01'), agent('leaf02')], {
 })
 
 /** The link of leaf01 goes down and up ten times in the last hour, and its session with it, once. */
-const past = new PastMade(NOW - 5 * HOUR)
+const past = new HistoryFixture(NOW - 5 * HOUR)
 past.add(NOW - 4 * HOUR, 'leaf01', { link: port('swp51', 'up'), bgp: session('swp51', 'established') })
 for (let n = 0; n < 20; n++)
   past.add(NOW - HOUR / 2 + 1000 * n, 'leaf01', { link: port('swp51', n % 2 === 0 ? 'down' : 'up') })
@@ -39,7 +39,7 @@ const ask = (sql: string, args: Readonly<Record<string, string | true>> = {}, ho
     { question: 'query', args: { sql, ...args }, ...(hostname ? { hostname } : {}) },
     reader,
     NOW,
-    past.kept,
+    past.history,
   )
 const rows = async (...asked: Parameters<typeof ask>) => {
   const [sql, args, hostname] = asked

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { MadeUp } from '../../../support/query/made-up.ts'
+import { FakeNetwork } from '../../../support/query/made-up.ts'
 import { macOf, overlay, trace, ways } from './helpers.ts'
 
 const [NEAR, FAR] = ['172.16.10.101', '172.16.10.102']
@@ -35,7 +35,7 @@ it('peerlink.4094 is reached though the bridge of peerlink has no such VLAN', as
       parent: 'peerlink',
       vlans: ['4094'],
     })
-    network.own(`leaf0${i}`, 'peerlink.4094', `10.9.0.${i}/24`)
+    network.address(`leaf0${i}`, 'peerlink.4094', `10.9.0.${i}/24`)
     network.neighbor(`leaf0${3 - i}`, 'peerlink.4094', `10.9.0.${i}`, own)
   }
   expect((await trace(network, '10.9.0.2', 'leaf01')).exit).toBe(0)
@@ -51,10 +51,10 @@ it.each([
 })
 
 it('no frame comes in by a port that the spanning tree blocks', async () => {
-  const network = new MadeUp()
+  const network = new FakeNetwork()
   for (const [i, name] of ['a', 'b', 'c'].entries()) {
     network.node(name).link(name, 'br', { type: 'bridge' })
-    network.own(name, 'br', `10.9.0.${i + 1}/24`)
+    network.address(name, 'br', `10.9.0.${i + 1}/24`)
     for (const port of ['swp1', 'swp2']) network.link(name, port, { master: 'br' })
   }
   network.cable('a', 'swp1', 'c', 'swp1').cable('a', 'swp2', 'b', 'swp1').cable('b', 'swp2', 'c', 'swp2')

@@ -1,8 +1,8 @@
 import { wrapText } from '../../../../src/text/format/wrap.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
-import { linkLocal, MadeUp } from '../../../support/query/made-up.ts'
+import { FakeNetwork, linkLocal } from '../../../support/query/made-up.ts'
 
-export async function trace(network: MadeUp, to: string, from: string, args = {}, hostname?: string) {
+export async function trace(network: FakeNetwork, to: string, from: string, args = {}, hostname?: string) {
   const destination = /^(..:){5}..$/.test(to) ? { mac: to, '1-4096': '10' } : { ip: to }
   const asked = { question: 'trace', args: { ...destination, source: from, ...args } }
   const { body, exit } = await show(
@@ -25,13 +25,13 @@ export async function ways(...asked: Parameters<typeof trace>) {
 }
 
 /** Two leaves with a server each, and two spines between them. */
-export function leafSpine(): MadeUp {
-  const network = new MadeUp()
+export function leafSpine(): FakeNetwork {
+  const network = new FakeNetwork()
   for (const i of [1, 2]) {
     const [leaf, server, subnet] = [`leaf0${i}`, `server0${i}`, `10.1.${i}`]
     network.node(leaf, `10.0.0.1${i}`).node(`spine0${i}`, `10.0.0.2${i}`).node(server)
     const [port, card] = [network.link(leaf, 'swp1'), network.link(server, 'eth1', { type: 'eth' })]
-    network.own(leaf, 'swp1', `${subnet}.1/24`).own(server, 'eth1', `${subnet}.101/24`)
+    network.address(leaf, 'swp1', `${subnet}.1/24`).address(server, 'eth1', `${subnet}.101/24`)
     network.neighbor(leaf, 'swp1', `${subnet}.101`, card).neighbor(server, 'eth1', `${subnet}.1`, port)
     network.cable(leaf, 'swp1', server, 'eth1').route(server, '0.0.0.0/0', [`${subnet}.1: eth1`])
   }
@@ -54,7 +54,7 @@ export function leafSpine(): MadeUp {
  * Two leaves that bridge VLAN 10, the second by its access port swp1 to server02; between them a VXLAN tunnel
  * through the spines.
  */
-export function overlay(): MadeUp {
+export function overlay(): FakeNetwork {
   const network = leafSpine()
   for (const i of [1, 2]) {
     const [leaf, server] = [`leaf0${i}`, `server0${i}`]
@@ -69,7 +69,7 @@ export function overlay(): MadeUp {
       ...{ vni: 10, interface: 'vni10', protocol: 'EVPN', vtepIp: `10.0.0.1${i}`, vlan: 10 },
       replicationList: [`10.0.0.1${other}`],
     })
-    network.own(server, 'eth1', `172.16.10.10${i}/24`)
+    network.address(server, 'eth1', `172.16.10.10${i}/24`)
   }
   const [card1, card2] = [1, 2].map((i) => macOf(network, `server0${i}`, 'eth1')) as [string, string]
   network
@@ -80,7 +80,7 @@ export function overlay(): MadeUp {
   return network.learned('leaf02', card1, 'vni10', { vtep: '10.0.0.11', remote: true })
 }
 
-export const macOf = (network: MadeUp, hostname: string, name: string) =>
+export const macOf = (network: FakeNetwork, hostname: string, name: string) =>
   String(
     network.rows('link').find((one) => one.hostname === hostname && one.row.interface === name)!.row
       .macAddress,

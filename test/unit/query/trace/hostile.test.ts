@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
-import { linkLocal, MadeUp } from '../../../support/query/made-up.ts'
+import { FakeNetwork, linkLocal } from '../../../support/query/made-up.ts'
 
 /** A host that tells of more ways to an address than can be gone: each VRF leads into two others. */
-function endless(): MadeUp {
-  const network = new MadeUp()
+function endless(): FakeNetwork {
+  const network = new FakeNetwork()
   network.node('rogue', '10.0.0.1')
   const vtep = '10.9.9.9'
   const vrf = (layer: number, side: number) => (layer === 0 ? 'default' : `vrf${layer}-${side}`)
@@ -43,11 +43,11 @@ it('a trace without an end is given up, and others are answered meanwhile', asyn
 })
 
 it('a trace that has to wait for the processor of a busy machine is whole', async () => {
-  const network = new MadeUp().node('leaf01', '10.0.0.1')
+  const network = new FakeNetwork().node('leaf01', '10.0.0.1')
   const ports = Array.from({ length: 20 }, (_, i) => `swp${i + 1}`)
   for (const [i, port] of ports.entries()) {
     network.node(`spine${i}`, `10.0.1.${i}`).routed('leaf01', port, `spine${i}`, 'swp1')
-    network.own(`spine${i}`, 'lo', '10.0.0.9/32')
+    network.address(`spine${i}`, 'lo', '10.0.0.9/32')
   }
   const hops = ports.map((port, i) => `${linkLocal(`spine${i}`, 'swp1')}: ${port}`)
   network.route('leaf01', '10.0.0.9/32', hops)

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { createRouteFilter } from '../../../../src/query/trace/route-lookup.ts'
 import { containsPrefix, parsePrefix } from '../../../../src/text/net/ip.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
-import { linkLocal, MadeUp } from '../../../support/query/made-up.ts'
+import { FakeNetwork, linkLocal } from '../../../support/query/made-up.ts'
 
 interface Answered {
   readonly verdict: string
@@ -19,7 +19,7 @@ interface Answered {
   }[]
 }
 
-async function traced(network: MadeUp, args: Record<string, string>): Promise<Answered> {
+async function traced(network: FakeNetwork, args: Record<string, string>): Promise<Answered> {
   const asked = { question: 'trace', args: { ...args, json: true as const } }
   return JSON.parse((await show(asked, network.reader(), NOW)).body)
 }
@@ -71,8 +71,8 @@ function walked(model: Routed, node: number, before: readonly number[]): string[
   })
 }
 
-function networkOf(model: Routed): MadeUp {
-  const network = new MadeUp()
+function networkOf(model: Routed): FakeNetwork {
+  const network = new FakeNetwork()
   for (const node of nodes) network.node(called(node), `10.0.0.${node}`)
   for (const [a, b] of pairs) {
     const state = cableOf(model, a, b)
@@ -119,7 +119,7 @@ const bridged = fc.record({
 it('comes to an end through any bridges, and floods to whom there is a way in the VLAN', async () => {
   await fc.assert(
     fc.asyncProperty(bridged, async (model) => {
-      const network = new MadeUp()
+      const network = new FakeNetwork()
       const trunk = { master: 'bridge', vlans: ['1', '10'], pvid: 1 }
       for (const node of nodes) {
         network.node(called(node)).link(called(node), 'bridge', { type: 'bridge', vlans: ['1'], pvid: 1 })

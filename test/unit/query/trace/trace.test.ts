@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { StoredRow } from '../../../../src/tables/core/table.ts'
 import { HOUR, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
-import { linkLocal, MadeUp } from '../../../support/query/made-up.ts'
-import { PastMade } from '../../../support/query/past-kept.ts'
+import { FakeNetwork, linkLocal } from '../../../support/query/made-up.ts'
+import { HistoryFixture } from '../../../support/query/past-kept.ts'
 import { leafSpine, macOf, overlay, trace, traced, ways } from './helpers.ts'
 
 const FAR = '10.1.2.101'
@@ -66,7 +66,7 @@ describe('netq trace', () => {
   })
 
   it('takes an IPv6 address in any spelling', async () => {
-    const network = leafSpine().own('server02', 'eth1', 'fd00:2::101/64')
+    const network = leafSpine().address('server02', 'eth1', 'fd00:2::101/64')
     const own = linkLocal('leaf02', 'swp51')
     network.route('spine01', 'fd00:2::/64', [`${own}: swp2`]).route('leaf02', 'fd00:2::/64', ['swp1'])
     network.neighbor('leaf02', 'swp1', 'fd00:2::101', macOf(network, 'server02', 'eth1'))
@@ -91,7 +91,7 @@ describe('a way that ends before its end', () => {
   const isRoute = (hostname: string, prefix: string) => (one: StoredRow) =>
     one.hostname === hostname && one.row.prefix === prefix
 
-  it.each<[string, (network: MadeUp) => MadeUp, string[], number]>([
+  it.each<[string, (network: FakeNetwork) => FakeNetwork, string[], number]>([
     [
       'without a route',
       (network) => network.drop('route', isRoute('spine01', '10.1.2.0/24')),
@@ -222,7 +222,7 @@ describe('VRFs', () => {
 })
 
 describe('bridges', () => {
-  const card = (network: MadeUp) => macOf(network, 'server02', 'eth1')
+  const card = (network: FakeNetwork) => macOf(network, 'server02', 'eth1')
   const tunnel = '  packets of more than 9166 bytes do not pass the tunnel of VNI 10 in one piece'
 
   it('carry it through a VXLAN tunnel, whose MTU is smaller', async () => {
@@ -279,7 +279,7 @@ describe('bridges', () => {
       network.link(leaf, 'vni4001', { type: 'vxlan', master: 'bridge', vlans: ['4001'], pvid: 4001 })
       const vni = { vni: 4001, interface: 'vni4001', vlan: 4001, replicationList: [] }
       network.put('vxlan', leaf, { ...vni, protocol: 'EVPN', vtepIp: `10.0.0.1${i}` })
-      network.own(leaf, 'vlan10-v0', '172.16.10.1/24', 'red')
+      network.address(leaf, 'vlan10-v0', '172.16.10.1/24', 'red')
       network.route(`server0${i}`, '0.0.0.0/0', ['172.16.10.1: eth1'])
       network.neighbor(`server0${i}`, 'eth1', '172.16.10.1', gateway)
       network.route(leaf, '192.0.2.0/24', i === 1 ? [`${other}: vlan4001`] : ['swp9'], { vrf: 'red' })
@@ -288,7 +288,7 @@ describe('bridges', () => {
     network.neighbor('leaf01', 'vlan4001', '10.0.0.12', router, true)
     network.learned('leaf01', router, 'vni4001', { vlan: 4001, vtep: '10.0.0.12', remote: true })
     network.node('exit01').routed('leaf02', 'swp9', 'exit01', 'swp1').change('leaf02', 'swp9', { vrf: 'red' })
-    network.own('exit01', 'swp1', '192.0.2.9/24')
+    network.address('exit01', 'swp1', '192.0.2.9/24')
     network.neighbor('leaf02', 'swp9', '192.0.2.9', macOf(network, 'exit01', 'swp1'))
     expect((await ways(network, '192.0.2.9', 'server01', { pretty: true })).slice(0, 2)).toEqual([
       '1  server01 eth1 -- swp1 leaf01 <vlan10-v0> <vlan4001> vni: 4001 swp51 -- swp1',
@@ -304,8 +304,8 @@ describe('bridges', () => {
 
 describe('a server with a bond to two switches', () => {
   /** Each switch of an MLAG pair has one of the server's two links. */
-  function pair(): MadeUp {
-    const network = new MadeUp().node('server01').node('leaf01').node('leaf02')
+  function pair(): FakeNetwork {
+    const network = new FakeNetwork().node('server01').node('leaf01').node('leaf02')
     const bond = network.link('server01', 'bond0', {
       type: 'bond',
       active: ['eth1', 'eth2'],
@@ -317,12 +317,14 @@ describe('a server with a bond to two switches', () => {
       network.link(leaf, 'swp1', { master: 'bond1' })
       network.link(leaf, 'bond1', { type: 'bond', master: 'br10', active: ['swp1'], members: ['swp1'] })
       const own = network.link(leaf, 'br10', { type: 'bridge', macAddress: '00:00:5e:00:01:0a' })
-      network.own(leaf, 'br10', '172.16.10.1/24').learned(leaf, bond, 'bond1', { vlan: null, bridge: 'br10' })
+      network
+        .address(leaf, 'br10', '172.16.10.1/24')
+        .learned(leaf, bond, 'bond1', { vlan: null, bridge: 'br10' })
       network.neighbor(leaf, 'br10', '172.16.10.101', bond)
       network.neighbor('server01', 'bond0', '172.16.10.1', own)
       network.cable('server01', `eth${i}`, leaf, 'swp1')
     }
-    return network.own('server01', 'bond0', '172.16.10.101/24')
+    return network.address('server01', 'bond0', '172.16.10.101/24')
   }
 
   it('has a way by each', async () => {
@@ -405,7 +407,7 @@ it('reads the nodes on the way, and of their routes those that lead there, and n
 })
 
 it('goes where it went at a moment of the past', async () => {
-  const past = new PastMade(NOW - HOUR)
+  const past = new HistoryFixture(NOW - HOUR)
   onTestFinished(() => past.close())
   const network = leafSpine()
   for (const host of network.agents.keys()) {
@@ -420,7 +422,7 @@ it('goes where it went at a moment of the past', async () => {
   past.add(NOW - HOUR / 2, 'leaf01', { route: `default 10.1.2.0/24 unicast 0` })
   const at = async (time: number) => {
     const args = { ip: FAR, source: 'server01', json: true } as const
-    const { body } = await show({ question: 'trace', args }, past.kept.openAt(time, NOW), time)
+    const { body } = await show({ question: 'trace', args }, past.history.openAt(time, NOW), time)
     return JSON.parse(body)
   }
   expect(await at(NOW - 40 * 60 * SECOND)).toMatchObject({ verdict: 'delivered', pathCount: 2 })
@@ -452,7 +454,7 @@ describe('from a MAC address', () => {
   })
 
   it('is not guessed where it has several addresses, or nobody knows it', async () => {
-    const several = await trace(withCard().own('server01', 'eth1', '10.1.1.102/24'), '10.1.2.101', MAC)
+    const several = await trace(withCard().address('server01', 'eth1', '10.1.1.102/24'), '10.1.2.101', MAC)
     expect(several).toMatchObject({
       exit: 2,
       body: expect.stringContaining('may be 10.1.1.101, 10.1.1.102: name'),
