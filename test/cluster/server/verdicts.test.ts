@@ -7,7 +7,7 @@ import type { Agent } from '../../../src/agent/agent.ts'
 import { EXIT } from '../../../src/model/messages/exit.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { TestCluster } from '../../support/cluster.ts'
-import { FakeNetwork } from '../../support/query/made-up.ts'
+import { FakeNetwork } from '../../support/query/fake-network.ts'
 import { until } from '../../support/until.ts'
 
 const NAMES = ['ts01', 'ts02', 'ts03']

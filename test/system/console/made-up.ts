@@ -23,9 +23,9 @@ import { createQueryRpcListener } from '../../../src/query/service/rpc-handler.t
 import type { Row } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { freshAddresses } from '../../support/addresses.ts'
+import { FakeNetwork, linkLocal } from '../../support/query/fake-network.ts'
 import { HOUR, NOW, SECOND, show } from '../../support/query/fake-reader.ts'
-import { FakeNetwork, linkLocal } from '../../support/query/made-up.ts'
-import { HistoryFixture } from '../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../support/query/history-fixture.ts'
 
 export const BEGIN = NOW - 48 * HOUR
 

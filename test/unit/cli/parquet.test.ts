@@ -10,7 +10,7 @@ import { resolvePaths } from '../../../src/platform/paths.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
 import { agent, FakeReader, HOUR, NOW, show } from '../../support/query/fake-reader.ts'
-import { HistoryFixture } from '../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../support/query/history-fixture.ts'
 
 const past = new HistoryFixture(NOW - 5 * HOUR)
 const port = { interface: 'swp1', members: ['a', 'b'], learning: true }

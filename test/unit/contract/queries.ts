@@ -5,7 +5,7 @@ import { buildOpenApiDocument } from '../../../src/query/rest/openapi.ts'
 import { sqlViews } from '../../../src/query/sql/views.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { agent, FakeReader, HOUR, NOW, stored } from '../../support/query/fake-reader.ts'
-import { HistoryFixture } from '../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../support/query/history-fixture.ts'
 import { describeColumns, describeJson, SAMPLE_DURATION_MS } from './describe.ts'
 
 interface Schema {

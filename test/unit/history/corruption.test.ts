@@ -10,7 +10,7 @@ import { formatWarnings } from '../../../src/model/messages/warnings.ts'
 import { changesOf, filled, rowsAt, spoil } from '../../support/history/copies.ts'
 import { HOSTS, steps, written } from '../../support/history/random.ts'
 import { HOUR, NOW } from '../../support/query/fake-reader.ts'
-import { HistoryFixture } from '../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../support/query/history-fixture.ts'
 
 const said: string[] = []
 const tell = (text: string) => void said.push(text)

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { HOUR, NOW, SECOND } from '../../../support/query/fake-reader.ts'
-import { HistoryFixture } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 const MINUTE = 60 * SECOND
 const MAC = '00:02:00:00:00:11'

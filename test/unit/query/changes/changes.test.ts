@@ -6,7 +6,7 @@ import { batchLines } from '../../../../src/model/protocol/batch.ts'
 import { MAX_CHANGES_PER_RESULT } from '../../../../src/query/changes/range.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { HOUR, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
-import { HistoryFixture } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 const MINUTE = 60 * SECOND
 const session = { vrf: 'default', peerName: 'swp51', peerHostname: 'spine01', asn: 65011, peerAsn: 65020 }

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { PLACEHOLDER_AGENT } from '../../../../src/history/ingest/agent-snapshots.ts'
 import { HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
-import { HistoryFixture } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 const session = (peerName: string, state: string) => ({
   ...{ vrf: 'default', peerName, peerHostname: 'spine01', asn: 65011, peerAsn: 65020, state },

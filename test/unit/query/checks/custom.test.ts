@@ -6,7 +6,7 @@ import type { ConfigError } from '../../../../src/config/yml-file.ts'
 import { CustomCheckLoader } from '../../../../src/query/checks/custom/loader.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
-import { HistoryFixture } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 let folder: string
 beforeEach(() => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
+import { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
-import { FakeNetwork } from '../../../support/query/made-up.ts'
 
 /** What a check has against leaf01, or cannot judge of it. */
 async function found(network: FakeNetwork, name: string): Promise<string[]> {

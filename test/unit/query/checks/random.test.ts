@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
+import { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
-import { FakeNetwork } from '../../../support/query/made-up.ts'
 
 /**
  * Small random networks, in which each pair of nodes is looked at as a child would. A check that passes what

@@ -4,7 +4,7 @@ import { queryHandlers } from '../../../../src/query/service/registry.ts'
 import type { Row, StoredRow } from '../../../../src/tables/core/table.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { agent, FakeReader, HOUR, NOW, SECOND, show, stored } from '../../../support/query/fake-reader.ts'
-import { HistoryFixture } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 /*
  * Any host on the network may push what it likes as rows, a megabyte each: what it costs to answer may not

@@ -3,7 +3,7 @@ import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
 import { withBuiltinValidations } from '../../../../src/model/settings/validation.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
-import { HistoryFixture } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 const reader = new FakeReader([])
 const of = (name: string, check: string) => ({ name, check, every: HOUR })

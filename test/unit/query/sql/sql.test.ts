@@ -7,7 +7,7 @@ import { type SqlEngineMessage, serveSqlRequest } from '../../../../src/query/sq
 import { runSqlInSandbox } from '../../../../src/query/sql/engine-client.ts'
 import { sqlFieldsByView, sqlViews } from '../../../../src/query/sql/views.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
-import { HistoryFixture } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 const session = (peerName: string, state: string) => ({
   ...{ vrf: 'default', peerName, peerHostname: 'spine01', asn: 65011, peerAsn: 65020, state },

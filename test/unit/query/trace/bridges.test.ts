@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { FakeNetwork } from '../../../support/query/made-up.ts'
+import { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { macOf, overlay, trace, ways } from './helpers.ts'
 
 const [NEAR, FAR] = ['172.16.10.101', '172.16.10.102']

@@ -1,6 +1,6 @@
 import { wrapText } from '../../../../src/text/format/wrap.ts'
+import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
-import { FakeNetwork, linkLocal } from '../../../support/query/made-up.ts'
 
 export async function trace(network: FakeNetwork, to: string, from: string, args = {}, hostname?: string) {
   const destination = /^(..:){5}..$/.test(to) ? { mac: to, '1-4096': '10' } : { ip: to }

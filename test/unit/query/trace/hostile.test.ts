@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
-import { FakeNetwork, linkLocal } from '../../../support/query/made-up.ts'
 
 /** A host that tells of more ways to an address than can be gone: each VRF leads into two others. */
 function endless(): FakeNetwork {

@@ -2,8 +2,8 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { createRouteFilter } from '../../../../src/query/trace/route-lookup.ts'
 import { containsPrefix, parsePrefix } from '../../../../src/text/net/ip.ts'
+import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
-import { FakeNetwork, linkLocal } from '../../../support/query/made-up.ts'
 
 interface Answered {
   readonly verdict: string

@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { StoredRow } from '../../../../src/tables/core/table.ts'
+import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { HOUR, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
-import { FakeNetwork, linkLocal } from '../../../support/query/made-up.ts'
-import { HistoryFixture } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 import { leafSpine, macOf, overlay, trace, traced, ways } from './helpers.ts'
 
 const FAR = '10.1.2.101'

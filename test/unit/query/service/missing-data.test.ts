@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
-import { HistoryFixture } from '../../../support/query/past-kept.ts'
+import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 /* What is not known has not passed, is not healed, and is not the same. */
 
