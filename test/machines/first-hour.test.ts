@@ -21,22 +21,22 @@ let folder = ''
 let set: MachineSet
 
 const on = (name: string) => set.getMachine(name)
-/** Types a command as the page's operator, and expects that it is done. @returns what it said */
+/** Runs a command as the operator and expects success. @returns its output */
 async function operator(name: string, command: string): Promise<string> {
   const { out, err, status } = await on(name).type('cumulus', command)
   expect(`${name}: ${command}: ${status === 0 ? '' : out + err}`).toBe(`${name}: ${command}: `)
   return out
 }
 const everywhere = (command: string) => Promise.all(SERVERS.map(({ name }) => operator(name, command)))
-/** Runs a line of the shell as root, and expects that it is done. @returns what it said */
+/** Runs a shell command as root and expects success. @returns its output */
 async function root(name: string, line: string): Promise<string> {
   const { out, err, status } = await on(name).system('sh', '-c', line)
   expect(`${name}: ${line}: ${status === 0 ? '' : out + err}`).toBe(`${name}: ${line}: `)
   return out
 }
 
-if (blocker !== undefined) it('the first hour of a cluster, on booted machines', () => skip(blocker))
-else describe('the first hour of a cluster, on booted machines', defineTests)
+if (blocker !== undefined) it('first hour of a cluster on booted machines', () => skip(blocker))
+else describe('first hour of a cluster on booted machines', defineTests)
 
 function defineTests() {
   beforeAll(async () => {
@@ -56,7 +56,7 @@ function defineTests() {
 
   saveLogsOnFailure(() => set.machines)
 
-  it('the page forms it, and agents report to it, with statistics', async () => {
+  it("forms with the guide's commands, and agents report with statistics", async () => {
     const command = `netq config ts add server ${ADDRESSES}`
     for (const { name } of SERVERS)
       await runGuideStep(on(name), { on: name, command, shown: [] } satisfies GuideStep)
@@ -64,14 +64,14 @@ function defineTests() {
     await everywhere(`netq config add server ${ADDRESSES}`)
     await everywhere('netq config add stats')
     await everywhere('netq config restart agent')
-    await until('the agents are heard of', async () => {
+    await until('the agents are Fresh', async () => {
       const out = await operator('ts02', 'netq show agents')
       return SERVERS.every(({ name }) => new RegExp(`^${name} +Fresh `, 'm').test(out))
     })
     await expectHealthy(set.machines)
   })
 
-  it('two edits of the notifier on one server are seen on all three, and only by whom they concern', async () => {
+  it('replicates notifier settings to all servers with restricted file permissions', async () => {
     const webhook = `netq config ts add notifier webhook hook url ${receiver.url} secret '${SECRET}'`
     expect(await operator('ts02', webhook)).toContain('All 3 servers use it from now on')
     await operator('ts02', "netq config ts add notifier filter 'no fans' rule type Fan output None")
@@ -86,7 +86,7 @@ function defineTests() {
         return true
       })
       expect(await root(name, "stat --format='%U:%G %a' /etc/netq/netq.yml")).toBe('root:netqd 640\n')
-      // An editor may make another file of it.
+      // An editor may replace the file.
       await root(
         name,
         'cp /etc/netq/netq.yml /root/n && mv /root/n /etc/netq/netq.yml && chmod 644 /etc/netq/netq.yml',
@@ -95,12 +95,12 @@ function defineTests() {
         return (await root(name, "stat --format='%U:%G %a' /etc/netq/netq.yml")) === 'root:netqd 640\n'
       })
     }
-    await until('the notifier that sends has taken it up', async () => {
+    await until('the active notifier has loaded it', async () => {
       return /^hook .* (ok|nothing sent yet)/m.test(await operator('ts01', 'netq config ts show notifier'))
     })
   })
 
-  it('a link that goes down is told, and seen on every server', async () => {
+  it('notifies a link down and shows it on every server', async () => {
     const ip = (line: string) => {
       const [command = '', ...words] = [...set.enterNetwork('ts03'), 'ip', ...line.split(' ')]
       execFileSync(command, words)
@@ -111,7 +111,7 @@ function defineTests() {
       /^ts03 +swp9 .* up /m.test(await operator('ts01', 'netq show interfaces')),
     )
     ip('link set far down')
-    await receiver.waitForEvent('it is told', /ts03 swp9: state changed from \S+ to down/)
+    await receiver.waitForEvent('the link event is received', /ts03 swp9: state changed from \S+ to down/)
     for (const { name } of SERVERS) {
       await until(`${name} shows it`, async () =>
         /^ts03 +swp9 .* down /m.test(await operator(name, 'netq ts03 show interfaces')),
@@ -119,14 +119,14 @@ function defineTests() {
     }
   })
 
-  it('the master is lost, another takes over, and that is told', async () => {
+  it('fails over and notifies when the master is killed', async () => {
     await on('ts01').system('systemctl', 'kill', '--signal=SIGKILL', 'netq-redis')
-    await receiver.waitForEvent('the failover is told', /^CLUSTER: the master changed from/)
+    await receiver.waitForEvent('the failover event is received', /^CLUSTER: the master changed from/)
     for (const { name } of SERVERS) await expectTable(on(name))
     await expectHealthy(set.machines)
   })
 
-  it('statistics are shown', async () => {
+  it('shows interface statistics', async () => {
     await until(
       'samples have come',
       async () => {
@@ -137,7 +137,7 @@ function defineTests() {
     )
   })
 
-  it('a backup is made, and restored while the cluster runs', async () => {
+  it('backs up and restores a running cluster', async () => {
     await operator('ts03', 'sudo cts-backup')
     const [, file = ''] =
       /(appendonly\.aof_\S+\.gz)/.exec(await operator('ts03', 'netq config ts show backups')) ?? []
@@ -145,16 +145,16 @@ function defineTests() {
       new RegExp(`${file} is restored: 10.0.0.5, 10.0.0.6, 10.0.0.7 have it`),
     )
     for (const { name } of SERVERS) await expectTable(on(name))
-    await until('the agents are heard of', async () => {
+    await until('the agents are Fresh', async () => {
       const out = await operator('ts02', 'netq show agents')
       return SERVERS.every(({ name }) => new RegExp(`^${name} +Fresh `, 'm').test(out))
     })
-    // The timer's, of every server.
+    // Run the timer's backup on every server.
     for (const { name } of SERVERS)
       expect(await on(name).system('systemctl', 'start', 'cts-backup.service')).toMatchObject({ status: 0 })
   })
 
-  it('an archive for a support case has everything, and no secret', async () => {
+  it('creates a complete support archive without secrets', async () => {
     const archive = (await operator('ts03', 'sudo cts-support')).split('\n')[0]!
     const texts = await root('ts03', `tar -xzOf ${archive}`)
     expect(texts).toContain('notifier-integrations')
@@ -163,7 +163,7 @@ function defineTests() {
     expect(missing.filter((line) => !/there is no ss here/.test(line))).toEqual([])
   })
 
-  it('the services are no administrators, and read what they need', async () => {
+  it('runs services unprivileged, with access to their own files only', async () => {
     const netqd = (line: string) => on('ts02').system('runuser', '--user', 'netqd', '--', 'sh', '-c', line)
     expect((await netqd('id -Gn')).out).toBe('netqd\n')
     const refused = await netqd('netq config ts del server yes')
@@ -192,7 +192,7 @@ function defineTests() {
     }
     expect(await seeing('/etc/cts/run/redis')).toEqual(['netq-redis', 'netq-sentinel'])
     expect(await seeing('/etc/cts/door')).toEqual(['netqd', 'netq-gui'])
-    // They are one user: none gets at what is hidden from it by way of another one's root.
+    // The services share one user, so none may reach hidden files through another's /proc/<pid>/root.
     for (const unit of units) {
       const pid = (of: string) => `$(systemctl show --value --property MainPID ${of})`
       const own = unit === 'netqd' ? '--mount' : '--mount --user'
@@ -200,11 +200,11 @@ function defineTests() {
       const look = `${as} sh -c "id -un; ls /proc/${pid('netq-redis')}/root/etc/cts/run/redis 2>&-; true"`
       expect(await root('ts03', look), unit).toBe('netqd\n')
     }
-    // The backups have the secrets of the receivers.
+    // Backups contain the receivers' secrets.
     expect(await seeing('/var/log/backup')).toEqual([])
     expect(await root('ts03', 'ls /var/log/backup')).toContain('appendonly.aof')
     for (const { name } of SERVERS) {
-      // What root had made in the folders of the services would be here.
+      // Finds files that root created in the services' directories.
       const folders =
         '/etc/cts/run/redis /var/lib/cts/redis /var/lib/cts/history /var/lib/cts/scratch /var/log/backup /var/backup'
       expect(await root(name, `find ${folders} ! -user netqd`)).toBe('')
@@ -216,7 +216,7 @@ function defineTests() {
     }
   })
 
-  it('no program of ours complained', async () => {
+  it('logs no error', async () => {
     await expectHealthy(set.machines)
     for (const machine of set.machines) {
       expect(`${machine.name}: ${await readLoggedErrors(machine)}`).toBe(`${machine.name}: `)

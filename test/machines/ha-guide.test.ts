@@ -19,7 +19,7 @@ let load: Load
 
 const on = (name: string) => set.getMachine(name === 'netq-ts' ? 'ts01' : name)
 
-/** Types the commands of a section of the page, and looks at every machine after each. */
+/** Runs one section of the guide, checking all machines after each command. */
 async function follow(heading: string): Promise<void> {
   for (const step of page.get(heading)!) {
     await runGuideStep(on(step.on), step)
@@ -27,8 +27,8 @@ async function follow(heading: string): Promise<void> {
   }
 }
 
-/** Expects that these servers hold everything that was acknowledged, once and in order. */
-async function expectWhole(...names: string[]): Promise<void> {
+/** Expects these servers to hold every acknowledged change once, in order. */
+async function expectNothingLost(...names: string[]): Promise<void> {
   for (const { name, address, root } of names.map(on)) {
     await until(`${name} holds everything once`, async () => {
       const { acknowledged, ...verdict } = await load.check(new LabServer(name, address, root))
@@ -43,18 +43,15 @@ async function expectAcknowledged(): Promise<void> {
   await until('changes are acknowledged again', () => load.acknowledgedSince(now))
 }
 
-/**
- * Expects that the servers agree with each other, that systemd is content, and that changes go on being
- * acknowledged.
- */
-async function expectInOrder(...names: string[]): Promise<void> {
+/** Expects healthy servers, no failed units, and new acknowledgments. */
+async function expectClusterHealthy(...names: string[]): Promise<void> {
   for (const name of names) await expectTable(on(name))
   await expectHealthy(set.machines)
   await expectAcknowledged()
 }
 
-if (blocker !== undefined) it('the page, on booted machines', () => skip(blocker))
-else describe('the page, on booted machines', defineTests)
+if (blocker !== undefined) it('NetQ HA guide on booted machines', () => skip(blocker))
+else describe('NetQ HA guide on booted machines', defineTests)
 
 function defineTests() {
   beforeAll(async () => {
@@ -90,10 +87,10 @@ function defineTests() {
   it('Checking HA Mode Status, and Restarting HA Mode Services', async () => {
     await follow('Checking HA Mode Status')
     await follow('Restarting HA Mode Services')
-    await expectInOrder('ts01', 'ts02', 'ts03')
+    await expectClusterHealthy('ts01', 'ts02', 'ts03')
   })
 
-  it('the service of each is restarted alone, and the cluster works', async () => {
+  it('survives a restart of each service', async () => {
     for (const service of [
       'cts-auth',
       'netqd',
@@ -104,21 +101,21 @@ function defineTests() {
       'netq-redis',
     ]) {
       expect(await on('ts02').system('systemctl', 'restart', service)).toMatchObject({ status: 0 })
-      await expectInOrder('ts01', 'ts02')
+      await expectClusterHealthy('ts01', 'ts02')
     }
   })
 
-  it('the Redis of the master is killed', async () => {
+  it("survives a kill of the master's Redis", async () => {
     await makeMaster('ts01')
     await on('ts01').system('systemctl', 'kill', '--signal=SIGKILL', 'netq-redis')
     await expectAcknowledged()
-    await expectInOrder('ts01', 'ts02', 'ts03')
+    await expectClusterHealthy('ts01', 'ts02', 'ts03')
   })
 
   it('Changing the Master Telemetry Server', async () => {
     await makeMaster('ts01')
     await follow('Changing the Master Telemetry Server')
-    await expectInOrder('ts01', 'ts02', 'ts03')
+    await expectClusterHealthy('ts01', 'ts02', 'ts03')
   })
 
   it('Replacing a Replica with a New Server', async () => {
@@ -127,41 +124,41 @@ function defineTests() {
     const steps = page.get(heading)!
     const down = steps.findIndex(({ command }) => command === 'sudo shutdown')
     for (const step of steps.slice(0, down + 1)) await runGuideStep(on(step.on), step)
-    // The page's command switches it off in a minute.
+    // The guide's `shutdown` takes a minute.
     await on('ts03').waitForPowerOff(90_000)
     for (const step of steps.slice(down + 1)) {
       await runGuideStep(on(step.on), step)
       await expectHealthy(set.machines)
     }
-    await expectInOrder('ts01', 'ts02', 'ts04')
+    await expectClusterHealthy('ts01', 'ts02', 'ts04')
   }, 240_000)
 
   it('Resetting the Database Cluster', async () => {
     const { command } = page.get('Resetting the Database Cluster')![0]!
-    // It asks, and is answered on a terminal.
+    // The command asks for confirmation on a terminal.
     const { out, status } = await on('ts01').type('cumulus', `echo y | script -qec '${command}' /dev/null`)
     expect(`${status} ${out}`).toMatch(/^0 /)
-    await expectInOrder('ts01', 'ts02', 'ts04')
+    await expectClusterHealthy('ts01', 'ts02', 'ts04')
   })
 
-  it('each machine is rebooted in turn', async () => {
+  it('survives a reboot of each machine in turn', async () => {
     for (const name of ['ts04', 'ts02', 'ts01']) {
       await on(name).reboot()
-      await expectInOrder('ts01', 'ts02', 'ts04')
+      await expectClusterHealthy('ts01', 'ts02', 'ts04')
     }
   }, 240_000)
 
-  it('the power of all three fails, and comes back', async () => {
+  it('survives a power loss of all three servers', async () => {
     const machines = ['ts01', 'ts02', 'ts04'].map(on)
     await Promise.all(machines.map((machine) => machine.cutPower()))
     await Promise.all(machines.map((machine) => machine.boot()))
-    await expectInOrder('ts01', 'ts02', 'ts04')
+    await expectClusterHealthy('ts01', 'ts02', 'ts04')
   }, 240_000)
 
-  it('the switch is shown, everything is there once, and no program of ours complained', async () => {
+  it('shows the switch, has every change once, and logged no error', async () => {
     await load.quiet()
     await until('everything is acknowledged', () => load.complete())
-    await expectWhole('ts01', 'ts02', 'ts04')
+    await expectNothingLost('ts01', 'ts02', 'ts04')
     for (const machine of ['ts01', 'switch'].map(on)) {
       const { out } = await machine.type('cumulus', 'netq switch show agents')
       expect(out).toMatch(/^switch +Fresh /m)
@@ -172,7 +169,7 @@ function defineTests() {
   })
 }
 
-/** Has a server be the master, as an operator would, if it is not. */
+/** Makes a server the master with the operator's commands. */
 async function makeMaster(name: string): Promise<void> {
   const rest = ['ts01', 'ts02', 'ts03'].filter((other) => other !== name)
   const addresses = [name, ...rest].map((one) => on(one).address).join(' ')
@@ -185,7 +182,7 @@ async function makeMaster(name: string): Promise<void> {
     return out
   }
   const out = await type(order)
-  // The list is the same as before where a failover made another the master: it is changed and changed back.
+  // After a failover the list is unchanged, so change it and change it back.
   if (out.includes('Nothing was changed') && !out.includes(`${on(name).address} is the master`)) {
     const [first = '', ...others] = replicas
     await type(`netq config ts add server ${[first, on(name).address, ...others].join(' ')}`)

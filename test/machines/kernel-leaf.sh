@@ -1,5 +1,4 @@
-# A leaf with devices of every kind, and the leaf beyond it in a network namespace: BGP unnumbered between them, a VLAN as an
-# L2 VNI, and a VRF whose routes cross an L3 VNI. Run by bash as root on a machine with a kernel of its own.
+# A leaf with every device type and a second leaf in a namespace: BGP unnumbered, an L2 VNI, and a VRF over an L3 VNI. Runs as root in a User-mode Linux guest.
 set -e
 modprobe -a bonding vrf vxlan dummy macvlan 8021q bridge veth geneve ip_gre sch_netem
 ip netns add leaf2
@@ -74,7 +73,7 @@ link set dummy9 master red
 link set dummy9 up
 addr add 198.51.100.1/24 dev dummy9
 X
-# A host behind the other leaf, which the bridge there learns from what it sends.
+# A host behind the second leaf; the bridge learns its MAC address from its traffic.
 ip netns exec leaf2 bash -c '
 bridge vlan add dev bridge vid 10 self
 bridge vlan add dev vni10 vid 10 pvid untagged
@@ -118,8 +117,7 @@ configuration leaf1 65001 10.0.0.5 >/etc/frr/frr.conf
 configuration leaf2 65002 10.0.0.6 >/etc/frr/leaf2/frr.conf
 touch /etc/frr/leaf2/vtysh.conf
 chown -R frr:frr /etc/frr /run/frr
-# Not by FRR's unit: its watchfrr ends a start after 20 s, which took longer here, and the daemons then ran without
-# their configuration.
+# Started directly: watchfrr aborts a start after 20 s, which leaves the daemons without their configuration.
 for daemon in zebra bgpd; do /usr/lib/frr/$daemon -d -A 127.0.0.1; done
 vtysh -b
 for daemon in zebra bgpd; do ip netns exec leaf2 /usr/lib/frr/$daemon -N leaf2 -d -A 127.0.0.1; done

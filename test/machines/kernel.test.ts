@@ -9,14 +9,14 @@ import { expectHealthy } from '../support/ha-guide.ts'
 import { packageFile, readLoggedErrors, saveLogsOnFailure } from '../support/machines.ts'
 import { until } from '../support/until.ts'
 
-/** Programs start 6-15 times as slowly there, and the cores have other work: no wait is shorter than this. */
+/** Processes start 6-15 times more slowly in User-mode Linux. */
 const LONG_MS = 120_000
 const blocker = findUmlBlocker()
 let folder = ''
 let machine: UmlMachine
 
-if (blocker !== undefined) it('the packages, on a machine with a kernel of its own', () => skip(blocker))
-else describe('the packages, on a machine with a kernel of its own', defineTests)
+if (blocker !== undefined) it('packages on a User-mode Linux guest', () => skip(blocker))
+else describe('packages on a User-mode Linux guest', defineTests)
 
 function defineTests() {
   beforeAll(async () => {
@@ -34,10 +34,10 @@ function defineTests() {
 
   saveLogsOnFailure(() => [machine])
 
-  it('were installed in a chroot without /proc, and every unit runs', async () => {
+  it('install in a chroot without /proc, and every unit runs', async () => {
     await expectHealthy([machine])
     await until(
-      'it is a server that hears its agent',
+      'the local agent is Fresh',
       async () => /^ts01 +Fresh /m.test((await machine.system('netq', 'show', 'agents')).out),
       LONG_MS,
     )
@@ -45,7 +45,7 @@ function defineTests() {
     expect(out.trim().split('\n')).toEqual(Object.values(UNITS))
   }, 300_000)
 
-  it('bring services that a real kernel holds in their sandbox', async () => {
+  it('run their services in an enforced sandbox', async () => {
     for (const unit of SANDBOXED) {
       const { out } = await machine.script(
         `grep -E '^(Uid|NoNewPrivs|Seccomp|CapEff):' /proc/$(systemctl show --property=MainPID --value ${unit})/status`,
@@ -57,7 +57,7 @@ function defineTests() {
     }
   })
 
-  it('show devices of every kind, a VRF, and what crosses an L2 and an L3 VNI', async () => {
+  it('show every device type, a VRF, and L2 and L3 VNIs', async () => {
     const leaf = readFileSync(join(import.meta.dirname, 'kernel-leaf.sh'), 'utf8')
     expect(await machine.script(leaf, 240)).toMatchObject({ status: 0 })
     await shows('links of every kind', ['show', 'interfaces'], DEVICES)
@@ -79,7 +79,7 @@ function defineTests() {
         /^yes +red +172\.16\.10\.0\/24 +ts01 +vlan10 /m,
       ],
     )
-    // The host says something, so that the bridge of its leaf knows it.
+    // Make the host send a frame, so that its bridge learns it.
     await machine.script('ip netns exec leaf2 ping -c 1 -W 1 -I host9 172.16.10.2')
     await shows(
       'a host behind the other leaf, with the VTEP',
@@ -87,13 +87,13 @@ function defineTests() {
       [/^no +02:00:00:00:09:09 +10 +ts01 +vni10:10\.0\.0\.6 +yes /m],
     )
     await shows(
-      'the bond as it was, from the past',
+      'the bond in the history',
       ['show', 'interfaces', 'type', 'bond', 'around', '1s'],
       [/^ts01 +bond0 +bond +up /m],
     )
   }, 400_000)
 
-  it('find the ends of a cable in two native VLANs, and no more once they are in one', async () => {
+  it('detect a PVID mismatch and its repair', async () => {
     expect(await machine.script(CABLE, 120)).toMatchObject({ status: 0 })
     await shows(
       'the VLANs of the bridges',
@@ -105,8 +105,8 @@ function defineTests() {
     await shows('its end', ['check', 'vlan'], [/^1 +Link PVID +passed +2 +0 +0/m])
   }, 400_000)
 
-  it('tell a receiver that a link went down', async () => {
-    // With the Node of the packages: what is posted is written down, a line each.
+  it('notify a webhook of a link down', async () => {
+    // The receiver runs on the packaged Node and appends each request body to a file.
     const receiver = `require('node:http').createServer((q,a)=>{q.on('data',(d)=>require('node:fs').appendFileSync('/root/posted',d));q.on('end',()=>a.end())}).listen(8000,'127.0.0.1')`
     await machine.script(`systemd-run --unit=receiver /usr/lib/netq/node -e ${JSON.stringify(receiver)}`)
     const add =
@@ -119,7 +119,7 @@ function defineTests() {
     )
     await machine.system('ip', 'link', 'set', 'far3', 'down')
     await until(
-      'the receiver was told',
+      'the receiver got the event',
       async () => {
         const { out } = await machine.script('cat /root/posted')
         return /"hostname":"ts01"/.test(out) && /swp3/.test(out)
@@ -128,7 +128,7 @@ function defineTests() {
     )
   }, 300_000)
 
-  it('reach a server through the VRF that the agent was told of', async () => {
+  it("reach a server through the agent's configured VRF", async () => {
     expect(await machine.script(VRF)).toMatchObject({ status: 0 })
     for (const command of ['netq config add server 10.0.0.5 vrf blue', 'netq config restart agent'])
       expect(await machine.type('cumulus', command)).toMatchObject({ status: 0 })
@@ -142,12 +142,12 @@ function defineTests() {
     expect(out).toMatch(/ 192\.0\.2\.2%blue:\d+ +10\.0\.0\.5:6380 /)
   }, 300_000)
 
-  it('complain of nothing', async () => {
+  it('log no error', async () => {
     expect(await readLoggedErrors(machine)).toBe('')
   })
 }
 
-/** Every unit that is to run by itself, and how. */
+/** Expected state of the units after boot. */
 const UNITS: Readonly<Record<string, string>> = {
   'netq-appliance.service': 'active',
   'cts-auth.service': 'active',
@@ -164,7 +164,7 @@ const UNITS: Readonly<Record<string, string>> = {
   'netq-gui.service': 'active',
 }
 
-/** Those of them that are not root. */
+/** The units that do not run as root. */
 const SANDBOXED = [
   'netqd',
   'netq-notifier',
@@ -176,8 +176,8 @@ const SANDBOXED = [
 ]
 
 /**
- * A VRF from which the server's address is reached by way of a namespace. The kernel looks for its own
- * addresses after the routes of a VRF, as its documentation of VRFs wants it.
+ * A VRF that reaches the server's address through a namespace. The local table is moved behind the VRF rule,
+ * as the kernel's VRF documentation recommends.
  */
 const VRF = `
 set -e
@@ -205,7 +205,7 @@ X
 ip netns exec beyond sysctl -qw net.ipv4.ip_forward=1
 ip route add vrf blue 10.0.0.5/32 via 192.0.2.1`
 
-/** A cable between two bridges with VLANs, on which lldpd hears the other end. */
+/** A link with LLDP between two VLAN-aware bridges. */
 const CABLE = `
 set -e
 ip link add swp4 type veth peer name swp5
@@ -236,7 +236,7 @@ const DEVICES = [
   /^ts01 +vni4001 +vxlan +up +default +VNI: 4001, Master: br4001, VTEP: 10\.0\.0\.5, /m,
 ]
 
-/** Waits until a screen has all of these lines. */
+/** Waits until a command's output has all these lines. */
 async function shows(what: string, words: readonly string[], lines: readonly RegExp[]): Promise<void> {
   await until(
     what,

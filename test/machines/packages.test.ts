@@ -18,8 +18,8 @@ let folder = ''
 let set: MachineSet
 let machine: Machine
 
-if (blocker !== undefined) it('the packages, on a booted machine', () => skip(blocker))
-else describe('the packages, on a booted machine', defineTests)
+if (blocker !== undefined) it('packages on a booted machine', () => skip(blocker))
+else describe('packages on a booted machine', defineTests)
 
 function defineTests() {
   let before: string[] = []
@@ -31,8 +31,8 @@ function defineTests() {
     ])
     set.create()
     machine = set.getMachine('ts01')
-    // journald hands rsyslog what fits into its socket, and drops the rest. That is 10 messages, which a busy
-    // machine passes: 18 of 2,000 lines were missing. This story is about the packages.
+    // journald drops messages that do not fit into rsyslog's socket. The default queue of 10 overflows on a
+    // loaded machine.
     const [program = '', ...inside] = set.enterNetwork('ts01')
     const room = spawnSync(program, [...inside, 'sh', '-c', 'echo 4096 > /proc/sys/net/unix/max_dgram_qlen'])
     expect(String(room.stderr)).toBe('')
@@ -47,7 +47,7 @@ function defineTests() {
 
   saveLogsOnFailure(() => set.machines)
 
-  it('give way to nobody: what Debian started and nobody uses is disabled, with a notice', async () => {
+  it("disable Debian's unused Redis, Sentinel and InfluxDB, with a notice", async () => {
     const output = await machine.install([packageFile('netq-agent'), packageFile('netq-ts')])
     for (const unit of ['redis-server', 'redis-sentinel', 'influxdb']) {
       expect(output).toContain(`netq-ts: ${unit}.service was not in use and is disabled`)
@@ -58,7 +58,7 @@ function defineTests() {
     await serves()
   })
 
-  it('install into an image that is being built, where nothing runs and there is no /proc', () => {
+  it('install into an image chroot without /proc', () => {
     const names = ['upper', 'work', 'root'].map((name) => join(folder, 'image', name))
     for (const place of names) mkdirSync(place, { recursive: true })
     const [upper = '', work = '', root = ''] = names
@@ -75,8 +75,8 @@ function defineTests() {
     expect(readFileSync(join(upper, 'etc/passwd'), 'utf8')).toMatch(/^netqd:/m)
   })
 
-  it('bring units that may do no more than they need', async () => {
-    // The others say in their units why they are root.
+  it('ship units with an exposure level of at most 2.0', async () => {
+    // These units explain why they need root.
     const asRoot = ['cts-auth.service', 'netq-agent.service']
     const { out } = await machine.system(
       'sh',
@@ -93,7 +93,7 @@ function defineTests() {
     }
   })
 
-  it('answer SQL, in a process that gives up all rights before it reads the query', async () => {
+  it('run SQL queries in the sandboxed engine', async () => {
     const { out, err } = await machine.system('netq', 'query', 'select hostname, status from agents', 'csv')
     expect(out + err).toBe('hostname,status\nts01,Fresh\n')
     const written = await machine.system(
@@ -106,7 +106,7 @@ function defineTests() {
     expect(written).toMatchObject({ status: 0, out: '/tmp/agents.parquet has 1 row.\n' })
   })
 
-  it("judge by an operator's query", async () => {
+  it('run a custom SQL check', async () => {
     const file = "query: select hostname from link where interface = 'lo'\nmessage: it has a loopback\n"
     await machine.system(
       'sh',
@@ -120,7 +120,7 @@ function defineTests() {
     await machine.system('rm', '-r', '/etc/netq/checks.d')
   })
 
-  it('hear from systemd that a service starts and stops, before they would ask again', async () => {
+  it('detect a service start and stop before the next poll', async () => {
     const unit = '/etc/systemd/system/ptmd.service'
     await machine.system('sh', '-c', `printf '[Service]\\nExecStart=sleep infinity\\n' > ${unit}`)
     for (const verb of ['start', 'stop']) {
@@ -129,13 +129,13 @@ function defineTests() {
         const { out } = await machine.system('netq', 'show', 'services', 'ptmd', 'json')
         return JSON.parse(out).services[0]?.active === (verb === 'start')
       }
-      // The agent asks every 30 s.
+      // The agent polls every 30 s.
       await within(`the ${verb} is shown`, isShown, 25_000)
     }
     await machine.system('rm', unit)
   })
 
-  it('keep the statistics from whoever is on the server without a log-in', async () => {
+  it('deny unauthenticated local access to InfluxDB', async () => {
     const asked = async (user: string, password?: string) => {
       const script = `
         const headers = ${JSON.stringify(password === undefined ? {} : { authorization: formatBasicAuth('grafana', password) })}
@@ -156,7 +156,10 @@ function defineTests() {
       return (await machine.system(...argv)).out.trim()
     }
     const refused = 'ECONNREFUSED ECONNREFUSED'
-    await until('the door is open', async () => (await asked('nobody')) === `403 401 404 ${refused} EACCES`)
+    await until(
+      'the read proxy listens',
+      async () => (await asked('nobody')) === `403 401 404 ${refused} EACCES`,
+    )
     const { out } = await machine.system('cat', '/var/lib/cts/influxdb/grafana-password')
     await until(
       'Grafana reads',
@@ -167,20 +170,20 @@ function defineTests() {
     expect(files.err).toContain('Permission denied')
   })
 
-  it('have a console for the accounts of the machine, which netq-appliance leaves alone', async () => {
+  it('serve the console to local accounts, independent of netq-appliance', async () => {
     const system = async (...argv: string[]) => (await machine.system(...argv)).out.trim()
-    await machine.system('sh', '-c', 'echo cumulus:geheim | chpasswd')
+    await machine.system('sh', '-c', 'echo cumulus:s3cret | chpasswd')
     const script = `
       const origin = 'https://127.0.0.1:9443'
       const logIn = (password) => fetch(origin + '/console/session', {
         method: 'POST', headers: { origin }, body: JSON.stringify({ user: 'cumulus', password }),
       })
-      const all = [logIn('guessed'), logIn('geheim').then(({ headers }) =>
+      const all = [logIn('guessed'), logIn('s3cret').then(({ headers }) =>
         fetch(origin + '/console/cluster', { headers: { cookie: headers.get('set-cookie').split(';')[0] } }))]
       Promise.all(all).then((answers) => console.log(...answers.map(({ status }) => status)), () => {})`
     const console = () =>
       system('env', 'NODE_TLS_REJECT_UNAUTHORIZED=0', '/usr/lib/netq/node', '--no-warnings', '--eval', script)
-    await until('who has an account is let in', async () => (await console()) === '403 200')
+    await until('a local account can log in', async () => (await console()) === '403 200')
     const pid = await pidOf('netq-gui')
     await system('systemctl', 'restart', 'netq-appliance.service')
     expect(await pidOf('netq-gui')).toBe(pid)
@@ -190,7 +193,7 @@ function defineTests() {
     await until('it is there again', async () => (await console()) === '403 200')
   })
 
-  it('let no service put a link where root writes its logs', async () => {
+  it('prevent services from planting symlinks where root writes logs', async () => {
     for (const folder of ['/var/log', '/var/log/cts', '/etc/cts', '/etc/netq', '/var/lib/cts', '/run/cts']) {
       const link = ['ln', '--symbolic', '/etc/shadow', `${folder}/a.log`]
       const { status, err } = await machine.system('runuser', '-u', 'netqd', '--', ...link)
@@ -200,7 +203,7 @@ function defineTests() {
     expect(out).toBe('netqd 640\n')
   })
 
-  it('make backups by themselves and by hand, and an archive for a support case', async () => {
+  it('create scheduled and manual backups and a support archive', async () => {
     expect((await machine.system('systemctl', 'is-active', 'cts-backup.timer')).out).toBe('active\n')
     const made = async () => (await machine.system('sh', '-c', 'ls /var/log/backup /var/backup')).out
     expect(await machine.system('systemctl', 'start', 'cts-backup.service')).toMatchObject({ status: 0 })
@@ -226,7 +229,7 @@ function defineTests() {
     await expectHealthy([machine])
   })
 
-  it('restore a lost history from the backup that the timer made', async () => {
+  it("restore lost history from the timer's backup", async () => {
     const readBackups = async () =>
       JSON.parse((await machine.system('netq', 'config', 'ts', 'show', 'backups', 'json')).out)
     const { backups, history } = await readBackups()
@@ -249,14 +252,14 @@ function defineTests() {
     await expectHealthy([machine])
   })
 
-  it('complain where an operator looks, and of nothing else than what went wrong', async () => {
+  it('log a failure to the journal and the log file, and nothing else', async () => {
     expect(await readLoggedErrors(machine)).toBe('')
     const config = await text('/etc/netq/netq.yml')
     await machine.system('sh', '-c', 'echo "netq-backup: {keep: none}" >> /etc/netq/netq.yml')
     expect((await machine.system('systemctl', 'start', 'cts-backup.service')).status).not.toBe(0)
     const ours =
       /^\S+Z cts-backup\[\d+\]: ERROR: no backup was made: \/etc\/netq\/netq\.yml, line \d+: `keep` must .*\n/
-    await until('it has complained, and systemd', async () =>
+    await until('the failure is in the journal', async () =>
       (await readLoggedErrors(machine)).includes('Failed'),
     )
     const [complaint = ''] = ours.exec(await readLoggedErrors(machine)) ?? []
@@ -271,7 +274,7 @@ function defineTests() {
     await expectHealthy([machine])
   })
 
-  it('keep the configuration and the data through an upgrade, and Redis goes on', async () => {
+  it('keep configuration and data on upgrade, without restarting Redis', async () => {
     await machine.system('netq', 'config', 'add', 'stats')
     const config = await text('/etc/netq/netq.yml')
     expect(config).toContain('stats: true')
@@ -287,8 +290,8 @@ function defineTests() {
     await serves()
   })
 
-  it('lose no line of a log when it is rotated', async () => {
-    // 200 a second, so that the rotations come in between.
+  it('lose no log line during rotation', async () => {
+    // 200 lines per second, so that the rotations fall in between.
     const lines = 2000
     const writer = `for i in $(seq ${lines}); do echo "line $i"; [ $((i % 10)) = 0 ] && sleep 0.05; done`
     const writing = machine.system('sh', '-c', `(${writer}) | systemd-cat -t netqd`)
@@ -316,7 +319,7 @@ function defineTests() {
     })
   })
 
-  it('leave data and configuration when removed, and nothing when purged', async () => {
+  it('keep data and configuration on removal, and nothing on purge', async () => {
     expect(await machine.system('dpkg', '--remove', 'netq-ts', 'netq-agent')).toMatchObject({ status: 0 })
     expect(await processes()).toEqual([])
     expect(await files()).toContain('/etc/cts/secrets.json')
@@ -325,19 +328,19 @@ function defineTests() {
       status: 0,
       err: '',
     })
-    // Debian keeps copies of dpkg's state there, once a day at midnight.
+    // Debian backs up dpkg's state there daily.
     const left = (await files()).filter((path) => !path.startsWith('/var/backups/') && !before.includes(path))
     expect(left).toEqual([])
     await expectHealthy([machine])
   })
 
-  it('install again after that', async () => {
+  it('reinstall after a purge', async () => {
     await installOn(machine, 'server')
     await expectHealthy([machine])
     await serves()
   })
 
-  it('leave a Redis alone that somebody uses, and say so', async () => {
+  it('leave a Redis that is in use alone, with a notice', async () => {
     expect(await machine.system('dpkg', '--purge', 'netq-ts')).toMatchObject({ status: 0 })
     await machine.system('systemctl', 'enable', '--now', 'redis-server')
     await until('it takes a key', async () => {
@@ -350,9 +353,9 @@ function defineTests() {
   })
 }
 
-/** Waits until the machine is a telemetry server of its own, which hears its own agent. */
+/** Waits until the machine is a standalone server whose own agent is Fresh. */
 async function serves(): Promise<void> {
-  await until('it is a server that hears its agent', async () => {
+  await until('the local agent is Fresh', async () => {
     const { out } = await machine.system('netq', 'show', 'agents')
     return /^ts01 +Fresh /m.test(out)
   })
@@ -366,7 +369,7 @@ async function text(path: string): Promise<string> {
   return (await machine.system('cat', path)).out
 }
 
-/** All files of the machine but for what the system itself keeps books of. */
+/** Lists all files except the system's own bookkeeping. */
 async function files(): Promise<string[]> {
   const books = [
     '/var/lib/dpkg',
@@ -380,14 +383,13 @@ async function files(): Promise<string[]> {
   ]
   const prune = books.flatMap((path) => ['-path', path, '-prune', '-o'])
   const { out } = await machine.system('find', '/', '-xdev', ...prune, '-print')
-  // Users, backups and archives for support stay, and Debian's services that were disabled stay so; what
-  // these wrote when stopped is theirs.
+  // Users, backups, support archives and the disabled Debian services are expected to remain.
   const others =
     /^\/etc\/(passwd|group|shadow|gshadow|subuid|subgid)-?$|^\/etc\/rc\d\.d\/|^\/var\/lib\/(redis|influxdb|logrotate)\/|^\/var\/(log\/)?backup(\/|$)|^\/var\/support(\/|$)|^\/var\/log\/cron\.log$/
   return out.split('\n').filter((path) => path !== '' && !others.test(path))
 }
 
-/** What still runs of netq. */
+/** Lists netq's running processes. */
 async function processes(): Promise<string[]> {
   const { out } = await machine.system('ps', '-eo', 'args')
   return out.split('\n').filter((line) => line.includes('/usr/lib/netq/') || line.includes('/etc/cts/'))

@@ -10,26 +10,21 @@ import { buildOtherVersion } from '../support/second-build.ts'
 import { until } from '../support/until.ts'
 
 const NEW = '99.0.0'
-/**
- * The folder with the packages of an earlier version from which it is upgraded; without it, from this one.
- */
+/** Directory of the packages to upgrade from; default this version. */
 const FROM = process.env.NETQ_UPGRADE_FROM
-/**
- * For how long no change may be acknowledged while the master is stopped on purpose, in milliseconds; a
- * failover costs 2 s.
- */
+/** Maximum write gap of a planned stop of the master. A failover takes about 2 s. */
 const GAP_MS = 1500
 
 const blocker = findMachineBlocker()
 let folder = ''
 let cluster: MachineCluster
-/** The packages of the other version. */
+/** The packages to upgrade to. */
 let files: readonly string[] = []
 
 const on = (name: string) => cluster.set.getMachine(name)
 
-if (blocker !== undefined) it('a running cluster, on booted machines', () => skip(blocker))
-else describe('a running cluster, on booted machines', defineTests)
+if (blocker !== undefined) it('running cluster on booted machines', () => skip(blocker))
+else describe('running cluster on booted machines', defineTests)
 
 function defineTests() {
   beforeAll(async () => {
@@ -50,7 +45,7 @@ function defineTests() {
     ['its Redis is restarted', 'systemctl restart netq-redis'],
     ['all its services are restarted', 'systemctl restart netq-appliance'],
     ['all its services are stopped', 'systemctl stop netq-appliance'],
-  ])('the master hands over before %s', async (_, command) => {
+  ])('switches over before %s', async (_, command) => {
     const master = await cluster.findMaster()
     const from = Date.now()
     expect(await on(master).system('sh', '-c', command)).toMatchObject({ status: 0 })
@@ -59,7 +54,7 @@ function defineTests() {
     await cluster.waitUntilHealthy()
   })
 
-  it('the master hands over before its machine is rebooted', async () => {
+  it('switches over before the master reboots', async () => {
     const master = await cluster.findMaster()
     const from = Date.now()
     await on(master).reboot()
@@ -67,7 +62,7 @@ function defineTests() {
     await cluster.waitUntilHealthy()
   })
 
-  it('its services are stopped at once where no server can take over', async () => {
+  it('stops the master immediately if no replica can take over', async () => {
     const master = await cluster.findMaster()
     const others = SERVERS.filter((name) => name !== master)
     await Promise.all(others.map((name) => on(name).system('systemctl', 'stop', 'netq-appliance')))
@@ -78,7 +73,7 @@ function defineTests() {
     await cluster.waitUntilHealthy()
   })
 
-  it('is upgraded with one command a server, the replicas first, and loses nothing', async () => {
+  it('upgrades one server at a time, replicas first, without loss', async () => {
     const packagesOf = (name: string) => files.filter((f) => name !== 'switch' || f.includes('netq-agent'))
     const master = await cluster.findMaster()
     for (const name of [...SERVERS.filter((one) => one !== master), master]) {
@@ -92,7 +87,7 @@ function defineTests() {
       await until(`the programs of ${name} are new, and its Redis`, async () => {
         const now = await processesOf(name)
         const same = [...now].filter(([unit, pid]) => pid === '0' || pid === before.get(unit))
-        // Nothing is new for the Sentinel in the other version, and so it goes on.
+        // Sentinel's configuration is unchanged, so it is not restarted.
         expect(same.map(([unit]) => unit)).toEqual(FROM === undefined ? ['netq-sentinel'] : [])
         return true
       })
@@ -100,7 +95,7 @@ function defineTests() {
     }
     await cluster.waitForOutput('switch', 'netq show agents', /^switch +Fresh /m)
     await on('switch').install(packagesOf('switch'))
-    // As docs/upgrade.md has it: the node knows the servers still.
+    // As in docs/upgrade.md: the node must still trust the servers.
     for (const machine of SERVERS.map(on)) {
       const line = 'rm /etc/cts/door/door.pem && systemctl restart cts-auth netqd netq-gui'
       expect(await machine.system('sh', '-c', line)).toMatchObject({ status: 0 })
@@ -134,7 +129,7 @@ function defineTests() {
     await cluster.waitUntilHealthy()
   }, 600_000)
 
-  it('lets new hosts wait where an operator chose that, and lets them in by themselves again', async () => {
+  it('holds new hosts for approval, and admits them when enrollment is open', async () => {
     await cluster.run('ts01', 'netq config ts set enrolment approve')
     expect(await on('switch').system('hostname', 'leaf07')).toMatchObject({ status: 0 })
     for (const name of SERVERS)
@@ -146,7 +141,7 @@ function defineTests() {
     await cluster.waitForOutput('ts03', 'netq switch show agents', /^switch +Fresh /m)
   })
 
-  it('refuses clear text, with every service as the user that it runs as, and allows it again', async () => {
+  it("refuses and allows clear text with the services' real users", async () => {
     const everywhere = (choice: string) =>
       until(`clear text is ${choice}`, async () => {
         const { out } = await on('ts02').type('cumulus', 'netq config ts show clear-text json')
@@ -156,7 +151,7 @@ function defineTests() {
     await cluster.run('ts01', 'netq config ts set clear-text refused')
     await everywhere('refused')
     await cluster.waitUntilHealthy()
-    // Those that read the store connect again, as who they are on a machine; so does a Redis that starts.
+    // Store clients and a restarted Redis reconnect as their real users.
     const master = await cluster.findMaster()
     const replica = SERVERS.find((name) => name !== master)!
     await on(replica).system('systemctl', 'restart', 'netq-redis')
@@ -170,7 +165,7 @@ function defineTests() {
     await cluster.waitUntilHealthy()
   })
 
-  it('holds everything once at the end, and no program of ours complained', async () => {
+  it('has every change once and logged no error', async () => {
     await cluster.expectNothingLost()
     const { out } = await on('ts01').type('cumulus', 'netq switch show agents')
     expect(out).toMatch(/^switch +Fresh /m)
@@ -179,7 +174,7 @@ function defineTests() {
 }
 
 const CONF = '/etc/cts/run/redis/redis_6379.conf'
-/** What runs as the services' user. */
+/** Processes that run as the service user. */
 const SERVICES =
   'redis-server|redis-sentinel|netqd.js|netq-notifier.js|netq-history.js|netq-stats-pushd.js|influxd'
 const UNITS = [
@@ -202,8 +197,8 @@ async function processesOf(name: string): Promise<Map<string, string>> {
 }
 
 /**
- * Expects that the last change of master was a hand-over, and short.
- * @param from when it was asked for, ms since the epoch
+ * Expects the last master change to be a short switchover.
+ * @param from time of the request, in milliseconds since the epoch
  */
 async function expectHandedOver(from: number): Promise<void> {
   const now = Date.now()
@@ -213,7 +208,7 @@ async function expectHandedOver(from: number): Promise<void> {
   await until('the history has it', async () => {
     const { out } = await machine.type('cumulus', 'netq config ts show history json')
     const [last] = (JSON.parse(out) as { changes: { why: string; time: number }[] }).changes
-    // Build f0105f5 had milliseconds there.
+    // Release f0105f5 reports milliseconds.
     expect(last!.time > 1e11 ? last!.time : last!.time * 1000).toBeGreaterThan(from)
     expect(last!.why).toBe('switchover')
     return true

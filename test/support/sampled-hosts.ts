@@ -56,7 +56,7 @@ export class SampledHosts {
       log: createLog(host, 'error'),
       createSource: () => ({ start() {}, readAll() {}, async stop() {} }),
       sample: {
-        everyMs: everyMs,
+        everyMs,
         lines: () => {
           if (!this.counting) return []
           bytes += 1001

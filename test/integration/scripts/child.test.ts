@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 
 const root = resolve(import.meta.dirname, '../../..')
 
-it('a program gets a signal once, however often its starters pass it on, and its exit status is theirs', async () => {
+it("delivers a forwarded signal once and returns the child's exit status", async () => {
   const program = `let count = 0
     process.on('SIGTERM', () => {
       count++
@@ -12,9 +12,9 @@ it('a program gets a signal once, however often its starters pass it on, and its
     })
     setInterval(() => {}, 1000)
     console.log('ready')`
-  const starter = `import { runHere } from ${JSON.stringify(`${root}/scripts/child.mjs`)}
-    process.exitCode = await runHere(${JSON.stringify(root)}, ['--eval', ${JSON.stringify(program)}])`
-  // In a group of its own, as `timeout` and CI runners start things; they signal the group.
+  const starter = `import { runWithNode24 } from ${JSON.stringify(`${root}/scripts/child.mjs`)}
+    process.exitCode = await runWithNode24(${JSON.stringify(root)}, ['--eval', ${JSON.stringify(program)}])`
+  // `timeout` and CI runners start a process group and signal all of it.
   const child = spawn(process.execPath, ['--input-type=module', '--eval', starter], {
     detached: true,
     stdio: ['ignore', 'pipe', 'inherit'],

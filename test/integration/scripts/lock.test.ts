@@ -21,8 +21,8 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-/** A process that takes the lock, says so, and gives it back when its standard input ends. */
-function taker(): { child: ChildProcess; said: () => string } {
+/** Starts a process that holds the lock until its standard input closes. */
+function startHolder(): { child: ChildProcess; output: () => string } {
   const body = `import { withLock } from ${JSON.stringify(module)}
     await withLock(${JSON.stringify(join(folder, 'd/lock'))}, async () => {
       console.log('has it')
@@ -37,24 +37,24 @@ function taker(): { child: ChildProcess; said: () => string } {
       text += data
     })
   }
-  return { child, said: () => text }
+  return { child, output: () => text }
 }
 
-it('one set-up waits for the other, and says for whom', async () => {
-  const first = taker()
-  await expect.poll(first.said).toContain('has it')
+it('a second setup waits for the lock and names its holder', async () => {
+  const first = startHolder()
+  await expect.poll(first.output).toContain('has it')
   expect(readFileSync(join(folder, 'd/lock'), 'utf8')).toBe(String(first.child.pid))
-  const second = taker()
-  await expect.poll(second.said).toBe(`Waiting for the set-up that process ${first.child.pid} is doing\n`)
+  const second = startHolder()
+  await expect.poll(second.output).toBe(`Waiting for process ${first.child.pid} to finish its setup\n`)
   first.child.stdin?.end()
-  await expect.poll(second.said).toContain('has it')
-  await expect.poll(first.said).toContain('gave it back')
+  await expect.poll(second.output).toContain('has it')
+  await expect.poll(first.output).toContain('gave it back')
 })
 
-it('the lock of a set-up that was killed is free', async () => {
-  const first = taker()
-  await expect.poll(first.said).toContain('has it')
+it('a killed holder releases the lock', async () => {
+  const first = startHolder()
+  await expect.poll(first.output).toContain('has it')
   first.child.kill('SIGKILL')
-  const second = taker()
-  await expect.poll(second.said).toContain('has it')
+  const second = startHolder()
+  await expect.poll(second.output).toContain('has it')
 })

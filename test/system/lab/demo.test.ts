@@ -10,7 +10,7 @@ import { findProcessesUnder, killProcessesUnder, removeFolder } from '../../../l
 import { skip } from '../../setup/skip.ts'
 import { until } from '../../support/until.ts'
 
-/** What the demo needs of a clone, in a folder of its own. */
+/** Copies the files that the demo needs. */
 function clone(): string {
   const [from, to] = [join(import.meta.dirname, '../../..'), mkdtempSync(join(tmpdir(), 'd-'))]
   const filter = (path: string) => !['deb', '.compile-cache'].includes(basename(path))
@@ -20,11 +20,11 @@ function clone(): string {
   return to
 }
 
-test('what the demo tells a newcomer to type kills the master, and starts it again', async () => {
+test("the demo's printed commands kill and restart the master", async () => {
   const blocker = findNetworkBlocker()
   if (blocker) skip(blocker)
   const cwd = clone()
-  // Its addresses are fixed, and somebody may have a demo of their own on this machine.
+  // A namespace, because the demo's addresses are fixed and another demo may be running.
   const line = `ip link set lo up && exec ${process.execPath} dist/demo.js 2>&1`
   const demo = spawn('unshare', ['--net', 'sh', '-c', line], { cwd, stdio: ['ignore', 'pipe', 'ignore'] })
   const ended = once(demo, 'close')
@@ -38,9 +38,9 @@ test('what the demo tells a newcomer to type kills the master, and starts it aga
     output += text
   })
   await until('it runs', () => /Ctrl-C stops everything/.test(output) || demo.exitCode !== null, 180_000)
-  expect(output).toContain('It runs.')
+  expect(output).toContain('The demo is running.')
   const typed = (words: string) => {
-    // `npm run demo` would bundle first.
+    // `npm run demo` would rebuild first.
     const command = words.replace('npm run demo --', `${process.execPath} dist/demo.js`)
     return spawnCommand(
       ['nsenter', `--target=${demo.pid}`, '--net', '--wd', 'sh', '-c', command],
@@ -56,10 +56,10 @@ test('what the demo tells a newcomer to type kills the master, and starts it aga
     })
 
   const start = reported(/npm run demo -- --start ts01/)
-  expect(await typed(start)).toMatchObject({ status: 0, out: 'ts01 runs already.\n' })
+  expect(await typed(start)).toMatchObject({ status: 0, out: 'ts01 is already running.\n' })
   expect(await typed(reported(/kill -9 .*/))).toMatchObject({ status: 0 })
   await shows('another is the master', /^127\.0\.0\.[67] +master /m)
-  expect(await typed(start)).toMatchObject({ status: 0, out: expect.stringMatching(/^ts01 is started\./) })
+  expect(await typed(start)).toMatchObject({ status: 0, out: expect.stringMatching(/^ts01 started\./) })
   await shows('it is a replica', /^127\.0\.0\.5 +replica .* ok /m)
   expect(await typed('npm run demo -- --start ts09')).toMatchObject({
     status: 2,

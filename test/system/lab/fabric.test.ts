@@ -17,11 +17,11 @@ import { checkout, MonitoredFabric } from '../../support/fabric.ts'
 import { sample } from '../../support/thorough.ts'
 import { until } from '../../support/until.ts'
 
-/** A pair of leaves with what is above and below them: `npm run lab -- fabric --faults 100` is for more. */
+/** One leaf pair. `npm run lab -- fabric --faults 100` tests a larger fabric. */
 const SMALL = { spines: 2, leaves: 2, servers: 2, exits: 1 }
 const faultNamed = (name: string) => fabricFaults.find((fault) => fault.name === name)!
 
-/** Faults, where they strike, and which check finds them with what line. */
+/** Fault, node, target, the check that must detect it, and the expected line. */
 const CHECKS = [
   ['bgp-shutdown', 'exit01', '10.1.1.3', 'bgp', /^exit01 .* shut down by configuration/m],
   ['bgp-asn', 'exit01', '10.1.1.5', 'bgp', /^exit01 .* 10\.1\.1\.5 .* not established/m],
@@ -40,7 +40,7 @@ const CHECKS = [
   ['agent-killed', 'spine02', 'node', 'agents', /^spine02 +Rotten /m],
 ] as const
 
-/** Faults by which packets get lost, or go another way. */
+/** Faults that drop or reroute packets. */
 const LOSSES = [
   ['mtu', 'leaf02', 'swp52'],
   ['link-down', 'leaf01', 'swp51'],
@@ -52,8 +52,8 @@ const LOSSES = [
 ] as const
 
 const blocker = findFabricBlocker()
-if (blocker !== undefined) it('a leaf-spine network', () => skip(blocker))
-else describe('a leaf-spine network', defineTests)
+if (blocker !== undefined) it('leaf-spine fabric', () => skip(blocker))
+else describe('leaf-spine fabric', defineTests)
 
 function defineTests() {
   const watched = new MonitoredFabric(scenarios[0], SMALL)
@@ -61,42 +61,42 @@ function defineTests() {
   beforeAll(() => watched.start())
   afterAll(() => watched.remove())
 
-  /** Those whose faults can be made here: the time daemon has to come from Debian's servers once. */
+  /** The faults that can be injected here; the NTP fault needs the chrony download. */
   const possible = () =>
     CHECKS.filter(([name, on]) => {
       const self = fabric.configured.find(({ node }) => node.name === on)!
       return faultNamed(name).targets(self).length > 0
     })
 
-  it('is shown as its kernels, FRR and lldpd have it', () => expectMatchingState(fabric, netq))
+  it('matches the state of the kernels, FRR and lldpd', () => expectMatchingState(fabric, netq))
 
-  /** All checks, of which none fails. */
+  /** Runs all checks and expects no failure. */
   async function checked(): Promise<{ readonly check: string; readonly judged: number }[]> {
     const { out } = await netq('check', 'all', 'json')
     const { checks } = JSON.parse(out) as { checks: { check: string; verdict: string; judged: number }[] }
-    // How much room the disk of this machine has is no matter of the fabric.
+    // The cluster check depends on this machine's free disk space.
     const ofFabric = checks.filter(({ check }) => check !== 'cluster')
     expect(ofFabric.filter(({ verdict }) => verdict === 'failed')).toEqual([])
     return checks
   }
 
-  it('fails no check while it is whole', async () => {
+  it('passes all checks while healthy', async () => {
     const checks = await checked()
     const judged = checks.filter((one) => one.judged > 0).map(({ check }) => check)
     expect(judged).toEqual(expect.arrayContaining(possible().map(([, , , name]) => name.split(' ')[0])))
   })
 
-  it('fails no check while networks, addresses and neighbours come and go', {
+  it('passes all checks during route, address and neighbor churn', {
     timeout: 1_800_000,
   }, async () => {
-    // Ten minutes of them, or more.
+    // A thorough run takes ten minutes or more.
     const all = Array.from({ length: 2000 }, (_, i) => i)
     const [exit, host] = [fabric.getNode('exit01'), fabric.getNode('server01')]
-    for (const i of sample('looks while much changes', all, 4)) {
+    for (const i of sample('checks during churn', all, 4)) {
       const [loopback, address] = [`10.0.0.${50 + (i % 200)}/32`, `172.16.10.${150 + (i % 100)}`]
       await exit.script(`ip addr add ${loopback} dev lo`)
       await host.script(`ip addr add ${address}/24 dev eth1; ping -c 1 -I ${address} 172.16.10.1`)
-      await until(`leaf01 has the way to ${loopback}`, async () => {
+      await until(`leaf01 has a route to ${loopback}`, async () => {
         const { out } = await netq('leaf01', 'show', 'ip', 'routes', loopback, 'json')
         return (JSON.parse(out) as { route: unknown[] }).route.length > 0
       })
@@ -106,7 +106,7 @@ function defineTests() {
     }
   })
 
-  it('is cabled as its blueprint says, and not as one says in which two cables are swapped', async () => {
+  it('passes its topology file and fails one with two swapped links', async () => {
     const file = join(folder, 'topology.dot')
     const against = async (cables: FabricNetwork['topology']['cables']) => {
       const edges = cables.map((ends) => ends.map(({ node, port }) => `"${node}":"${port}"`).join(' -- '))
@@ -123,8 +123,8 @@ function defineTests() {
   })
 
   /**
-   * Cuts a link at `port` of the first end, until both ends have told of changes in these tables.
-   * @returns for each end the tables in the order in which they were in the log, and after how many ms
+   * Shuts a port of the first node and waits until both ends have reported changes in these tables.
+   * @returns for each end, the tables in log order with their delay in milliseconds
    */
   async function cut(port: string, ends: readonly [string, string], tables: readonly string[]) {
     const redis = await openAdminConnection(server)
@@ -133,7 +133,7 @@ function defineTests() {
       const [last] = await redis.xrevrange(log, '+', '-', 'COUNT', 1)
       const at = Number(await fabric.getNode(ends[0]).script(`date +%s%3N; ip link set ${port} down`))
       const reported = ends.map(() => new Map<string, number>())
-      await until(`${ends} have told of ${tables}`, async () => {
+      await until(`${ends} have reported ${tables}`, async () => {
         for (const { id, host, text } of await readLog(redis, log, last![0]))
           for (const { table } of parsePayload(text).filter(isRowChange)) {
             const of = reported[ends.indexOf(host)]
@@ -149,7 +149,7 @@ function defineTests() {
     }
   }
 
-  it('has packets go where netq trace says, and lost where it says so', { timeout: 600_000 }, async () => {
+  it('forwards and drops packets as netq trace predicts', { timeout: 600_000 }, async () => {
     const addresses = fabric.configured.flatMap(({ configuration }) =>
       configuration.ip.flatMap(
         (line) => /^addr add ([\da-f.:]+)\/\d+ dev (?:lo|eth1|br\d+)$/.exec(line)?.[1] ?? [],
@@ -167,7 +167,7 @@ function defineTests() {
       const look = async () => {
         const different = await probePairs(fabric, trace, left)
         const isAll = left === pairs
-        // In the end all of them are as traced at one time.
+        // Finish with one pass in which all pairs match.
         left = different.length > 0 ? different : pairs
         if (different.length === 0) return isAll
         throw new Error(`\n${different.map(({ reason }) => reason).join('\n')}`)
@@ -185,7 +185,7 @@ function defineTests() {
     })
   })
 
-  it('has the cut of a link in the log of both ends: the link first, then the sessions and neighbours', async () => {
+  it('logs a link failure on both ends before the BGP and LLDP changes', async () => {
     const reported = await cut('swp1', ['spine01', 'leaf01'], ['link', 'route', 'bgp', 'lldp'])
     process.stdout.write(`in the log after ms: ${JSON.stringify(reported.map(Object.fromEntries))}\n`)
     for (const named of reported)
@@ -193,7 +193,7 @@ function defineTests() {
     await fabric.waitForConvergence()
   })
 
-  it('has agents that can be killed, and start again', async () => {
+  it('restarts a killed agent', async () => {
     const node = fabric.getNode('server02')
     const status = async () => (await node.run(join(checkout, 'bin/netq'), 'config', 'status', 'agent')).out
     const { begin, heal } = faultNamed('agent-killed')
@@ -203,9 +203,9 @@ function defineTests() {
     expect(await status()).toMatch(/is running/)
   })
 
-  // Flooding lists are read once a minute, and an agent is rotten after a minute and a half.
+  // Flood lists are polled once a minute, and an agent is Rotten after 90 s.
   const FOUND_MS = 200_000
-  it('has faults that the checks find, and do not find once they are healed', {
+  it('detects each fault, and passes again after healing', {
     timeout: 3 * FOUND_MS,
   }, async () => {
     const applyFaults = (act: 'begin' | 'heal') =>
@@ -235,7 +235,7 @@ function defineTests() {
     await expectMatchingState(fabric, netq)
   })
 
-  it('has a port found that has lost its link, and not once that is back', async () => {
+  it('detects a port without carrier, and its recovery', async () => {
     const { begin, heal } = faultNamed('link-down')
     const check = () => netq('check', 'interfaces')
     await fabric.getNode('leaf02').script(begin('swp52'))
@@ -245,8 +245,8 @@ function defineTests() {
     await fabric.waitForConvergence()
   })
 
-  // By itself: it takes away what two of the others have struck.
-  it('has VNIs in the wrong VLANs found, and not once they are right', async () => {
+  // Separate, because it masks two of the other faults.
+  it('detects swapped VNI mappings, and their repair', async () => {
     const { begin, heal } = faultNamed('vni-map')
     const check = () => netq('check', 'vxlan')
     await fabric.getNode('leaf01').script(begin('node'))

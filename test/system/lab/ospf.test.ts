@@ -6,10 +6,10 @@ import { skip } from '../../setup/skip.ts'
 import { MonitoredFabric } from '../../support/fabric.ts'
 import { until } from '../../support/until.ts'
 
-/** A pair of leaves with a cable between them, and one to a spine each. */
+/** One leaf pair with a peer link, and one spine. */
 const SIZES = { spines: 1, leaves: 2, servers: 0, exits: 0 }
 
-/** Faults, where they strike, and what `netq check ospf` says of them. */
+/** Fault, node, target, and the expected line of `netq check ospf`. */
 const FOUND = [
   ['ospf-hello', 'leaf01', 'swp51', /^leaf01 +swp51 +spine01 +swp1 +Hello interval mismatch \(5, 10\)/m],
   ['ospf-type', 'leaf02', 'swp51', /^leaf02 +swp51 +spine01 +swp2 +Network type mismatch \(/m],
@@ -23,13 +23,13 @@ const FOUND = [
   ['ospf-router-id', 'leaf02', '10.0.0.2', /^leaf02 .* 10\.0\.0\.2 is that of leaf01, too/m],
 ] as const
 
-/** Routers that have forgotten each other meet again after 40 s, and on a busy machine at the second try. */
+/** A cleared adjacency takes 40 s to return, and may need a second attempt under load. */
 const MEET_MS = 200_000
 
 const blocker = findFabricBlocker()
-if (blocker !== undefined) it('a network of OSPF', () => skip(blocker))
+if (blocker !== undefined) it('OSPF fabric', () => skip(blocker))
 else
-  describe('a network of OSPF', () => {
+  describe('OSPF fabric', () => {
     const watched = new MonitoredFabric(ospf, SIZES)
     const { fabric, netq } = watched
     beforeAll(() => watched.start())
@@ -53,7 +53,7 @@ else
         }),
       )
 
-    it('has adjacencies that the check finds right, and faults that it finds until they are healed', {
+    it('passes the check, fails it for each fault, and passes after healing', {
       timeout: 3 * MEET_MS,
     }, async () => {
       await says('passes', 0, [/^Total Nodes: 3, Failed Nodes: 0, .*Failed Adjacencies: 0/m])

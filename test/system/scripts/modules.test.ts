@@ -39,12 +39,12 @@ function install(packages: object): void {
   writeFileSync(join(root, 'node_modules/.package-lock.json'), JSON.stringify({ packages }))
 }
 
-it('packages are current when all of this kind of machine are there as locked', () => {
+it('packages are current if all for this platform match the lock file', () => {
   install({ 'node_modules/a': a, 'node_modules/native': native })
   expect(modulesAreCurrent(root)).toBe(true)
 })
 
-it('packages are not current when one is missing, of another version, or when Node 24 is missing', () => {
+it('packages are stale if one is missing or has another version, or Node 24 is missing', () => {
   expect(modulesAreCurrent(root)).toBe(false)
   install({ 'node_modules/native': native })
   expect(modulesAreCurrent(root)).toBe(false)
@@ -62,19 +62,19 @@ describe('the lock file', () => {
     packages: Record<string, { optionalDependencies?: Record<string, string>; hasInstallScript?: boolean }>
   }
 
-  /** Whether what is installed at this path finds a package of this name, as Node looks for it. */
+  /** True if the package at this path can resolve `name`, as Node does. */
   const finds = (path: string, name: string): boolean =>
     `${path ? `${path}/` : ''}node_modules/${name}` in packages ||
     (path !== '' && finds(path.slice(0, Math.max(0, path.lastIndexOf('node_modules/') - 1)), name))
 
-  it('has the packages of every kind of machine, without which npm ci refuses it', () => {
+  it('lists the optional packages of every platform, as npm ci requires', () => {
     const missing = Object.entries(packages).flatMap(([path, { optionalDependencies = {} }]) =>
       Object.keys(optionalDependencies).filter((name) => !finds(path, name)),
     )
     expect(missing).toEqual([])
   })
 
-  it('has no package with an install script that package.json does not deny', () => {
+  it('has no install script that package.json does not deny', () => {
     const denied = Object.entries(packages)
       .filter(([path, { hasInstallScript }]) => path !== '' && hasInstallScript)
       .map(([path]) => [path.split('node_modules/').at(-1), false])
@@ -83,8 +83,8 @@ describe('the lock file', () => {
   })
 })
 
-describe('a registry that', () => {
-  /** What the set-up says where the registry has this address and npm's cache is empty. */
+describe('an unreachable registry', () => {
+  /** Returns the setup's error for this registry and an empty npm cache. */
   async function install(registry: string): Promise<string> {
     const checkout = resolve(import.meta.dirname, '../../..')
     for (const name of ['package.json', 'package-lock.json', 'scripts', '.npmrc'])
@@ -109,7 +109,7 @@ describe('a registry that', () => {
     return said
   }
 
-  it('takes connections and never answers is given up, with the reason', async () => {
+  it('is reported when it accepts connections but never responds', async () => {
     const silent = createServer()
     await new Promise<void>((end) => silent.listen(0, '127.0.0.1', end))
     const registry = `http://127.0.0.1:${(silent.address() as { port: number }).port}/`
@@ -121,7 +121,7 @@ describe('a registry that', () => {
     expect(said).toContain(`The npm registry ${registry} cannot be reached (network timeout at: ${registry}`)
   })
 
-  it('refuses connections is given up, with the reason', async () => {
+  it('is reported when it refuses connections', async () => {
     const said = await install('http://127.0.0.1:9/')
     expect(said).toContain('The npm registry http://127.0.0.1:9/ cannot be reached (')
     expect(said).toContain('ECONNREFUSED 127.0.0.1:9)')

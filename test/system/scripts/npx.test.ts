@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 
-it('npx netq is the command of the clone, without a registry', () => {
+it("npx netq runs the checkout's CLI without a registry", () => {
   const cache = mkdtempSync(join(tmpdir(), 'npx-'))
   onTestFinished(() => rmSync(cache, { recursive: true }))
   const { stdout, stderr } = spawnSync('npx', ['--offline', `--cache=${cache}`, '--', 'netq', '--version'], {

@@ -8,13 +8,12 @@ import { CGROUP_ROOTS } from '../../../lab/machines/machine.ts'
 import { listNamespaces } from '../../setup/namespaces.ts'
 
 const isRoot = process.getuid?.() === 0
-/** Where control groups can be made; a container may have none of its own. */
+/** A container may have no writable cgroup. */
 const places = CGROUP_ROOTS.filter((place) => isRoot && existsSync(join(place, 'cgroup.procs')))
 
 /**
- * A run as vitest's: it leaves a process that has its own session, a namespace, a disk that is mounted, and
- * one that runs inside a machine whose systemd-nspawn was killed: nothing but its control group tells of it.
- * Then it does not end by itself.
+ * Simulates a hung Vitest run. It leaks a detached process, a namespace, a mount, and a process that only its
+ * cgroup identifies, like one in a machine whose systemd-nspawn was killed.
  */
 const interruptedRun = `
   const { spawn, execFileSync } = await import('node:child_process')
@@ -42,7 +41,7 @@ const interruptedRun = `
 `
 
 test.each(['SIGINT', 'SIGKILL'] as const)(
-  'a run of the tests that gets %s leaves nothing behind',
+  'a test run that receives %s leaves nothing behind',
   async (signal) => {
     const run = spawn(process.execPath, ['--input-type=module', '-e', interruptedRun], {
       stdio: ['ignore', 'pipe', 'inherit'],

@@ -15,10 +15,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-/**
- * Runs vitest on one test file with this body, with the set-up of the real run; what it printed and its
- * status.
- */
+/** Runs Vitest with the real setup on one test file with this body. */
 async function vitest(body: string): Promise<{ status: number; output: string }> {
   const at = (path: string) => JSON.stringify(join(root, path))
   writeFileSync(
@@ -29,7 +26,7 @@ async function vitest(body: string): Promise<{ status: number; output: string }>
       reporters: ['default', new WhyReporter()] } }`,
   )
   writeFileSync(join(folder, 'inner.ts'), body)
-  // VITEST* in the environment would make the inner run a worker of this one.
+  // VITEST* variables would make the inner run a worker of this one.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('VITEST')))
   const child = spawn(
     process.execPath,
@@ -47,8 +44,8 @@ async function vitest(body: string): Promise<{ status: number; output: string }>
 
 const alive = (pid: number) => existsSync(`/proc/${pid}`)
 
-describe('what a run leaves behind', () => {
-  it('fails the run, is named, and is ended', async () => {
+describe('leak detection', () => {
+  it('fails the run, and names and removes the leaks', async () => {
     const pidFile = join(folder, 'pid')
     const { status, output } = await vitest(`
       import { spawn, spawnSync } from 'node:child_process'
@@ -72,7 +69,7 @@ describe('what a run leaves behind', () => {
     await expect.poll(() => alive(marked) || alive(unmarked)).toBe(false)
   })
 
-  it('is nothing where the tests clean up, and skipped tests give their reasons', async () => {
+  it('passes a clean run, and prints the reasons for skipped tests', async () => {
     const { status, output } = await vitest(`
       import { spawn, spawnSync } from 'node:child_process'
       import { skip } from ${JSON.stringify(join(root, 'test/setup/skip.ts'))}
@@ -89,13 +86,13 @@ describe('what a run leaves behind', () => {
   })
 })
 
-it('an option that npm has kept for itself is named, and nothing else is done in its place', () => {
+it('reports an option that npm consumed, and starts nothing', () => {
   const { status, stderr } = spawnSync(process.execPath, [join(root, 'scripts/run.mjs'), 'demo'], {
     env: { ...process.env, npm_config_fabric: 'true' },
     encoding: 'utf8',
   })
   expect(stderr).toBe(
-    'npm took --fabric for an option of its own. Nothing was started. Put -- before it: npm run demo -- --fabric\n',
+    'npm consumed the option --fabric. Nothing was started. Put -- before it: npm run demo -- --fabric\n',
   )
   expect(status).toBe(1)
 })

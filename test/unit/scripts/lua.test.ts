@@ -6,11 +6,11 @@ import prelude from '../../../src/store/lua/prelude.lua'
 
 const folder = join(resolve(import.meta.dirname, '../../..'), 'src/store/lua')
 
-it('an imported .lua file is its text', () => {
+it("a .lua import is the file's text", () => {
   expect(prelude).toBe(readFileSync(join(folder, 'prelude.lua'), 'utf8'))
 })
 
-it('the library has every file, its name in the first line, and what stands for names in place of them', () => {
+it('the Lua library contains every file, its name, and no unexpanded placeholder', () => {
   const text = buildLuaLibrary('nq:1:')
   expect(text).toMatch(/^#!lua name=netq\n/)
   expect(text).not.toMatch(/@[A-Z]+@/)

@@ -15,13 +15,13 @@ function plan(
   })
 }
 
-describe('the programs of the system', () => {
-  it('are left alone when they are all there, whoever asks', () => {
+describe('required system programs', () => {
+  it('need no action when all are installed', () => {
     expect(plan(debian)).toEqual({ act: 'nothing' })
     expect(plan(debian.slice(1))).toEqual({ act: 'nothing' })
   })
 
-  it('are installed by root, and only those that are missing', () => {
+  it('are installed by root, missing ones only', () => {
     expect(plan(['apt-get', 'ip', 'openssl', 'sudo'], { root: true })).toEqual({
       act: 'install',
       packages: ['redis-server', 'redis-sentinel'],
@@ -29,7 +29,7 @@ describe('the programs of the system', () => {
     })
   })
 
-  it('are installed with sudo where that asks for nothing, or can ask', () => {
+  it('are installed with sudo if it needs no password or can prompt', () => {
     const programs = [...debian, 'sudo'].filter((program) => program !== 'ip')
     expect(plan(programs, { freeSudo: true })).toEqual({
       act: 'install',
@@ -39,7 +39,7 @@ describe('the programs of the system', () => {
     expect(plan(programs, { terminal: true })).toMatchObject({ act: 'install', as: ['sudo'] })
   })
 
-  it('are asked for in one sentence with the command, where they cannot be installed', () => {
+  it('are reported with the command to run if they cannot be installed', () => {
     const refusal = {
       act: 'refuse',
       sentence:
@@ -51,12 +51,12 @@ describe('the programs of the system', () => {
     expect(plan(['apt-get', 'redis-sentinel', 'openssl', 'sudo'])).toEqual(refusal)
   })
 
-  it('are only named on a system without apt-get', () => {
+  it('are only listed on a system without apt-get', () => {
     expect(plan(['ip', 'openssl'], { root: true })).toEqual({
       act: 'refuse',
       sentence:
-        'redis-server, redis-sentinel must be installed, and this system has no apt-get to do it with ' +
-        '(Debian 12 is what is tested). Nothing was changed. Install them, then run this again.',
+        'redis-server, redis-sentinel must be installed, and this system has no apt-get ' +
+        '(netq is tested on Debian 12). Nothing was changed. Install them, then run this again.',
     })
   })
 })
@@ -71,12 +71,12 @@ describe('InfluxDB', () => {
       offers: () => offered,
     })
 
-  it('is installed where that asks for nothing', () => {
+  it('is installed if no password is needed', () => {
     expect(decide(debian, true, false)).toEqual({ ...installed, as: [] })
     expect(decide([...debian, 'sudo'], false, true)).toEqual({ ...installed, as: ['sudo', '-n'] })
   })
 
-  it('is done without where it is not offered, or a password would be asked for', () => {
+  it('is skipped if unavailable or if a password is needed', () => {
     for (const plan of [
       decide([...debian, 'influxd'], true, true),
       decide(debian, true, true, false),
@@ -87,7 +87,7 @@ describe('InfluxDB', () => {
   })
 })
 
-it('what apt-get could not reach is named as the cause', () => {
+it('parseAptError prefers a download failure to other errors', () => {
   const output = [
     'Err:1 http://127.0.0.1:9 bookworm InRelease',
     '  Could not connect to 127.0.0.1:9 (127.0.0.1). - connect (111: Connection refused)',

@@ -6,7 +6,7 @@ const file = (status: string, ...tests: string[]) => ({
   assertionResults: tests.map((status) => ({ status })),
 })
 
-describe('the closing line', () => {
+describe('tally', () => {
   it('counts the tests', () => {
     const results = {
       testResults: [file('passed', 'passed', 'pending', 'todo'), file('failed', 'failed', 'passed')],
@@ -21,17 +21,17 @@ describe('the closing line', () => {
     ])
   })
 
-  it('sums several runs, and keeps what was said of each', () => {
+  it('sums several runs and keeps their messages', () => {
     const passed = tally({ testResults: [file('passed', 'passed', 'pending')] }, 0)
     expect(mergeTallies([passed, tally(undefined, 124)])).toEqual([
-      'The run itself ended with status 124 and left no results, see above; that is counted as one failure.',
+      'Vitest exited with status 124 and wrote no results; counted as one failure.',
       '1 passed, 1 failed, 1 skipped',
     ])
   })
 
-  it('never says 0 failed of a run that failed', () => {
+  it('never reports 0 failed for a failed run', () => {
     expect(tally({ testResults: [file('passed', 'passed')] }, 1)).toEqual([
-      'The run itself ended with status 1 though no test failed, see above; that is counted as one failure.',
+      'Vitest exited with status 1 although no test failed; counted as one failure.',
       '1 passed, 1 failed, 0 skipped',
     ])
     expect(tally(undefined, 124).at(-1)).toBe('0 passed, 1 failed, 0 skipped')

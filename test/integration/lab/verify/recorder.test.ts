@@ -45,12 +45,12 @@ afterAll(async () => {
 
 const right = { lost: 0, duplicated: 0, faults: [] }
 
-test('what two agents made and a store has is right, each time it is looked at', async () => {
+test('verifies the writes of two agents, repeatedly', async () => {
   expect(await history.check(server)).toEqual({ ...right, acknowledged: history.acknowledged() })
   expect(await history.check(server)).toMatchObject(right)
 })
 
-test('an entry that is missing is a loss of its changes; one that comes twice doubles them', async () => {
+test('counts a missing entry as lost and a repeated one as duplicated', async () => {
   const [entry] = (await store.admin.xrevrange(keys().log, '+', '-', 'COUNT', 1)) as [string, string[]][]
   const [id, fields] = entry!
   await store.admin.xdel(keys().log, id)
@@ -66,11 +66,11 @@ test('an entry that is missing is a loss of its changes; one that comes twice do
   expect(await history.check(server)).toMatchObject(right)
 })
 
-test('a row that is not what its changes make of it is a fault', async () => {
+test('reports a stored row that differs from the log', async () => {
   const state = keys().state('link', 'load1')
   const [interfaceName] = await store.admin.hkeys(state)
   await store.admin.hdel(state, interfaceName!)
   const { lost, duplicated, faults } = await history.check(server)
   expect([lost, duplicated]).toEqual([0, 0])
-  expect(faults.join()).toContain('load1: 1 rows are not what its log makes of them')
+  expect(faults.join()).toContain('load1: 1 rows differ from a replay of the log')
 })

@@ -8,14 +8,14 @@ import { TestCluster } from '../../../support/cluster.ts'
 import { until } from '../../../support/until.ts'
 import { expectHarmless } from './expect-impact.ts'
 
-/** For how long each attack goes on, in milliseconds; `npm run lab -- attack` takes longer ones. */
+/** `npm run lab -- attack` runs longer attacks. */
 const ATTACK_MS = 3000
 /**
- * What all connections may take of Redis and of a Sentinel, in MiB. Their settings have half and two thirds
- * of it; Redis looks at it now and then, and 3,000 MiB may come between two looks.
+ * Maximum client memory of Redis and Sentinel, in MiB. The configured limits are half and two thirds of this;
+ * Redis enforces them periodically, and 3,000 MiB can arrive in between.
  */
 const ALL = { redis: 4096, sentinel: 384 }
-/** Where a huge command is refused as soon as it is announced, that is next to nothing. */
+/** The bound for attacks whose huge command is rejected when it is announced. */
 const NOTHING = { redis: 256, sentinel: 64 }
 const programs = join(import.meta.dirname, '../../../../dist')
 
@@ -25,7 +25,7 @@ beforeAll(async () => {
   cluster = new TestCluster()
   await cluster.form()
   await cluster.prioritizeRedis()
-  // Or what attacks port 9002 would find nobody there.
+  // The attacks on port 9002 need netqd.
   await Promise.all(cluster.servers.map((server) => server.ensureNetqd()))
   await cluster.load(5)
   await (await cluster.master()).services.start('netq-notifier')
@@ -33,8 +33,8 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.end())
 
-// Before the attacks: a port names one address a minute.
-test.each([9002, 9003])('who takes more than its share of port %i is on the screen', async (port) => {
+// Runs before the attacks, because a port reports only one address per minute.
+test.each([9002, 9003])('shows a client that exceeds its connection limit on port %i', async (port) => {
   const { address: host, name } = cluster.getServer('ts03')
   const localAddress = rogue.replace(/\d+$/, String(port - 8750))
   await until('it is named', async () => {
@@ -48,7 +48,7 @@ test.each([9002, 9003])('who takes more than its share of port %i is on the scre
 })
 
 test.each<[AttackName, typeof ALL]>([
-  // Before the others, of which something is left for a while. It was 15 GiB, 448 MiB, 320 MiB in each.
+  // These run first, because the other attacks leave client memory in use for a while.
   ['announce', NOTHING],
   ['sentinel-memory', NOTHING],
   ['long-password', NOTHING],
@@ -67,26 +67,23 @@ test.each<[AttackName, typeof ALL]>([
   ['vanishing', ALL],
   ['user-flood', ALL],
   ['user-idle', ALL],
-])(
-  'a host on the network that tries %s changes no master, and all is in order after it',
-  async (name, most) => {
-    const { history } = cluster
-    const before = history.acknowledged()
-    const found = await runAttack(programs, cluster, history, name, { from: rogue, ms: ATTACK_MS })
-    const { redisBytes, sentinelBytes } = found
-    expectHarmless(found)
-    expect(history.acknowledged()).toBeGreaterThan(before)
-    expect(redisBytes / 2 ** 20).toBeLessThan(most.redis)
-    expect(sentinelBytes / 2 ** 20).toBeLessThan(most.sentinel)
-  },
-)
+])('attack %s causes no failover, and the cluster recovers', async (name, most) => {
+  const { history } = cluster
+  const before = history.acknowledged()
+  const found = await runAttack(programs, cluster, history, name, { from: rogue, ms: ATTACK_MS })
+  const { redisBytes, sentinelBytes } = found
+  expectHarmless(found)
+  expect(history.acknowledged()).toBeGreaterThan(before)
+  expect(redisBytes / 2 ** 20).toBeLessThan(most.redis)
+  expect(sentinelBytes / 2 ** 20).toBeLessThan(most.sentinel)
+})
 
-test('who took more than its share of a port is named in the log', () => {
+test('logs a client that exceeded its connection limit', () => {
   const logs = cluster.servers.map(({ paths }) => readFileSync(paths.logs['cts-auth'], 'utf8')).join('')
   expect(logs).toContain(`WARNING: ${rogue} has more connections or questions than its share of port 9003`)
 })
 
-test('who is held back is an event', async () => {
+test('sends an event for a throttled client', async () => {
   await until('it is told', async () => {
     const { out } = await cluster.netq('ts02', 'show', 'notifications')
     expect(out).toMatch(new RegExp(`holds back what sends too much: .*${rogue}`))
@@ -94,6 +91,6 @@ test('who is held back is an event', async () => {
   })
 })
 
-test('and everything that was acknowledged meanwhile is on every server, once', async () => {
+test('every server has each acknowledged change once', async () => {
   expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')
 })

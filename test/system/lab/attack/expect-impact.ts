@@ -6,7 +6,7 @@ export function expectHarmless(found: AttackResult): void {
   const { attack, masterChanges, gapMs, refusedMs, recoveredMs } = found
   process.stdout.write(
     `${attack}: ${gapMs} ms without an acknowledged change, ${refusedMs} ms without a new connection, ` +
-      `in order ${recoveredMs} ms after its end\n`,
+      `healthy ${recoveredMs} ms after the attack\n`,
   )
   // "-" in this list is a time without a master.
   expect(masterChanges).toEqual([])

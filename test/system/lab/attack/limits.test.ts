@@ -5,7 +5,7 @@ import { runAttack } from '../../../../lab/attack/trial.ts'
 import { TestCluster } from '../../../support/cluster.ts'
 import { expectHarmless } from './expect-impact.ts'
 
-/** For how long each attack goes on, in milliseconds; `npm run lab -- attack` takes longer ones. */
+/** `npm run lab -- attack` runs longer attacks. */
 const ATTACK_MS = 8000
 const programs = join(import.meta.dirname, '../../../../dist')
 
@@ -29,22 +29,22 @@ const attacked = async (name: AttackName) => {
   return finding
 }
 
-test('a host that changes its rows as fast as it may does not take the log from the others', async () => {
+test("a host that floods the log does not displace other hosts' changes", async () => {
   const { logMs } = await attacked('empty-the-log')
   expect(logMs).toBeGreaterThan(5000)
 })
 
-test('hosts that fill the memory with rows stop themselves', async () => {
+test('hosts that fill the memory with rows are stopped by their quota', async () => {
   await attacked('fill-the-store')
 })
 
-test('made-up hosts come at the rate of all, and are told of', async () => {
+test('fake hosts are rate-limited and reported', async () => {
   const { hosts } = await attacked('made-up-hosts')
   expect(hosts).toBeLessThan(300)
   const { err } = await cluster.netq('ts02', 'show', 'agents')
   expect(err).toMatch(/^LIMITED: \d+ hellos of new hosts had to come later, the last \d+s ago/m)
 })
 
-test('and everything that was acknowledged meanwhile is on every server', async () => {
+test('every server has each acknowledged change', async () => {
   expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'], true)).toBe('')
 })

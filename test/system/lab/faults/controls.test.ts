@@ -18,10 +18,7 @@ let testbed: Testbed
 let checker: RoundChecker
 let liveness: LivenessChecker
 
-/**
- * Three writers without the agents' protection; each is told one server, which its Sentinel leads on to the
- * master.
- */
+/** Three naive writers. Each is configured with one server, whose Sentinel points it to the master. */
 beforeAll(async () => {
   if (blocker !== undefined) return
   folder = mkdtempSync(join(tmpdir(), 'f-'))
@@ -47,7 +44,7 @@ afterAll(async () => {
   if (folder) rmSync(folder, { recursive: true, force: true })
 })
 
-/** Has the writers write for a while, with something happening to them, and the checker look. */
+/** Lets the writers run, injects a fault and verifies the round. */
 async function checked(happens: () => Promise<void>): Promise<CheckResult> {
   if (blocker !== undefined) skip(blocker)
   checker.begin()
@@ -66,7 +63,7 @@ async function redis(address: string, ...commands: string[][]): Promise<void> {
   }
 }
 
-/** The id of the newest entry of the log on a server. */
+/** Returns the newest log entry's ID on a server. */
 async function newest(address: string): Promise<{ key: string; id: string }> {
   const key = buildStoreKeys(readSecrets(testbed.getServer(address).paths)!.prefix).log
   const connection = await testbed.redis(testbed.getServer(address))
@@ -78,14 +75,14 @@ async function newest(address: string): Promise<{ key: string; id: string }> {
   }
 }
 
-describe('the checker, where the protection is missing', () => {
-  it('finds nothing wrong while nothing happens', async () => {
+describe('RoundChecker with naive writers (negative controls)', () => {
+  it('reports nothing without a fault', async () => {
     const { acknowledged, faults } = await checked(async () => {})
     expect(faults).toEqual([])
     expect(acknowledged).toBeGreaterThan(50)
   })
 
-  it('finds an entry that is removed from the log of one server, and then from all', async () => {
+  it('detects a log entry deleted on one server, and then on all', async () => {
     const replica = testbed.members[2]!
     let gone: Awaited<ReturnType<typeof newest>>
     const removed = await checked(async () => {
@@ -98,24 +95,24 @@ describe('the checker, where the protection is missing', () => {
       await redis(testbed.members[0]!, ['XDEL', key, id], ['XDEL', gone.key, gone.id])
     })
     expect(lost).toBe(1)
-    expect(faults.join('\n')).toContain('is not in the log, which goes on behind it')
-    expect(faults.join('\n')).toContain('older ones have changed')
+    expect(faults.join('\n')).toContain('is missing from the log')
+    expect(faults.join('\n')).toContain('verified entries have changed')
   })
 
-  it('finds changes that are sent again without their number', async () => {
+  it('detects changes resent under a new sequence number', async () => {
     const { master } = await testbed.waitForConvergence(20_000)
     const { duplicated, faults } = await checked(async () => {
-      // What reaches the master is applied, and the answers never come.
+      // The master applies the writes, but its replies are dropped.
       testbed.network.cut(master, AGENTS_ADDRESS)
       await until('the writers have given up', () => checker.msSinceLastAck() > 7000)
       testbed.network.restore(master, AGENTS_ADDRESS)
       await checker.waitForProgress(30, 20_000)
     })
     expect(duplicated).toBeGreaterThan(0)
-    expect(faults.join('\n')).toContain('nobody made it')
+    expect(faults.join('\n')).toContain('it is not in the journal')
   })
 
-  it('finds what a master lost that was cut off with the writers, which waited for no replica', async () => {
+  it('detects writes lost on an isolated master without WAIT', async () => {
     const { master } = await testbed.waitForConvergence(30_000)
     const { lost } = await checked(async () => {
       const others = testbed.members.filter((ip) => ip !== master)
@@ -133,7 +130,7 @@ describe('the checker, where the protection is missing', () => {
     expect(lost).toBeGreaterThan(0)
   })
 
-  it('finds two servers that take writes at the same time', async () => {
+  it('detects two servers that accept writes concurrently', async () => {
     const { master } = await testbed.waitForConvergence(30_000)
     const others = testbed.members.filter((ip) => ip !== master)
     const { faults } = await checked(async () => {
@@ -141,7 +138,7 @@ describe('the checker, where the protection is missing', () => {
       for (const { services } of testbed.memberServers) await services.kill('sentinel')
       for (const ip of others) await redis(ip, ['REPLICAOF', 'NO', 'ONE'])
       for (const ip of testbed.members) await redis(ip, ['CONFIG', 'SET', 'min-replicas-to-write', '0'])
-      // Those who are connected stay; the one who looks again finds the server that it was told.
+      // Disconnect the writers, so that each rediscovers its own configured server.
       await redis(master, ['CLIENT', 'KILL', 'USER', 'default'])
       await checker.waitForProgress(30, 20_000)
     })

@@ -8,7 +8,7 @@ import { sample } from '../../../support/thorough.ts'
 
 const program = join(import.meta.dirname, '../../../../dist/faults.js')
 
-/** `npm run faults -- ...` without what npm does around it. */
+/** Runs the bundle of `npm run faults` directly. */
 function faults(...words: readonly string[]): Promise<{ out: string; status: number }> {
   return new Promise((resolve) => {
     execFile(process.execPath, [program, ...words], (error, out, err) => {
@@ -17,40 +17,34 @@ function faults(...words: readonly string[]): Promise<{ out: string; status: num
   })
 }
 
-describe('a run of the fault harness', () => {
+describe('fault injection run', () => {
   const network = () => {
     const blocker = findNetworkBlocker()
     if (blocker !== undefined) skip(blocker)
   }
 
-  it('does a round of faults, finds everything right, says so and leaves nothing behind', async () => {
+  it('passes one round and prints its summary', async () => {
     network()
     const { out, status } = await faults('--seed', '1', '--rounds', '1')
-    expect(out).toMatch(/^S1 R1 +[\d.]+ s {2}CHECK right: acknowledged \d{3,}, lost 0, duplicated 0, /m)
+    expect(out).toMatch(/^S1 R1 +[\d.]+ s {2}CHECK passed: acknowledged \d{3,}, lost 0, duplicated 0, /m)
     expect(out).toMatch(
       /\n\| \d{4}-\d\d-\d\d \| 1 \| \d+ \| 1 \| \d+ \| \d{3,} \| 0 \| 0 \| \d+ \| \d+ ms \| \d+ ms \| 0 \|\n$/,
     )
     expect(status).toBe(0)
   })
 
-  for (const { seed, round, defect } of sample(
-    'rounds of the harness that failed once',
-    regressionRounds,
-    1,
-  )) {
-    it(`is right where it once was not: seed ${seed}, round ${round}: ${defect}`, async () => {
+  for (const { seed, round, defect } of sample('regression rounds', regressionRounds, 1)) {
+    it(`passes regression seed ${seed}, round ${round}: ${defect}`, async () => {
       network()
       const { out, status } = await faults('--seed', `${seed}`, '--round', `${round}`, '--rounds', '1')
-      expect(out).toContain('CHECK right')
+      expect(out).toContain('CHECK passed')
       expect(status).toBe(0)
     })
   }
 
-  it('refuses what it does not understand, and begins nothing', async () => {
+  it('rejects an invalid option without starting', async () => {
     const { out, status } = await faults('--minutes', 'many')
-    expect(out).toContain(
-      'faults: --minutes needs a number, and many is not one that it takes.\nUsage: npm run faults',
-    )
+    expect(out).toContain('faults: --minutes needs a valid number, but got many.\nUsage: npm run faults')
     expect(status).toBe(2)
   })
 })

@@ -5,32 +5,29 @@ import { parseOptions } from '../../../../lab/fabric/options.ts'
 import { scenarios } from '../../../../lab/fabric/scenarios.ts'
 import { DEFAULT_SIZES } from '../../../../lab/fabric/topology.ts'
 
-describe('a fabric', () => {
-  it.each(scenarios)(
-    'of the scenario $name has one cable in a port, and an address for one node',
-    (scenario) => {
-      const fabric = new FabricNetwork(scenario, { ...DEFAULT_SIZES, leaves: 6, exits: 2 }, '/nowhere')
-      const ends = fabric.topology.cables.flat().map(({ node, port }) => `${node} ${port}`)
-      expect(new Set(ends).size).toBe(ends.length)
-      const loopbacks = fabric.configured.flatMap(({ configuration }) =>
-        configuration.ip.filter((line) => line.endsWith('/32 dev lo')),
-      )
-      expect(loopbacks.length).toBeGreaterThan(0)
-      expect(new Set(loopbacks).size).toBe(loopbacks.length)
-    },
-  )
+describe('lab fabric', () => {
+  it.each(scenarios)('scenario $name has one link per port and unique loopback addresses', (scenario) => {
+    const fabric = new FabricNetwork(scenario, { ...DEFAULT_SIZES, leaves: 6, exits: 2 }, '/nowhere')
+    const ends = fabric.topology.cables.flat().map(({ node, port }) => `${node} ${port}`)
+    expect(new Set(ends).size).toBe(ends.length)
+    const loopbacks = fabric.configured.flatMap(({ configuration }) =>
+      configuration.ip.filter((line) => line.endsWith('/32 dev lo')),
+    )
+    expect(loopbacks.length).toBeGreaterThan(0)
+    expect(new Set(loopbacks).size).toBe(loopbacks.length)
+  })
 
-  it('can be struck by every fault that there is, in one of its scenarios', () => {
+  it('has a target for every fault in some scenario', () => {
     const nodes = scenarios.flatMap(
       (scenario) => new FabricNetwork(scenario, DEFAULT_SIZES, '/nowhere').configured,
     )
-    // As its nodes do, once they run.
-    const configured = nodes.map((self) => ({ ...self, followsTime: true }))
+    // Running nodes have NTP.
+    const configured = nodes.map((self) => ({ ...self, hasNtp: true }))
     const idle = fabricFaults.filter(({ targets }) => configured.every((self) => targets(self).length === 0))
     expect(idle.map(({ name }) => name)).toEqual([])
   })
 
-  it('is asked for by its scenario and the numbers of its nodes', () => {
+  it('parses the scenario and the node counts', () => {
     expect(parseOptions([])).toMatchObject({ sizes: DEFAULT_SIZES, bare: false, faults: undefined })
     expect(parseOptions(['ospf', '--leaves', '2', '--bare'])).toMatchObject({
       scenario: { name: 'ospf' },

@@ -10,19 +10,19 @@ const planInjections = (rounds: number) =>
     plan.map(({ injections }) => injections),
   )
 
-describe('the plan of a round', () => {
-  it('is the same for the same seed and round, whatever was planned before', () => {
+describe('planRound', () => {
+  it('depends only on the seed and the round', () => {
     const again = planRound(3, 12, faults)
     for (let round = 1; round < 12; round++) planRound(3, round, faults)
     expect(planRound(3, 12, faults)).toEqual(again)
   })
 
-  it('is another one for another seed, and for another round', () => {
+  it('differs between seeds and between rounds', () => {
     const plans = [planRound(3, 12, faults), planRound(4, 12, faults), planRound(3, 13, faults)]
     expect(new Set(plans.map((plan) => JSON.stringify(plan))).size).toBe(3)
   })
 
-  it('has every fault sooner or later, alone and in pairs', () => {
+  it('eventually includes every fault, alone and in pairs', () => {
     const episodes = planInjections(300)
     expect(new Set(episodes.flat().map(({ kind }) => kind))).toEqual(new Set(faults.map(({ kind }) => kind)))
     const pairs = episodes.filter((injections) => injections.length === 2).length
@@ -30,7 +30,7 @@ describe('the plan of a round', () => {
     expect(pairs).toBeLessThan(350)
   })
 
-  it('has the second fault of a pair begin while the first holds, and neither of one that has to be alone', () => {
+  it('overlaps the faults of a pair, and never pairs an exclusive fault', () => {
     const alone = new Set(faults.filter((fault) => fault.exclusive !== undefined).map(({ kind }) => kind))
     for (const [first, second] of planInjections(300)) {
       if (!second) continue
@@ -40,7 +40,7 @@ describe('the plan of a round', () => {
     }
   })
 
-  it('has an attack in some episodes, and all else as it is without', () => {
+  it('adds attacks without changing the rest of the plan', () => {
     const attacked = (round: number) =>
       planRound(7, round, faults, attackFaults).map(({ injections }) => injections)
     const plans = Array.from({ length: 200 }, (_, i) => attacked(i + 1)).flat()
@@ -56,7 +56,7 @@ describe('the plan of a round', () => {
     ).toBe(attackFaults.length)
   })
 
-  it('holds each fault as long as its declaration says', () => {
+  it("keeps each duration within the fault's range", () => {
     for (const injection of planInjections(300).flat()) {
       const [least, most] = faults.find(({ kind }) => kind === injection.kind)!.hold
       expect(injection.hold).toBeGreaterThanOrEqual(least)
@@ -65,8 +65,8 @@ describe('the plan of a round', () => {
   })
 })
 
-describe('the options', () => {
-  it('name a seed, a round and how long', () => {
+describe('parseOptions', () => {
+  it('parses seed, round and duration', () => {
     expect(parseOptions(['--seed', '5', '--round', '3', '--minutes', '0.5'])).toMatchObject({
       seed: 5,
       round: 3,
@@ -74,9 +74,9 @@ describe('the options', () => {
     })
   })
 
-  it('are refused with a sentence', () => {
+  it('rejects invalid options with a message', () => {
     expect(parseOptions(['--seeds', '5'])).toBe('--seeds is not an option.')
-    expect(parseOptions(['--round', '0'])).toBe('--round needs a number, and 0 is not one that it takes.')
-    expect(parseOptions(['--seed'])).toBe('--seed needs a number, and nothing is not one that it takes.')
+    expect(parseOptions(['--round', '0'])).toBe('--round needs a valid number, but got 0.')
+    expect(parseOptions(['--seed'])).toBe('--seed needs a valid number, but got nothing.')
   })
 })

@@ -10,9 +10,9 @@ afterEach(() => {
 })
 
 test.each([
-  ['does not end', 'sleep 300', /^debootstrap could not make .* from http\S+ within 1 s:\nRetrieving/],
-  ['fails', 'exit 1', /^debootstrap could not make .* from http\S+:\nRetrieving/],
-])('a debootstrap that %s is given up, with the reason, and leaves nothing', (_, line, why) => {
+  ['does not end', 'sleep 300', /^debootstrap could not build .* from http\S+ within 1 s:\nRetrieving/],
+  ['fails', 'exit 1', /^debootstrap could not build .* from http\S+:\nRetrieving/],
+])('reports a debootstrap that %s, and leaves no files', (_, line, why) => {
   const folder = freshFolder()
   const [cache, programs] = [join(folder, 'cache'), join(folder, 'bin')]
   mkdirSync(programs)
@@ -21,7 +21,7 @@ test.each([
   vi.stubEnv('XDG_CACHE_HOME', cache)
   vi.stubEnv('PATH', `${programs}:${process.env.PATH}`)
   const said = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
-  expect(() => ensureBaseImage({ withinS: 1 })).toThrow(why)
-  expect(said).toHaveBeenCalledWith(expect.stringMatching(/^Making the base .* with what http\S+ has; /))
+  expect(() => ensureBaseImage({ timeoutS: 1 })).toThrow(why)
+  expect(said).toHaveBeenCalledWith(expect.stringMatching(/^Building the base image from http\S+; /))
   expect(readdirSync(join(cache, 'netq-lab'))).toEqual([])
 })

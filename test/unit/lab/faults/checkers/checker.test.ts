@@ -18,10 +18,7 @@ const MASTER = '10.0.0.5'
 const row = (mtu: number) => `{"mtu":${mtu}}`
 const change = (mtu: number) => `P\tlink\tswp${mtu % 2}\t${row(mtu)}`
 
-/**
- * An agent that made a full reading and then changes, one a batch, up to `last`, and had all of it
- * acknowledged.
- */
+/** The journal of an agent with a full sync and then one change per batch, up to `last`. */
 function agent(last: number, acknowledged = last): AgentJournal {
   const entries: JournalEntry[] = [{ what: 'start', time: 0, life: 1 }]
   for (let seq = 1; seq <= last; seq++) {
@@ -49,7 +46,7 @@ const entry = (prev: number, seq: number, lines: readonly string[]): RawLogEntry
     raw: `${prev} ${seq} ${text}`,
   }
 }
-/** The log that such an agent has to have. */
+/** The correct log for `agent(last)`. */
 function buildLog(last: number): RawLogEntry[] {
   return Array.from({ length: last }, (_, i) =>
     i === 0
@@ -63,52 +60,52 @@ function verify(journal: AgentJournal, log: readonly RawLogEntry[], permitted = 
   return verifyLog(journal, log, log.at(-1)?.seq ?? 0, EMPTY_PREFIX, permitted)
 }
 
-describe('the walk along the log', () => {
-  it('finds nothing wrong with a log that has everything once, and knows the state', () => {
+describe('verifyLog', () => {
+  it('accepts a complete log and computes the state', () => {
     const { base, ...found } = verify(agent(5), buildLog(5))
-    expect(found).toMatchObject({ lost: 0, duplicated: 0, forgotten: 0, faults: [] })
+    expect(found).toMatchObject({ lost: 0, duplicated: 0, rolledBack: 0, faults: [] })
     expect(base.seq).toBe(5)
     expect(base.model.rows.get('link\tswp1')).toBe(row(5))
   })
 
-  it('goes on where it ended', () => {
+  it('continues from a verified prefix', () => {
     const { base } = verify(agent(3), buildLog(3))
     expect(verifyLog(agent(6), buildLog(6).slice(3), 6, base, none).faults).toEqual([])
   })
 
-  it('counts what was acknowledged and is missing in the middle', () => {
+  it('counts acknowledged changes missing in the middle', () => {
     const log = buildLog(5).filter(({ seq }) => seq !== 3)
     const { lost, faults } = verify(agent(5), log)
     expect(lost).toBe(1)
-    expect(faults).toEqual(['a: batch 3 is not in the log, which goes on behind it'])
+    expect(faults).toEqual(['a: batch 3 is missing from the log'])
   })
 
-  it('counts what was acknowledged and is missing at the end', () => {
+  it('counts acknowledged changes missing at the end', () => {
     const { lost, faults } = verify(agent(5), buildLog(3))
     expect(lost).toBe(2)
-    expect(faults).toEqual(["a: batch 5 is acknowledged, and the store's mark is 3"])
+    expect(faults).toEqual(['a: batch 5 is acknowledged, but the store has applied only 3'])
   })
 
-  it('finds a batch that was applied twice, and one that comes too late', () => {
+  it('detects a duplicated and a reordered batch', () => {
     const log = buildLog(4)
     expect(verify(agent(4), [...log, log[2]!]).duplicated).toBe(1)
     const turned = [log[0]!, log[2]!, log[1]!, log[3]!]
-    expect(verify(agent(4), turned).faults.join()).toContain('comes again or too late')
+    expect(verify(agent(4), turned).faults.join()).toContain('is duplicated or out of order')
   })
 
-  it('finds a change that was sent again under a new number', () => {
+  it('detects a change resent under a new sequence number', () => {
     const { duplicated, faults } = verify(agent(3), [...buildLog(3), entry(3, 4, [change(3)])])
     expect(duplicated).toBe(1)
-    expect(faults).toEqual(['a: batch 4 (entry 4-0) is not what it should be: nobody made it'])
+    expect(faults).toEqual(['a: batch 4 (entry 4-0) differs from the journal: it is not in the journal'])
   })
 
-  it('finds an entry that is not what the function keeps of its batch', () => {
+  it('detects an entry that differs from its batch', () => {
     const log = buildLog(3)
     const { faults } = verify(agent(3), [log[0]!, entry(1, 2, [change(4)]), log[2]!])
-    expect(faults.join()).toContain('batch 2 (entry 2-0) is not what it should be')
+    expect(faults.join()).toContain('batch 2 (entry 2-0) differs from the journal')
   })
 
-  it('knows that a reading which changes nothing leaves no entry', () => {
+  it('accepts that a full sync without changes leaves no entry', () => {
     const journal = agent(1)
     journal.record([
       { what: 'start', time: 20, life: 2 },
@@ -118,7 +115,7 @@ describe('the walk along the log', () => {
     expect(verifyLog(journal, buildLog(1), 2, EMPTY_PREFIX, none).faults).toEqual([])
   })
 
-  it('believes the store for the one batch of a killed process that may lack in the journal, and for no other', () => {
+  it('accepts only the one unjournaled batch of a killed process', () => {
     const journal = agent(2)
     journal.record([
       { what: 'start', time: 30, life: 2 },
@@ -127,38 +124,36 @@ describe('the walk along the log', () => {
     ])
     expect(verify(journal, buildLog(4)).faults).toEqual([])
     expect(verify(journal, [...buildLog(4), entry(4, 5, [change(5)])]).faults.join()).toContain(
-      'nobody made it',
+      'it is not in the journal',
     )
   })
 
-  it('permits a gap for what a restore took back, and for nothing that came after it', () => {
+  it('allows a gap only for changes made before a restore', () => {
     const log = [
       ...buildLog(2),
       entry(2, 4, ['G\t3\t4\tthe store no longer has them']),
       entry(4, 5, [change(5)]),
     ]
     const before = verify(agent(5), log, { diskFull: false, restored: 45 })
-    expect(before).toMatchObject({ lost: 0, forgotten: 2, faults: [] })
+    expect(before).toMatchObject({ lost: 0, rolledBack: 2, faults: [] })
     expect(verify(agent(5), log, { diskFull: false, restored: 35 }).lost).toBe(2)
     expect(verify(agent(5), log).lost).toBe(2)
   })
 
-  it('permits a gap of what was never acknowledged only where a disk was full', () => {
+  it('allows a gap of unacknowledged changes only after a full disk', () => {
     const log = [...buildLog(2), entry(2, 4, ['G\t3\t4\tthe disk was full'])]
     expect(verify(agent(4, 2), log, { diskFull: true }).faults).toEqual([])
-    expect(verify(agent(4, 2), log).faults).toEqual([
-      'a: there is a gap 3-4 (the disk was full), and no reason for one',
-    ])
+    expect(verify(agent(4, 2), log).faults).toEqual(['a: unexplained gap 3-4 (the disk was full)'])
   })
 })
 
-describe('what an agent says', () => {
-  it('moves batches that were made before the first connection to the numbers that they got', () => {
+describe('AgentJournal', () => {
+  it('renumbers batches spooled before the first connection', () => {
     const journal = new AgentJournal('a')
     const made = (time: number, seq: number): JournalEntry => {
       return { what: 'made', time, prev: seq - 1, seq, payload: change(time) }
     }
-    // The spool ended at 3, the store had 5: what was made meanwhile as 4 and 5 became 6 and 7.
+    // The spool ended at 3 and the store at 5, so batches 4 and 5 became 6 and 7.
     journal.record([
       { what: 'start', time: 0, life: 1 },
       made(1, 1),
@@ -180,28 +175,28 @@ describe('what an agent says', () => {
   })
 })
 
-describe('two writers', () => {
+describe('findConcurrentWriters', () => {
   const by = (ip: string, from: number, to: number): Acknowledgement => ({ ip, seq: 0, from, to })
 
-  it('are seen where acknowledgements of two servers alternate', () => {
+  it('detects alternating acknowledgments of two servers', () => {
     expect(findConcurrentWriters([by('A', 0, 5), by('B', 10, 15), by('A', 20, 25)])).toHaveLength(1)
   })
 
-  it('are not where the role went over, though an answer came late', () => {
+  it('accepts a failover with a late reply', () => {
     const acknowledgements = [by('A', 0, 5), by('A', 8, 60), by('B', 40, 50), by('B', 55, 65), by('A', 7, 70)]
     expect(findConcurrentWriters(acknowledgements)).toEqual([])
   })
 
-  it('are not where the role went over and, later, back', () => {
+  it('accepts a switchover and a later switch back', () => {
     expect(findConcurrentWriters([by('A', 0, 5), by('B', 300, 310), by('A', 900, 910)])).toEqual([])
   })
 
-  it('leave the gap between acknowledgements as it is', () => {
+  it('findLongestAckGap measures across servers', () => {
     expect(findLongestAckGap([by('A', 0, 100), by('B', 0, 2600), by('B', 0, 2700)], 50, 3000)).toBe(2500)
   })
 })
 
-describe('two copies', () => {
+describe('diffDumps', () => {
   const copy = (server: string, log: RawLogEntry[], rows: [string, string][]): StoreDump => ({
     server,
     length: log.length,
@@ -211,7 +206,7 @@ describe('two copies', () => {
     states: new Map([['a', new Map(rows)]]),
   })
 
-  it('are equal, or the difference is named', () => {
+  it('names each difference between two servers', () => {
     const rows: [string, string][] = [['link\tswp1', row(3)]]
     const whole = copy('ts01', buildLog(3), rows)
     expect(diffDumps(whole, copy('ts02', buildLog(3), rows))).toEqual([])

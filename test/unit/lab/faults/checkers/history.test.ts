@@ -16,7 +16,7 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
 const payloadAt = (ms: number) => batchLines.put('link', `swp${ms % 3}`, `{"mtu":${ms}}`)
 
-/** A server whose past has what happened in these milliseconds. */
+/** A server whose history has changes at these timestamps. */
 function server(name: string, known: readonly number[]): LabServer {
   const history = join(folder, name)
   const file = new HistoryDb(history)
@@ -31,17 +31,17 @@ const all = Array.from({ length: 20 }, (_, i) => i + 1)
 const steps = all.map((at) => ({ at, payload: payloadAt(at) }))
 const taken = [{ host: 'agent1', before: new StateModel(), steps }]
 
-test('a past that has everything once is right; one that lacks a change, or has it twice, is not', async () => {
+test('accepts a complete history and reports a missing change', async () => {
   const right = server('ts01', all)
   expect(await new HistoryChecker().findViolations([right], taken, '20-0', false)).toEqual([])
   const lacking = server('ts02', [...all.slice(0, 9), ...all.slice(10)])
   const found = await new HistoryChecker().findViolations([right, lacking], taken, '20-0', false)
-  expect(found).toContain('the past of ts02 has other rows of agent1 at 10 than its journal')
-  expect(found.at(-1)).toMatch(/^the past of ts02 has 19 changes of agent1, 20 were made: /)
+  expect(found).toContain('the history of ts02 differs from the journal of agent1 at 10')
+  expect(found.at(-1)).toMatch(/^the history of ts02 has 19 changes of agent1, 20 expected: /)
   expect(found.filter((one) => one.includes('ts01'))).toEqual([])
 })
 
-test('after a restore the pasts are held against each other', async () => {
+test('compares the servers with each other after a restore', async () => {
   const others = [server('ts01', all.slice(0, 9)), server('ts02', all.slice(0, 9))]
   expect(await new HistoryChecker().findViolations(others, taken, '20-0', true)).toEqual([])
   const found = await new HistoryChecker().findViolations(
@@ -50,5 +50,5 @@ test('after a restore the pasts are held against each other', async () => {
     '20-0',
     true,
   )
-  expect(found).toContain('the pasts of ts01 and ts03 differ in agent1 at 20')
+  expect(found).toContain('the histories of ts01 and ts03 differ in agent1 at 20')
 })
