@@ -5,11 +5,11 @@ import { TIERS } from './scripts/tiers.mjs'
 import LongestFirst from './test/setup/sequencer.ts'
 import WhyReporter from './test/setup/why-reporter.ts'
 
-// Where .ci/run reads the numbers from.
+// .ci/run reads the results from this file.
 const json = process.env.NETQ_TEST_JSON
 const shown = ['default', new WhyReporter()] as const
 
-// What Node has compiled of vitest, and of programs that tests start, is kept, as that of the services is.
+// Cache compiled code for Vitest and the programs under test, as the installed services do.
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'dist/.compile-cache')
 
 /** `import source from './lua/batch.lua'` is the file's text, as in the bundles (scripts/build.mjs). */
@@ -48,7 +48,7 @@ export default defineConfig({
           'test/setup/transcript.ts',
           'test/setup/cpu-time.ts',
         ],
-        // Deadlines end a test that hangs; they measure nothing.
+        // Timeouts only end hung tests.
         testTimeout: 240_000,
         hookTimeout: 240_000,
         expect: { poll: { timeout: 60_000 } },

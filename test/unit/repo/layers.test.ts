@@ -4,11 +4,8 @@ import { describe, expect, it } from 'vitest'
 
 const root = resolve(import.meta.dirname, '../../..')
 
-/**
- * What the files of a folder may import besides their own folder. Those that are not here may import
- * anything.
- */
-const below: Record<string, readonly string[]> = {
+/** The directories that each directory may import, besides itself. */
+const allowedImports: Record<string, readonly string[]> = {
   'src/server/api': [
     ...['server/control', 'server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],
     ...['http', 'store', 'model', 'config', 'platform', 'text'],
@@ -51,7 +48,7 @@ const below: Record<string, readonly string[]> = {
   'src/tables': ['text'],
   'src/platform': ['text'],
   'src/text': [],
-  // In a browser: what needs neither Node nor a store.
+  // The browser can use only code that needs neither Node nor Redis.
   web: ['model', 'text'],
 }
 const wiring = ['src/cmd', 'src/app', 'lab']
@@ -59,13 +56,13 @@ const wiring = ['src/cmd', 'src/app', 'lab']
 interface Import {
   readonly from: string
   readonly to: string
-  /** `file:line: text`, as an editor opens it. */
+  /** `file:line: text` */
   readonly where: string
   readonly typeOnly: boolean
 }
 
-/** The imports between the project's own files in this text: static, dynamic, and re-exports. */
-function importsOf(from: string, text: string): Import[] {
+/** Lists the relative imports in a source text: static, dynamic and re-exports. */
+function listImports(from: string, text: string): Import[] {
   const pattern =
     /(?:^(import|export)(\s+type)?\b[\w$\s{},*]*?\bfrom\s*|^import\s*|\bimport\(\s*)['"](\.[^'"]+)['"]/gm
   return [...text.matchAll(pattern)].map((match) => {
@@ -75,24 +72,22 @@ function importsOf(from: string, text: string): Import[] {
   })
 }
 
-/**
- * The part that a file belongs to: `src/<folder>`, `src/server/<folder>`, `lab` or another folder at the top.
- */
-const depthOf = (file: string) => (file.startsWith('src/server/') ? 3 : file.startsWith('src/') ? 2 : 1)
-const partOf = (file: string) => file.split('/', depthOf(file)).join('/')
+/** Layers are `src/<directory>`, `src/server/<directory>`, or a top-level directory. */
+const layerDepth = (file: string) => (file.startsWith('src/server/') ? 3 : file.startsWith('src/') ? 2 : 1)
+const findLayer = (file: string) => file.split('/', layerDepth(file)).join('/')
 
 const isCommon = (part: string) => /^src\/[^/]+\.ts$/.test(part)
 
 function isUpward({ from, to, typeOnly }: Import): boolean {
-  const [part, target] = [partOf(from), partOf(to)]
+  const [part, target] = [findLayer(from), findLayer(to)]
   if (part === target || wiring.includes(part)) return false
-  // What a table is, is everyone's vocabulary, and so are the files directly in src.
+  // Table types and the files directly in src are available to all layers.
   if ((typeOnly && target === 'src/tables') || isCommon(target)) return false
-  return !below[part]?.some((name) => target === `src/${name}`)
+  return !allowedImports[part]?.some((name) => target === `src/${name}`)
 }
 
-/** The first ring of imports, as the lines that make it, or nothing. */
-function ringIn(imports: readonly Import[]): string[] {
+/** Returns the import lines of the first cycle, or an empty list. */
+function findCycle(imports: readonly Import[]): string[] {
   const byFile = Map.groupBy(imports, ({ from }) => from)
   const done = new Set<string>()
   const walk = (file: string, path: readonly Import[]): string[] => {
@@ -100,15 +95,15 @@ function ringIn(imports: readonly Import[]): string[] {
     if (start >= 0) return path.slice(start).map(({ where }) => where)
     if (done.has(file)) return []
     for (const next of byFile.get(file) ?? []) {
-      const ring = walk(next.to, [...path, next])
-      if (ring.length > 0) return ring
+      const cycle = walk(next.to, [...path, next])
+      if (cycle.length > 0) return cycle
     }
     done.add(file)
     return []
   }
   for (const file of byFile.keys()) {
-    const ring = walk(file, [])
-    if (ring.length > 0) return ring
+    const cycle = walk(file, [])
+    if (cycle.length > 0) return cycle
   }
   return []
 }
@@ -118,25 +113,25 @@ const files = ['src', 'lab', 'web'].flatMap((top) =>
     .filter((name) => /\.tsx?$/.test(name))
     .map((name) => `${top}/${name}`),
 )
-const imports = files.flatMap((file) => importsOf(file, readFileSync(join(root, file), 'utf8')))
+const imports = files.flatMap((file) => listImports(file, readFileSync(join(root, file), 'utf8')))
 
 describe('imports', () => {
-  it('go downward only', () => {
+  it('go to lower layers only', () => {
     expect(imports.filter(isUpward).map(({ where }) => where)).toEqual([])
   })
 
-  it('make no ring', () => {
-    expect(ringIn(imports)).toEqual([])
+  it('form no cycle', () => {
+    expect(findCycle(imports)).toEqual([])
   })
 
-  it('are in folders that have a rule', () => {
-    const known = [...wiring, ...Object.keys(below)]
-    expect(files.filter((file) => !known.includes(partOf(file)) && !isCommon(file))).toEqual([])
+  it('are in directories that have a rule', () => {
+    const known = [...wiring, ...Object.keys(allowedImports)]
+    expect(files.filter((file) => !known.includes(findLayer(file)) && !isCommon(file))).toEqual([])
   })
 })
 
-describe('what has one home', () => {
-  it('is how a command asks all the servers, and asks them again', () => {
+describe('single responsibility', () => {
+  it('the cts-auth API polls its peers in one module', () => {
     const commands = files.filter((file) => file.startsWith('src/server/api/'))
     const asking = commands.filter((file) =>
       /\.askPeers\(|setTimeout\(/.test(readFileSync(join(root, file), 'utf8')),
@@ -144,7 +139,7 @@ describe('what has one home', () => {
     expect(asking).toEqual(['src/server/api/core/poll.ts'])
   })
 
-  it('is what a process does: src/app; src/cmd only starts it', () => {
+  it('src/cmd only starts what src/app defines', () => {
     const long = files.filter(
       (file) => file.startsWith('src/cmd/') && readFileSync(join(root, file), 'utf8').split('\n').length > 20,
     )
@@ -152,10 +147,10 @@ describe('what has one home', () => {
   })
 })
 
-describe('the rules themselves', () => {
-  const upward = (from: string, line: string) => importsOf(from, line).some(isUpward)
+describe('the layer rules', () => {
+  const upward = (from: string, line: string) => listImports(from, line).some(isUpward)
 
-  it('find an upward import in each of its forms', () => {
+  it('detect an upward import in each syntax', () => {
     expect(upward('src/cli/a.ts', `import { x } from '../store/x.ts'`)).toBe(true)
     expect(upward('src/cli/a.ts', `import type { x } from '../store/x.ts'`)).toBe(true)
     expect(upward('src/cli/a.ts', `import {\n  x,\n} from '../store/x.ts'`)).toBe(true)
@@ -166,7 +161,7 @@ describe('the rules themselves', () => {
     expect(upward('src/store/a.ts', `import { x } from '../../lab/x.ts'`)).toBe(true)
   })
 
-  it('allow what goes downward', () => {
+  it('allow downward imports', () => {
     expect(upward('src/cmd/netq.ts', `import { x } from '../cli/x.ts'`)).toBe(false)
     expect(upward('src/agent/a.ts', `import { x } from '../store/x.ts'`)).toBe(false)
     expect(upward('src/platform/a.ts', `import type { Row } from '../tables/table.ts'`)).toBe(false)
@@ -174,12 +169,12 @@ describe('the rules themselves', () => {
     expect(upward('src/text/a.ts', `// never import from '../store/x.ts'`)).toBe(false)
   })
 
-  it('find a ring, and name its lines', () => {
-    const ring = [
-      ...importsOf('src/text/a.ts', `import { b } from './b.ts'`),
-      ...importsOf('src/text/b.ts', `\nimport { a } from './a.ts'`),
+  it('detect a cycle and name its lines', () => {
+    const cycle = [
+      ...listImports('src/text/a.ts', `import { b } from './b.ts'`),
+      ...listImports('src/text/b.ts', `\nimport { a } from './a.ts'`),
     ]
-    expect(ringIn(ring)).toEqual([
+    expect(findCycle(cycle)).toEqual([
       `src/text/a.ts:1: import { b } from './b.ts'`,
       `src/text/b.ts:2: import { a } from './a.ts'`,
     ])
