@@ -6,43 +6,43 @@ import type { PeerCredentials } from '../platform/native/ffi.ts'
 import { TokenBucket } from './token-bucket.ts'
 
 export interface ConnectionLimits {
-  /** Connections at a time, of all addresses and of each. */
+  /** Concurrent connections, in total and per client. */
   readonly maxConnections: number
   readonly maxConnectionsPerClient: number
-  /** New connections a second of each address, and of all that are not `known` together. */
+  /** New connections per second: per client, and for all untrusted clients combined. */
   readonly connectsPerClientPerSecond: number
   readonly anonymousConnectsPerSecond: number
-  /** Questions a second of each that is not `known`, on all of its connections. */
+  /** Requests per second for each untrusted client, across all of its connections. */
   readonly requestsPerSecond: number
-  /** Addresses that are expected, and have as much to ask as they have. Absent: none is. */
+  /**
+   * Identifies clients that are exempt from the request rate and the combined connection rate. Default: none.
+   */
   readonly isTrusted?: (address: string) => boolean
-  /** Who has a share, where that is not an address. Undefined: nobody who has one. */
+  /** Returns the client ID for a connection, or undefined to reject it. Default: the remote address. */
   readonly identifyClient?: (socket: Socket) => string | undefined
 }
 
 /**
- * How often a server looks whether a question comes in too slowly, in milliseconds. Node's own 30 s would let
- * a silent connection stay for that long, whatever its time limit is.
+ * Value for `connectionsCheckingInterval`. With Node's default, a silent connection would survive for 30 s
+ * regardless of the request timeout.
  */
 export const SLOW_REQUEST_CHECK_INTERVAL_MS = 1000
 
-/** What an address may do at once, in seconds of what it may do for ever. */
+/** Each rate limit allows a burst of this many seconds' worth. */
 const BURST_SECONDS = 2
-/** For so long nothing is taken of an address that has asked more than that, in seconds. */
+/** Duration of the ban for a client that exceeds the request rate. */
 const BAN_SECONDS = 10
-/** Who does not read that within this loses the connection anyway, in milliseconds. */
+/** A banned client is disconnected after this long, even if it has not read the 503. */
 const BAN_NOTICE_TIMEOUT_MS = 1000
 
 /**
- * Shares the connections of a server to which everybody on the network may connect. An address that connects
- * too often gets no more: a TLS handshake costs 1 to 2 ms of the one thread that has other things to do. When
- * all places are taken, or all of an address, the connection goes that has been without a question for
- * longest, so that sockets that say nothing, or trickle, keep out nobody who asks. (256 silent sockets of one
- * host closed the port to load balancers and nodes.)
- *
- * Who asks more than its share is told so once (503), loses its connections, and gets no other for a while: a
- * connection can bring thousands of questions at once, and to refuse each would cost as much as to answer it.
- * @param server with the listener for its questions, which from now on gets those that are let in
+ * Applies per-client and total limits to a server that any host on the network can reach.
+ * The connection rate is limited because each TLS handshake costs 1 to 2 ms on the main thread. When the
+ * total or per-client connection limit is reached, the longest-idle connection is closed, so silent or slow
+ * sockets cannot lock out other clients.
+ * A client that exceeds the request rate gets a single 503, loses its connections and is briefly banned. One
+ * connection can pipeline thousands of requests, and rejecting each would cost as much as serving it.
+ * @param server must already have its request listeners, which from now on receive only admitted requests
  */
 export function limitConnections(server: Server, limits: ConnectionLimits): void {
   const {
@@ -68,7 +68,7 @@ export function limitConnections(server: Server, limits: ConnectionLimits): void
       (isTrusted(clientId) || anonymousRate.tryTake(clientId, now)) &&
       (slots.countFor(clientId) < maxConnectionsPerClient || slots.evict(clientId)) &&
       (slots.size < maxConnections || slots.evict())
-    // Not who is refused because others have taken all.
+    // Report only clients that exceeded their own limit, not those rejected because the server is full.
     if (clientId !== undefined && (!isWithinRate || slots.countFor(clientId) >= maxConnectionsPerClient))
       server.emit(THROTTLED_EVENT, clientId)
     if (isAdmitted) slots.add(socket, clientId)
@@ -77,7 +77,7 @@ export function limitConnections(server: Server, limits: ConnectionLimits): void
   const admitRequest = (request: IncomingMessage, response: ServerResponse): boolean => {
     const slot = slots.find(request.socket)
     const now = performance.now()
-    // It was ended by a question before, which came in the same piece.
+    // An earlier pipelined request has already closed the connection or caused a ban.
     if (!slot || slot.socket.destroyed || slots.isBanned(slot.clientId, now)) return false
     if (isTrusted(slot.clientId) || requestRate.tryTake(slot.clientId, now)) {
       response.once('close', slots.markBusy(slot))
@@ -93,7 +93,7 @@ export function limitConnections(server: Server, limits: ConnectionLimits): void
   server.on('request', (request: IncomingMessage, response: ServerResponse) => {
     if (admitRequest(request, response)) for (const listener of listeners) listener(request, response)
   })
-  // Node would answer them by itself, as many as there are.
+  // Node would otherwise reply to `Expect` requests itself, bypassing the rate limit.
   server.on('checkExpectation', (request: IncomingMessage, response: ServerResponse) => {
     if (admitRequest(request, response)) response.writeHead(417).end()
   })
@@ -102,9 +102,10 @@ export function limitConnections(server: Server, limits: ConnectionLimits): void
 const THROTTLED_EVENT = 'crowded'
 
 /**
- * Has the log name who goes beyond its share of such a server; once a minute, or it would fill the disk.
- * @param endpoint as it reads in a sentence: `port 9003`
- * @param onThrottled is told the same
+ * Logs clients that exceed the limits of `limitConnections`, at most once a minute so as not to fill the
+ * disk.
+ * @param endpoint name for the log line, such as `port 9003`
+ * @param onThrottled called for each logged client
  */
 export function logThrottledClients(
   server: Server,
@@ -121,8 +122,8 @@ export function logThrottledClients(
 }
 
 /**
- * New connections of all strangers. Half of them are for who opens one a second at most: a host that has many
- * addresses would leave the others nothing.
+ * Limits the combined connection rate of untrusted clients. Half of the rate is reserved for clients that
+ * connect at most once a second, so that a host with many addresses cannot starve the others.
  */
 class AnonymousRateLimit {
   private readonly slowClientRate = new TokenBucket(BURST_SECONDS, 1)
@@ -153,7 +154,6 @@ function sendBanNotice(response: ServerResponse): void {
   response.writeHead(503, headers).end(`${JSON.stringify(problem)}\n`)
 }
 
-/** What users of this machine have of a unix socket. */
 const UNIX_SOCKET_LIMITS = {
   maxConnections: 4096,
   maxConnectionsPerClient: 256,
@@ -163,11 +163,11 @@ const UNIX_SOCKET_LIMITS = {
 const SERVICE_CLIENT_PREFIX = 'service pid '
 
 /**
- * The same for a unix socket to which every user of this machine may connect: one of them could take all that
- * its daemon can have open, or answer. The services' processes have a share each, as they ask for many.
- * @param readPeer see peerReader
- * @param serviceUid the user that the services run as, by number
- * @param requestsPerSecond of each user
+ * Applies `limitConnections` per user on a unix socket that is open to all local users, so that one user
+ * cannot exhaust the daemon's descriptors or time. Each netq service process gets its own limits, because it
+ * makes requests for many users.
+ * @param serviceUid the user that the netq services run as
+ * @param requestsPerSecond limit per user
  */
 export function limitConnectionsPerUser(
   server: Server,
@@ -190,11 +190,11 @@ export function limitConnectionsPerUser(
 
 const clientIds = new WeakMap<Socket, string>()
 
-/** Who is at the other end of the connection of a question: whose turn it is, and whose share. */
+/** Returns the ID under which the client of a connection is rate-limited and queued. */
 export const getClientId = (socket: Socket): string =>
   clientIds.get(socket) ?? socket.remoteAddress ?? 'unknown'
 
-/** A connection, and whose it is. */
+/** An open connection and its client. */
 interface Slot {
   readonly socket: Socket
   readonly clientId: string
@@ -202,10 +202,10 @@ interface Slot {
 
 class ConnectionSlots {
   private readonly byKey = new Map<unknown, Slot>()
-  /** Those without a question that is being answered, the longest first. */
+  /** Connections with no request in progress, longest idle first. */
   private readonly idle = new Set<Slot>()
   private readonly counts = new Map<string, number>()
-  /** Until when each is shut out (performance.now()); who comes in again first is the first. */
+  /** Ban expiry per client, in performance.now() time, earliest first. */
   private readonly bannedUntil = new Map<string, number>()
 
   get size(): number {
@@ -217,7 +217,7 @@ class ConnectionSlots {
   }
 
   add(socket: Socket, clientId: string): void {
-    const [key, slot] = [toSocketKey(socket), { socket, who: clientId }]
+    const [key, slot] = [toSocketKey(socket), { socket, clientId }]
     clientIds.set(socket, clientId)
     this.counts.set(clientId, this.countFor(clientId) + 1)
     this.byKey.set(key, slot)
@@ -231,16 +231,16 @@ class ConnectionSlots {
     })
   }
 
-  /** That of a question; undefined if its connection has ended. */
+  /** Returns the slot for a request's socket, or undefined if the connection has closed. */
   find(socket: Socket): Slot | undefined {
     return this.byKey.get(toSocketKey(socket))
   }
 
   /**
-   * Ends the connection that has been without a question for longest. Where all wait for their answers, which
-   * they may never read, it is one of who has most.
-   * @param clientId whose; undefined: anybody's
-   * @returns whether there was one
+   * Closes the longest-idle connection. If all are waiting for responses, which they may never read, closes
+   * one of the client with the most connections.
+   * @param clientId consider only the idle connections of this client
+   * @returns true if a connection was closed
    */
   evict(clientId?: string): boolean {
     const slot =
@@ -261,7 +261,7 @@ class ConnectionSlots {
     )
   }
 
-  /** The connection has a question. @returns what to call when that is answered */
+  /** Marks a request as in progress. Returns the callback to run when its response has ended. */
   markBusy(slot: Slot): () => void {
     this.idle.delete(slot)
     return () => {
@@ -273,7 +273,7 @@ class ConnectionSlots {
     return now < (this.bannedUntil.get(clientId) ?? 0)
   }
 
-  /** Ends all connections of who has this one, and takes none for a while; this one may say why. */
+  /** Bans the client and closes its connections. The offending one stays open briefly to deliver the 503. */
   ban(offending: Slot, now: number): void {
     const { clientId } = offending
     for (const slot of this.byKey.values())
@@ -289,8 +289,8 @@ class ConnectionSlots {
 }
 
 /**
- * What is the same of a connection and of that above TLS, on which its questions come: where it is from. A
- * unix socket is from nowhere, and has none above it.
+ * Returns a key that a TCP socket shares with the TLS socket on top of it: the remote endpoint. A unix socket
+ * has neither an endpoint nor TLS, so it is its own key.
  */
 const toSocketKey = (socket: Socket): unknown =>
   socket.remotePort === undefined ? socket : `${socket.remoteAddress} ${socket.remotePort}`

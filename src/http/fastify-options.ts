@@ -5,8 +5,8 @@ const rejectSchema = () => {
 }
 
 /**
- * For each fastify(): without it, its compilers of JSON schemas are loaded, which nobody uses here: 110
- * files, a sixth of what the start of cts-auth costs.
+ * Pass to every fastify() call to avoid loading its unused JSON schema compilers: 110 files, or a sixth of
+ * the startup time of cts-auth.
  */
 export const FASTIFY_NO_SCHEMA_OPTIONS: Pick<FastifyServerOptions, 'schemaController'> = {
   schemaController: { compilersFactory: { buildValidator: rejectSchema, buildSerializer: rejectSchema } },

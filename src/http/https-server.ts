@@ -13,9 +13,7 @@ import {
   SLOW_REQUEST_CHECK_INTERVAL_MS,
 } from './connection-limiter.ts'
 
-/** How often it is looked whether the certificate is there, or another one, in milliseconds. */
 const CERTIFICATE_POLL_INTERVAL_MS = 1000
-/** Everybody on the network may ask; a question that comes in more slowly is not taken (ms). */
 const CONNECTION_LIMITS = {
   maxConnections: 256,
   maxConnectionsPerClient: 48,
@@ -24,12 +22,12 @@ const CONNECTION_LIMITS = {
   requestsPerSecond: 300,
 }
 const REQUEST_TIMEOUT_MS = 5000
-/** In milliseconds: so long somebody may take to read an answer, and to read why there is none. */
+/** Time allowed to read a response, and to read the reply to a malformed request. */
 const [IDLE_SOCKET_TIMEOUT_MS, ERROR_LINGER_MS] = [60_000, 1000]
 
 export interface HttpsServerOptions {
   readonly paths: Paths
-  /** Undefined: every address of this machine. */
+  /** The listen address, or undefined for all addresses. */
   readonly address: string | undefined
   readonly port: number
   readonly listener: RequestListener
@@ -37,8 +35,8 @@ export interface HttpsServerOptions {
 }
 
 /**
- * A port of a telemetry server to which everybody on the network may connect: HTTPS, with the certificate
- * that cts-auth makes for it at its first start (server/pki/service-certificates.ts).
+ * A public, connection-limited HTTPS port of a telemetry server. It uses the certificate that cts-auth
+ * creates on first start (see server/pki/https-certificate.ts).
  */
 export class HttpsServer {
   private readonly options: HttpsServerOptions
@@ -50,11 +48,11 @@ export class HttpsServer {
   }
 
   /**
-   * Opens it, or shows another certificate, if it is time to.
-   * @returns after how many milliseconds to look again
+   * Starts listening once the certificate file exists, and switches certificates when the file changes.
+   * @returns the delay in ms until the next call
    */
   async reloadCertificate(): Promise<number> {
-    // Not by its time: that goes in ticks of some milliseconds, and `cp -p` brings any time along.
+    // Compare content, not mtime: mtime has a granularity of several ms, and `cp -p` preserves it.
     const pem = readFileIfExists(this.options.paths.httpsCertificate)
     if (pem === undefined || pem === this.currentPem) return CERTIFICATE_POLL_INTERVAL_MS
     const keyPair = { key: pem, cert: pem }
@@ -84,7 +82,7 @@ export class HttpsServer {
     server.on('clientError', handleClientError)
     limitConnections(server, CONNECTION_LIMITS)
     logThrottledClients(server, `port ${this.options.port}`, this.options.log, (ip) => {
-      // Where cts-auth does not answer, the log has it all the same.
+      // Best effort: the client has already been logged.
       callDaemon(this.options.paths.ctsAuthSocket, '/v1/crowded', { ip }).catch(() => {})
     })
     server.setTimeout(IDLE_SOCKET_TIMEOUT_MS)
@@ -94,7 +92,7 @@ export class HttpsServer {
   }
 }
 
-/** What each fault of a call that is not even HTTP is answered with; all else is 400. */
+/** Responses by HTTP parser error code. Any other parser error gets 400. */
 const CLIENT_ERROR_PROBLEMS: Readonly<Record<string, [status: number, code: string, detail: string]>> = {
   HPE_HEADER_OVERFLOW: [431, 'too-large', 'The request headers exceed 16 KB.'],
   ERR_HTTP_REQUEST_TIMEOUT: [
@@ -104,7 +102,7 @@ const CLIENT_ERROR_PROBLEMS: Readonly<Record<string, [status: number, code: stri
   ],
 }
 
-/** Answers whoever cannot be understood, and hangs up. */
+/** Replies to a request that could not be parsed, then closes the connection. */
 function handleClientError({ code = '' }: NodeJS.ErrnoException, socket: Duplex): void {
   if (!socket.writable) {
     socket.destroy()
@@ -121,6 +119,6 @@ function handleClientError({ code = '' }: NodeJS.ErrnoException, socket: Duplex)
     'Connection: close',
   ]
   socket.end(`${head.join('\r\n')}\r\n\r\n${body}`)
-  // Who goes on sending would keep the connection for as long as that.
+  // A client that keeps sending would otherwise hold the connection open.
   setTimeout(() => socket.destroy(), ERROR_LINGER_MS).unref()
 }

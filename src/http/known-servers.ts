@@ -3,16 +3,15 @@ import { errorMessage, type Log } from '../platform/log.ts'
 import { readVersionedFile } from '../platform/versioned-files.ts'
 
 /**
- * The certificates by which this node knows the servers: the one that a server showed first, or that the
- * cluster vouches for, a line each, `<address> <SHA-256 of the certificate>`. An operator may remove a line,
- * and write one in advance.
+ * A node's pinned server certificates, trusted on first use or published by the cluster. The file has one
+ * `<address> <SHA-256 fingerprint>` line per server. Operators may remove lines or add them in advance.
  */
 export class KnownServers {
   private readonly file: string
   private readonly log: Log
-  /** What could not be written to the file. */
+  /** Pins that could not be written to the file. */
   private readonly unsavedPins = new Map<string, string>()
-  /** What was refused last, by address: it is told of once. */
+  /** The latest rejected fingerprint by address, so that each is logged only once. */
   private readonly rejected = new Map<string, string>()
 
   constructor(file: string, log: Log) {
@@ -25,9 +24,9 @@ export class KnownServers {
   }
 
   /**
-   * Throws one sentence if this is not the certificate by which the server is known. A server seen first is
-   * known from now on.
-   * @param leafFingerprint of the certificate that this one has signed: a node of build f0105f5 wrote that down
+   * Throws unless the certificate matches the server's pin. Pins the certificate on first contact.
+   * @param leafFingerprint fingerprint of the certificate that `fingerprint` signed; build f0105f5 pinned
+   *   that one
    */
   verifyOrPin(address: string, fingerprint: string | undefined, leafFingerprint = fingerprint): void {
     if (!fingerprint) throw new Error('the server presented no certificate')
@@ -46,7 +45,7 @@ export class KnownServers {
     this.log.info(`pinned certificate ${fingerprint} for ${address}`)
   }
 
-  /** What the cluster says of its servers, on a connection to one that is known. */
+  /** Applies the pins that the cluster published over a connection to an already pinned server. */
   applyClusterPins(certificates: ReadonlyMap<string, string>): void {
     const changed = new Map(
       [...certificates].filter(([address, fingerprint]) => this.readPin(address) !== fingerprint),
@@ -57,15 +56,15 @@ export class KnownServers {
       this.log.info(`pinned certificate ${fingerprint} for ${address}, as published by the cluster`)
   }
 
-  /** Whether one of these showed another certificate than the one by which it is known. */
+  /** Returns true if any of the servers presented a certificate that does not match its pin. */
   hasRejectedAny(addresses: readonly string[]): boolean {
     return addresses.some((address) => this.rejected.has(address))
   }
 
   /**
-   * A server of the cluster says these of all: who was refused with just that certificate is known by it from
-   * now on. What it says of others is left: it may be a replica that is cut off, and speak of before.
-   * @returns whether there was one
+   * Pins each rejected certificate that a cluster member confirms. Its other pins are ignored, because it may
+   * be a partitioned replica with stale data.
+   * @returns true if any rejected certificate was confirmed
    */
   acceptConfirmedPins(certificates: ReadonlyMap<string, string>): boolean {
     const confirmed = [...this.rejected].filter(

@@ -6,9 +6,8 @@ import { readBodyText } from '../platform/net/body.ts'
 import { connectTls, getPeerFingerprint, type TlsConnectOptions } from '../platform/net/tls-connect.ts'
 import { formatSiUnits } from '../text/format/units.ts'
 
-/** How the connections are made. */
 export interface PinnedClientOptions extends TlsConnectOptions {
-  /** How many connections to a server are kept for further questions; 0: each question has its own. */
+  /** Connections kept open per server. With 0, each request uses a new connection. */
   readonly maxKeepAliveSockets: number
 }
 
@@ -16,30 +15,26 @@ export interface PinnedRequest {
   readonly host: string
   readonly port: number
   readonly path: string
-  /** JSON; it is a POST then, and a GET without. */
+  /** JSON body. The method is POST with a body, and GET without. */
   readonly body?: string | undefined
   /**
-   * Certificates are self-made: who asks says whether this one (its SHA-256) is the server's. Throws a
-   * sentence if not; nothing is sent then.
+   * Checks the SHA-256 fingerprint of the server's self-signed certificate. If it throws, nothing is sent.
    */
   readonly verifyCertificate: (fingerprint: string | undefined, socket: Socket) => void
-  /** The certificate was taken, and the question is being sent. */
+  /** Called once the certificate has been accepted and the request is being sent. */
   readonly onConnected?: () => void
-  /**
-   * The server says that it is at work on the answer (102). Called once: one that says so for ever holds up
-   * nobody.
-   */
+  /** Called for the first `102 Processing` only, so that a server cannot extend a deadline forever. */
   readonly onProcessing?: () => void
 }
 
 export interface PendingResponse {
-  /** Settles with the head of the answer; what its body ends with is the reader's. */
+  /** Resolves when the response headers arrive. Errors in the body are reported to its reader. */
   readonly response: Promise<IncomingMessage>
-  /** Ends it all with this, also while the body comes. */
+  /** Aborts the request at any stage, including while the body is being read. */
   readonly abort: (reason: Error) => void
 }
 
-/** Asks servers over HTTPS that are known by their certificates (see `judge`), and by nothing else. */
+/** HTTPS client that authenticates servers solely by pinned certificate (see `verifyCertificate`). */
 export class PinnedHttpsClient {
   private readonly agent: Agent
 
@@ -65,7 +60,7 @@ export class PinnedHttpsClient {
     const outgoing = request({ ...target, method: body === undefined ? 'GET' : 'POST' })
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
     const abort = (reason: Error) => {
-      // Here too: a call that has no connection yet tells of its end only once it gets one.
+      // Reject here as well: a request without a connection emits its error only after it gets one.
       reject(reason)
       incoming?.destroy(reason)
       outgoing.destroy(reason)
@@ -94,9 +89,7 @@ export class PinnedHttpsClient {
   }
 }
 
-/**
- * All of an answer. Rejects with one sentence, which begins with `who`, if it is larger than so many bytes.
- */
+/** Reads the whole response body. Rejects if it exceeds `maxBytes`. */
 export async function readResponseBody(
   response: IncomingMessage,
   maxBytes: number,
@@ -109,27 +102,26 @@ export async function readResponseBody(
 }
 
 /**
- * Gives out only connections whose handshake is over, so that the certificate is judged before anything is
- * sent.
+ * Hands out connections only after the TLS handshake, so the certificate is verified before anything is sent.
  */
 class HandshakeFirstAgent extends Agent {
-  private readonly options: PinnedClientOptions
+  private readonly connectOptions: PinnedClientOptions
 
   constructor(options: PinnedClientOptions) {
-    // No TLS resumption: a resumed session would not show the certificate again.
+    // Disable TLS resumption, because a resumed session does not present the certificate again.
     super({
       keepAlive: options.maxKeepAliveSockets > 0,
       maxCachedSessions: 0,
       ...(options.maxKeepAliveSockets > 0 ? { maxSockets: options.maxKeepAliveSockets } : {}),
     })
-    this.options = options
+    this.connectOptions = options
   }
 
   override createConnection(
     { host, port }: { host?: string | null; port?: number | string | null },
     done?: (error: Error | null, socket: Socket) => void,
   ): undefined {
-    connectTls({ host: host!, port: Number(port) }, this.options).then(
+    connectTls({ host: host!, port: Number(port) }, this.connectOptions).then(
       (socket) => done?.(null, socket),
       (error: Error) => done?.(error, undefined as never),
     )

@@ -10,21 +10,20 @@ import { ensurePeriod } from '../text/format/punctuate.ts'
 import { toSafeJson } from '../text/format/safe-json.ts'
 import { OverloadedError } from './request-queue.ts'
 
-/** One answer of netqd. */
+/** A response of netqd, before it is sent. */
 export interface HttpReply {
   readonly status: number
   readonly type: string
   readonly body: string | Readable
-  /** Why there is no answer; it is the body then. */
+  /** Set for errors; `body` is then this problem document. */
   readonly problem?: ProblemDetails
-  /** What the operator should know before believing the answer, a line each, without the last line end. */
+  /** Warnings about the result, one per line, with no trailing newline. */
   readonly warningText?: string
-  /** The exit status of the command (exit.ts), if not 0. */
+  /** The CLI exit status, if it is not 0. */
   readonly exitStatus?: number
   readonly headers?: Readonly<Record<string, string>>
 }
 
-/** There is no answer, for this reason. */
 export function toProblemReply(
   reason: ProblemDetails,
   extra: Pick<HttpReply, 'warningText' | 'exitStatus' | 'headers'> = {},
@@ -39,10 +38,10 @@ export function toProblemReply(
   }
 }
 
-/** After how many seconds something may be there again that is missing. */
+/** Suggested retry delay while a dependency is unavailable. */
 const RETRY_AFTER_SECONDS = 5
 
-/** The answer to a question that ended with this error. */
+/** Converts the error that a query failed with to its response. */
 export function toErrorReply(error: unknown, log: Log): HttpReply {
   if (error instanceof ApiError) return toProblemReply(errorToProblem(error))
   const [code, seconds] =
@@ -55,13 +54,15 @@ export function toErrorReply(error: unknown, log: Log): HttpReply {
   })
 }
 
-/** As whoever asked understands it: a former version shows a refusal as it comes, and gets the sentence. */
+/**
+ * Sends errors as plain text unless the client accepts problem documents. Older clients print the body as is.
+ */
 export function negotiateReply({ headers }: IncomingMessage, reply: HttpReply): HttpReply {
   if (!reply.problem || headers.accept?.includes(PROBLEM_CONTENT_TYPE)) return reply
   return { ...reply, type: 'text/plain', body: `${reply.problem.detail}\n` }
 }
 
-/** Rejects if the answer cannot be sent to its end. */
+/** Rejects if the response cannot be sent completely. */
 export async function sendReply(response: ServerResponse, reply: HttpReply): Promise<void> {
   const { status, type, body, warningText, exitStatus, headers = {} } = reply
   response.statusCode = status
@@ -74,10 +75,10 @@ export async function sendReply(response: ServerResponse, reply: HttpReply): Pro
   await finished(response)
 }
 
-/** What a header may have, in bytes: Node's own HTTP refuses an answer of which all of them have 16 KB. */
+/** Node's HTTP client rejects a response whose headers total 16 KB. */
 const MAX_WARNING_HEADER_BYTES = 8000
 
-/** The note as a header has it, without the lines that would make it too long. */
+/** Encodes the warnings as a header value, dropping trailing lines that do not fit. */
 function encodeWarningHeader(warningText: string): string {
   const lines = warningText.split('\n')
   const encoded = encodeURIComponent(warningText)

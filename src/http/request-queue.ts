@@ -2,7 +2,7 @@ import type { ShowRequest } from '../model/protocol/local-api.ts'
 import { classifyQuery } from '../model/queries/specs.ts'
 import type { QueryClass } from '../tables/core/table.ts'
 
-/** Too much is asked; whoever asks may do so again after this many seconds. */
+/** The server or the client is over a limit. The client may retry after the given delay. */
 export class OverloadedError extends Error {
   readonly retryAfterSeconds: number
 
@@ -13,20 +13,17 @@ export class OverloadedError extends Error {
 }
 
 export interface QueueLimits {
-  /** Answers that are made at a time, and questions that wait for that. */
+  /** Requests that execute concurrently, and requests that may wait. */
   readonly maxRunning: number
   readonly maxWaiting: number
-  /** Questions of one who asks, from when they come until their answers are sent. */
+  /** Requests per client, counted from arrival until the response has been sent. */
   readonly maxPerClient: number
 }
 
-/** Questions of the past, and SQL, take longest. */
+/** History and SQL queries take longest. */
 const SLOW_QUERY_LIMITS = { maxWaiting: 20, maxPerClient: 4 }
 
-/**
- * A gate for each lane of questions. What may take long is answered by threads, one at a time
- * (query/service/worker-client.ts): a second one at work there would only be in the way of who has the next turn.
- */
+/** One queue per query class. */
 export class QueryQueues {
   private readonly queues: Readonly<Record<QueryClass, RequestQueue>>
 
@@ -45,13 +42,12 @@ export class QueryQueues {
 }
 
 /**
- * Lets a few answers be made at a time, and some more questions wait for that; the others are refused. Who
- * has many of them waits behind who has few: each has its turn. An answer that nobody reads counts against
- * who asked, and holds up nobody else.
+ * Limits how many requests execute and wait, and rejects the rest. Waiting clients are served round-robin. An
+ * unread response counts against its own client and delays no other.
  */
 export class RequestQueue {
   private readonly limits: QueueLimits
-  /** By who asks, in the order of their turns. */
+  /** Map order is the round-robin order. */
   private readonly waitersByClient = new Map<string, PromiseWithResolvers<void>[]>()
   private readonly pendingByClient = new Map<string, number>()
   private waitingCount = 0
@@ -62,9 +58,8 @@ export class RequestQueue {
   }
 
   /**
-   * Rejects with TooMany if too many wait already, or `who` has asked too much.
-   * @param clientId an address, or a name
-   * @param deliver sends what was made; the next one is made meanwhile
+   * Rejects with OverloadedError if the queue is full or the client is over its limit.
+   * @param deliver sends the result; the next request executes meanwhile
    */
   async run<T>(
     clientId: string,
@@ -106,8 +101,8 @@ export class RequestQueue {
   }
 
   /**
-   * Refuses the last question of who has most that wait, if those are more than so many: eight addresses
-   * could have all the places for that.
+   * Makes room by rejecting the newest waiter of the client with the longest backlog, if that exceeds
+   * `minLength`. Otherwise eight clients could fill the whole queue.
    */
   private shedLongestBacklog(minLength: number): boolean {
     const [longest] = [...this.waitersByClient.values()].sort((a, b) => b.length - a.length)
@@ -117,7 +112,7 @@ export class RequestQueue {
     return true
   }
 
-  /** The place of one that is done is handed on: nobody who comes meanwhile takes it. */
+  /** Passes the slot directly to the next waiter, so that a new arrival cannot take it first. */
   private releaseSlot(): void {
     const [first] = this.waitersByClient
     if (!first) {

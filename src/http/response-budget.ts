@@ -2,7 +2,7 @@ import type { ServerResponse } from 'node:http'
 import { getClientId } from './connection-limiter.ts'
 import { type HttpReply, sendReply } from './reply.ts'
 
-/** Letters of all answers that are on their way, at most. A large one has a hundred million. */
+/** Total size of responses in flight. A single large response has 100 million characters. */
 const MAX_BUFFERED_CHARS = 256 * 2 ** 20
 
 interface BufferedResponse {
@@ -11,8 +11,8 @@ interface BufferedResponse {
 }
 
 /**
- * Answers on their way: one that nobody reads stays in memory. Where they become too many, the address that
- * has most of them loses the one that was begun first. So who does not read harms nobody who does.
+ * Bounds the memory held by responses that clients have not read yet. Over the budget, the client that holds
+ * the most loses its oldest response, so a slow reader cannot harm other clients.
  */
 export class ResponseBudget {
   private readonly maxChars: number
@@ -22,10 +22,10 @@ export class ResponseBudget {
     this.maxChars = maxChars
   }
 
-  /** Rejects if the answer cannot be sent to its end. */
+  /** Rejects if the response cannot be sent completely. */
   async send(response: ServerResponse, reply: HttpReply): Promise<void> {
     const chars = typeof reply.body === 'string' ? reply.body.length : 0
-    const entry = { who: response.socket ? getClientId(response.socket) : '', letters: chars }
+    const entry = { clientId: response.socket ? getClientId(response.socket) : '', chars }
     while (this.inFlight.size > 0 && sumChars([entry, ...this.inFlight.values()]) > this.maxChars)
       this.evictFor(entry)
     this.inFlight.set(response, entry)
@@ -36,7 +36,6 @@ export class ResponseBudget {
     }
   }
 
-  /** @param next for which there has to be room */
   private evictFor(next: BufferedResponse): void {
     const byClient = Map.groupBy(this.inFlight, ([, { clientId }]) => clientId)
     const countChars = (clientId: string) =>

@@ -39,7 +39,7 @@ import {
   scanHistory,
 } from './range.ts'
 
-/** Where a row of one of these tables has the address. */
+/** Extracts the location of an address from a row, by table. */
 const LOCATORS_BY_TABLE: Readonly<Record<string, (row: Row) => AddressLocation>> = {
   [macTable.name]: (row) => ({
     kind: row.origin === true ? 'own' : row.remote === true ? 'far' : 'learned',
@@ -53,7 +53,7 @@ const LOCATORS_BY_TABLE: Readonly<Record<string, (row: Row) => AddressLocation>>
   }),
 }
 
-/** @param getKeyPrefixes what the keys begin with of rows that have the address that is asked for */
+/** @param getKeyPrefixes returns the row key prefixes of the requested address */
 function createAddressHistoryHandler(
   spec: QuerySpec,
   tables: readonly Table[],
@@ -89,7 +89,7 @@ function createAddressHistoryHandler(
         now,
         select,
       )
-      // Whoever asks who had an address means those, too, with whom it has been all the time.
+      // Include the hosts that had the address throughout the range.
       const initial = await readInitialRows(range, tables, createHostFilter(params.hostname), select)
       const timeline = buildAddressTimeline([
         ...initial.map((change) => ({ ...toSighting(change), time: range.from, already: true as const })),
@@ -113,7 +113,7 @@ function createAddressHistoryHandler(
   }
 }
 
-/** What is taken of the rows that were there when the while began. */
+/** Reads the selected rows that existed at the start of the range. */
 async function readInitialRows(
   { file, from, hosts }: AvailableRange,
   tables: readonly Table[],
@@ -152,14 +152,17 @@ function getVlan({ before, after }: ParsedChange): number | null {
   return typeof vlan === 'number' ? vlan : null
 }
 
-/** Where a MAC address was learned, and where it went. */
+/** Handles `show mac-history`: where a MAC address was learned and where it moved. */
 export const macHistoryHandler = createAddressHistoryHandler(
   builtinQueries['mac-history'],
   [macTable],
   (args) => [`${parseMacArgument(args)} `],
 )
 
-/** On which interfaces an IP address was, and by which MAC address others knew it. */
+/**
+ * Handles `show address-history`: the interfaces that had an IP address, and the MAC addresses it resolved
+ * to.
+ */
 export const addressHistoryHandler = createAddressHistoryHandler(
   builtinQueries['address-history'],
   [addressTable, neighborTable],

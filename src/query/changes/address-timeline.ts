@@ -1,21 +1,21 @@
-/** Where a node has an address. */
+/** The location of an address, as one node sees it. */
 export interface AddressLocation {
-  /** `own`: it is the node's; `learned`: it is behind this interface; `far`: behind another switch. */
+  /** `own`: configured on the node. `learned`: behind this interface. `far`: behind another switch. */
   readonly kind: 'own' | 'learned' | 'far'
   readonly interface: string
-  /** The MAC address by which the node knows an IP address. */
+  /** The MAC address that the IP address resolves to. */
   readonly mac?: string
 }
 
-/** What became of an address on a node. */
+/** A change in the location of an address on one node. */
 export interface AddressSighting {
   readonly hostname: string
-  /** When the agent saw it, by the master's clock; ms since the epoch. */
+  /** The time the agent observed the change, in ms since the epoch on the master's clock. */
   readonly time: number
   readonly vlan: number | null
   readonly before: AddressLocation | undefined
   readonly after: AddressLocation | undefined
-  /** It was there when the while began that is asked for. */
+  /** True if the address was already there at the start of the range. */
   readonly isInitial?: true
 }
 
@@ -29,7 +29,7 @@ export const TIMELINE_ACTIONS = [
   'changed',
 ] as const
 
-/** One sentence of the story of an address; `from` and `to` are a host and its interface. */
+/** One event in an address timeline. `from` and `to` name a host and interface. */
 export interface TimelineEntry {
   readonly time: number
   readonly hostname: string
@@ -39,13 +39,13 @@ export interface TimelineEntry {
   readonly to: string | null
 }
 
-/** That an address left a node and came to another belongs together within this time, in milliseconds. */
+/** A departure and an arrival within this window count as one move. */
 const MOVE_WINDOW_MS = 60_000
 
 /**
- * The story of an address, in the order of time. It has moved to another node where the one says that it is
- * behind another switch now, and the other has learned it. That it is gone here and learned there means
- * nothing by itself: switches forget who is quiet.
+ * Builds the chronological timeline of an address. A move between nodes requires that one reports the address
+ * as remote and the other learns it. A plain removal followed by learning elsewhere is not a move, because
+ * switches age out idle addresses.
  */
 export function buildAddressTimeline(sightings: readonly AddressSighting[]): TimelineEntry[] {
   const timeline: TimelineEntry[] = []
@@ -79,7 +79,10 @@ export function buildAddressTimeline(sightings: readonly AddressSighting[]): Tim
   return timeline
 }
 
-/** Undefined where nothing is to be said: that an address is behind another switch, all others tell. */
+/**
+ * Returns undefined for irrelevant sightings. Remote entries are ignored, because every other switch reports
+ * one.
+ */
 function toTimelineEntry({
   hostname,
   time,
@@ -108,7 +111,6 @@ function classifyTransition(
   return from.mac === to.mac ? undefined : 'changed'
 }
 
-/** As an operator reads it. */
 export function formatTimelineEntry({ what: action, vlan, from, to }: TimelineEntry): string {
   const locationText = {
     was: `on ${to}`,

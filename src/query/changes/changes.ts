@@ -10,7 +10,7 @@ import {
   toChangeSummaryJson,
 } from './summary.ts'
 
-/** What changed, whatever it was: what came before a trouble. */
+/** Handles `show changes`: recent changes across all tables, such as those that preceded an incident. */
 export const changesHandler: QueryHandler = {
   name: builtinQueries.changes.name,
   command: {

@@ -38,12 +38,11 @@ import { changeSummaryFields, groupSimilarChanges, toChangeSummaryJson } from '.
 import { toDbState } from './table-changes.ts'
 
 /**
- * Half of it is no answer, so it has longer than others that look through changes. All tables of 1,000 hosts
- * with 333 changes a day take some 2 s, and more on a busy server.
+ * A partial diff is useless, so it gets more time than other scans. All tables of 1,000 hosts with 333
+ * changes a day take about 2 s, and longer on a busy server.
  */
 const DIFF_TIMEOUT_MS = 15_000
 
-/** How many rows of a table differ. */
 interface TableDiffCounts {
   readonly table: string
   added: number
@@ -51,7 +50,7 @@ interface TableDiffCounts {
   changed: number
 }
 
-/** How the network differs between two moments. */
+/** Handles `netq diff`: the differences in network state between two points in time. */
 export const diffHandler: QueryHandler = {
   name: builtinQueries.diff.name,
   command: {
@@ -105,7 +104,7 @@ async function executeDiff(
       if (!change) missing.record(host, 'no-row')
       if (!change) return
       countChange(counts, change)
-      // The first stay, as if they were the newest.
+      // The buffer retains the newest entries, so descending fake times make it keep the first ones.
       buffer.add({ ...transition, at: -buffer.count }, change)
     }),
   )
@@ -173,7 +172,10 @@ async function executeDiff(
   }
 }
 
-/** What may be noted where all was compared; the others name what is not known of one of the moments. */
+/**
+ * Warnings that do not make a comparison incomplete. All others mean that data is missing at one of the two
+ * times.
+ */
 const BENIGN_WARNING_CODES: readonly Warning['code'][] = ['differences', 'clocks-wrong', 'clock-behind']
 
 function countChange(counts: Map<string, TableDiffCounts>, change: ParsedChange): void {
@@ -183,7 +185,7 @@ function countChange(counts: Map<string, TableDiffCounts>, change: ParsedChange)
   tableCounts[({ Add: 'added', Del: 'removed', Update: 'changed' } as const)[toDbState(change)]]++
 }
 
-/** When a row went is not known from the two moments. */
+/** A comparison of two points in time does not reveal when a row was removed. */
 function toDifferenceJson(change: ParsedChange): Record<string, unknown> {
   const record = toChangeSummaryJson(change)
   return change.after ? record : { ...record, lastChanged: null }

@@ -10,10 +10,9 @@ import { type QueryHandler, type QueryParams, renderResultTable } from '../core/
 import { booleanSchema, createEnumSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { scanHistory } from './range.ts'
 
-/** Of whose changes an operator is told. */
 const EVENT_SOURCE_TABLES = tables.filter(({ toEvent }) => toEvent)
 
-/** What happened, by the same rules as the notifier tells it. */
+/** Handles `show events`: derives events from the history by the same rules as the notifier. */
 export const eventsHandler: QueryHandler = {
   name: builtinQueries.events.name,
   command: {
@@ -54,13 +53,13 @@ export const eventsHandler: QueryHandler = {
   },
 }
 
-/** The event of a change, if it is one that is asked for. */
+/** Creates a function that returns the event for a change, if it matches the query's filters. */
 function createEventSelector({ args }: QueryParams): (change: Transition) => UnidentifiedEvent | undefined {
   const hasOption = (keyword: string) => args[keyword.toLowerCase()] === true
   const minSeverity = SEVERITIES.findIndex(hasOption)
   const type = EVENT_TYPES.find(hasOption)
   return (change) => {
-    // Whoever decommissioned a host knows that its links are gone.
+    // Rows that were removed by decommissioning a host are expected, and raise no events.
     const event = change.withHost ? undefined : changeToEvent(change, change.at)
     if (!event || SEVERITIES.indexOf(event.severity) < minSeverity) return undefined
     return type === undefined || event.type === type ? event : undefined

@@ -2,12 +2,11 @@ import { formatCell } from '../../tables/core/columns.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { subtractList } from '../../text/parse/difference.ts'
 
-/** What stands where there is nothing. */
 const EMPTY_VALUE_TEXT = 'none'
 
 /**
- * How a text was and is: `up -> down`. Of one that has parts (`VLANs: 10, MTU: 1500`) only those that differ:
- * `MTU: 1500 -> 9000`, and `+swp3` or `-swp3` for one that is new or gone.
+ * Formats a changed value as `up -> down`. For a compound value (`VLANs: 10, MTU: 1500`) it shows only the
+ * parts that differ: `MTU: 1500 -> 9000`, or `+swp3` and `-swp3` for added and removed parts.
  */
 export function formatValueChange(before: string, after: string): string {
   const [oldValue, newValue] = [splitParts(before), splitParts(after)]
@@ -16,7 +15,7 @@ export function formatValueChange(before: string, after: string): string {
     return `${before || EMPTY_VALUE_TEXT} -> ${after || EMPTY_VALUE_TEXT}`
   const isSingleSwap = added.length === 1 && removed.length === 1
   if (isSingleSwap && getLabel(removed[0]!) !== getLabel(added[0]!)) return `${removed[0]} -> ${added[0]}`
-  // By label, the next one last: any host may push a row with a hundred thousand parts.
+  // Group by label, reversed for pop(), to stay linear: any host can push a row with 100,000 parts.
   const addedByLabel = Map.groupBy(added.toReversed(), getLabel)
   const descriptions = removed.map((part) => {
     const label = getLabel(part)
@@ -29,12 +28,12 @@ export function formatValueChange(before: string, after: string): string {
 
 const splitParts = (text: string) => (text === '' ? [] : text.split(', '))
 const getLabel = (part: string) => /^[^:]+: /.exec(part)?.[0] ?? ''
-/** Whether a text has several parts, or one with a label. */
+/** Returns true if the text has several parts, or a labeled one. */
 export const isCompoundValue = (text: string) => text.includes(', ') || getLabel(text) !== ''
 
 /**
- * The fields of a row that differ, each by its name in words: `state: up -> down`; `reason: Interface down`
- * for one that had no value.
+ * Formats each field that differs: `state: up -> down`, or `reason: Interface down` if it had no value
+ * before.
  */
 export function formatFieldChanges(before: Row, after: Row, fields: readonly string[]): string[] {
   return fields
@@ -45,5 +44,5 @@ export function formatFieldChanges(before: Row, after: Row, fields: readonly str
     })
 }
 
-/** `peerHostname` is `peer hostname`. */
+/** Converts `peerHostname` to `peer hostname`. */
 const humanizeFieldName = (field: string) => field.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)

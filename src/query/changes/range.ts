@@ -26,36 +26,33 @@ import {
 } from '../core/handler.ts'
 import { parseTimeRange } from '../core/time-range.ts'
 
-/** The range where none is given, in milliseconds. */
 const DEFAULT_RANGE_MS = 3_600_000
-/** Changes in one answer: netqd has to hold them, and to give an answer within the time that netq waits. */
+/** These limits bound netqd's memory, and keep the response within the CLI's timeout. */
 export const MAX_CHANGES_PER_RESULT = 2000
 export const CHANGE_SCAN_TIMEOUT_MS = 3000
 
-/** What became of a row that was asked for. */
+/** A row change from the history, with its rows parsed. */
 export interface ParsedChange {
   readonly hostname: string
   readonly table: Table
   readonly before?: StoredRow | undefined
   readonly after?: StoredRow | undefined
-  /** When the agent saw it, by the master's clock; ms since the epoch. */
+  /** The time the agent observed the change, in ms since the epoch on the master's clock. */
   readonly changed: number
 }
 
-/** Of some of the past, the newest first. */
+/** The items selected from a range of history, newest first. */
 export interface HistoryScan<T> {
   readonly items: readonly T[]
   readonly count: number
   readonly isTruncated: boolean
-  /** The past of which they are, as far as it is known. */
   readonly range: AvailableRange
   readonly warnings: readonly Warning[]
 }
 
 /**
- * The changes of these tables in the range that is asked for, the newest first, and what is to be known of
- * them.
- * @param filter what of a change is asked for; undefined: nothing
+ * Reads the changes to the given tables in the query's time range, newest first.
+ * @param filter returns the change, possibly narrowed, or undefined to skip it
  */
 export async function readChanges(
   tables: readonly Table[],
@@ -74,9 +71,8 @@ export async function readChanges(
 }
 
 /**
- * What is made of the changes in the range that is asked for.
- * @param select undefined: nothing is made of this one
- * @param serverTables tables in which the servers write, besides those of the agents
+ * Scans the changes in the query's time range and collects the items that `select` returns.
+ * @param serverTables additional tables that servers write, rather than agents
  */
 export async function scanHistory<T>(
   tables: readonly Table[],
@@ -89,7 +85,7 @@ export async function scanHistory<T>(
   const { range, warnings: rangeWarnings } = resolveChangeRange(params, tables, history, now)
   const matchesHost = createHostFilter(params.hostname)
   const servers = serverTables.length > 0 ? range.file.listServerNames() : []
-  // Anybody can call a host like a server.
+  // Deduplicate, because a host can have the same name as a server.
   const hosts = [...new Set([...range.hosts, ...servers])].filter(matchesHost).sort(naturalCompare)
   const names = [...tables.map(({ name }) => name), ...serverTables]
   const { found, count, since } = await findNewestChanges(
@@ -113,13 +109,13 @@ export async function scanHistory<T>(
   return { items: found, count, isTruncated: isTruncated, range, warnings: allWarnings }
 }
 
-/** The last day, where no while is given: of what changes rarely, or by the hour. */
+/** Defaults the time range to the last day, for data that changes rarely or hourly. */
 export function defaultToLastDay(params: QueryParams): QueryParams {
   const day = { 'text-time': '1d', 'text-endtime': 'now' }
   return { ...params, args: { ...day, ...params.args } }
 }
 
-/** The while of which changes are asked for, as far as it is known, and what is to be known of it. */
+/** Returns the available part of the query's time range (default: the last hour), with warnings about it. */
 export function resolveChangeRange(
   params: QueryParams,
   tables: readonly Table[],
@@ -129,7 +125,7 @@ export function resolveChangeRange(
   const range = parseTimeRange(params, now)
   const { from, to } = range ?? { from: now - DEFAULT_RANGE_MS, to: now }
   const available = history.openRange({ from, to: Math.min(to, now) }, now)
-  // The last hour of a moment that is past is none of now.
+  // With `around`, the default range is not the last hour, so its times are spelled out.
   const isDefaultRange = !range && params.args.around !== true
   const heading = isDefaultRange
     ? queryWarnings.create('changes-lately', { server: available.server })
@@ -144,17 +140,14 @@ export function resolveChangeRange(
   }
 }
 
-/** Of which while an answer is, and by whose past. */
+/** Returns the message details that name a range and the server that it was read from. */
 export const toRangeDetails = ({ from, to, server }: HistoryRange & Pick<AvailableRange, 'server'>) => ({
   from: formatIsoSeconds(from),
   until: formatIsoSeconds(to),
   server,
 })
 
-/**
- * Undefined where what was sent as a row is none.
- * @param parseRow reads a row as `storedRow` does
- */
+/** Parses the rows of a stored change. Returns undefined if either is malformed. */
 export function parseTransition(
   { hostname, table, at, changed, before, after }: Transition,
   parseRow = parseStoredRow,
@@ -166,7 +159,7 @@ export function parseTransition(
   return { hostname, table: findTable(table)!, changed, before: rows.before, after: rows.after }
 }
 
-/** What is not known of the beginning of a range, as less is kept of it than of the rest. */
+/** Warns about selected tables and hosts whose history was pruned beyond the start of the range. */
 export function buildRetentionWarnings(
   { file, from }: Pick<AvailableRange, 'file' | 'from'>,
   tables: readonly Table[],
@@ -182,7 +175,7 @@ export function buildRetentionWarnings(
   ])
 }
 
-/** Of whom the newest changes are not known: as of the end of the range. */
+/** Warns about hosts whose latest changes may be missing, as of the end of the range. */
 export async function readAgentWarnings(
   { store, to }: Pick<AvailableRange, 'store' | 'to'>,
   tables: readonly Table[],

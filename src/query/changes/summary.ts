@@ -8,11 +8,11 @@ import { formatFieldChanges } from './field-diff.ts'
 import type { ParsedChange } from './range.ts'
 import { changeJsonFields, toChangeJson, toDbState } from './table-changes.ts'
 
-/** Of a row that is new or gone, so much of what it says. */
+/** Limit on the text that describes an added or removed row. */
 const MAX_ROW_TEXT_LENGTH = 50
 const [ADDED, REMOVED] = ['added', 'removed']
 
-/** A change in a line that is understood by itself, whichever table it is of. */
+/** Describes a change to any table in one self-contained line. */
 function summarizeChange({ table, before, after }: Pick<ParsedChange, 'table' | 'before' | 'after'>): string {
   if (before && after) return formatFieldChanges(before.row, after.row, table.fields).join(', ')
   const action = after ? ADDED : REMOVED
@@ -20,7 +20,7 @@ function summarizeChange({ table, before, after }: Pick<ParsedChange, 'table' | 
   return rowText === '' ? action : `${action}: ${rowText}`
 }
 
-/** What a row says besides what it is of. */
+/** Lists the non-key values of a row. */
 function summarizeRow(table: Table, row: Row): string {
   const texts = table.fields
     .filter((field) => !table.keys.includes(field) && typeof row[field] !== 'boolean')
@@ -29,7 +29,7 @@ function summarizeRow(table: Table, row: Row): string {
   return truncatePrintable(texts.join(', '), MAX_ROW_TEXT_LENGTH)
 }
 
-/** Changes that say the same, on the screen. */
+/** Consecutive similar changes, shown as one line. */
 interface ChangeGroup {
   readonly first: ParsedChange
   readonly subject: string
@@ -37,9 +37,9 @@ interface ChangeGroup {
 }
 
 /**
- * A line a change; but where many rows of a table of a host became the same, as when a link takes all routes
- * along, one for all of them.
- * @param getGroupKey what else has to be the same
+ * Collapses consecutive changes that have the same host, table and outcome, such as all routes lost with a
+ * link.
+ * @param getGroupKey returns an additional value that must be equal within a group
  */
 export function groupSimilarChanges(
   changes: readonly ParsedChange[],
@@ -57,10 +57,10 @@ export function groupSimilarChanges(
   return groups.map(({ first, extraCount }) => {
     const subject = formatRowName(first)
     const { before, after } = first
-    if (extraCount === 0) return { first, what: subject, summary: summarizeChange(first) }
+    if (extraCount === 0) return { first, subject, summary: summarizeChange(first) }
     return {
       first,
-      what: `${subject} and ${extraCount} more`,
+      subject: `${subject} and ${extraCount} more`,
       summary: before && after ? summarizeChange(first) : before ? REMOVED : ADDED,
     }
   })
@@ -68,7 +68,7 @@ export function groupSimilarChanges(
 
 export const CHANGE_SUMMARY_HEADERS = ['When', 'Hostname', 'Table', 'What', 'Change']
 
-/** Changes of whatever table and host, as the screens have them. */
+/** Formats changes from any table and host as rows under CHANGE_SUMMARY_HEADERS. */
 export function formatChangeRows(changes: readonly ParsedChange[], now: number): string[][] {
   const formatWhen = ({ changed }: ParsedChange) => formatAge(now - changed)
   return groupSimilarChanges(changes, formatWhen).map(({ first, subject, summary: change }) => [
@@ -80,7 +80,7 @@ export function formatChangeRows(changes: readonly ParsedChange[], now: number):
   ])
 }
 
-/** What a row is of, as an operator calls it. */
+/** Returns the display name of the object that a row describes. */
 function formatRowName({ table, before, after }: ParsedChange): string {
   const { row } = (after ?? before)!
   if (table.displayName) return table.displayName(row)
@@ -88,7 +88,6 @@ function formatRowName({ table, before, after }: ParsedChange): string {
   return keyValues.filter((value) => value !== '' && value !== 'default').join(' ')
 }
 
-/** As JSON has it. */
 export function toChangeSummaryJson(change: ParsedChange): Record<string, unknown> {
   const { before, after, lastChanged } = toChangeJson(change)
   const { hostname, table } = change

@@ -10,7 +10,7 @@ import { type ParsedChange, readChanges } from './range.ts'
 
 const DB_STATES = ['Add', 'Update', 'Del'] as const
 
-/** As NetQ calls what became of a row. */
+/** Classifies a change with NetQ's `DB State` terms. */
 export function toDbState({
   before,
   after,
@@ -19,10 +19,10 @@ export function toDbState({
   return after ? 'Update' : 'Del'
 }
 
-/** What of a change is asked for, by the filters of a show; undefined: nothing. */
+/** Applies a query's filters to a change. Returns undefined to skip it. */
 export type ChangeFilter = (change: ParsedChange) => ParsedChange | undefined
 
-/** The answer to a show with `changes`. */
+/** Runs a `show` query that has the `changes` option. */
 export async function queryTableChanges(
   { table, spec }: { readonly table: Table; readonly spec: TableQuerySpec },
   filter: ChangeFilter,
@@ -90,7 +90,7 @@ function buildChangesTable(
   }
 }
 
-/** Of a row that stays, one with several parts has only those that differ. */
+/** For an updated row, a compound cell shows only the parts that differ. */
 function renderChangeCell(column: Column, { before, after }: ParsedChange, now: number): string {
   const [oldText, newText] = [before, after].map((row) => row && renderCell(column, row, now))
   if (oldText === undefined || newText === undefined) return oldText ?? newText ?? ''
@@ -98,7 +98,7 @@ function renderChangeCell(column: Column, { before, after }: ParsedChange, now: 
   return isCompoundValue(newText) ? '' : newText
 }
 
-/** What differs, and is in none of these columns. */
+/** Formats the changed fields that no column displays. */
 function formatHiddenChanges(
   table: Table,
   columns: readonly Column[],
@@ -113,7 +113,7 @@ function formatHiddenChanges(
   return formatFieldChanges(before.row, after.row, hidden).join(', ')
 }
 
-/** A change as JSON has it: what identifies the row, and the whole row before and after. */
+/** Converts a change to JSON: the row's key fields, and the complete row before and after. */
 export function toChangeJson(change: ParsedChange): Record<string, unknown> {
   const { hostname, table, before, after, changed } = change
   const row = (after ?? before)!.row
@@ -129,7 +129,7 @@ export function toChangeJson(change: ParsedChange): Record<string, unknown> {
 
 const row = { type: ['object', 'null'], description: 'the complete row; null if it did not exist' }
 
-/** What a change has besides what identifies its row. */
+/** The schema of the JSON fields that a change has in addition to its key fields. */
 export const changeJsonFields: ResultSchema['fields'] = {
   dbState: createEnumSchema(...DB_STATES),
   before: row,

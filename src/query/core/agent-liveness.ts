@@ -3,24 +3,23 @@ import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.
 import { isReplicaStale } from '../../store/read/staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 
-/** Who was heard within so many marks of the master, which come every second, is there. */
+/** An agent seen within this many master heartbeats (one per second) is Fresh. */
 const RECENT_MASTER_HEARTBEATS = 5
 
 export type LivenessStatus = 'Fresh' | 'Waiting' | 'Rotten'
 
 export interface AgentLiveness {
   readonly status: LivenessStatus
-  /** One sentence without a full stop. */
+  /** One sentence with no final period. */
   readonly reason: string
 }
 
 /**
- * What to call an agent. `Rotten` accuses the agent: it missed three heartbeats (90 s at least) while the
- * servers could hear it. `Waiting` accuses nobody: it has not been heard, but the servers could not hear it,
- * or this server's copy is so old that it cannot tell.
- *
- * A stale copy is judged as of its last sign of life from the master. Who was Fresh or Waiting then is
- * Waiting now; who was Rotten stays it.
+ * Classifies an agent. `Rotten` blames the agent: it missed three heartbeats (at least 90 s) while the
+ * cluster was accepting writes. `Waiting` assigns no blame: heartbeats are missing, but the cluster could not
+ * accept them, or the local replica is too stale to tell.
+ * A stale replica is evaluated as of its last master heartbeat. Agents that were Rotten then stay Rotten, and
+ * all others are Waiting.
  */
 export function evaluateLiveness(agent: AgentRecord, health: StoreHealth, now: number): AgentLiveness {
   if (!isReplicaStale(health, now)) return evaluateAt(agent, health, now)
@@ -42,8 +41,8 @@ function evaluateAt(agent: AgentRecord, health: StoreHealth, at: number): AgentL
   const rottenAfterMs = computeHeartbeatTimeoutMs(info.heartbeatMs)
   if (at - seen < rottenAfterMs)
     return { status: 'Fresh', reason: `last heartbeat ${formatAge(at - seen)} ago` }
-  // Whatever the clocks say: when that of the master was set back by two minutes, the other servers called
-  // every agent rotten until its next mark.
+  // Count master heartbeats as well, which is independent of clocks. Otherwise setting the master's clock
+  // back would make every agent look Rotten on the other servers.
   if (hasRecentHeartbeat(agent, health)) return { status: 'Fresh', reason: 'heartbeat received just now' }
   const silenceText = seen > 0 ? `no heartbeat for ${formatAge(at - seen)}` : 'no heartbeat ever received'
   const writableMs = at - Math.max(seen, writableSince)
@@ -56,6 +55,6 @@ function evaluateAt(agent: AgentRecord, health: StoreHealth, at: number): AgentL
 
 function hasRecentHeartbeat({ heardAt }: AgentRecord, { marks }: StoreHealth): boolean {
   const heartbeatsSince = (marks ?? 0) - (heardAt ?? Number.NEGATIVE_INFINITY)
-  // The agent is read after the marks, and may have been heard at a later one.
+  // The agent is read after the counter, so the difference can be negative.
   return Math.abs(heartbeatsSince) <= RECENT_MASTER_HEARTBEATS
 }

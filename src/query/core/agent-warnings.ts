@@ -4,10 +4,10 @@ import { isReplicaStale } from '../../store/read/staleness.ts'
 import { evaluateLiveness, type LivenessStatus } from './agent-liveness.ts'
 import { hasClockSkew } from './clock-skew.ts'
 
-/** Names in a note before the rest is only counted: a note must not push the table off the screen. */
-const MAX_LISTED_HOSTS = 5
+/** Further hosts are only counted, so that a warning does not push the table off the screen. */
+export const MAX_LISTED_HOSTS = 5
 
-/** The first of many for a note, and how many more there are. */
+/** Returns the details of the first few hosts for a warning, and the number omitted. */
 export function summarizeHosts<T, F>(
   items: readonly T[],
   toDetails: (item: T) => F,
@@ -19,8 +19,8 @@ export function summarizeHosts<T, F>(
 }
 
 /**
- * What an operator has to know of the agents whose rows the answer is made of.
- * @param reportedStatuses which of the statuses to speak of; `show agents` has a column for them
+ * Warns about unresponsive agents and clock skew on the hosts that a result is based on.
+ * @param reportedStatuses statuses to warn about; `show agents` omits those that its column explains
  */
 export function buildAgentWarnings(
   agents: readonly AgentRecord[],
@@ -39,7 +39,7 @@ export function buildAgentWarnings(
       : []
   const rotten = filterByStatus('Rotten')
   if (rotten.length > 0) result.push(queryWarnings.create('rotten', summarizeHosts(rotten, toSilenceDetails)))
-  // Of a stale copy the first note has said it, of every agent at once.
+  // On a stale replica, the staleness warning already covers every agent.
   const waiting = isReplicaStale(health, now) ? [] : filterByStatus('Waiting')
   const writableSeconds = (now - health.writableSince) / 1000
   if (waiting.length > 0)

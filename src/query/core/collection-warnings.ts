@@ -6,25 +6,23 @@ import { summarizeHosts } from './agent-warnings.ts'
 import { correctClockSkew } from './clock-skew.ts'
 import { type JsonSchema, nullableTimestampSchema, stringSchema, timestampSchema } from './json-schema.ts'
 
-/** Notes before the rest is only counted: they must not push the table off the screen. */
+/** Further warnings are only counted, so that they do not push the table off the screen. */
 const MAX_LISTED_WARNINGS = 5
 
-/**
- * A table of a host that its agent cannot read. Times in milliseconds since the epoch, by the servers' clock.
- */
+/** A table that a host's agent cannot collect. Times are in ms since the epoch, in server time. */
 export interface UnreadableTable {
   readonly hostname: string
   readonly table: string
-  /** Since when; of a table that was never read, when the agent was started. */
+  /** Start of the failure, or the agent's start time if the table was never collected. */
   readonly since: number
-  /** When it was last read; undefined: not since the agent was started. */
+  /** The last successful collection, if there was one since the agent started. */
   readonly lastRead?: number
   readonly reason: string
-  /** Its past is not kept that far back: there are no rows. */
+  /** True if there are no rows because the history for that time has been pruned. */
   readonly isPruned: boolean
 }
 
-/** What these agents cannot read, the longest first; of this table, or of all. */
+/** Lists the tables that the agents cannot collect, oldest failure first, optionally for one table only. */
 export function listUnreadableTables(agents: readonly AgentRecord[], table?: string): UnreadableTable[] {
   return agents
     .flatMap((agent) =>
@@ -41,14 +39,14 @@ export function listUnreadableTables(agents: readonly AgentRecord[], table?: str
     .sort((a, b) => a.since - b.since)
 }
 
-/** Whether what the store has of this table of this agent is known to be so now. */
+/** Returns true if the stored rows of the agent's table are known to be up to date. */
 export function isTableCurrent(agent: AgentRecord, table: string, health: StoreHealth, now: number): boolean {
   return (
     evaluateLiveness(agent, health, now).status === 'Fresh' && agent.info.unreadable?.[table] === undefined
   )
 }
 
-/** What cannot be read, where, for how long and why: a note for each table and reason. */
+/** Builds one warning per table and failure reason, listing the hosts and durations. */
 export function buildUnreadableWarnings(tables: readonly UnreadableTable[], now: number): Warning[] {
   const unreadable = tables.filter(({ isPruned }) => !isPruned)
   const groups = [...Map.groupBy(unreadable, ({ table, reason }) => `${table}\t${reason}`).values()]
@@ -68,7 +66,7 @@ export function buildUnreadableWarnings(tables: readonly UnreadableTable[], now:
   ]
 }
 
-/** Of what less is kept than of the rest. @param reasons as `forgottenAt` says it */
+/** Warns about tables or hosts whose history was pruned early. The reasons come from the history reader. */
 export function buildPrunedWarnings(reasons: readonly string[]): Warning[] {
   const distinct = [...new Set(reasons)]
   const omittedCount = distinct.length - MAX_LISTED_WARNINGS
@@ -80,7 +78,7 @@ export function buildPrunedWarnings(reasons: readonly string[]): Warning[] {
   ]
 }
 
-/** Whose agents do not collect all rows of this table, or of any. */
+/** Warns about agents that do not collect all rows of the given table, or of any table. */
 export function buildExcludedRowWarnings(agents: readonly AgentRecord[], table?: string): Warning[] {
   const excluded = agents.flatMap(({ hostname, info }) =>
     Object.entries(info.leftOut ?? {})
@@ -97,7 +95,7 @@ export function buildExcludedRowWarnings(agents: readonly AgentRecord[], table?:
       ]
 }
 
-/** What an answer lacks, by host: texts that are no rows, and rows for which there is no room. */
+/** Tracks the rows omitted from a result, by host: malformed rows, and rows over the size limit. */
 export class MissingRowTracker {
   private readonly malformedByHost = new Map<string, number>()
   private readonly oversizedHosts = new Set<string>()
@@ -107,7 +105,7 @@ export class MissingRowTracker {
     else this.malformedByHost.set(hostname, (this.malformedByHost.get(hostname) ?? 0) + 1)
   }
 
-  /** Whether rows are left out that are there. */
+  /** True if valid rows were omitted. */
   get isTruncated(): boolean {
     return this.oversizedHosts.size > 0
   }
@@ -122,7 +120,7 @@ export class MissingRowTracker {
   }
 }
 
-/** As JSON has them: times in seconds since the epoch. */
+/** Timestamps in the JSON are in seconds since the epoch. */
 export function toUnreadableJson({
   table,
   since,

@@ -2,14 +2,12 @@ import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../../model/settings/enrollment.ts'
 import { formatAgentFingerprint } from '../../text/net/agent-fingerprint.ts'
+import { MAX_LISTED_HOSTS } from './agent-warnings.ts'
 import { type JsonSchema, nullableStringSchema, timestampSchema } from './json-schema.ts'
 
-/** Notes before the rest is only counted. */
-const MAX_LISTED_WARNINGS = 5
-
 /**
- * Which agents ask for names that they may not have: each of a host that is known, as it may be the same node
- * reinstalled; and how many hosts are new.
+ * Warns about agents that are pending approval. An agent that claims an existing hostname is listed
+ * individually, because it may be that node reinstalled. New hosts are only counted.
  */
 export function buildEnrollmentWarnings(
   pendingAgents: readonly PendingAgent[],
@@ -22,7 +20,7 @@ export function buildEnrollmentWarnings(
   )
   const conflicting = active.filter(({ hostname }) => knownHosts.has(hostname))
   const result: Warning[] = conflicting
-    .slice(0, MAX_LISTED_WARNINGS)
+    .slice(0, MAX_LISTED_HOSTS)
     .map(({ hostname, since, digest, address }) =>
       queryWarnings.create('name-asked-for', {
         ...{ hostname, seconds: (now - since) / 1000 },
@@ -30,16 +28,16 @@ export function buildEnrollmentWarnings(
         ...(digest === undefined ? {} : { fingerprint: formatAgentFingerprint(digest) }),
       }),
     )
-  if (conflicting.length > MAX_LISTED_WARNINGS)
+  if (conflicting.length > MAX_LISTED_HOSTS)
     result.push(
-      queryWarnings.create('more-names-asked-for', { agents: conflicting.length - MAX_LISTED_WARNINGS }),
+      queryWarnings.create('more-names-asked-for', { agents: conflicting.length - MAX_LISTED_HOSTS }),
     )
   const newHostCount = active.length - conflicting.length
   if (newHostCount > 0) result.push(queryWarnings.create('new-hosts-wait', { hosts: newHostCount }))
   return result
 }
 
-/** As JSON has it: times in seconds since the epoch. */
+/** Timestamps in the JSON are in seconds since the epoch. */
 export function toPendingAgentJson({
   since,
   asked: lastRequestTime,

@@ -16,45 +16,40 @@ import { toUnreadableJson, type UnreadableTable } from './collection-warnings.ts
 import type { ResultSchema } from './json-schema.ts'
 import type { ResultTable } from './result-table.ts'
 
-/** One question: whatever asks it, and through whichever door, this is what answers. */
+/** Implements one query, independent of the transport that it arrived on. */
 export interface QueryHandler {
   readonly name: string
-  /** How it is typed, and what it answers in JSON; undefined: it is no command. */
+  /** The CLI syntax and JSON schema. Undefined for internal queries that have no command. */
   readonly command?: { readonly line: QuerySpec; readonly records: ResultSchema }
-  /**
-   * Its answer may be no, which is the exit status 1: what cannot be answered ends with another one than it
-   * does elsewhere.
-   */
+  /** True if exit status 1 means a negative result, so that errors must use a different status. */
   readonly hasVerdict?: true
   /**
-   * Answers from this server's copy. Only the selected hosts' rows are read. Rejects with Declined if it
-   * makes no sense as it was asked, and with the reader's error if that does not answer.
-   * @param at the moment for which it is asked, milliseconds since the epoch by this server's clock
+   * Runs the query against local data, reading only the rows of the selected hosts. Rejects with an API error
+   * if the query is invalid, and with the reader's error if the store is unavailable.
+   * @param at the point in time to query, in ms since the epoch on this server's clock
    */
   execute(params: QueryParams, sources: QuerySources, at: number): Promise<QueryResult>
 }
 
-/** What is asked besides the question's name. */
+/** A query request without the query name. */
 export type QueryParams = Omit<ShowRequest, 'question'>
 
-/** What answers are made of. */
+/** The data that handlers can read. The methods reject while their source is unavailable. */
 export interface QuerySources {
   readonly store: StoreReader
   readonly history: HistoryAccess
   readonly statistics: InfluxStore
-  /** What the checks are not to count. Rejects while the store does not answer. */
+  /** Rules for failures that checks should ignore. */
   suppressions(): Promise<readonly Suppression[]>
-  /** The moments that have a name. Rejects while the store does not answer. */
   snapshots(): Promise<readonly NamedSnapshot[]>
-  /** How the cables should be; undefined: nobody has said it. Rejects while the store does not answer. */
+  /** The expected topology, or undefined if none is configured. */
   blueprint(): Promise<readonly ExpectedCable[] | undefined>
-  /** The checks that operators have written. Rejects while the store does not answer. */
   customChecks(): Promise<readonly CustomCheck[]>
-  /** What the telemetry servers know of each other now. Rejects with a sentence while nobody says it. */
+  /** The current cluster state, from cts-auth. */
   servers(): Promise<ClusterView>
 }
 
-/** The past as a whole: since when, for how many days at most, and bytes: taken, and at most. */
+/** Retention and disk usage of the local history. */
 export interface HistoryUsage {
   readonly file: HistoryDb
   readonly begin: number
@@ -64,50 +59,50 @@ export interface HistoryUsage {
 }
 
 export interface HistoryAccess {
-  /** Since when it is kept, and how much of it. Throws Declined if that is nothing. */
+  /** Throws an API error if there is no history yet. */
   readUsage(now: number): HistoryUsage
-  /** The store as it was at a moment. Throws Declined if that is not known here. */
+  /** Returns the store as it was at `at`. Throws an API error if the history does not cover that time. */
   openAt(at: number, now: number): StoreReader
-  /** What is known of a while. Throws Declined if that is nothing. */
+  /** Returns the part of the range that the history covers. Throws an API error if it covers none. */
   openRange(range: HistoryRange, now: number): AvailableRange
 }
 
-/** As much of a while as is known here. */
+/** The part of a requested time range that the local history covers. */
 export interface AvailableRange extends HistoryRange {
   readonly file: HistoryDb
-  /** Whose past it is: an address or a name. */
+  /** Address or name of the server that holds the history. */
   readonly server: string
-  /** The store as it was at its end. */
+  /** The store as of the end of the range. */
   readonly store: StoreReader
-  /** What there was in it at any time. */
+  /** Hosts that existed at any time in the range. */
   readonly hosts: readonly string[]
-  /** What is not known of it. */
+  /** Warnings about the parts of the range that are missing. */
   readonly warnings: readonly Warning[]
 }
 
-/** A screen, which ends with a line end, or a value for programs. */
+/** Text output, which ends with a newline, or a JSON value. */
 export type QueryContent = { readonly text: string } | { readonly json: object }
 
 interface ResultMetadata {
-  /** What the operator has to know before believing the answer. A value for programs carries it too. */
+  /** Warnings about freshness or completeness. JSON content includes them as well. */
   readonly warnings: readonly Warning[]
-  /** The exit status of the command (exit.ts), if it is not that of an answer. */
+  /** The CLI exit status, if it differs from the default. */
   readonly exit?: number
 }
 
-/** An answer before it is sent: registry.ts makes a text of its value. */
+/** A handler's result, which service/registry.ts serializes to a QueryResponse. */
 export type QueryResult = QueryContent & ResultMetadata
 
 export interface QueryResponse extends ResultMetadata {
   readonly type: 'text' | 'json'
-  /** Ends with a line end. */
+  /** Ends with a newline. */
   readonly body: string
 }
 
 export const createHostFilter = (pattern: string | undefined) =>
   pattern === undefined ? () => true : createHostMatcher(pattern)
 
-/** Nothing found on a host and no such host are different answers. */
+/** Distinguishes an unknown host from a host that has no matching rows. */
 export function buildUnknownHostWarnings(
   agents: readonly AgentRecord[],
   pattern: string | undefined,
@@ -117,19 +112,19 @@ export function buildUnknownHostWarnings(
     : [queryWarnings.create('unknown-host', { hostname: pattern })]
 }
 
-/** The same, and so is a server to which nobody reports. */
+/** Warns if the hostname matches no agent, or if no agent has ever reported. */
 export function buildHostWarnings(
   agents: readonly AgentRecord[],
   pattern: string | undefined,
   { markerTime }: Pick<StoreHealth, 'markerTime'>,
 ): Warning[] {
-  // Of a server that has no copy yet another note says more.
+  // A server that has never synced gets a more specific warning.
   if (pattern === undefined && agents.length === 0 && markerTime > 0)
     return [queryWarnings.create('no-agents')]
   return buildUnknownHostWarnings(agents, pattern)
 }
 
-/** A listing in the form that was asked for. */
+/** Renders a result table as text or JSON, as the query requests. */
 export function renderResultTable(
   resultTable: ResultTable,
   { args }: QueryParams,
@@ -150,8 +145,8 @@ function renderText(resultTable: ResultTable, args: QueryParams['args']): string
 }
 
 /**
- * The notes, the age of a stale copy in seconds (null: no copy yet), and on which hosts the table cannot be
- * read, are there only where they say something.
+ * `notes`, `staleSeconds` and `unreadable` appear only when they apply. `staleSeconds` is null if the replica
+ * has never synced.
  */
 function renderJson(
   resultTable: ResultTable,

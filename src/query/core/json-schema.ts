@@ -1,15 +1,15 @@
 import { EPOCH_SECONDS_DESCRIPTION } from '../../model/protocol/console.ts'
 
-/** A part of a JSON Schema, as OpenAPI 3.1 has them. */
+/** A JSON Schema fragment in the dialect of OpenAPI 3.1. */
 export type JsonSchema = Readonly<Record<string, unknown>>
 
-/** What the JSON of an answer has besides what all have. */
+/** Describes the query-specific part of a JSON result. */
 export interface ResultSchema {
-  /** The key of the list. */
+  /** The key that holds the list of records. */
   readonly name: string
-  /** The fields of each. */
+  /** The fields of each record. */
   readonly fields: Readonly<Record<string, JsonSchema>>
-  /** What stands beside the list. */
+  /** Additional top-level fields. */
   readonly extraFields?: Readonly<Record<string, JsonSchema>>
 }
 
@@ -27,12 +27,12 @@ export const createEnumSchema = (...values: readonly string[]): JsonSchema => ({
   type: 'string',
   enum: values,
 })
-/** A field of a row: what the agent found. */
+/** The value of a table field, as collected by an agent. */
 export const fieldValueSchema: JsonSchema = {
   type: ['string', 'number', 'boolean', 'array', 'null'],
   items: stringSchema,
 }
-/** What can be said as a value (model/messages/catalog.ts): its code and facts, and how it reads. */
+/** A catalog message (see model/messages/catalog.ts): its code, details and text. */
 export const messageJsonSchema: JsonSchema = {
   type: 'object',
   properties: { code: stringSchema, facts: { type: 'object' }, sentence: stringSchema },

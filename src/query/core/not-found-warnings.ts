@@ -4,15 +4,15 @@ import type { QueryArguments, StoredRow, Table, TableQuerySpec } from '../../tab
 import { LINK_STATES } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 
-/** Names in a note before the rest is only counted. */
+/** Further known values are only counted. */
 const MAX_SUGGESTIONS = 8
 
 /**
- * What was named and is nowhere, where nothing was found: an empty table would say that there is none *now*.
- * Each argument is judged by itself. An interface or a VRF without rows in this table is still one if the
- * table of links has it.
- * @param rows all of this table, of the hosts that were asked for
- * @param readLinks those of the table of links, of the same hosts
+ * Explains an empty result by naming the argument values that exist nowhere, so that a typo is not mistaken
+ * for an empty table. Each argument is checked separately. An interface or VRF also exists if the link table
+ * has it.
+ * @param rows all rows of the table on the selected hosts
+ * @param readLinks reads the link rows of the same hosts
  */
 export async function buildNotFoundWarnings(
   { table, spec }: { readonly table: Table; readonly spec: TableQuerySpec },
@@ -31,7 +31,7 @@ export async function buildNotFoundWarnings(
       continue
     }
     const candidateRows = field === 'interface' || field === 'vrf' ? [...rows, ...(await readLinks())] : rows
-    // Of hosts that have told nothing yet, nothing is known to be missing.
+    // Nothing can be called missing on hosts that have not reported any rows yet.
     if (candidateRows.length === 0) continue
     const matchesArgument = spec.filter?.({ [argument]: value }) ?? (() => true)
     const matchesName = createNameFilter(args, argument)
@@ -42,7 +42,7 @@ export async function buildNotFoundWarnings(
   return result
 }
 
-/** That a value is nowhere, and what there is instead: nothing where that would be a long list. */
+/** Warns that a value does not exist, and suggests the known values unless there are too many. */
 export function buildUnknownValueWarning(
   label: string,
   value: string,

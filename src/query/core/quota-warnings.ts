@@ -1,17 +1,15 @@
 import { LIMIT_ACTIVE_MS, quotaReasons } from '../../model/messages/quota-reasons.ts'
 import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
+import { MAX_LISTED_HOSTS } from './agent-warnings.ts'
 import { type JsonSchema, messageJsonSchema, timestampSchema } from './json-schema.ts'
 
-/** Notes before the rest is only counted. */
-const MAX_LISTED_WARNINGS = 5
-
-/** The limit that the host of an agent has reached, if the servers refused something of it just now. */
+/** Returns the quota that the host has reached, if its updates were rejected recently. */
 function getActiveQuota({ limited }: AgentRecord, now: number): AgentRecord['limited'] {
   return limited && now - limited.last < LIMIT_ACTIVE_MS ? limited : undefined
 }
 
-/** Of which hosts the servers take nothing more, and that new hosts had to come later. */
+/** Warns about hosts whose updates are being rejected, and about new agents that were told to retry later. */
 export function buildQuotaWarnings(
   agents: readonly AgentRecord[],
   { late }: StoreHealth,
@@ -22,12 +20,12 @@ export function buildQuotaWarnings(
     return limited ? [{ hostname: agent.hostname, ...limited }] : []
   })
   const result: Warning[] = limitedHosts
-    .slice(0, MAX_LISTED_WARNINGS)
+    .slice(0, MAX_LISTED_HOSTS)
     .map(({ hostname, limitation, since }) =>
       queryWarnings.create('limited', { hostname, seconds: (now - since) / 1000, why: limitation }),
     )
-  if (limitedHosts.length > MAX_LISTED_WARNINGS)
-    result.push(queryWarnings.create('more-limited', { hosts: limitedHosts.length - MAX_LISTED_WARNINGS }))
+  if (limitedHosts.length > MAX_LISTED_HOSTS)
+    result.push(queryWarnings.create('more-limited', { hosts: limitedHosts.length - MAX_LISTED_HOSTS }))
   if (late && now - late.last < LIMIT_ACTIVE_MS)
     result.push(
       queryWarnings.create('hellos-late', { hellos: late.refused, seconds: (now - late.last) / 1000 }),
@@ -35,7 +33,7 @@ export function buildQuotaWarnings(
   return result
 }
 
-/** As JSON has it: times in seconds since the epoch; null: no limit is reached. */
+/** Returns null if no quota is reached. Timestamps in the JSON are in seconds since the epoch. */
 export function toQuotaJson(agent: AgentRecord, now: number): Record<string, unknown> | null {
   const limited = getActiveQuota(agent, now)
   if (!limited) return null

@@ -18,12 +18,11 @@ import {
   timestampSchema,
 } from './json-schema.ts'
 
-/** What was asked for, before it is put into a form. */
+/** A tabular query result that can be rendered as text or JSON. */
 export interface ResultTable {
-  /** As in `Matching <name> records:`, and the key in JSON. */
+  /** Used in `Matching <name> records:` and as the JSON key. */
   readonly name: string
   readonly count: number
-  /** Whether there are more than are in it. */
   readonly isTruncated?: boolean
   readonly headers: readonly string[]
   cells(): string[][]
@@ -31,8 +30,8 @@ export interface ResultTable {
 }
 
 /**
- * Rows of one table that are of these agents: hosts in the order of `agents`, within a host in natural order.
- * A row that is not known to be so now ends with a `?`, and in JSON it says `current: false`.
+ * Builds the result for one table, with hosts in the order of `agents` and each host's rows in natural order.
+ * A row that may be stale ends with `?` in text output and has `current: false` in JSON.
  */
 export function buildResultTable(
   table: Table,
@@ -86,7 +85,7 @@ function toRowJson(
   return { hostname: stored.hostname, ...stored.row, ...Object.fromEntries(extraCells), lastChanged: seconds }
 }
 
-/** The columns of a show, or of one of its views. */
+/** The columns of a query spec or of one of its views. */
 type ColumnSpec = Pick<TableQuerySpec, 'columns' | 'joins' | 'derived'>
 
 const listJoinedFields = (spec: ColumnSpec) => [
@@ -94,7 +93,7 @@ const listJoinedFields = (spec: ColumnSpec) => [
   ...(spec.derived?.fields ?? []),
 ]
 
-/** What a record has, as `recordOf` makes it. */
+/** Describes the records that `toRowJson` produces. */
 export function buildResultSchema(table: Table, spec: TableQuerySpec): ResultSchema {
   const stored = [...listJoinedFields(spec), ...table.fields].map((field) => [field, fieldValueSchema])
   const extra = listDerivedColumns(table, spec).map(([name]) => [name, stringSchema])
@@ -119,8 +118,8 @@ export function buildResultSchema(table: Table, spec: TableQuerySpec): ResultSch
 }
 
 /**
- * A cell's text; `?` if the row has not what its table says. Anybody on the network can push such a row, and
- * one must not hide all the others.
+ * Returns `?` if the row does not match its table's schema. Any host can push such a row, and it must not
+ * hide the others.
  */
 export function renderCell(column: Column, stored: StoredRow, now: number): string {
   try {
@@ -131,8 +130,8 @@ export function renderCell(column: Column, stored: StoredRow, now: number): stri
 }
 
 /**
- * Columns that are made of several fields, such as `Details`: in JSON too, as what is on the screen is in
- * JSON.
+ * Lists the columns computed from several fields, such as `Details`. JSON includes them, so that it has
+ * everything that text output shows.
  */
 function listDerivedColumns(table: Table, spec: ColumnSpec): (readonly [string, Column])[] {
   const fields = [...table.fields, ...listJoinedFields(spec)].map((field) => field.toLowerCase())

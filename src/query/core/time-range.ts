@@ -13,13 +13,15 @@ import { toPrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds, parseTime } from '../../text/parse/time.ts'
 import type { AvailableRange, HistoryAccess, HistoryUsage, QueryParams } from './handler.ts'
 
-/** The moment of `around <text-time>`, ms since the epoch; undefined: it is asked of now. */
+/** Parses `around <text-time>` to ms since the epoch. Returns undefined for a live query. */
 export function parseAroundTime({ args }: QueryParams, now: number): number | undefined {
   if (args.around !== true) return undefined
   return requireTime(args['text-time'], now)
 }
 
-/** The earlier moment of `against <text-endtime>`, ms since the epoch. Throws Declined if it is none. */
+/**
+ * Parses `against <text-endtime>` to ms since the epoch. Throws an API error unless it is earlier than `at`.
+ */
 export function parseAgainstTime({ args }: QueryParams, at: number): number {
   const earlier = requireTime(args['text-endtime'], at)
   if (earlier < at) return earlier
@@ -35,9 +37,9 @@ function requireTime(input: unknown, now: number): number {
 }
 
 /**
- * The range of `between <text-time> and <text-endtime>`, in either order, in ms since the epoch; undefined:
- * none is asked for, as with `around <text-time>`. Throws Declined if it is none, or all of it is still to
- * come.
+ * Parses `between <text-time> and <text-endtime>`, in either order, to ms since the epoch. Returns undefined
+ * if no range is given, as with `around`. Throws an API error if the range is invalid, empty or entirely in
+ * the future.
  */
 export function parseTimeRange(
   { args }: Pick<QueryParams, 'args'>,
@@ -52,15 +54,15 @@ export function parseTimeRange(
   return { from, to }
 }
 
-/** The past of this telemetry server, as its netq-history keeps it. */
+/** Read-only access to the history file that netq-history maintains on this server. */
 export class LocalHistory implements HistoryAccess {
   private readonly path: string
   private readonly server: string
   private file: HistoryDb | undefined
-  /** Which file that is: netq-history puts one aside that is damaged. */
+  /** Detects that netq-history has replaced a corrupt file. */
   private inode = 0
 
-  /** @param server its address or name, by which answers say whose past they are of */
+  /** @param server address or name that results cite as their source */
   constructor(path: string, server: string) {
     this.path = path
     this.server = server
@@ -109,7 +111,7 @@ export class LocalHistory implements HistoryAccess {
     }
   }
 
-  /** Since when there is a past; throws Declined if it has not this moment. */
+  /** Returns the start of the history. Throws an API error if the history does not cover `at`. */
   private requireCovered(at: number, now: number): number {
     if (at > now) throw new ApiError(apiErrors.create('time-to-come', { time: toIsoString(at) }))
     const begin = this.openFile().readStartTime()
@@ -118,7 +120,10 @@ export class LocalHistory implements HistoryAccess {
     throw new ApiError(apiErrors.create('before-the-past', { time: toIsoString(at), ...since }))
   }
 
-  /** What is damaged of it, as a text to compare; nothing while nobody has asked it. */
+  /**
+   * Returns a string that changes when the list of corrupt ranges does. The list is empty until the file is
+   * opened.
+   */
   getCorruptionSignature(): string {
     return JSON.stringify(this.file?.readCorruptRanges() ?? [])
   }
@@ -133,7 +138,7 @@ export class LocalHistory implements HistoryAccess {
     if (inode !== this.inode) this.close()
     if (inode === undefined) throw new ApiError(apiErrors.create('no-past'))
     try {
-      // A later release of netq-history migrates the file in place, while this connection stays open.
+      // A newer netq-history may migrate the file in place while this connection is open.
       this.file?.requireCurrentFormat()
       this.file ??= new HistoryDb(this.path, true)
     } catch (error) {

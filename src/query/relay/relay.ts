@@ -12,43 +12,39 @@ import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import { stripPeriod } from '../../text/format/punctuate.ts'
 import { parseProblem } from '../../text/parse/problem.ts'
 
-/** A server that has not taken the connection by then is passed over; milliseconds. */
 const CONNECT_TIMEOUT_MS = 1000
 /**
- * How long it may take until some server begins its answer or says that it is at work on it, and what each
- * has at least; milliseconds.
+ * Time for any server to start its response or send `102 Processing`, and the minimum that each server gets.
  */
 const FIRST_RESPONSE_TIMEOUT_MS = 4500
 const MIN_SERVER_TIMEOUT_MS = 2000
-/** How long a server may work on an answer once it has said that it does, as `netq` has it; milliseconds. */
+/** Time allowed after `102 Processing`. Slightly below the CLI's own timeout. */
 const PROCESSING_TIMEOUT_MS = 58_000
-/** An answer that stops coming is given up after this, in milliseconds. */
 const STALL_TIMEOUT_MS = 30_000
-/** The most that a server's reason for not answering may have, in bytes. */
 const MAX_ERROR_BODY_BYTES = 16_000
 
-/** A question that is on its way: to whom, as text, and until when (performance.now()). */
+/** A serialized query and its deadline in performance.now() time. */
 interface UpstreamRequest {
   readonly body: string
   readonly deadline: number
 }
 
 /**
- * netqd on a node: hands each question to the netqd of a telemetry server, over HTTPS, and its answer back.
- * The servers are asked in order, the one that answered last first; one that cannot be reached, whose
- * certificate is not the known one, or that cannot answer (5xx) is passed over.
+ * Forwards queries from a node to netqd on a telemetry server over HTTPS. Servers are tried in order,
+ * starting with the last one that worked. A server is skipped if it is unreachable, fails the certificate
+ * check or returns 5xx.
  */
 export class QueryRelay {
   private readonly listServers: () => readonly string[]
   private readonly knownServers: KnownServers
   private readonly log: Log
   private readonly https: PinnedHttpsClient
-  /** Who answered last. */
+  /** The server that handled the previous query. */
   private preferredServer: string | undefined
 
   /**
-   * @param servers those of now, at least one
-   * @param vrf the VRF in which they are; the default one if left out
+   * @param listServers returns the current servers, at least one
+   * @param vrf the VRF to connect in; omit for the default VRF
    */
   constructor(servers: () => readonly string[], knownServers: KnownServers, log: Log, vrf?: string) {
     this.https = new PinnedHttpsClient({ vrf, connectMs: CONNECT_TIMEOUT_MS, maxKeepAliveSockets: 0 })

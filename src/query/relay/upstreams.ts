@@ -4,10 +4,9 @@ import { readVersionedFile } from '../../platform/versioned-files.ts'
 const serverListSchema = z.object({ configured: z.array(z.string()), servers: z.array(z.string()).min(1) })
 
 /**
- * The servers to ask: those that the cluster has named to the agent of this node since. One that was replaced
- * may still run, alone and empty, and would show an empty network.
- * @param agentStatusPath where the agent says which it uses
- * @param configured those of netq.yml; the agent knows better only if it was started with the same
+ * Returns the servers to query, preferring the member list that the cluster last sent to the local agent. A
+ * replaced server may still be running with no data, and would show an empty network.
+ * @param configured the servers in netq.yml; the agent's list is used only if it started with the same ones
  */
 export function readUpstreamServers(
   agentStatusPath: string,

@@ -16,37 +16,37 @@ import { buildOpenApiDocument, STREAM_ROUTE } from './openapi.ts'
 import { getRestRoutes, parseRestParams, REST_PATH_PREFIX } from './routes.ts'
 import type { WatchManager } from './watch.ts'
 
-/** Questions of one token: at once, and then a second. The answers are made one after the other anyway. */
+/** Rate limit per token. The burst can be large, because the queue limits concurrency. */
 const TOKEN_BURST = 100
 const TOKEN_REQUESTS_PER_SECOND = 20
-/**
- * Answers made at a time, questions that wait for that, and questions of one token until they are answered.
- */
+/** Each token counts as one client. */
 const QUEUE_LIMITS = { maxRunning: 4, maxWaiting: 60, maxPerClient: 32 }
-/** How often it is logged that somebody has no token that is known, in milliseconds. */
 const AUTH_FAILURE_LOG_INTERVAL_MS = 60_000
 
 export interface RestDeps {
-  /** What it rejects with is answered as 503, with its message as the sentence. */
+  /** A rejection is sent as 503 with the error's message. */
   show(request: ShowRequest): Promise<HttpReply>
-  /** Whose token this is, on this connection; undefined: nobody's. Rejects if that cannot be known now. */
+  /**
+   * Returns the token's owner, or undefined if the token is unknown. Rejects if it cannot be checked right
+   * now.
+   */
   token(text: string, socket: Socket): Promise<Pick<ApiToken, 'name'> | undefined>
   readonly log: Log
-  /** The same for all through whom this process is asked. */
+  /** Shared by all listeners in the process. */
   readonly responseBudget: ResponseBudget
-  /** Undefined: no answer is followed here. */
+  /** Omit to disable the stream endpoint. */
   readonly watches?: WatchManager
 }
 
 /**
- * The REST API: `GET /api/v1/<question>?<parameter>=...` has the answer of the command with `json`
- * (docs/rest.md).
+ * Serves the REST API: `GET /api/v1/<query>?<parameter>=...` returns the `json` output of the matching
+ * command (see docs/rest.md).
  */
 export function createRestListener(deps: RestDeps): RequestListener {
   const handler = new RestHandler(deps)
   return (incoming, response) => {
     handler.respond(incoming, response).catch((error: unknown) => {
-      // Whoever asked has hung up.
+      // The client disconnected.
       deps.log.debug(errorMessage(error))
       response.destroy()
     })
@@ -67,14 +67,14 @@ class RestHandler {
   private readonly queues = new QueryQueues(QUEUE_LIMITS)
   private readonly tokenRate = new TokenBucket(TOKEN_BURST, TOKEN_REQUESTS_PER_SECOND)
   private lastAuthFailureLogAt = Number.NEGATIVE_INFINITY
-  /** Asked for without a token: it is made once. */
+  /** Cached, because it is served without authentication. */
   private openApiReply: HttpReply | undefined
 
   constructor(deps: RestDeps) {
     this.deps = deps
   }
 
-  /** Rejects if the answer cannot be sent to its end. */
+  /** Rejects if the response cannot be sent completely. */
   async respond(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     try {
       await this.route(incoming, response)
@@ -118,7 +118,7 @@ class RestHandler {
     const request = parseRequest(url, watches !== undefined)
     const runQuery = () => this.deps.show(request)
     const execute = async () => {
-      // Whoever asked has hung up meanwhile.
+      // Skip the query if the client disconnected while it was queued.
       if (incoming.socket.destroyed) return toJsonReply({})
       return withNoStore(await runQuery())
     }
@@ -150,7 +150,9 @@ class RestHandler {
 
 const BASE_URL = 'https://netq'
 
-/** What is asked for: by its path, or as a parameter where the answer is to be followed. Throws why not. */
+/**
+ * Parses the query, which the path names, or the `question` parameter for a stream. Throws if it is invalid.
+ */
 function parseRequest(url: URL | undefined, isWatch: boolean): ShowRequest {
   const query = new URLSearchParams(url?.searchParams)
   const path = url?.pathname.startsWith(REST_PATH_PREFIX) ? url.pathname.slice(REST_PATH_PREFIX.length) : ''
@@ -168,7 +170,7 @@ function parseRequest(url: URL | undefined, isWatch: boolean): ShowRequest {
   return request
 }
 
-/** What changes from one second to the next is in no cache. */
+/** Results change by the second and must not be cached. */
 const withNoStore = (reply: HttpReply): HttpReply => ({
   ...reply,
   headers: { 'cache-control': 'no-store', ...reply.headers },

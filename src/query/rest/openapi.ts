@@ -14,7 +14,7 @@ import {
 } from '../core/json-schema.ts'
 import { getRestRoutes, REST_PATH_PREFIX, type RestRoute } from './routes.ts'
 
-/** What is the same of every question, by its status. */
+/** Error responses that all endpoints share, by status. */
 const PROBLEM_DESCRIPTIONS = {
   400: 'The request is invalid. See `detail` for the reason.',
   401: 'The API token is missing or unknown. It may have been deleted.',
@@ -31,7 +31,7 @@ const problemResponseRefs = Object.fromEntries(
   ]),
 )
 
-/** The OpenAPI 3.1 document of the REST API. */
+/** Builds the OpenAPI 3.1 document of the REST API. */
 export function buildOpenApiDocument(): object {
   const routes = [...getRestRoutes().values()]
   return {
@@ -70,7 +70,7 @@ export function buildOpenApiDocument(): object {
   }
 }
 
-/** Where answers are followed. */
+/** The route that streams changes to a query result. */
 export const STREAM_ROUTE = 'stream'
 
 function buildStreamOperation(names: readonly string[]): object {

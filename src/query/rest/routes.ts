@@ -6,7 +6,7 @@ import { queryHandlers } from '../service/registry.ts'
 
 export const REST_PATH_PREFIX = '/api/v1/'
 
-/** A question as it is asked over the REST API. */
+/** A query as the REST API exposes it. */
 export interface RestRoute {
   readonly line: QuerySpec
   readonly records: ResultSchema
@@ -15,7 +15,9 @@ export interface RestRoute {
 
 let cachedRoutes: ReadonlyMap<string, RestRoute> | undefined
 
-/** Every question that is a command, by its name. Made when it is first asked for: nodes have no REST API. */
+/**
+ * Returns a route for every query that has a command, by name. Built lazily, because nodes do not need them.
+ */
 export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
   cachedRoutes ??= new Map(
     [...queryHandlers.values()].flatMap(({ name, command }) =>
@@ -32,7 +34,7 @@ export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
   return cachedRoutes
 }
 
-/** What the parameters of an address ask for. Throws BadParameters. */
+/** Converts URL parameters to query parameters. Throws if one is invalid or repeated. */
 export function parseRestParams({ parameters }: RestRoute, query: URLSearchParams): QueryParams {
   const values = new Map<string, string>()
   for (const [name, text] of query) {

@@ -3,8 +3,8 @@ import { toSafeJson } from '../../text/format/safe-json.ts'
 type JsonResult = Readonly<Record<string, unknown>>
 
 /**
- * What became of an answer in JSON, by its members: of a list what is gone from it and what is new, of all
- * else how it is now (null: it is not there any more). A record that changed is gone as it was, and new.
+ * Diffs two JSON results by top-level key. A list yields its `gone` and `new` items, and a changed record
+ * appears in both. Any other key yields its new value, or null if it was removed.
  */
 export function diffResults(before: JsonResult, after: JsonResult): JsonResult {
   const names = new Set([...Object.keys(before), ...Object.keys(after)])
@@ -23,7 +23,7 @@ export function diffResults(before: JsonResult, after: JsonResult): JsonResult {
 
 const serializeItems = (list: unknown) => ((list ?? []) as unknown[]).map((item) => toSafeJson(item))
 
-/** Those of a list that another has not, or not as often. */
+/** Returns the items that `others` lacks or contains fewer times. */
 function subtractMultiset(items: readonly string[], others: readonly string[]): unknown[] {
   const remaining = new Map<string, number>()
   for (const item of others) remaining.set(item, (remaining.get(item) ?? 0) + 1)

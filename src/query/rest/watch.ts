@@ -8,48 +8,47 @@ import { errorMessage } from '../../platform/log.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { diffResults } from './watch-diff.ts'
 
-/** Answers that are followed at a time: by all, and by one. */
+/** Concurrent watches, in total and per client. */
 const MAX_WATCHES = { all: 16, each: 4 }
-/** After how many seconds somebody for whom there is no room may try again. */
 const RETRY_AFTER_SECONDS = 60
-/** Letters of an answer that is followed: the last one is kept for each. */
+/** The latest result of each watch stays in memory, so its size is limited. */
 const MAX_RESULT_CHARS = 4 * 2 ** 20
 /**
- * From one look at all of them to the next, in milliseconds; and how many times as long as the look took. So
- * all together take a fifth of the time at most.
+ * The pause between polls is at least four times as long as the last poll, so that all watches together use
+ * at most a fifth of the time.
  */
 const [MIN_POLL_INTERVAL_MS, IDLE_TO_WORK_RATIO] = [1000, 4]
-/** Where nothing changes, that is told: a connection on which nothing comes is closed, here after 60 s. */
+/** Keepalives are needed because an idle connection is closed after 60 s. */
 const KEEPALIVE_INTERVAL_MS = 15_000
 
 export interface WatchRequest {
   readonly clientId: string
   readonly response: ServerResponse
-  /** The answer of now, in JSON. */
+  /** Runs the query and returns its current JSON result. */
   runQuery(): Promise<HttpReply>
-  /** Whether it may still be told. Rejects if that cannot be known now. */
+  /** Returns false once the token is no longer valid. Rejects if it cannot be checked right now. */
   isAllowed(): Promise<boolean>
 }
 
 interface ActiveWatch extends WatchRequest {
-  /** The last answer that was told. */
+  /** The latest result that was sent. */
   body: string
-  /** Why there is no newer one, as it was told. */
+  /** The error that was sent since that result, if any. */
   problem?: string | undefined
-  /** When something was told last; performance.now() */
+  /** In performance.now() time. */
   lastSentAt: number
 }
 
 /**
- * Answers that are told as they change, by server-sent events (docs/rest.md). They are made again one after
- * the other. Who reads slowly is told later, and of several changes as of one: so only the last answer is
- * kept for anybody.
+ * Streams changes to query results as server-sent events (see docs/rest.md). Watches are polled one at a
+ * time. A slow reader gets several changes merged into one event, so only the latest result is stored per
+ * watch.
  */
 export class WatchManager {
   private readonly watches = new Set<ActiveWatch>()
   private isPolling = false
 
-  /** Throws TooMany or Declined. @param reply the first answer */
+  /** Starts a watch with its initial result. Throws if that is too large or there are too many watches. */
   start(request: WatchRequest, { body }: HttpReply): void {
     const { clientId, response } = request
     if (typeof body !== 'string' || body.length > MAX_RESULT_CHARS)
@@ -77,7 +76,7 @@ export class WatchManager {
     this.isPolling = true
     while (this.watches.size > 0) {
       const startedAt = performance.now()
-      // One about which something is wrong ends, and no other.
+      // A failing watch is closed without affecting the others.
       for (const watch of this.watches) await pollWatch(watch).catch(() => watch.response.destroy())
       await pause(
         Math.max(MIN_POLL_INTERVAL_MS, IDLE_TO_WORK_RATIO * (performance.now() - startedAt)),
@@ -91,7 +90,7 @@ export class WatchManager {
 
 async function pollWatch(watch: ActiveWatch): Promise<void> {
   const { response } = watch
-  // One that does not read at all is closed like any other connection.
+  // A client that never reads is eventually closed by the idle timeout.
   if (response.writableNeedDrain) return
   const reply = await rerunQuery(watch)
   if (response.destroyed) return
@@ -107,7 +106,7 @@ async function pollWatch(watch: ActiveWatch): Promise<void> {
   } else if (performance.now() - watch.lastSentAt > KEEPALIVE_INTERVAL_MS) sendEvent(watch)
 }
 
-/** Undefined: it may not be told any more. */
+/** Returns undefined if the client is no longer authorized. */
 async function rerunQuery(watch: ActiveWatch): Promise<HttpReply | undefined> {
   try {
     return (await watch.isAllowed()) ? await watch.runQuery() : undefined
@@ -116,7 +115,7 @@ async function rerunQuery(watch: ActiveWatch): Promise<HttpReply | undefined> {
   }
 }
 
-/** Without an event it is a comment, which nobody is told of. */
+/** Without an event, sends an SSE comment as a keepalive. */
 function sendEvent(watch: ActiveWatch, event?: 'answer' | 'change' | 'problem', data?: object): void {
   watch.response.write(event ? `event: ${event}\ndata: ${toSafeJson(data)}\n\n` : ':\n\n')
   watch.lastSentAt = performance.now()

@@ -19,7 +19,7 @@ interface QueryRunner {
   close(): void
 }
 
-/** Answers from the copy of this telemetry server. */
+/** Runs queries against this server's local data. */
 export class QueryDispatcher {
   private readonly executor: QueryExecutor
   private readonly runners: Readonly<Record<QueryClass, QueryRunner>>
@@ -35,7 +35,7 @@ export class QueryDispatcher {
     }
   }
 
-  /** Rejects with a sentence while the store does not answer. */
+  /** Rejects while the store is unavailable. */
   async show(params: ShowRequest): Promise<HttpReply> {
     const now = Date.now()
     try {
@@ -65,7 +65,7 @@ export class QueryDispatcher {
     }
   }
 
-  /** Whose token of the REST API this is, by this copy; undefined: nobody's. Rejects as `show` does. */
+  /** Looks up a REST API token in the local replica. Rejects while the store is unavailable. */
   token(text: string): Promise<ApiToken | undefined> {
     return this.executor.token(text)
   }

@@ -27,13 +27,13 @@ import type { QueryResponse, QuerySources } from '../core/handler.ts'
 import { LocalHistory } from '../core/time-range.ts'
 import { executeQuery } from './registry.ts'
 
-/** A telemetry server: its files, and its address if it has one. */
+/** The file paths of a telemetry server, and its address if it has one. */
 export interface ServerLocation {
   readonly paths: Paths
   readonly address: string | undefined
 }
 
-/** A question, the moment that it is about, and now; ms since the epoch. */
+/** A query with its point in time and its arrival time, both in ms since the epoch. */
 export interface TimedQuery {
   readonly request: ShowRequest
   readonly at: number
@@ -41,8 +41,8 @@ export interface TimedQuery {
 }
 
 /**
- * What a telemetry server answers from: its own copy of the store, its past and its statistics. All reject
- * with a sentence while the store does not answer.
+ * Runs queries against a server's local Redis, history and statistics. All methods reject while Redis is
+ * unavailable.
  */
 export class QueryExecutor {
   private readonly redis: LocalRedisConnection
@@ -64,16 +64,17 @@ export class QueryExecutor {
       callDaemon(paths.ctsAuthSocket, '/v1/view', {}, undefined, { schema: clusterViewSchema })
   }
 
-  /** Rejects with Declined if it cannot be answered as it was asked. */
+  /** Rejects with an API error if the query is invalid. */
   async execute(query: TimedQuery): Promise<QueryResponse> {
     for (const reportedChunkIds = new Set<number>(); ; ) {
       try {
         const signature = this.history.getCorruptionSignature()
         const response = await explainRedisOutage(retryOnDisconnect(() => this.executeOnce(query)))
-        // A piece that was left out meanwhile is missing in it, and no note says so.
+        // Retry if a corrupt chunk was dropped meanwhile: the result would lack its data without a warning.
         if (this.history.getCorruptionSignature() === signature) return response
       } catch (error) {
-        // One damaged piece must not hide the past of all other hosts: netq-history leaves it out.
+        // Ask netq-history to drop the corrupt chunk, so that it does not hide the history of all other
+        // hosts.
         if (!(error instanceof CorruptChunkError) || error.id === undefined || reportedChunkIds.has(error.id))
           throw error
         reportedChunkIds.add(error.id)
@@ -98,11 +99,12 @@ export class QueryExecutor {
       blueprint: () => this.read(readBlueprint),
       customChecks: () => this.read(readCustomChecks),
     }
-    // Of now: it may have waited. Taken for what was when it came, the copy would be ahead of this clock.
+    // A live query may have waited in the queue. Against its arrival time, the replica would seem ahead of
+    // this server's clock.
     return executeQuery(request, sources, isHistorical ? at : Date.now())
   }
 
-  /** The question with times in the place of the names that moments have: nobody else has to know them. */
+  /** Replaces snapshot names in the arguments with timestamps, so that handlers only deal with times. */
   async resolveSnapshotNames({ args, ...rest }: ShowRequest): Promise<ShowRequest> {
     const times: Record<string, string> = {}
     for (const name of ['text-time', 'text-endtime']) {
@@ -114,7 +116,7 @@ export class QueryExecutor {
     return { ...rest, args: { ...args, ...times } }
   }
 
-  /** Whose token of the REST API this is, by this copy; undefined: nobody's. */
+  /** Looks up a REST API token in the local replica. */
   token(text: string): Promise<ApiToken | undefined> {
     return this.read((handle) => readApiToken(handle, text))
   }

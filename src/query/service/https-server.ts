@@ -2,17 +2,16 @@ import type { RequestListener } from 'node:http'
 import { HttpsServer, type HttpsServerOptions } from '../../http/https-server.ts'
 import { SHOW_PORT } from '../../model/protocol/local-api.ts'
 
-/** A question of the REST API, also of a version that is not there, goes to `rest`; the others do not. */
+/**
+ * Sends every path under /api/, whatever its version, to the REST listener, and all others to the RPC
+ * listener.
+ */
 export const routeByPath =
   (rpcListener: RequestListener, restListener: RequestListener): RequestListener =>
   (request, response) =>
     (request.url?.startsWith('/api/') ? restListener : rpcListener)(request, response)
 
-/**
- * netqd's port: the same questions as on its socket, from the nodes, and over the REST API.
- * @param rpcListener of the nodes
- * @param restListener of the REST API
- */
+/** Creates netqd's HTTPS server, which serves queries from nodes (RPC) and the REST API. */
 export function createQueryHttpsServer(
   { paths, address, log }: Pick<HttpsServerOptions, 'paths' | 'address' | 'log'>,
   rpcListener: RequestListener,

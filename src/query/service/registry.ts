@@ -24,7 +24,9 @@ import { sqlFieldsHandler, sqlTablesHandler } from '../sql/catalog.ts'
 import { sqlHandler } from '../sql/handler.ts'
 import { traceHandler } from '../trace/handler.ts'
 
-/** Of the questions that are not about one table: the compiler finds one that has a line and no answer. */
+/**
+ * Handlers for the queries that are not tied to one table. The type ensures that every spec has a handler.
+ */
 const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
   agents: agentsHandler,
   notifications: notificationsHandler,
@@ -45,7 +47,7 @@ const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler
   'query-fields': sqlFieldsHandler,
 }
 
-/** Every question there is, by its name. */
+/** All query handlers by name. */
 export const queryHandlers: ReadonlyMap<string, QueryHandler> = new Map(
   [
     ...tables.flatMap((table) => table.shows.map((spec) => createTableHandler(table, spec))),
@@ -56,9 +58,7 @@ export const queryHandlers: ReadonlyMap<string, QueryHandler> = new Map(
   ].map((handler) => [handler.name, handler]),
 )
 
-/**
- * Answers a question as Question.answer does. Rejects with Declined if there is no such question here.
- */
+/** Runs a query and serializes its result. Rejects with an API error if the query is unknown or invalid. */
 export async function executeQuery(
   request: ShowRequest,
   sources: QuerySources,
@@ -73,7 +73,7 @@ export async function executeQuery(
     return { type: 'text', body: text, ...metadata }
   }
   const { json, ...metadata } = result
-  // Somebody who has typed `json` reads it. Half of a large answer would be indentation.
+  // Indent only for people who typed `json`: indentation would be half of a large response.
   const isIndented = request.args.json === true && request.inOneLine !== true
   return { type: 'json', body: `${toSafeJson(json, isIndented ? 4 : undefined)}\n`, ...metadata }
 }

@@ -10,23 +10,22 @@ import { errorMessage, type Log } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 
 /**
- * A large answer has 30 MB, and what is asked of Redis at a time is what its next answer to a Sentinel waits
- * for. On the socket of this machine each user has turns like an address.
+ * Concurrency is low because a large response takes 30 MB, and concurrent reads delay Redis's replies to
+ * Sentinel. On the unix socket, each local user counts as one client.
  */
 const QUEUE_LIMITS = { maxRunning: 4, maxWaiting: 60, maxPerClient: 8 }
 
-/** The most that a question may have, in bytes. */
 const MAX_REQUEST_BYTES = 64 * 1024
 
 /**
- * netqd's side of HTTP: POST /v1/show, and POST /v1/alive, which answers `{}`. Two paths need no library: on
- * a node, where netqd should be small, fastify would be 13 MB of its 76 (measured).
+ * Serves POST /v1/show, and POST /v1/alive, which returns `{}`. It uses no framework, because fastify would
+ * add 13 MB to the 76 MB of netqd on a node.
  */
 export function createQueryRpcListener(deps: QueryRpcDeps): RequestListener {
   const queues = new QueryQueues(QUEUE_LIMITS)
   return (incoming, response) => {
     respond(incoming, response, queues, deps).catch((error: unknown) => {
-      // The one who asked has hung up, or half of the answer cannot be had: nobody is left to be told.
+      // The client disconnected, or the response failed midway, so no error can be sent.
       deps.log.debug(errorMessage(error))
       response.destroy()
     })
@@ -34,10 +33,10 @@ export function createQueryRpcListener(deps: QueryRpcDeps): RequestListener {
 }
 
 export interface QueryRpcDeps {
-  /** What it rejects with is answered as 503, with its message as the sentence. */
+  /** A rejection is sent as 503 with the error's message. */
   show(request: ShowRequest): Promise<HttpReply>
   readonly log: Log
-  /** The same for all through whom this process is asked. */
+  /** Shared by all listeners in the process. */
   readonly responseBudget: ResponseBudget
 }
 
@@ -50,8 +49,7 @@ async function respond(
   const deliver = (reply: HttpReply) => deps.responseBudget.send(response, negotiateReply(incoming, reply))
   const request = await readQueryRequest(incoming)
   if ('status' in request) return deliver(request)
-  // A large answer takes seconds to make: who asked is to know that this is at work, and not to ask another
-  // server.
+  // A large result takes seconds. `102 Processing` tells the client to wait rather than try another server.
   const execute = () => {
     response.writeProcessing()
     return deps.show(request)
@@ -64,7 +62,7 @@ async function respond(
   }
 }
 
-/** What is asked, or the answer to what is no question. */
+/** Returns the query, or the response for a request that is not a query. */
 async function readQueryRequest(incoming: IncomingMessage): Promise<ShowRequest | HttpReply> {
   if (incoming.method !== 'POST')
     return toProblemReply(createProblem(405, 'only-post', 'This endpoint accepts only POST.'))
@@ -76,14 +74,14 @@ async function readQueryRequest(incoming: IncomingMessage): Promise<ShowRequest 
   return parseQueryRequest(text) ?? toProblemReply(createProblem(400, 'malformed', 'The query is malformed.'))
 }
 
-/** The question in a text; undefined if it is none: everybody on the network may ask anything. */
+/** Parses and validates an untrusted request body. Returns undefined if it is malformed. */
 function parseQueryRequest(text: string): ShowRequest | undefined {
   try {
     const { question, table, show, hostname, args } = JSON.parse(text) as Record<string, unknown>
-    // SQL is a text, and no word.
+    // SQL text is exempt from the length limit for arguments.
     const { sql = '', ...otherArgs } = (args ?? {}) as Record<string, unknown>
     const values = typeof args === 'object' && args !== null ? Object.values(otherArgs) : [undefined]
-    // Of a list, such as that of `netq resolve`, each is one.
+    // The limit applies to each item of a comma-separated list, as in `netq resolve`.
     const isValidArgument = (value: unknown) =>
       typeof value === 'string' && value.split(',').every(({ length }) => length <= MAX_ARGUMENT_CHARS)
     const isValid =

@@ -7,25 +7,20 @@ import type { QueryResponse } from '../core/handler.ts'
 import type { ServerLocation, TimedQuery } from './executor.ts'
 import type { WorkerReply } from './worker.ts'
 
-/** An answer takes so many seconds at most, and its thread so much memory, in MiB. */
+/** Time limit per query, and heap limit in MiB. */
 const DEFAULT_LIMITS = { seconds: 30, memory: 1024 }
 /**
- * How often it is looked how much the thread has, in milliseconds, and what there is beyond the limit, in
- * MiB. V8 mostly ends the whole process where a thread comes to the end of its heap.
+ * The heap is polled and V8's own limit is set well above ours, because V8 usually aborts the whole process
+ * when a worker runs out of heap.
  */
 const HEAP_POLL_INTERVAL_MS = 250
 const HEAP_HEADROOM_MIB = 2048
-/**
- * Without a question for so long another thread takes the place of the one that answered, in milliseconds: so
- * the memory of a long answer is free again. A new one has 60 MB.
- */
+/** An idle thread is replaced, to free the memory of a large query. A new thread uses 60 MB. */
 const IDLE_RESTART_MS = 60_000
 
 /**
- * Has questions answered by a thread of their own, one at a time and within limits. Those of the past take
- * long where a host changed all the time, those that compare hosts where one pushed what takes long to
- * compare. Whoever asks how it is now must not wait for that. The first question starts the thread, which
- * takes 0.3 s of a core; from then on there is one.
+ * Runs queries in a worker thread, with time and heap limits, so that slow history and check queries do not
+ * block live ones. The first query starts the thread, which costs 0.3 s of CPU.
  */
 export class QueryWorker {
   private readonly location: ServerLocation
@@ -36,7 +31,6 @@ export class QueryWorker {
   private idleTimer: NodeJS.Timeout | undefined
   private closed = false
 
-  /** @param scriptPath what the thread runs */
   constructor(
     location: ServerLocation,
     limits = DEFAULT_LIMITS,
@@ -47,7 +41,7 @@ export class QueryWorker {
     this.scriptPath = scriptPath
   }
 
-  /** Rejects with Declined if it cannot be answered as it was asked. */
+  /** Rejects with an API error if the query is invalid or exceeds a limit. */
   execute(query: TimedQuery): Promise<QueryResponse> {
     const response = this.last.then(() => this.dispatch(query))
     this.last = response.catch(() => {})
@@ -65,8 +59,8 @@ export class QueryWorker {
     this.thread.postMessage(query)
     const reply = await this.waitForReply(this.thread)
     this.idleTimer = setTimeout(() => this.restartThread(), IDLE_RESTART_MS).unref()
-    if ('answer' in reply) return reply.response
-    throw 'declined' in reply ? new ApiError(reply.apiError) : new Error(reply.failure)
+    if ('response' in reply) return reply.response
+    throw 'apiError' in reply ? new ApiError(reply.apiError) : new Error(reply.failure)
   }
 
   private restartThread(): void {
@@ -85,7 +79,7 @@ export class QueryWorker {
       workerData: this.location,
       resourceLimits: { maxOldGenerationSizeMb: this.limits.memory + HEAP_HEADROOM_MIB },
     })
-    // One that ends between two questions harms nobody: the next has another.
+    // A thread that dies between queries is harmless: the next query starts a new one.
     thread.on('error', () => {})
     thread.once('exit', () => {
       if (this.thread === thread) this.thread = undefined
@@ -97,10 +91,10 @@ export class QueryWorker {
     const { seconds, memory } = this.limits
     const controller = new AbortController()
     const abort = (limit: string) => controller.abort(new ApiError(apiErrors.create('takes-long', { limit })))
-    // Neither keeps netqd from ending.
+    // Neither timer keeps netqd alive.
     const deadlineTimer = setTimeout(() => abort(`${seconds} s`), 1000 * seconds).unref()
     const heapTimer = setInterval(async () => {
-      // One that ends meanwhile says nothing.
+      // This fails if the thread has exited meanwhile.
       const heap = await thread.getHeapStatistics().catch(() => undefined)
       if (heap && heap.used_heap_size > memory * 2 ** 20) abort(`${memory} MiB`)
     }, HEAP_POLL_INTERVAL_MS).unref()

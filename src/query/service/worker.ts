@@ -3,13 +3,13 @@ import { ApiError, type ErrorValue } from '../../model/messages/errors.ts'
 import type { QueryResponse } from '../core/handler.ts'
 import { QueryExecutor, type ServerLocation, type TimedQuery } from './executor.ts'
 
-/** An answer of the thread, or why there is none: it cannot be answered as it was asked, or by a fault. */
+/** The worker's reply: a result, an API error, or another failure. */
 export type WorkerReply =
   | { readonly response: QueryResponse }
   | { readonly apiError: ErrorValue }
   | { readonly failure: string }
 
-/** Answers the questions that come in by this port, one after the other. */
+/** Runs in the worker thread and executes the queries that arrive on the port. */
 export function serveWorkerQueries(port: MessagePort, location: ServerLocation): void {
   const executor = new QueryExecutor(location)
   const handleQuery = async (query: TimedQuery): Promise<WorkerReply> => {

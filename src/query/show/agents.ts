@@ -93,10 +93,9 @@ export const agentsHandler: QueryHandler = {
 }
 
 /**
- * `show agents`. It is no table that agents collect: it is what the store knows of the agents themselves.
- * `Last Changed` is when the agent was last heard. The uptimes of an agent that is not heard are those of
- * when it last was: nobody knows whether the node is still up. In JSON all of these are points in time,
- * seconds since the epoch.
+ * Builds the `show agents` table from the store's agent records. `Last Changed` is the last heartbeat. The
+ * uptimes of an unresponsive agent are frozen at that heartbeat, because the node may be down. In JSON, all
+ * of these are timestamps in seconds since the epoch.
  */
 function buildAgentsTable(
   agents: readonly AgentRecord[],
@@ -130,7 +129,7 @@ function formatAgentRow(agent: AgentRecord, health: StoreHealth, now: number): s
   ]
 }
 
-/** Nobody counts the seconds of days, and with them three such columns do not fit a terminal. */
+/** Drops the seconds from uptimes of a day or more, so that three such columns fit a terminal. */
 const formatUptime = (ms: number) => formatAge(ms).replace(/^(\d+d:.*):\d+s$/, '$1')
 
 function toAgentJson(
@@ -152,20 +151,20 @@ function toAgentJson(
     agentUptime: toSeconds(correctStartTime(agent.info.agentStart, agent)),
     reinitializeTime: toSeconds(agent.initialized),
     skewSeconds: agent.skew / 1000,
-    // The key of build f0105f5.
+    // Legacy key from build f0105f5.
     skew: agent.skew / 1000,
     spooledBatches: agent.info.spooledBatches,
     spooledBytes: agent.info.spooledBytes,
-    // null: the agent is of a version that does not say.
+    // Null for agent versions that do not report collection health.
     unreadable: agent.info.unreadable ? listUnreadableTables([agent]).map(toUnreadableJson) : null,
-    // Another agent that calls itself so; one that has not asked for ten minutes does no more.
+    // Another agent that claims this hostname. The claim expires after ten minutes without a retry.
     asking: pending && now - pending.asked < PENDING_AGENT_TTL_MS ? toPendingAgentJson(pending) : null,
     limit: toQuotaJson(agent, now),
     lastChanged: toSeconds(agent.seen),
   }
 }
 
-/** In the servers' time; 0, which says that the agent has not told yet, stays 0. */
+/** Converts to server time, preserving 0, which means not yet reported. */
 function correctStartTime(time: number, agent: AgentRecord): number {
   return time > 0 ? correctClockSkew(time, agent) : 0
 }

@@ -9,12 +9,9 @@ import type { QueryHandler, QueryParams, QuerySources } from '../core/handler.ts
 import { completeSql } from '../sql/completion.ts'
 import { sqlViews } from '../sql/views.ts'
 
-/** Names in an answer: more are no choice to make at a prompt. */
+/** More choices than this are useless at a shell prompt. */
 const MAX_COMPLETIONS = 200
-/**
- * Of how many hosts the rows are read at most: those of all of a large network take seconds, and are named
- * alike.
- */
+/** Only a sample of hosts is read: reading a large network takes seconds, and names repeat across hosts. */
 const MAX_SAMPLED_HOSTS = 20
 
 export const completionHandler: QueryHandler = {
@@ -24,7 +21,7 @@ export const completionHandler: QueryHandler = {
   },
 }
 
-/** In natural order. */
+/** Returns the shell completions in natural order. */
 async function listCompletions(
   { args, hostname }: QueryParams,
   { store: reader, snapshots }: QuerySources,
@@ -39,7 +36,7 @@ async function listCompletions(
   }
   if (argument === SNAPSHOT_ARGUMENT)
     return sortAndLimit((await snapshots()).map(({ name }) => name).filter(hasPrefix))
-  // The interface statistics are no table; their interfaces are those of the links.
+  // Queries without a table, such as interface statistics, complete from the link table.
   const queryName = stringArgument(args, 'of') ?? ''
   if (queryName === builtinQueries.query.name) return sortAndLimit(completeSql(prefix))
   if (queryName === builtinQueries['query-fields'].name)
@@ -51,7 +48,7 @@ async function listCompletions(
   if (!target) return []
   const hosts = await reader.agents(hostname === undefined ? undefined : createHostMatcher(hostname))
   const hostnames = hosts.slice(0, MAX_SAMPLED_HOSTS).map((agent) => agent.hostname)
-  // An interface or a VRF without rows in this table is one all the same.
+  // An interface or VRF exists even if this table has no rows for it.
   const extraTables = ['interface', 'vrf'].includes(target.field) && table !== linkTable ? [linkTable] : []
   const tables = [table, ...extraTables].map(({ name }) => name)
   const rows = (await reader.rows(tables, hostnames)).flat()

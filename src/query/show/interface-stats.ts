@@ -27,9 +27,9 @@ import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } fro
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 import { parseTimeRange } from '../core/time-range.ts'
 
-/** The range where none is given, in milliseconds: 20 samples. */
+/** Covers 20 samples. */
 const DEFAULT_RANGE_MS = 5 * 60 * 1000
-/** What InfluxDB may lack of the stream before that is said, in milliseconds. */
+/** Warn when InfluxDB lags behind the statistics stream by this much. */
 const LAG_WARNING_THRESHOLD_MS = 30_000
 
 type UsageColumn = readonly [head: string, cell: (usage: InterfaceUsage) => string]
@@ -68,8 +68,8 @@ const ERROR_COLUMNS: readonly UsageColumn[] = [
 ]
 
 /**
- * From the InfluxDB of this server: what each interface counted in a range, and the mean rate. Rejects with a
- * sentence if Redis or InfluxDB does not answer.
+ * Handles `show interface-stats`: counter totals and mean rates over a time range, from the local InfluxDB.
+ * Rejects if Redis or InfluxDB is unavailable.
  */
 export const interfaceStatsHandler: QueryHandler = {
   name: builtinQueries['interface-stats'].name,
@@ -118,7 +118,7 @@ async function showInterfaceStats(
   const usages = allUsages
     .filter((usage) => hostnames.has(usage.hostname) && matchesInterface(usage.interface))
     .sort((a, b) => naturalCompare(a.hostname, b.hostname) || naturalCompare(a.interface, b.interface))
-  // An interface is there without samples too, if the table of links has it.
+  // An interface without samples still exists if the link table has it.
   const readLinks = async () => (await reader.rows([linkTable.name], [...hostnames])).flat()
   const notFound =
     usages.length > 0
@@ -140,11 +140,11 @@ async function showInterfaceStats(
 
 function parseStatsRange(args: QueryParams['args'], now: number): { from: number; to: number } {
   const { from, to } = parseTimeRange({ args }, now) ?? { from: now - DEFAULT_RANGE_MS, to: now }
-  // InfluxDB has no times before 1677.
+  // InfluxDB cannot represent times before 1677.
   return { from: Math.max(0, from), to: Math.max(0, to) + 1 }
 }
 
-/** What all interfaces did in the range that is asked for. Rejects as the question does. */
+/** Reads the counters of all interfaces over the query's time range. Rejects if InfluxDB is unavailable. */
 export async function readInterfaceUsage(
   { args }: QueryParams,
   { statistics }: QuerySources,
@@ -155,7 +155,8 @@ export async function readInterfaceUsage(
 
 async function readUsage(database: InfluxStore, range: { from: number; to: number }, filter: object) {
   try {
-    // First what has one statement only: of several, a missing database leaves but "not executed".
+    // Run the single-statement query first: with several statements, a missing database is reported only as
+    // "not executed".
     const progress = await database.readCheckpoint()
     const allUsages = await queryInterfaceUsage(database, range, filter)
     return { found: allUsages, upTo: parseEntryTime(progress?.id ?? '0-0') }
@@ -167,7 +168,7 @@ async function readUsage(database: InfluxStore, range: { from: number; to: numbe
   }
 }
 
-/** @param streamEnd when the newest entry of the stream was written; undefined if there is none */
+/** @param streamEnd time of the newest stream entry, or undefined if the stream is empty */
 function buildLagWarnings(streamEnd: number | undefined, storedUntil: number): Warning[] {
   if (streamEnd === undefined || streamEnd - storedUntil < LAG_WARNING_THRESHOLD_MS) return []
   return [queryWarnings.create('samples-late', { seconds: (streamEnd - storedUntil) / 1000 })]

@@ -48,7 +48,7 @@ export const notificationsHandler: QueryHandler = {
   },
 }
 
-/** `show notifications`: what the notifier sent, to whom and when, the newest first. */
+/** Builds the `show notifications` table: the notifier's delivery log, newest first. */
 function buildNotificationsTable(
   records: readonly DeliveryRecord[],
   matchesHost: (hostname: string) => boolean,

@@ -16,7 +16,10 @@ import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
 
 const OWNER_FIELDS = ['address', 'hostname', 'interface', 'vrf'] as const
 
-/** Who has these addresses. A gateway's may be on several nodes, a MAC address on several interfaces. */
+/**
+ * Handles `netq resolve`: finds the owners of addresses. A gateway address can be on several nodes, and a MAC
+ * address on several interfaces.
+ */
 export const resolveHandler: QueryHandler = {
   name: builtinQueries.resolve.name,
   command: {
@@ -69,7 +72,7 @@ export const resolveHandler: QueryHandler = {
   },
 }
 
-/** Whether a row is of an interface that has this VLAN, or of a gateway that lies on such a one. */
+/** Matches the rows of interfaces that carry the VLAN, and of macvlan gateways on top of those. */
 function createVlanFilter(vlan: number, links: readonly StoredRow[]): (stored: StoredRow) => boolean {
   const toInterfaceKey = ({ hostname, row }: StoredRow, field = 'interface') => `${hostname} ${row[field]}`
   const vlanLinks = links.filter(
@@ -82,12 +85,12 @@ function createVlanFilter(vlan: number, links: readonly StoredRow[]): (stored: S
   return (stored) => interfaceKeys.has(toInterfaceKey(stored))
 }
 
-/** What is to be said where nobody has an interface in the VRF that was named. */
+/** Warns if no host has an interface in the requested VRF. */
 function buildUnknownVrfWarnings(value: string | undefined, rows: readonly StoredRow[]): Warning[] {
   const vrfs = new Set(rows.map(({ row }) => String(row.vrf)))
   if (value === undefined || vrfs.size === 0) return []
   return [buildUnknownValueWarning('VRF', value, vrfs)]
 }
 
-/** Of an interface its MAC address, of an address this itself, without the length of its prefix. */
+/** Returns the MAC address of a link row, or the IP address of an address row without its prefix length. */
 const getRowAddress = ({ row }: StoredRow) => String(row.address ?? row.macAddress).split('/')[0]!

@@ -17,10 +17,10 @@ import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } fro
 
 const DAY_MS = 86_400_000
 const EMPTY_HEALTH = { markerTime: 0, writableSince: 0 }
-/** What came in less is no measure of a day, in milliseconds. */
+/** A shorter history is too little to extrapolate daily growth from. */
 const MIN_GROWTH_SAMPLE_MS = 3_600_000
 
-/** How far back this server can be asked of each table, and what sets an end to that. */
+/** Handles `show retention`: the history kept for each table on this server, and its limits. */
 export const retentionHandler: QueryHandler = {
   name: builtinQueries.retention.name,
   command: {
@@ -77,7 +77,7 @@ export const retentionHandler: QueryHandler = {
   },
 }
 
-/** How far back this server can be asked, and which hosts take the room of it. */
+/** Handles `show storage`: the extent of this server's history, and its disk usage by host. */
 export const storageHandler: QueryHandler = {
   name: builtinQueries.past.name,
   command: {

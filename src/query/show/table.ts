@@ -32,7 +32,7 @@ import {
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 import { buildResultSchema, buildResultTable } from '../core/result-table.ts'
 
-/** The question that a show of a table is. */
+/** Creates the handler for one `show` query of a table. */
 export function createTableHandler(table: Table, spec: TableQuerySpec): QueryHandler {
   const { name, fields } = buildResultSchema(table, spec)
   const changeFields = Object.entries(changeJsonFields).map(([field, schema]) => [
@@ -49,8 +49,8 @@ export function createTableHandler(table: Table, spec: TableQuerySpec): QueryHan
       const matches = createRowFilter(spec, params)
       const view = selectView(spec, params.args)
       if (params.args.changes === true) {
-        // What other tables have of a row is not known of each of its changes.
-        const target = { table, show: view.joins === spec.joins ? view : spec }
+        // Fields joined from other tables are not available for historical changes.
+        const target = { table, spec: view.joins === spec.joins ? view : spec }
         return queryTableChanges(target, createChangeFilter(spec, matches, params), params, sources, at)
       }
       const { store } = sources
@@ -95,7 +95,9 @@ function createRowFilter(spec: TableQuerySpec, { args }: QueryParams): RowFilter
   }
 }
 
-/** A row that is a part of others is new where it comes to be in it. */
+/**
+ * For a query that shows only part of a row, entering or leaving the selection counts as an add or a delete.
+ */
 function createChangeFilter(spec: TableQuerySpec, matches: RowFilter, { args }: QueryParams): ChangeFilter {
   const narrowRow = spec.project?.(args)
   const isMatch = (stored: StoredRow | undefined) => {
@@ -129,7 +131,8 @@ async function readMatchingRows(
   const { table, spec } = target
   const missing = new MissingRowTracker()
   const names = [table, ...(spec.joins ?? [])].map(({ name }) => name)
-  // What follows for a row from those of all hosts is missing where one of theirs is: one reading, one note.
+  // Derived fields depend on the rows of all hosts. Read those once, so that missing rows cause a single
+  // warning.
   const hostsToRead = spec.derived ? (await store.agents()).map(({ hostname }) => hostname) : hostnames
   const [allRows = [], ...joinedRows] = await store.rows(names, hostsToRead, missing.record)
   const selectedHosts = new Set(hostnames)
@@ -139,7 +142,7 @@ async function readMatchingRows(
     try {
       return matches(stored) ? [narrowRow(stored)] : []
     } catch {
-      // Anybody can send a row without what its table says: it is named, and hides no other.
+      // Any host can push a malformed row. Report it, and still show the others.
       missing.record(stored.hostname, 'no-row')
       return []
     }
@@ -151,7 +154,7 @@ async function readMatchingRows(
   return { rows: enriched, notFound, missing }
 }
 
-/** The rows with what follows for each from those of all hosts, whichever were asked for. */
+/** Adds the fields that are derived from the rows of all hosts, selected or not. */
 function addDerivedFields(
   { compute }: NonNullable<TableQuerySpec['derived']>,
   rows: readonly StoredRow[],
@@ -161,7 +164,7 @@ function addDerivedFields(
   return rows.map((stored) => ({ ...stored, row: { ...stored.row, ...deriveFields(stored) } }))
 }
 
-/** The rows, each with the fields of each row of the other table that has the same host and key. */
+/** Joins each row with the rows of another table that have the same host and key. */
 function joinRows(table: Table, rows: readonly StoredRow[], joinedRows: readonly StoredRow[]): StoredRow[] {
   const toRowKey = ({ hostname, row }: StoredRow) => `${hostname}\t${formatRowKey(table, row)}`
   const byKey = Map.groupBy(joinedRows, toRowKey)
@@ -169,7 +172,8 @@ function joinRows(table: Table, rows: readonly StoredRow[], joinedRows: readonly
   return rows.flatMap((stored) => {
     const key = toRowKey(stored)
     const candidates = byKey.get(key) ?? [{ row: {} }]
-    // There is one row of a key. Of a host that has pushed a thousand in each table, a million would come.
+    // Keys should be unique. If a host pushes 1,000 duplicates to both tables, a full join would yield a
+    // million rows.
     const partners = seenKeys.has(key) ? candidates.slice(0, 1) : candidates
     seenKeys.add(key)
     return partners.map((other) => ({ ...stored, row: { ...other.row, ...stored.row } }))

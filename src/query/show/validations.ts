@@ -27,7 +27,7 @@ import {
 import type { ResultTable } from '../core/result-table.ts'
 import { parseTimeRange } from '../core/time-range.ts'
 
-/** What the servers write of themselves: the table, and as whose it is kept. */
+/** Servers record their own state under this table name and pseudo-hostname. */
 const CLUSTER_TABLE = 'cluster'
 
 const HEADERS = ['Name', 'Type', 'Verdict', 'When', 'Judged', 'Failed', 'Unknown', 'Failing For', 'First']
@@ -49,7 +49,7 @@ const RESULT_FIELDS = {
   },
 }
 
-/** What came of the scheduled checks the last time, now or at a moment of the past. */
+/** Handles `show validation`: the latest result of each scheduled check, now or at an earlier time. */
 export const validationHandler: QueryHandler = {
   name: builtinQueries.validation.name,
   command: { line: builtinQueries.validation, records: { name: 'validation', fields: RESULT_FIELDS } },
@@ -71,7 +71,7 @@ export const validationHandler: QueryHandler = {
   },
 }
 
-/** The same of each time in a while: when a check began to fail, and how often it did. */
+/** Handles `show validation-history`: every run of the scheduled checks in a time range. */
 export const validationHistoryHandler: QueryHandler = {
   name: builtinQueries['validation-history'].name,
   command: {
@@ -109,7 +109,7 @@ export const validationHistoryHandler: QueryHandler = {
   },
 }
 
-/** What to say where nothing is called so. */
+/** Warns if no scheduled check matches the name. */
 function buildUnknownNameWarnings(
   name: string | undefined,
   validations: readonly ValidationStatus[],
@@ -133,7 +133,7 @@ function buildValidationRows(
         return [
           ...[name, check, verdict, `${formatAge(at - result.at)} ago`],
           ...[judged, failed, unknown].map(String),
-          // Since it was made last nobody has looked.
+          // Measure to the last run, because the state since then is unknown.
           ...[since === undefined ? '-' : formatAge(result.at - since), firstFailure],
         ]
       }),

@@ -10,7 +10,6 @@ import type { ResultTable } from '../core/result-table.ts'
 import { translateNetqlName } from './netql.ts'
 import { sqlViews } from './views.ts'
 
-/** Each is a record with these fields, which are its cells. */
 function buildCatalogTable(
   headersByField: Readonly<Record<string, string>>,
   records: readonly Record<string, unknown>[],
@@ -29,7 +28,7 @@ function buildCatalogTable(
 
 const createCatalogSchema = (fields: Readonly<Record<string, JsonSchema>>) => ({ name: 'query', fields })
 
-/** What a query can name. */
+/** Handles `query show tables`: lists the SQL views. */
 export const sqlTablesHandler: QueryHandler = {
   name: builtinQueries['query-tables'].name,
   command: {
@@ -53,7 +52,7 @@ export const sqlTablesHandler: QueryHandler = {
   },
 }
 
-/** The fields of one of them. */
+/** Handles `query show fields`: lists the fields of one SQL view. */
 export const sqlFieldsHandler: QueryHandler = {
   name: builtinQueries['query-fields'].name,
   command: {

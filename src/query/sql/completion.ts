@@ -1,11 +1,11 @@
 import { sqlViews } from './views.ts'
 
-/** Letters of a query that is completed: each of hundreds of choices has all of them, and anybody may ask. */
+/** The input is untrusted, and each of hundreds of completions repeats all of it. */
 const MAX_SQL_LENGTH = 1000
 
 /**
- * What a query that is being typed may become: with a table after `from` and `join`, else with a field of the
- * tables that it names, or of any while it names none.
+ * Completes a partial SQL query: with a table name after `from` or `join`, otherwise with a field of the
+ * tables that it references, or of any table if it references none yet.
  */
 export function completeSql(sql: string): string[] {
   if (!sql.includes(' ') || sql.length > MAX_SQL_LENGTH) return []
@@ -25,6 +25,6 @@ export function completeSql(sql: string): string[] {
   const completions = [...new Set(names)]
     .filter((name) => name.startsWith(partialWord))
     .map((name) => before + name)
-  // Of a single one the shells would close the quote, though the query goes on.
+  // Shells close the quote after a single completion, although the query continues, so offer two.
   return completions.length === 1 ? [completions[0]!, `${completions[0]} `] : completions
 }

@@ -7,29 +7,27 @@ import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import type { SqlEngineMessage, SqlRequest, SqlRowBatch } from './engine.ts'
 import type { SqlValue } from './types.ts'
 
-/** What a query may take, with all that is loaded for it; of memory in MiB. */
+/** Time limit and memory limit in MiB per query, including the loading of its rows. */
 const DEFAULT_LIMITS = { seconds: 25, memory: 512 }
-/** Rows that are sent at a time. */
 const ROWS_PER_BATCH = 500
 
 export interface SqlResult {
   readonly columns: readonly string[]
-  /** The type of each as SQLite has it; null of one that is computed. */
+  /** The SQLite type of each column, or null for a computed column. */
   readonly declaredTypes: readonly (string | null)[]
   readonly rows: readonly (readonly SqlValue[])[]
-  /** Whether there are more. */
   readonly isTruncated: boolean
-  /** Whether one row may follow from those of several hosts. */
+  /** True if a result row may depend on the rows of several hosts. */
   readonly comparesRows: boolean
 }
 
-/** Sends rows of a view. Rejects if nobody takes them any more. */
+/** Sends rows of a view to the engine. Rejects if the engine has exited. */
 export type SendRows = (view: string, rows: SqlRowBatch[1]) => Promise<void>
 
 /**
- * Has a query answered by a process of its own, which has no rights and ends with it. Rejects with Declined
- * if it is no query, or takes more than there is for it.
- * @param load puts the rows of these fields, in their order
+ * Runs SQL in a short-lived, unprivileged child process. Rejects with an API error if the SQL is invalid or
+ * exceeds a limit.
+ * @param load sends the rows of each view, with the requested fields in order
  */
 export async function runSqlInSandbox(
   query: SqlRequest,
@@ -38,7 +36,7 @@ export async function runSqlInSandbox(
 ): Promise<SqlResult> {
   const { seconds, memory } = limits
   const scriptPath = join(BUNDLE_DIR, 'netq-query.js')
-  // The limit of its processor is for one that nobody is left to end.
+  // The CPU limit ends an orphaned child; normally the timer below kills it first.
   const child = spawn(process.execPath, [scriptPath, String(2 * seconds), String(memory)], {
     env: {},
     cwd: '/',
@@ -49,14 +47,14 @@ export async function runSqlInSandbox(
     hasTimedOut = true
     child.kill('SIGKILL')
   }, 1000 * seconds)
-  // Why it does not read, or does not begin, is told by its end.
+  // Spawn and pipe errors are reported through the child's exit.
   child.stdin.on('error', () => {})
   child.on('error', () => {})
   const closed = new Promise((resolve) => child.once('close', resolve))
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
   const createLimitError = () =>
     new ApiError(apiErrors.create('takes-long', { limit: hasTimedOut ? `${seconds} s` : `${memory} MiB` }))
-  /** The kernel ends it where it takes too much; by itself it ends only by a fault. */
+  /** A signal means that the child exceeded a limit. Any other early exit is a bug. */
   const explainExit = async () => {
     await closed
     return child.signalCode

@@ -3,45 +3,47 @@ import { toSafeJson } from '../../text/format/safe-json.ts'
 import { SQLITE_COLUMN_TYPES, type SqlValue } from './types.ts'
 import type { SqlViewFields } from './views.ts'
 
-/** What the program netq-query is told first: the query, and what it may name with its fields. */
+/** The first line sent to the netq-query process: the SQL, and the views that it may use. */
 export interface SqlRequest {
   readonly sql: string
   readonly views: Readonly<Record<string, SqlViewFields>>
 }
 
-/** What it says: one of these a line, in this order, or a problem in the place of the next. */
+/**
+ * One line of output from netq-query. Messages follow the order of these fields, and a `problem` can replace
+ * any of them.
+ */
 export interface SqlEngineMessage {
   /**
-   * The fields that the query reads. Rows of these are sent to it then: a Loaded a line, and an empty line.
+   * The fields that the query reads, by view. The client then sends one SqlRowBatch per line, and an empty
+   * line.
    */
   readonly reads?: Readonly<Record<string, readonly string[]>>
-  /** With `reads`: whether it goes through rows more than once, as a join, a subquery and a window do. */
+  /** Sent with `reads`. True if the query scans rows more than once, as joins, subqueries and windows do. */
   readonly compares?: boolean
   readonly columns?: readonly string[]
-  /** With `columns`: the type of each as it was declared; null of one that is computed. */
+  /** Sent with `columns`. The declared type of each, or null for a computed column. */
   readonly declared?: readonly (string | null)[]
   readonly rows?: readonly (readonly SqlValue[])[]
-  /** The end. Whether there are more rows. */
+  /** The final message. True if the result was truncated. */
   readonly isCut?: boolean
   readonly problem?: string
-  /** Of a problem: there is no memory for it, or no right to do it. */
+  /** Sent with `problem` if the query ran out of memory or was not authorized. */
   readonly lacks?: 'memory' | 'rights'
 }
 
-/** Rows of a view, with the fields that were asked for in their order. */
+/** Rows of one view, with the requested fields in order. */
 export type SqlRowBatch = readonly [view: string, rows: readonly (readonly unknown[])[]]
 
-/** Letters of an answer, at most. */
 const MAX_RESULT_CHARS = 32 * 2 ** 20
-/** Letters of a line, about. */
 const TARGET_LINE_CHARS = 2 ** 16
-/** No text becomes longer, in bytes; a row that a host sends may have a million. */
+/** SQLite's limit on the length of a value. A row from a host can have a million bytes. */
 const MAX_VALUE_BYTES = 64 * 2 ** 20
 
-/** SQLite's numbers of what is not allowed, and of memory that is not there. */
+/** SQLite result codes. */
 const [SQLITE_AUTH, SQLITE_NOMEM] = [23, 7]
 
-/** To read, and to compute: nothing that writes, or that knows of files. */
+/** Only reading and computing are allowed: no writes and no file access. */
 const ALLOWED_ACTIONS: ReadonlySet<number> = new Set([
   constants.SQLITE_SELECT,
   constants.SQLITE_READ,
@@ -50,8 +52,8 @@ const ALLOWED_ACTIONS: ReadonlySet<number> = new Set([
 ])
 
 /**
- * Answers one query from the rows that it is sent. Nothing in here waits for anything but `next`.
- * @param readLine the next line that is sent; undefined: there is none any more
+ * Runs one query over the rows that the client sends. It is synchronous and blocks only in `readLine`.
+ * @param readLine returns undefined at the end of input
  */
 export function serveSqlRequest(readLine: () => string | undefined, writeLine: (line: string) => void): void {
   const send = (message: SqlEngineMessage) => writeLine(`${toSafeJson(message)}\n`)
@@ -63,7 +65,7 @@ export function serveSqlRequest(readLine: () => string | undefined, writeLine: (
     const statement = engine.prepare(sql)
     send({ reads: engine.reads, compares: engine.compares })
     for (let line = readLine(); line !== ''; line = readLine()) {
-      // Nobody waits for the answer any more.
+      // The client has gone away.
       if (line === undefined) return
       engine.load(line)
     }
@@ -73,7 +75,7 @@ export function serveSqlRequest(readLine: () => string | undefined, writeLine: (
   }
 }
 
-/** The columns that a query would answer with. Throws what is wrong with it. */
+/** Returns the result columns of a query without running it. Throws if the SQL is invalid. */
 export function listSelectedColumns({ sql, views }: SqlRequest): string[] {
   const columns = new SqlEngine(views).prepare(sql).columns()
   return columns.map(({ name }) => name)
@@ -108,7 +110,7 @@ class SqlEngine {
     )
   }
 
-  /** Throws what is wrong with it. */
+  /** Throws if the SQL is invalid. */
   prepare(sql: string): StatementSync {
     this.isInternalStatement = false
     const statement = this.database.prepare(sql)
@@ -121,8 +123,8 @@ class SqlEngine {
   }
 
   /**
-   * @param line a Loaded. SQLite reads it, as it is the fastest at that: in 0.8 us a row, and 1.7 by
-   * json_each, which makes a text of each row again
+   * Inserts a serialized SqlRowBatch. SQLite parses it fastest: 0.8 µs per row with jsonb_each, versus 1.7 µs
+   * with json_each, which serializes each row again.
    */
   load(line: string): void {
     const name = line.slice(2, line.indexOf('"', 2))
@@ -142,8 +144,8 @@ class SqlEngine {
   }
 
   /**
-   * By the program that SQLite has made of the query (sqlite.org/opcode.html). Its authorizer is not told of
-   * all that is read: not of the columns of `using` and `natural join`, which then found no rows.
+   * Finds the fields that the query reads from its bytecode (sqlite.org/opcode.html). The authorizer callback
+   * is not enough, because it does not report the columns of `using` and `natural join`.
    */
   private collectReadFields(sql: string): void {
     const schema = this.database.prepare('select rootpage, name from sqlite_schema').all()
@@ -160,7 +162,7 @@ class SqlEngine {
       const readFields = (columns.get(cursor) ?? []).flatMap(
         ({ p2 }) => Object.keys(this.views[name]!)[Number(p2)] ?? [],
       )
-      // Where only the number of rows matters, they need a field all the same.
+      // Always load one field, even if the query only counts rows.
       this.reads[name] = [...new Set(['hostname', ...(this.reads[name] ?? []), ...readFields])]
     }
   }
@@ -187,7 +189,7 @@ function sendResultRows(statement: StatementSync, send: (message: SqlEngineMessa
   send({ isCut: totalChars > MAX_RESULT_CHARS })
 }
 
-/** As JSON has it: a number that it cannot have is a text. */
+/** Converts blobs and integers that JSON cannot represent to strings. */
 function toSqlValue(value: unknown): SqlValue {
   if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : String(value)
   if (value instanceof Uint8Array) return Buffer.from(value).toString('hex')

@@ -14,7 +14,7 @@ import { translateNetql } from './netql.ts'
 import { inferColumnType, SQLITE_COLUMN_TYPES, sqlValueToJson } from './types.ts'
 import { sqlFieldsByView } from './views.ts'
 
-/** SQL over the tables as they are, or were, and over what changed (docs/decisions/32-sql.md). */
+/** Handles `netq query`: SQL over current state, past state and changes (see docs/decisions/32-sql.md). */
 export const sqlHandler: QueryHandler = {
   name: builtinQueries.query.name,
   command: {
@@ -41,7 +41,7 @@ export const sqlHandler: QueryHandler = {
       })
     const input = stringArgument(params.args, 'sql') ?? ''
     const netqlWarnings: Warning[] = []
-    // What is SQL is taken as that.
+    // Try the input as SQL first, and fall back to NetQL.
     const result = await runSql(input).catch((error: unknown) => {
       const sql = translateNetql(input)
       if (!isUnknownNameError(error) || sql === input) throw error
@@ -71,7 +71,7 @@ export const sqlHandler: QueryHandler = {
   },
 }
 
-/** Whether a query names what is not there; so it does with a text in double quotes. */
+/** Detects an unknown table or column. NetQL's double-quoted strings also cause this error. */
 const isUnknownNameError = (error: unknown) =>
   error instanceof ApiError &&
   error.reason.code === 'bad-query' &&
@@ -105,7 +105,7 @@ function buildSqlTable(
   }
 }
 
-/** Two columns may have one name: in JSON the second `hostname` is `hostname:2`. */
+/** Makes duplicate column names unique for JSON: the second `hostname` becomes `hostname:2`. */
 function dedupeColumnNames(columns: readonly string[]): string[] {
   const seen = new Map<string, number>()
   return columns.map((column) => {
@@ -115,7 +115,7 @@ function dedupeColumnNames(columns: readonly string[]): string[] {
   })
 }
 
-/** As RFC 4180 has it, but for the ends of lines, which are those of Unix. */
+/** Follows RFC 4180, except that lines end with LF. */
 function formatCsv({ columns, rows }: SqlResult): string {
   const quoteCell = (cell: string) => (/[",]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
   const lines = [columns, ...rows.map((row) => row.map(formatCell))]

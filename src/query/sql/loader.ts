@@ -29,18 +29,18 @@ import {
   sqlViews,
 } from './views.ts'
 
-/** What is to be known of the rows that a query was answered from. */
+/** Describes the data that was loaded for a SQL query. */
 export interface SqlLoadSummary {
   readonly warnings: readonly Warning[]
   readonly health: StoreHealth
   readonly unreadable: readonly UnreadableTable[]
-  /** Whether rows are missing for which there was no room. */
+  /** True if rows were omitted because of the size limit. */
   readonly isTruncated: boolean
-  /** Whose rows or changes were read. */
+  /** The hosts whose rows or changes were read. */
   readonly hosts: readonly string[]
 }
 
-/** Reads what a query needs, and nothing else. */
+/** Loads only the views and fields that a SQL query reads. */
 export class SqlLoader {
   private readonly params: QueryParams
   private readonly sources: QuerySources
@@ -49,14 +49,14 @@ export class SqlLoader {
   private readonly rangeWarnings: Warning[] = []
   private changeHosts: readonly string[] = []
 
-  /** @param at ms since the epoch */
-  constructor(params: QueryParams, from: QuerySources, at: number) {
+  /** @param at the point in time to query, in ms since the epoch */
+  constructor(params: QueryParams, sources: QuerySources, at: number) {
     this.params = params
-    this.sources = from
+    this.sources = sources
     this.at = at
   }
 
-  /** @param reads the fields of each view that are needed */
+  /** @param reads the required fields, by view */
   async load(
     reads: Readonly<Record<string, readonly string[]>>,
     sendRows: SendRows,
@@ -111,7 +111,7 @@ export class SqlLoader {
     return { warnings: allWarnings, health, unreadable, isTruncated: this.missing.isTruncated, hosts }
   }
 
-  /** They may be many: those of one host and table are in memory at a time. */
+  /** Streams changes one host and table at a time, because there can be very many. */
   private async loadChanges(
     views: readonly SqlView[],
     reads: Readonly<Record<string, readonly string[]>>,
@@ -119,7 +119,7 @@ export class SqlLoader {
   ): Promise<void> {
     const tables = views.map(({ table }) => table!)
     const { range, warnings } = resolveChangeRange(this.params, tables, this.sources.history, this.at)
-    // Where netq-history is behind, the rows of now may be fresh all the same.
+    // The history can lag even when the live rows are fresh.
     const health = await range.store.health()
     this.rangeWarnings.push(
       ...warnings,
@@ -154,7 +154,7 @@ export class SqlLoader {
   }
 }
 
-/** A time as SQL computes with it; null: there was none, or what a host has sent is none. */
+/** Formats a timestamp for SQLite's date functions. Returns null if it is unset or out of range. */
 function toSqlTime(ms: number): string | null {
   return ms > 0 && ms < 8.64e15 ? formatIsoMillis(ms) : null
 }
@@ -169,8 +169,8 @@ function createRowProjector(fields: readonly string[]): (stored: StoredRow) => u
 }
 
 /**
- * Reads rows as `storedRow` does, each text once: what flaps sends the same ones again and again. The times
- * of a row are those of the first; a change has its own.
+ * Caches parsed rows by their text, because a flapping object repeats the same rows. A cached row has the
+ * timestamps of its first occurrence, so callers must use those of the change.
  */
 function createCachedRowParser(): typeof parseStoredRow {
   const cache = new Map<string, StoredRow | undefined>()

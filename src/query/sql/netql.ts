@@ -1,6 +1,6 @@
 import { sqlViews } from './views.ts'
 
-/** Tables and fields of NetQL, the query language of NetQ 1.3, that have another name here. */
+/** Tables and fields of NetQL, the query language of NetQ 1.3, that have different names here. */
 const TABLE_ALIASES = {
   bgpsession: 'bgp',
   clagsession: 'clag',
@@ -21,15 +21,15 @@ const sqlNames: ReadonlyMap<string, string> = new Map([
   ...Object.entries({ ...TABLE_ALIASES, ...FIELD_ALIASES }),
 ])
 
-/** Ours for a table or a field of NetQL: `peer_name` is `peerName`. Any other word stays. */
+/** Translates a NetQL table or field name, such as `peer_name` to `peerName`. Other words are unchanged. */
 export const translateNetqlName = (word: string) => sqlNames.get(foldName(word)) ?? word
 
-/** A text of SQL; or a name, which may be compared with a pattern in double quotes. */
+/** Matches a quoted string, or a name that is optionally compared with a double-quoted pattern. */
 const TOKEN_PATTERN = /'[^']*'|"[^"]*"|([\w.]+)(?:\s*(!?)=\s*"([^"]*)")?/g
 
 /**
- * A query of NetQL as SQL: `FROM BgpSession WHERE peer_name="swp5*"`. Patterns heed no capitals: NetQ's
- * `Established` is `established` here.
+ * Translates NetQL, such as `FROM BgpSession WHERE peer_name="swp5*"`, to SQL. Patterns ignore case, because
+ * NetQ's `Established` is `established` here.
  */
 export function translateNetql(netql: string): string {
   return netql.replace(TOKEN_PATTERN, (text, name?: string, negation?: string, pattern?: string) => {

@@ -1,12 +1,12 @@
 import type { SqlColumnType } from '../../model/queries/sql-column.ts'
 import { parseUntrustedObject } from '../../store/read/stored-row.ts'
 
-/** What SQLite answers with, as JSON has it. */
+/** A SQLite value in its JSON form. */
 export type SqlValue = string | number | null
 
 /**
- * How each type is declared to SQLite. By the words INT and TEXT in them it takes `mtu = '9216'` for what is
- * meant (sqlite.org/datatype3.html, 3.1).
+ * The declared SQLite type for each column type. The substrings INT and TEXT set the column affinity, which
+ * makes `mtu = '9216'` work as intended (sqlite.org/datatype3.html, 3.1).
  */
 export const SQLITE_COLUMN_TYPES: Readonly<Record<SqlColumnType, string>> = {
   text: 'TEXT',
@@ -30,9 +30,9 @@ const TYPE_PREDICATES: Readonly<Record<SqlColumnType, (value: SqlValue) => boole
 }
 
 /**
- * The type of a column of an answer: that of its field, if all values are of it; else the narrowest that all
- * have. A union mixes fields, and any host can send a text for a number.
- * @param declared as in `DECLARED`; null: the column is computed
+ * Returns a result column's declared type if all values match it, otherwise the narrowest type that fits them
+ * all. A union can mix fields, and any host can push a string in place of a number.
+ * @param declared a value of SQLITE_COLUMN_TYPES, or null for a computed column
  */
 export function inferColumnType(declared: string | null, values: readonly SqlValue[]): SqlColumnType {
   const nonNull = values.filter((value) => value !== null)
@@ -43,7 +43,7 @@ export function inferColumnType(declared: string | null, values: readonly SqlVal
   return [...declaredTypes, ...numericTypes].find((type) => nonNull.every(TYPE_PREDICATES[type])) ?? 'text'
 }
 
-/** A value as the other answers in JSON have it: SQLite knows neither truth nor lists. */
+/** Restores booleans and lists, which SQLite lacks, to match the JSON of other queries. */
 export function sqlValueToJson(value: SqlValue, type: SqlColumnType): unknown {
   if (value === null) return null
   return type === 'boolean' ? value === 1 : type === 'list' ? parseUntrustedObject(String(value)) : value

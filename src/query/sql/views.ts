@@ -3,35 +3,34 @@ import { INTERFACE_COUNTERS } from '../../stats/influx/constants.ts'
 import { getFieldType, type Table } from '../../tables/core/table.ts'
 import { getTableTitle, tables } from '../../tables/index.ts'
 
-/** In their order, with what their values are. */
+/** Field types by name, in column order. */
 export type SqlViewFields = Readonly<Record<string, SqlColumnType>>
 
-/** What a query can name. Its fields have the names that they have in JSON. */
+/** A table that SQL queries can reference. Its fields have the same names as in JSON output. */
 export interface SqlView {
   readonly name: string
   readonly fields: SqlViewFields
-  /** Those of them that identify a row. */
+  /** The fields that identify a row. */
   readonly keys: readonly string[]
   readonly description: string
-  /** Of what the rows are; undefined: of no table that agents send. */
+  /** The source table. Undefined for views that are not based on a table that agents collect. */
   readonly table?: Table
-  /** What became of the rows, and not how they are. */
+  /** True if the view lists changes rather than state. */
   readonly isChangeLog?: true
 }
 
-/** How the fields of a row before and after a change end. */
+/** Suffixes of the fields that hold a row's values before and after a change. */
 export const [BEFORE_SUFFIX, AFTER_SUFFIX] = ['Before', 'After']
 
-/** What identifies a row of a table among those of all hosts. */
+/** Lists the fields that identify a row across all hosts. */
 const listKeyFields = (table: Table) => ['hostname', ...table.keys]
 
-/** These fields of a table, with each of these endings. */
+/** Maps each field, with each suffix, to its column type. */
 const toTypedFields = (table: Table, fields: readonly string[], suffixes = ['']): SqlViewFields =>
   Object.fromEntries(
     fields.flatMap((field) => suffixes.map((suffix) => [field + suffix, getFieldType(table, field)])),
   )
 
-/** How the rows are. */
 function createStateView(table: Table): SqlView {
   return {
     name: table.name.replaceAll('-', '_'),
@@ -42,7 +41,7 @@ function createStateView(table: Table): SqlView {
   }
 }
 
-/** The same with each change: `state` is `stateBefore` and `stateAfter`. */
+/** In a change view, a field such as `state` becomes `stateBefore` and `stateAfter`. */
 function createChangeView(table: Table): SqlView {
   const { name } = createStateView(table)
   const valueFields = table.fields.filter((field) => !table.keys.includes(field))
@@ -81,17 +80,16 @@ export const INTERFACE_STATS_VIEW: SqlView = {
   description: 'Interface counters over the last 5 minutes',
 }
 
-/** In the order of `netq query show tables`. */
+/** All views, in the order of `netq query show tables`. */
 export const sqlViews: readonly SqlView[] = [
   AGENTS_VIEW,
   ...tables.flatMap((table) => [createStateView(table), createChangeView(table)]),
   INTERFACE_STATS_VIEW,
 ]
 
-/** What a query can name, with its fields. */
 export const sqlFieldsByView = Object.fromEntries(sqlViews.map(({ name, fields }) => [name, fields]))
 
-/** The same for a check: of a host without statistics it would say that nothing is wrong. */
+/** Custom checks cannot use statistics, because a host without samples would appear to pass. */
 export const customCheckFieldsByView = Object.fromEntries(
   Object.entries(sqlFieldsByView).filter(([name]) => name !== INTERFACE_STATS_VIEW.name),
 )

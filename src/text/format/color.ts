@@ -1,6 +1,9 @@
 const [RED, YELLOW, BOLD, RESET] = ['\x1b[31m', '\x1b[33m', '\x1b[1m', '\x1b[0m']
 
-/** A word by itself in a column, or before a reason: `failed (Interface down)`, `unreachable: no route`. */
+/**
+ * Matches one of the words as a whole cell, or before a reason: `failed (Interface down)`, `unreachable: no
+ * route`.
+ */
 const buildCellPattern = (words: readonly string[]) =>
   new RegExp(`(?<=^|  )(?:${words.join('|')})(?=$|  | \\(|: )`, 'gm')
 
@@ -12,12 +15,12 @@ const WARNING_PATTERN = buildCellPattern([
   ...['unknown', 'Waiting', 'skipped', 'syncing \\d+%', 'loading', 'warning', 'WARNING', 'degraded'],
   'searching',
 ])
-/** What an answer says of itself: `STALE: ...` (model/messages/warnings.ts). */
+/** The prefix of a warning line, such as `STALE: ...` (see model/messages/warnings.ts). */
 const WARNING_PREFIX_PATTERN = /^[A-Z][A-Z ]+(?=: )/gm
 
 /**
- * Whole lines as a terminal with colours shows them: what is wrong in red, what is doubtful in yellow. The
- * words say the same without, and what is well stays as it is, so that the eye finds the others.
+ * Adds terminal colors to complete lines: failures in red, uncertain states in yellow. Healthy values stay
+ * uncolored so that the others stand out. Color never carries information that the text lacks.
  */
 export function colorize(text: string): string {
   return text

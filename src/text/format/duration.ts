@@ -1,14 +1,12 @@
-/** A length of time as an operator types it: `5m`, `1h30m`. @param ms milliseconds */
+/** Formats a duration as an operator types it: `5m`, `1h30m`. */
 export const formatDuration = (ms: number) =>
   formatAge(ms)
     .replace(/(:0[hms])+$/, '')
     .replaceAll(':', '')
 
 /**
- * An age as NetQ prints it: the largest unit first, every smaller one given and none padded: `55s`,
- * `14m:10s`, `2h:42m:27s`, `3d:2h:5m:1s`. Part seconds are dropped; an age below zero (clocks differ a
- * little) is `0s`.
- * @param ms milliseconds
+ * Formats an age as NetQ does, largest unit first and unpadded: `55s`, `14m:10s`, `3d:2h:5m:1s`. Fractions of
+ * a second are dropped. A negative age (clocks differ slightly) becomes `0s`.
  */
 export function formatAge(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000))

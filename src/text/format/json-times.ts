@@ -1,8 +1,7 @@
 /**
- * A value of this program, where times are milliseconds, for the JSON of an operator, where they are seconds
- * everywhere: the length `waitedMs` becomes `waitedSeconds`, and a point in time keeps its name. Arrays and
- * objects are gone through.
- * @param timestampKeys the keys whose numbers are points in time, ms since the epoch
+ * Recursively converts internal millisecond values to the seconds used in all public JSON. A duration such as
+ * `waitedMs` is renamed to `waitedSeconds`; a timestamp keeps its key.
+ * @param timestampKeys keys whose values are timestamps in ms since the epoch
  */
 export function convertTimesToSeconds(value: unknown, timestampKeys: readonly string[]): unknown {
   if (Array.isArray(value)) return value.map((item) => convertTimesToSeconds(item, timestampKeys))

@@ -1,10 +1,10 @@
 /**
- * A text whose plain (`<`) order is the order in which people count: swp2 before swp10. Made once a name and
- * then compared cheaply, where a collator would cost seconds on 200,000 rows.
+ * Builds a key whose `<` order is natural order (swp2 before swp10). Precomputed keys compare cheaply,
+ * whereas a collator would take seconds for 200,000 rows.
  */
 export function toNaturalSortKey(text: string): string {
-  // A number becomes a 0, its count of digits, then its digits: of two numbers the longer is the larger. By
-  // hand: with replace and a function it was a tenth of the time of a screen of 100,000 routes.
+  // Each number is encoded as "0", its digit count, then its digits, so that longer numbers sort later. The
+  // loop is hand-written because `replace` with a callback took 10% of the time to render 100,000 routes.
   let [key, copiedLength] = ['', 0]
   for (let index = startsWithMac(text) ? MAC_LENGTH : 0; index < text.length; index++) {
     if (!isDigit(text, index)) continue
@@ -19,7 +19,7 @@ export function toNaturalSortKey(text: string): string {
   return copiedLength === 0 ? text : key + text.slice(copiedLength)
 }
 
-/** Letters of a MAC address, the digits of which are no numbers: 12:... stands before 4a:... */
+/** The digits in a MAC address are not treated as numbers: 12:... sorts before 4a:... */
 const MAC_LENGTH = 17
 
 function startsWithMac(text: string): boolean {
@@ -32,15 +32,12 @@ function isDigit(text: string, index: number): boolean {
   return code >= 48 && code <= 57
 }
 
-/**
- * For Array.sort on short lists: natural order, with the plain order between names that differ in leading
- * zeros.
- */
+/** Natural-order comparator for short lists. Names that differ only in leading zeros use code unit order. */
 export function naturalCompare(a: string, b: string): number {
   return compareStrings(toNaturalSortKey(a), toNaturalSortKey(b)) || compareStrings(a, b)
 }
 
-/** Plain code unit order as a sort function gives it. */
+/** Comparator for plain code unit order. */
 export function compareStrings(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0
 }

@@ -1,15 +1,12 @@
-/** What a text ends with that is typed as it stands: a full stop would be typed too. */
+/** A command at the end of a message gets no period, because it would be copied along with the command. */
 const TRAILING_COMMAND_PATTERN = /: (?:sudo )?(?:netq|systemctl|npm) (?!.*[.;] ).*$/
 
-/**
- * A sentence, or several, with a full stop at the end, unless there is a mark already, or a command to be
- * copied.
- */
+/** Appends a period, unless the text already ends with punctuation or with a command. */
 export function ensurePeriod(text: string): string {
   return /[.!?…]$/.test(text) || TRAILING_COMMAND_PATTERN.test(text) ? text : `${text}.`
 }
 
-/** The same as a part of a longer sentence: what other programs say may end with a full stop or not. */
+/** Removes a final period, so that a message from another program can be embedded in a sentence. */
 export function stripPeriod(text: string): string {
   return text.replace(/\.$/, '')
 }

@@ -1,17 +1,18 @@
 import { UNPRINTABLE_PATTERN } from './table.ts'
 
 /**
- * A value as JSON that may stand on a terminal: what cannot be printed is escaped, so that a program reads
- * the same value. JSON itself escapes only U+0000 to U+001F; names and rows come from anybody on the network.
- * @param indent spaces a level; one line without
+ * Serializes to JSON that is safe to print on a terminal and still parses to the same value. JSON.stringify
+ * escapes only U+0000 to U+001F, and names and rows are untrusted network input.
+ * @param indent spaces per level; omit for a single line
  */
 export function toSafeJson(value: unknown, indent?: number): string {
   const text = JSON.stringify(value, null, indent)
-  // Line ends are those of the indentation.
   return escapeUnprintable(text)
 }
 
-/** The same of a text that is JSON already, or a part of one. */
+/**
+ * Escapes unprintable characters in serialized JSON, or a fragment of it. Newlines are indentation and stay.
+ */
 export function escapeUnprintable(text: string): string {
   return /^[\n -~]*$/.test(text)
     ? text

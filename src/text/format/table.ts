@@ -1,16 +1,16 @@
-// Control characters could drive the operator's terminal, and marks of writing direction could reorder what
-// is read; both may come off the wire in an LLDP neighbour's name.
+// Control characters could drive the operator's terminal, and bidirectional marks could reorder the text.
+// Both can arrive from the network, for example in an LLDP neighbor's name.
 export const UNPRINTABLE_PATTERN = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu
 
-/** A text as it may stand on a terminal: one line, what cannot be printed replaced by `?`. */
+/** Makes text safe for a terminal by replacing unprintable characters, including newlines, with `?`. */
 export function toPrintable(text: string): string {
   return /^[ -~]*$/.test(text) ? text : text.replace(UNPRINTABLE_PATTERN, '?')
 }
 
-/** Longer than any name, state or reason that is meant; a message stays a line that can be read. */
+/** Longer than any legitimate name, state or reason, yet short enough to keep a message readable. */
 const DEFAULT_MAX_LENGTH = 120
 
-/** A text of unknown origin as it may stand in a message: one line; of a longer one the end is `...`. */
+/** Makes untrusted text safe to embed in a message: one printable line, truncated with `...`. */
 export function truncatePrintable(text: string, maxLength = DEFAULT_MAX_LENGTH): string {
   return truncate(toPrintable(text), maxLength)
 }
@@ -19,15 +19,15 @@ const truncate = (line: string, maxLength: number) =>
   line.length > maxLength ? `${line.slice(0, Math.max(0, maxLength - 3))}...` : line
 
 /**
- * Letters of a whole table, at most, or LONGEST a cell. Each line is as long as the longest: one host that
- * pushed one row of a million letters made a table of gigabytes, and nobody was shown anything.
+ * Size budget for a table; every cell may still have DEFAULT_MAX_LENGTH characters. Lines are padded to the
+ * widest cell, so a single row of a million characters could otherwise inflate a table to gigabytes.
  */
 const MAX_TABLE_CHARS = 32 * 2 ** 20
 
 /**
- * A table as the page prints it: heads, dashes, rows; every column as wide as its widest cell, and at least
- * two wider than its head; two spaces between columns, no trailing spaces. Each line ends with a line end. Of
- * a cell that is too long for so many rows the end is `...`.
+ * Formats a table in NetQ's layout: headers, dashes, rows. Each column is as wide as its widest cell, and at
+ * least two characters wider than its header. Columns are two spaces apart, and every line ends with a
+ * newline and no trailing space. Cells that exceed the size budget are truncated with `...`.
  */
 export function formatTable(headers: readonly string[], rows: readonly (readonly string[])[]): string {
   const maxLength = Math.max(
@@ -35,7 +35,7 @@ export function formatTable(headers: readonly string[], rows: readonly (readonly
     Math.floor(MAX_TABLE_CHARS / (headers.length * (rows.length + 1))),
   )
   const rawLines = [headers, ...rows]
-  // As nearly every table is. To look at each cell by itself took a third of the time of a large one.
+  // Fast path for ASCII tables: checking each cell separately took a third of the time for a large table.
   const isAscii = rawLines.every((cells) => /^[ -~]*$/.test(cells.join('')))
   const [formatCell, measure] = isAscii
     ? [truncate, ({ length }: string) => length]
@@ -53,7 +53,7 @@ export function formatTable(headers: readonly string[], rows: readonly (readonly
   return lines.map((cells) => `${cells.map(padCell).join('  ').trimEnd()}\n`).join('')
 }
 
-/** In characters, not UTF-16 units; plain ASCII, nearly every cell, is not taken apart for it. */
+/** Counts code points rather than UTF-16 units, with a fast path for ASCII. */
 export function countCharacters(cell: string): number {
   return /^[ -~]*$/.test(cell) ? cell.length : [...cell].length
 }

@@ -1,6 +1,6 @@
 const SI_PREFIXES = ['', 'k', 'M', 'G', 'T', 'P']
 
-/** A figure with its unit as people read it: `0 bit/s`, `12.3 kbit/s`, `1.2 Gbit/s`. A k is 1000. */
+/** Formats a value with a decimal SI prefix: `0 bit/s`, `12.3 kbit/s`, `1.2 Gbit/s`. */
 export function formatSiUnits(value: number, unit: string): string {
   let scaled = value
   let exponent = 0
@@ -8,7 +8,7 @@ export function formatSiUnits(value: number, unit: string): string {
   return `${exponent === 0 ? Math.round(scaled) : scaled.toFixed(1)} ${SI_PREFIXES[exponent]}${unit}`
 }
 
-/** Memory and disks as `free -h` and `df -h` count them: `71.2 MiB`, `75.0 GiB`. */
+/** Formats a memory or disk size in binary units, like `free -h` and `df -h`: `71.2 MiB`, `75.0 GiB`. */
 export function formatBytes(bytes: number): string {
   const units = ['MiB', 'GiB', 'TiB']
   let scaled = bytes / 2 ** 20

@@ -1,40 +1,41 @@
 import { escapeUnprintable } from './safe-json.ts'
 import { countCharacters, UNPRINTABLE_PATTERN } from './table.ts'
 
-/** Below this nothing is fitted: the terminal does what it can. In characters. */
+/** Narrower terminals are left to wrap the text themselves. */
 const MIN_WRAP_WIDTH = 40
 const COLUMN_GAP = 2
-/** Words up to this, of addresses and names, are broken only where nothing else helps. In characters. */
+/** Words up to this length, such as addresses and names, are broken only as a last resort. */
 const MAX_SHORT_WORD_LENGTH = 17
 /**
- * A command within a sentence: broken into two lines it could not be copied, and half of it might be typed.
+ * Matches a command inside a sentence. Commands are never wrapped, because half of one might be copied and
+ * run.
  */
 const COMMAND_PATTERN = /(?<=\S )(?:sudo )?(?:netq|systemctl|npm run) [a-z]/
 
 /**
- * Makes text fit a terminal: lines are wrapped at words, tables (text/format/table.ts) within their columns, and
- * nothing is cut off. What fits stays as it is. A table is known by its second line, of dashes, which tells
- * where the columns begin; its rows are held back until it ends, as all of them decide how wide the columns
- * are.
+ * Wraps streamed text to the terminal width without dropping anything: prose at word boundaries, and tables
+ * (see table.ts) within their columns. Text that fits is unchanged. A table is recognized by its line of
+ * dashes, which gives the column positions. Its rows are buffered until it ends, because all of them affect
+ * the widths.
  */
 export class TextWrapper {
   private readonly width: number
   private partialLine = ''
-  /** JSON is for programs, and stays as it is. */
+  /** JSON output is never wrapped. */
   private isJson: boolean | undefined
-  /** A line that may be the heads of a table: the next line tells. */
+  /** A line that may be a table header, depending on the next line. */
   private headerLine: string | undefined
   private table: { readonly headerLine: string; readonly dashes: string; readonly rows: string[] } | undefined
 
-  /** @param width of the terminal, in characters */
+  /** @param width terminal width in characters */
   constructor(width: number) {
     this.width = width
   }
 
-  /** Takes the next part of the text, wherever it ends, and returns what can be shown by now. */
+  /** Accepts the next chunk, which may end anywhere, and returns the output that is ready. */
   push(text: string): string {
     this.isJson ??= text === '' ? undefined : /^[[{]/.test(text)
-    // Whoever wrote it should have seen to that; it may come from a server of an older version, though.
+    // The server normally escapes JSON, but older releases do not.
     if (this.isJson) return escapeUnprintable(text)
     const safe = sanitize(text)
     if (this.width < MIN_WRAP_WIDTH) return safe
@@ -43,7 +44,7 @@ export class TextWrapper {
     return lines.map((line) => this.pushLine(line)).join('')
   }
 
-  /** What is left; the next part begins a new text. */
+  /** Returns the remaining output and resets the wrapper for a new text. */
   end(): string {
     const { partialLine: remainder } = this
     this.partialLine = ''
@@ -70,7 +71,7 @@ export class TextWrapper {
     return flushed
   }
 
-  /** Whether a line belongs to the table: between its columns it has spaces. */
+  /** A line belongs to the current table if it has spaces at all of the column gaps. */
   private isTableRow(line: string): boolean {
     if (!this.table || line === '') return false
     return splitRow(line, this.table.dashes) !== undefined
@@ -85,20 +86,20 @@ export class TextWrapper {
   }
 }
 
-/** What cannot be printed, turns the text around or takes no room is `?`; lines and tabs stay. */
+/** Replaces control, bidirectional and zero-width characters with `?`, except newlines and tabs. */
 function sanitize(text: string): string {
   return /^[\n\t -~]*$/.test(text)
     ? text
     : text.replace(UNPRINTABLE_PATTERN, (char) => (char === '\n' || char === '\t' ? char : '?'))
 }
 
-/** The whole of a text. */
+/** Wraps a complete text. See TextWrapper. */
 export function wrapText(text: string, width: number): string {
   const wrapper = new TextWrapper(width)
   return wrapper.push(text) + wrapper.end()
 }
 
-/** The cells of a row, or undefined if the line is none of this table's. */
+/** Splits a table row into cells. Returns undefined if the line does not match the column layout. */
 function splitRow(line: string, dashes: string): string[] | undefined {
   const characters = [...line]
   const cells: string[] = []
@@ -133,15 +134,15 @@ function wrapTable(
   return output.join('')
 }
 
-/** Not Math.max(...cells): a table of 200,000 rows has more of them than a call may have arguments. */
+/** Avoids Math.max(...cells), because 200,000 rows would exceed the argument limit. */
 function maxWidth(cells: readonly string[]): number {
   return cells.reduce((width, cell) => Math.max(width, countCharacters(cell)), 1)
 }
 
 /**
- * How wide each column may be, and the gap between them: the widest are made narrower first. Words stay whole
- * while that is possible, with a gap of one space too; then long words are broken, then heads and short ones,
- * and numbers last: one that is broken is read as two.
+ * Chooses the column widths and gap, shrinking the widest columns first. Words stay whole as long as
+ * possible, even at the cost of a one-space gap. Long words are broken next, then headers and short words.
+ * Numbers come last, because a broken number reads as two.
  */
 function allotColumnWidths(naturalWidths: readonly number[], columns: readonly string[][], width: number) {
   const words = columns.map((cells) => cells.map((cell) => cell.split(' ')))
@@ -170,7 +171,7 @@ function allotColumnWidths(naturalWidths: readonly number[], columns: readonly s
   return { gap: COLUMN_GAP, shares: [...naturalWidths] }
 }
 
-/** Undefined where even the floor is too wide. */
+/** Returns undefined if the columns do not fit even at their minimum widths. */
 function shrinkColumns(
   startWidths: readonly number[],
   minWidths: readonly number[],
@@ -188,7 +189,7 @@ function shrinkColumns(
 
 const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0)
 
-/** Columns whose pieces need less than their share leave the rest to the one that was narrowed most. */
+/** Gives the space that columns leave unused after wrapping to the column that was shrunk most. */
 function redistributeSlack(
   widths: readonly number[],
   naturalWidths: readonly number[],
@@ -224,7 +225,7 @@ function formatRow(cells: readonly string[], widths: readonly number[], gap: num
   return text
 }
 
-/** A text in pieces of at most this width: at spaces, and within a word only where it is longer than that. */
+/** Splits a cell into segments of at most `width`, breaking a word only if it is longer than that. */
 function wrapCell(text: string, width: number): string[] {
   const segments: string[] = []
   let segment = ''
@@ -242,7 +243,7 @@ function wrapCell(text: string, width: number): string[] {
   return [...segments, segment]
 }
 
-/** Where a word is broken: behind a mark, if one is in the second half of what fits. */
+/** Prefers to break after punctuation in the second half of the available width. */
 function findWordBreak(characters: readonly string[], width: number): number {
   for (let position = width; position > width / 2; position--)
     if (':,/-_'.includes(characters[position - 1]!)) return position
@@ -250,8 +251,8 @@ function findWordBreak(characters: readonly string[], width: number): number {
 }
 
 /**
- * A line in lines that fit, each with its end; those after the first begin where the text of the first does,
- * or two further.
+ * Wraps one line into newline-terminated lines. Continuation lines align with the text of the first line, or
+ * are indented by two more spaces.
  */
 function wrapLine(line: string, width: number): string {
   if (countCharacters(line) <= width) return `${line}\n`
@@ -272,7 +273,10 @@ function wrapLine(line: string, width: number): string {
   return segments.map((segment, index) => `${index === 0 ? lead : ' '.repeat(indent)}${segment}\n`).join('')
 }
 
-/** Where the command begins that stays whole: the first after which all fits, or else the last; -1: none. */
+/**
+ * Returns the offset of the command to keep whole: the first one that fits with everything after it, else the
+ * last one. Returns -1 if there is none.
+ */
 function findCommandStart(text: string, width: number): number {
   const position = text.search(COMMAND_PATTERN)
   if (position < 0 || countCharacters(text.slice(position)) <= width) return position
@@ -280,9 +284,7 @@ function findCommandStart(text: string, width: number): number {
   return next < 0 ? position : position + 1 + next
 }
 
-/**
- * Words in pieces; a word that is longer than a piece stays whole, as an address or a path is copied whole.
- */
+/** Wraps at spaces. An overlong word stays whole, so that an address or a path can be copied. */
 function wrapWords(text: string, firstWidth: number, otherWidth: number): string[] {
   const segments: string[] = ['']
   for (const word of text.split(' ')) {
@@ -298,7 +300,10 @@ function wrapWords(text: string, firstWidth: number, otherWidth: number): string
   return segments
 }
 
-/** A fingerprint is compared, 8 pairs at a time, and of a list of alternatives one is typed. */
+/**
+ * Splits a fingerprint into groups of 8 bytes, the unit that operators compare, and a list of alternatives at
+ * `|`.
+ */
 function splitLongWord(word: string): string[] {
   if (/(?:[0-9A-F]{2}:){31}/.test(word)) return word.match(/\W*(?:[0-9A-F]{2}:){8}|.+/g)!
   return /^[([].*\|.*[)\]]$/.test(word) ? word.split(/(?<=\|)/) : [word]

@@ -1,21 +1,19 @@
 import { formatAge } from './duration.ts'
 
-/** For how long no write was taken when the master changed. */
+/** The time during which the cluster accepted no writes because the master changed. */
 export interface WriteGap {
-  /** In milliseconds. */
+  /** Duration in milliseconds. */
   readonly gap: number
-  /** Whether it lies between two writes of agents; else it is an upper bound, from the marks. */
+  /** True if measured between two agent writes; otherwise an upper bound derived from master heartbeats. */
   readonly exact: boolean
   /**
-   * Whether writes had stopped before, e.g. because all servers were stopped: then it is not what the change
-   * cost.
+   * True if writes had already stopped, for example because all servers were down. The gap is then not the
+   * cost of the failover.
    */
   readonly stopped: boolean
 }
 
-/**
- * The same words for the same knowledge on every screen: `81 ms`, `at most 2501 ms`, `stop of at most 1m:5s`.
- */
+/** Formats a write gap consistently for all output: `81 ms`, `at most 2501 ms`, `outage of at most 1m:5s`. */
 export function formatWriteGap({ gap, exact, stopped }: WriteGap): string {
   const length = gap < 60_000 ? `${Math.round(gap)} ms` : formatAge(gap)
   return `${stopped ? 'outage of ' : ''}${exact ? '' : 'at most '}${length}`

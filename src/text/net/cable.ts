@@ -1,2 +1,4 @@
-/** A cable as it should be: an interface of a node, or the MAC address of one, at both ends. */
+/**
+ * One cable of the expected topology. Each end is a node and its interface, or the interface's MAC address.
+ */
 export type ExpectedCable = readonly [node: string, port: string, peer: string, peerPort: string]

@@ -1,21 +1,16 @@
-/**
- * Certificates as operators compare them: the SHA-256 of one as 32 pairs of hexadecimal digits, AB:CD:...
- */
-
-/** A whole one. */
+/** A complete certificate fingerprint: its SHA-256 as 32 hex pairs, `AB:CD:...`. */
 export const FINGERPRINT_PATTERN = /^[0-9A-F]{2}(:[0-9A-F]{2}){31}$/
 
-/**
- * How many pairs name a certificate at least: 64 bits. Whoever wants another certificate that begins so has
- * to make 2^64 of them.
- */
+/** At least 64 bits identify a certificate, so forging one with the same prefix takes 2^64 attempts. */
 const MIN_PREFIX_BYTES = 8
 
-/** What is typed to name this one. */
+/** Returns the shortest prefix that an operator may type to identify the certificate. */
 export const shortenFingerprint = (fingerprint: string): string =>
   fingerprint.slice(0, 3 * MIN_PREFIX_BYTES - 1)
 
-/** A word that may name one, as it is compared; undefined if it is none, or too short. */
+/**
+ * Normalizes a typed certificate fingerprint or prefix. Returns undefined if it is malformed or too short.
+ */
 export function parseFingerprintPrefix(text: string): string | undefined {
   const prefix = text.toUpperCase()
   const pairs = prefix.split(':')

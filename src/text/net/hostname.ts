@@ -1,14 +1,14 @@
 import { compileGlob } from '../parse/glob.ts'
 
-/** A host name as the store knows it, whatever its case and with or without a last dot: `VM.` is vm. */
+/** Returns the hostname as stored: lowercase and without trailing dots, so `VM.` becomes `vm`. */
 export function normalizeHostname(name: string): string {
   let end = name.length
-  // Not by a regular expression: whoever says that its neighbor is called by a million dots holds up all.
+  // A regular expression would take quadratic time on a hostile name with a million dots.
   while (name[end - 1] === '.') end--
   return name.slice(0, end).toLowerCase()
 }
 
-/** Whether a host fits a name or a pattern, in capitals or not. */
+/** Creates a case-insensitive matcher for a hostname or glob. */
 export function createHostMatcher(pattern: string): (hostname: string) => boolean {
   const matches = compileGlob(normalizeHostname(pattern))
   return (hostname) => matches(normalizeHostname(hostname))

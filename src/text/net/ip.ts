@@ -1,6 +1,6 @@
 import { isIPv4, isIPv6, SocketAddress } from 'node:net'
 
-/** An address (its length is then that of the whole address) or a prefix. `bits` may have host bits set. */
+/** An IP prefix, or an address as a full-length prefix. `bits` may have host bits set. */
 export interface IpPrefix {
   readonly version: 4 | 6
   readonly bits: bigint
@@ -8,8 +8,8 @@ export interface IpPrefix {
 }
 
 /**
- * `10.0.0.1`, `10.0.0.0/24`, `2001:db8::1`, `2001:db8::/64`; undefined for anything else, zones (`%swp1`)
- * too.
+ * Parses `10.0.0.1`, `10.0.0.0/24`, `2001:db8::1` or `2001:db8::/64`. Returns undefined for anything else,
+ * including an address with a zone (`%swp1`).
  */
 export function parsePrefix(text: string): IpPrefix | undefined {
   const [address = '', length, ...rest] = text.split('/')
@@ -26,8 +26,8 @@ export function parsePrefix(text: string): IpPrefix | undefined {
 }
 
 /**
- * An IP address as programs write it: `fd00::1` of `FD00:0:0::1`. One of IPv4 may stand in the form of IPv6,
- * as servers have it in their logs that listen for both: `10.0.0.1` of `::ffff:10.0.0.1`.
+ * Returns the canonical form of an IP address: `FD00:0:0::1` becomes `fd00::1`. IPv4-mapped addresses, which
+ * dual-stack servers log, become plain IPv4: `::ffff:10.0.0.1` becomes `10.0.0.1`.
  */
 export function normalizeIp(address: string): string {
   if (!isIPv6(address)) return address
@@ -35,18 +35,17 @@ export function normalizeIp(address: string): string {
   return /^::ffff:([\d.]+)$/.exec(canonical)?.[1] ?? canonical
 }
 
-/** Of this host, of a link alone, or of many hosts: no router leads to such an address. */
+/** Unspecified, loopback, link-local, multicast and reserved ranges. */
 const UNROUTABLE_PREFIXES = [
   ...['0.0.0.0/8', '127.0.0.0/8', '224.0.0.0/3'],
   ...['::/127', 'fe80::/10', 'ff00::/8'],
 ].map((text) => parsePrefix(text)!)
 
-/** Whether packets to an address can go from one network to another. */
 export function isRoutable(address: IpPrefix): boolean {
   return !UNROUTABLE_PREFIXES.some((prefix) => containsPrefix(prefix, address))
 }
 
-/** Whether every address of `inner` lies in `outer`. */
+/** Returns true if every address of `inner` is in `outer`. */
 export function containsPrefix(outer: IpPrefix, inner: IpPrefix): boolean {
   return (
     outer.version === inner.version &&
@@ -55,12 +54,12 @@ export function containsPrefix(outer: IpPrefix, inner: IpPrefix): boolean {
   )
 }
 
-/** Whether bits are set beyond the prefix length, as in an interface's `10.0.0.1/24`. */
+/** Returns true if bits are set beyond the prefix length, as in the interface address `10.0.0.1/24`. */
 export function hasHostBits(prefix: IpPrefix): boolean {
   return toNetworkAddress(prefix) !== prefix.bits
 }
 
-/** The bits of the lowest address in a prefix. */
+/** Returns the lowest address of the prefix, as bits. */
 export function toNetworkAddress(prefix: IpPrefix): bigint {
   return toNetworkBits(prefix) << countHostBits(prefix)
 }
@@ -89,7 +88,7 @@ function parseIpv6Bits(address: string): bigint {
   return BigInt(`0x${[...before, ...zeros, ...after].map((group) => group.padStart(4, '0')).join('')}`)
 }
 
-/** The 16-bit groups of one side of `::` as hexadecimal texts; an IPv4 tail makes two. */
+/** Returns the 16-bit hex groups on one side of `::`. An embedded IPv4 address counts as two groups. */
 function splitIpv6Groups(side: string): string[] {
   if (side === '') return []
   return side.split(':').flatMap((group) => {

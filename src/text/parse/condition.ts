@@ -2,7 +2,7 @@ import { compileGlob } from './glob.ts'
 
 const COMPARISON_PATTERN = /^(<=|>=|<|>)\s*(-?\d+(?:\.\d+)?)$/
 
-/** What is wrong with a condition, in a few words; undefined: nothing is. */
+/** Returns a phrase that describes the syntax error, or undefined if the condition is valid. */
 export function validateCondition(condition: string): string | undefined {
   if (condition === '' || condition === 'not') return 'is empty'
   return /^[<>]/.test(condition) && !COMPARISON_PATTERN.test(condition)
@@ -11,10 +11,9 @@ export function validateCondition(condition: string): string | undefined {
 }
 
 /**
- * What a condition says of a value; undefined: that cannot be said, as the value is not known, or is no
- * number where one is compared. `>= 9000`, `<`, `<=` and `>` compare numbers. All else is a text, or a
- * pattern as a shell has it, in the same case; `not` before it turns it round. Of a list one value has to
- * fit.
+ * Compiles a condition into a predicate. `<`, `<=`, `>` and `>=` compare numbers (`>= 9000`). Anything else
+ * is a case-sensitive glob, which a leading `not` negates. A list matches if any of its items does. The
+ * predicate returns undefined if the value is unknown, or is not a number in a comparison.
  */
 export function compileCondition(condition: string): (value: unknown) => boolean | undefined {
   const [, operator, limit] = COMPARISON_PATTERN.exec(condition) ?? []
@@ -37,6 +36,6 @@ function compare(value: number, operator: string, limit: number): boolean {
   return value < limit === operator.startsWith('<')
 }
 
-/** As the screens have it. */
+/** Formats a value as it appears in text output, where booleans are `yes` and `no`. */
 export const formatConditionValue = (value: unknown) =>
   value === true ? 'yes' : value === false ? 'no' : String(value)

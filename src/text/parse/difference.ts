@@ -1,6 +1,6 @@
 /**
- * Those of a list that are not in another, in their order. To look through the other for each of them would
- * take minutes where a host has sent a row with a hundred thousand: anybody on the network can.
+ * Returns the items that are not in `excluded`, in order. Runs in linear time, because any host can push a
+ * row with a 100,000-item list, which would take minutes with a nested scan.
  */
 export function subtractList<T>(items: readonly T[], excluded: readonly T[]): T[] {
   const excludedSet = new Set(excluded)

@@ -1,13 +1,12 @@
 type GlobToken = '*' | ((char: string) => boolean)
 
-/** Whether a text may stand for several names: for globMatcher, others stand for themselves. */
+/** Returns true if the text contains glob metacharacters. */
 export const isGlobPattern = (text: string) => /[*?[]/.test(text)
 
 /**
- * Whether a name fits a pattern as a shell has it: `*` any run, `?` one character, `[a-c]` one of these,
- * `[!a-c]` one that is not; everything else is itself, as is a `[` that is never closed. Case counts. Takes
- * time proportional to pattern times name at worst, whatever the pattern: no regular expression is built from
- * it.
+ * Compiles a case-sensitive shell glob with `*`, `?`, `[a-c]` and `[!a-c]`. Other characters, including an
+ * unclosed `[`, are literal. No regular expression is built, so matching takes O(pattern × name) time at
+ * worst.
  */
 export function compileGlob(pattern: string): (name: string) => boolean {
   const tokens = tokenize(pattern)
@@ -42,7 +41,7 @@ function compileCharClass(set: string): (char: string) => boolean {
   return (char) => ranges.some(({ low, high }) => low <= char && char <= high) !== negated
 }
 
-/** Greedy, going back to the last `*` only: an earlier one never has to take more than it did. */
+/** Backtracks to the most recent `*` only; an earlier one never needs to match more than it already has. */
 function matchTokens(tokens: readonly GlobToken[], name: string): boolean {
   let tokenIndex = 0
   let starIndex = -1

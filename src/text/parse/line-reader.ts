@@ -1,9 +1,9 @@
 import { StringDecoder } from 'node:string_decoder'
 
 /**
- * What gives the next line, without its end, of what `read` puts into its buffer. @param read how many bytes
- * it has put there; 0: there are no more
- * @returns undefined after the last whole line
+ * Creates a synchronous reader that returns the next line without its newline, or undefined after the last
+ * complete line.
+ * @param read fills the buffer and returns the number of bytes read, or 0 at the end of input
  */
 export function createLineReader(read: (buffer: Buffer) => number): () => string | undefined {
   const decoder = new StringDecoder('utf8')

@@ -1,11 +1,11 @@
 /**
- * What a daemon says in the place of an answer: a problem document (RFC 9457), or of a former version the
- * sentence alone, which has the code `said` then.
+ * An error response from a daemon: an RFC 9457 problem document, or the plain-text message that older
+ * releases send, which gets the code `said`.
  */
 export interface ParsedProblem {
   readonly code: string
   readonly facts: object
-  /** Empty where nothing was said. */
+  /** Empty if the response had no body. */
   readonly sentence: string
 }
 

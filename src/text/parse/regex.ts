@@ -1,15 +1,17 @@
 import { RE2JS } from 're2js'
 
 /**
- * How large a pattern may become, in instructions: a bounded repetition is written out (`a{1000}` is 1,002).
- * Time grows with size times text: for 5,000 characters a pattern of 36,000 needed 10 s, the worst of 2,000
- * found needs 1 s, and what operators write a few microseconds.
+ * Limit on the compiled size of a pattern. Bounded repetitions are expanded (`a{1000}` is 1,002
+ * instructions), and matching time grows with size × text length. On 5,000 characters, 36,000 instructions
+ * took 10 s and the worst known pattern of 2,000 takes 1 s. Typical patterns take microseconds.
  */
 const MAX_PROGRAM_INSTRUCTIONS = 2000
 
 const compiledPatterns = new Map<string, RE2JS>()
 
-/** What is wrong with a regular expression, or nothing. The sentence goes on after the name of its key. */
+/**
+ * Returns a phrase to follow the config key's name in an error message, or undefined if the pattern is valid.
+ */
 export function validateRegex(source: string): string | undefined {
   try {
     if (compile(source).programSize() <= MAX_PROGRAM_INSTRUCTIONS) return undefined
@@ -21,13 +23,13 @@ export function validateRegex(source: string): string | undefined {
 }
 
 /**
- * Whether the pattern matches the text from its first to its last character, in a time that grows with the
- * length of the text and no faster (RE2's algorithm): no pattern can stop who matches.
+ * Returns true if the pattern matches the entire text. RE2 runs in linear time, so no pattern can hang the
+ * caller.
  */
 export function isFullMatch(source: string, text: string): boolean {
   let pattern = compiledPatterns.get(source)
   if (!pattern) {
-    // A configuration has tens; the bound is for a process that sees many configurations.
+    // A configuration has tens of patterns. The bound protects a process that loads many configurations.
     if (compiledPatterns.size > 1000) compiledPatterns.clear()
     pattern = compile(source)
     compiledPatterns.set(source, pattern)
@@ -36,7 +38,6 @@ export function isFullMatch(source: string, text: string): boolean {
 }
 
 /**
- * `.` is any character, line ends too. The library says so by `(?s)` before the pattern, also in what it
- * throws.
+ * With DOTALL, `.` also matches newlines. The library prepends `(?s)`, which appears in its error messages.
  */
 const compile = (source: string) => RE2JS.compile(source, RE2JS.DOTALL)

@@ -1,4 +1,4 @@
-/** How operators say a time, and a length of time, wherever one is asked for. */
+/** Parsing and formatting of the times and durations that operators type. */
 
 const UNIT_MS: Readonly<Record<string, number>> = {
   s: 1000,
@@ -8,22 +8,24 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   w: 604_800_000,
 }
 
-/** A time to the second, as an operator types it: `2026-11-23T15:00:00Z`. @param ms since the epoch */
+/** Formats an epoch time in ms as `2026-11-23T15:00:00Z`. */
 export const formatIsoSeconds = (ms: number) => `${new Date(ms).toISOString().slice(0, 19)}Z`
 
-/** What a length of time and a time may be, for a sentence. */
+/** Descriptions of the accepted formats, for help and error messages. */
 export const DURATION_EXAMPLES = '90s, 30m, 2h, 1d12h or 1w'
 export const TIME_EXAMPLES = `now, a relative time (${DURATION_EXAMPLES}), or a timestamp such as 2026-11-23T15:00:00Z`
-/** The same where it may be said by the name that an operator gave it. */
 export const TIME_OR_SNAPSHOT_EXAMPLES = `now, a relative time (${DURATION_EXAMPLES}), a timestamp such as 2026-11-23T15:00:00Z, or a snapshot name`
 
-/** Whether a word can be such a name: none of them says a time by itself. */
+/** Returns true for a valid snapshot name. No such name can also be parsed as a time. */
 export const isSnapshotName = (text: string) => /^[A-Za-z][\w.-]{0,63}$/.test(text) && text !== 'now'
 
-/** Nobody means a longer time, in milliseconds, and a date has to be: a hundred years. */
+/** 100 years, which keeps every relative time within the range of a Date. */
 const MAX_DURATION_MS = 100 * 365.25 * UNIT_MS.d!
 
-/** A length of time: `90s`, `2h`, `1d12h`. Milliseconds; undefined if it is none, zero or endless. */
+/**
+ * Parses a duration such as `90s`, `2h` or `1d12h` to ms. Returns undefined if it is invalid, zero or too
+ * long.
+ */
 export function parseDuration(text: string): number | undefined {
   if (!/^(\d{1,9}[smhdw])+$/.test(text)) return undefined
   const terms = text.match(/\d+[smhdw]/g) ?? []
@@ -31,12 +33,12 @@ export function parseDuration(text: string): number | undefined {
   return ms > 0 && ms <= MAX_DURATION_MS ? ms : undefined
 }
 
-// With a space as `show history` and logs have it.
+// A space may replace the `T`, as in logs and `show history`.
 const ISO_TIME_PATTERN = /^\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:\d\d)?)?$/
 
 /**
- * A time of ISO 8601, in milliseconds since the epoch; undefined if it is none, as 30 February is not.
- * Without a zone it is UTC, as on every screen; a date alone is its beginning.
+ * Parses an ISO 8601 time to ms since the epoch. Returns undefined if it is invalid, such as February 30. The
+ * default zone is UTC, as in all output, and a date without a time means midnight.
  */
 export function parseIsoTime(text: string): number | undefined {
   const match = ISO_TIME_PATTERN.exec(text)
@@ -44,15 +46,15 @@ export function parseIsoTime(text: string): number | undefined {
   const [, time, , , zone] = match
   const normalized = text.replace(' ', 'T')
   const ms = Date.parse(time !== undefined && zone === undefined ? `${normalized}Z` : normalized)
-  // Date.parse takes the 30th of February for the 1st of March.
+  // Date.parse silently rolls February 30 over into March.
   const day = text.slice(0, 10)
   const exists = new Date(`${day}T00:00:00Z`).toJSON()?.slice(0, 10) === day
   return Number.isNaN(ms) || !exists ? undefined : ms
 }
 
 /**
- * A time as an operator says it: `now`, how long ago (`90s`, `1d12h`), ISO 8601, or since the epoch. In ms;
- * undefined if it is none.
+ * Parses `now`, a relative time (`90s`, `1d12h`), an ISO 8601 time or an epoch time to ms since the epoch.
+ * Returns undefined if the text is invalid.
  */
 export function parseTime(text: string, now: number): number | undefined {
   if (text === 'now' || /^0+[smhdw]$/.test(text)) return now
@@ -61,8 +63,8 @@ export function parseTime(text: string, now: number): number | undefined {
 }
 
 /**
- * Seconds as `date +%s` and the answers in JSON have them, or milliseconds as Grafana has. Of the years from
- * 2001 on: a shorter number is a length of time that lacks its unit.
+ * Accepts seconds (`date +%s`, JSON output) or milliseconds (Grafana), from 2001 on. A shorter number is
+ * rejected, because it is probably a duration without a unit.
  */
 function parseEpoch(text: string): number | undefined {
   if (/^[1-9]\d{12}$/.test(text)) return Number(text)
@@ -72,7 +74,7 @@ function parseEpoch(text: string): number | undefined {
 const cachedDay = { begin: Number.NaN, text: '' }
 const listPaddedNumbers = (count: number, digits: number) =>
   Array.from({ length: count }, (_, i) => String(i).padStart(digits, '0'))
-/** The parts of a time as texts; made when they are first needed, as every command loads this file. */
+/** Precomputed timestamp fragments. They are built lazily, because every CLI command loads this module. */
 let fragments: { readonly minutes: string[]; readonly seconds: string[]; readonly ms: string[] } | undefined
 
 function buildTimeFragments(): NonNullable<typeof fragments> {
@@ -81,7 +83,7 @@ function buildTimeFragments(): NonNullable<typeof fragments> {
   return { minutes, seconds: twoDigits, ms: listPaddedNumbers(1000, 3).map((ms) => `.${ms}Z`) }
 }
 
-/** As `toISOString` has it, which took a quarter of a query over a million changes. @param ms from 1970 on */
+/** A faster `toISOString` for times from 1970 on. The built-in took 25% of a query over a million changes. */
 export function formatIsoMillis(ms: number): string {
   const msIntoDay = ms % 86_400_000
   if (ms - msIntoDay !== cachedDay.begin)

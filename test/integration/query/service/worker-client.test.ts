@@ -59,7 +59,7 @@ test.each([
       `import { parentPort } from 'node:worker_threads'
     parentPort.on('message', ({ request }) => {
       if (request.question === 'endless') ${work}
-      parentPort.postMessage({ answer: 'another' })
+      parentPort.postMessage({ response: 'another' })
     })`,
     )
     const apart = new QueryWorker(place, limits, program)
