@@ -80,7 +80,7 @@ import { toInfluxEndpoint } from '../stats/influx/credentials.ts'
 import { InfluxStore } from '../stats/influx/store.ts'
 import { handleStatsPeerRequest } from '../stats/peer-client.ts'
 import { hasAdminSocket } from '../store/client/admin-connection.ts'
-import { pluralize } from '../text/format/plural.ts'
+import { pluralize } from '../text/format/prose.ts'
 import { shortenFingerprint } from '../text/net/fingerprint.ts'
 import { VERSION } from '../version.ts'
 import { buildHealthSnapshot } from './health-snapshot.ts'
@@ -121,24 +121,24 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const self = address ?? '127.0.0.1'
   if (identity.isNew && state.desired)
     log.warning(
-      `the certificate of this server was lost: it has another one, which the other servers do not believe. To have them believe it, type on one of them: netq config ts trust server ${self} fingerprint ${shortenFingerprint(identity.fingerprint)}`,
+      `this server's certificate was lost, and its peers do not trust the new one. On one of the peers, run: netq config ts trust server ${self} fingerprint ${shortenFingerprint(identity.fingerprint)}`,
     )
   repairSecrets(paths, log.warning)
   if (state.desired?.formed && !readMemberSecrets(paths, log)) {
     log.warning(
-      'the secrets of the cluster are lost here; this server joins it again, and its copy is made again',
+      'the cluster secrets are missing on this server; it will rejoin the cluster and resync its data',
     )
     state.setDesired({ ...state.desired, formed: false })
   }
   const secrets = ensureSecrets(paths, log.warning)
   const services = createSupervisor(paths)
   const admin = readAdminPassword(paths) ?? (await resetAdminPassword(paths, services, log))
-  const wakeController = () => controller.hurry()
+  const wakeController = () => controller.wakeUp()
   const local = new AdminConnections(paths, address, () => executor.secrets, wakeController)
-  shutdownHooks.add('connections to Redis', () => local.close())
+  shutdownHooks.add('Redis admin connections', () => local.close())
   const candidates = () => controller.candidates()
   const peers = address ? new PeerClient(identity, state, address, candidates, wakeController) : undefined
-  if (peers) shutdownHooks.add('connections to the other servers', () => peers.close())
+  if (peers) shutdownHooks.add('peer connections', () => peers.close())
   const outdated = ensureRedisCertificate(paths, identity, log.warning)
     ? TLS_SERVICES
     : findOutdatedServices(paths)
@@ -182,11 +182,13 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
         policed: throttled.mergeInto(policer.policed),
       }
     },
-    listener: withWatchdog(observer, () => systemd.alive(controllerReasons.format(controller.decision.why))),
+    listener: withWatchdog(observer, () =>
+      systemd.alive(controllerReasons.format(controller.decision.reason)),
+    ),
   })
 
   const store = new StoreStatsReader({ paths, secrets: () => controller.secrets }, evaluateLiveness)
-  shutdownHooks.add("the health endpoints' connections to Redis", () => store.close())
+  shutdownHooks.add('Redis health connection', () => store.close())
   const api = createAdminApi({
     self,
     address,
@@ -200,13 +202,13 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     local,
     state,
     peers,
-    renewSentinel: (masterStore, epoch) => executor.restartSentinel(masterStore, epoch),
+    renewSentinel: (master, epoch) => executor.restartSentinel(master, epoch),
     agents: () => readAgentSummary(store),
     check: () => checkClusterHealth(snapshot()),
   })
   const snapshot = () => buildHealthSnapshot(observer, controller, connectionLimiter.stats)
   const notifierStore = new NotifierConnections(paths)
-  shutdownHooks.add("the notifier's connections to Redis", () => notifierStore.close())
+  shutdownHooks.add('Redis notifier connections', () => notifierStore.close())
   const view = () => fetchClusterView({ self, controller, local })
   const settingsSync = new NotifierSettingsSync(paths, log)
   const localStore = async () => createLocalMasterStore(await notifierStore.store())
@@ -221,7 +223,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     local: notifierStore,
     services,
     log,
-    settingsSync: settingsSync,
+    settingsSync,
     view,
     master: masterStore,
   })
@@ -246,20 +248,20 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     report: () => controller.report(),
     clusterKey: (ip) => {
       state.requireMember()
-      log.info(`gave ${ip} the secrets of the cluster`)
+      log.info(`sent the cluster secrets to ${ip}`)
       return controller.secrets.key
     },
     vote: (ip, epoch) => state.voteFor(epoch, ip),
     failover: (ip, epoch) => executor.failover(ip, epoch),
     cancel: (id, ip) => controller.cancel(id, ip),
     promote: (ip, offset, isAwaited) => executor.promoteAtOffset(ip, offset, isAwaited),
-    wakeUp: () => controller.hurry(),
-    restartSentinel: (masterStore, epoch) => executor.restartSentinel(masterStore, epoch),
+    wakeUp: () => controller.wakeUp(),
+    restartSentinel: (master, epoch) => executor.restartSentinel(master, epoch),
     trust: (server, fingerprint, ip) => {
       if (server === self || state.pin(server) === fingerprint) return
       state.setPin(server, fingerprint)
-      log.info(`the certificate ${fingerprint} of ${server} is believed: an operator named it on ${ip}`)
-      controller.hurry()
+      log.info(`trusting certificate ${fingerprint} of ${server}, as requested by an operator on ${ip}`)
+      controller.wakeUp()
     },
     candidates: () => controller.candidates(),
     stage: async (request) => {
@@ -297,30 +299,28 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   logThrottledClients(server.server, `port ${PEER_PORT}`, log, throttled.add)
   // Without an address too: whoever asks a server that was told of no cluster yet learns just that.
   await server.listen({ host: address ?? '0.0.0.0', port: PEER_PORT })
-  shutdownHooks.add('the port for the other servers', () => server.close())
+  shutdownHooks.add('peer server', () => server.close())
   await serveHealth(store, snapshot, address, throttled, deps)
-  const settingsLoop = new BackgroundLoop('the settings of the notifier', log, async () => {
+  const settingsLoop = new BackgroundLoop('notifier settings sync', log, async () => {
     // While Redis does not answer there is nothing to compare, and the control loop says so.
     const store = await notifierStore.store().catch(() => undefined)
     if (store) await settingsSync.sync(store, async () => masterStore(await view()))
     return SETTINGS_SYNC_INTERVAL_MS
   })
-  shutdownHooks.add('the look at the settings of the notifier', () => settingsLoop.stop())
-  const connectionLoop = new BackgroundLoop('room for connections', log, () => connectionLimiter.poll())
-  shutdownHooks.add('the look at the connections', () => connectionLoop.stop())
-  const backupsLoop = new BackgroundLoop('the look at the backups', log, () => backups.poll())
-  shutdownHooks.add('the look at the backups', () => backupsLoop.stop())
-  const customChecksLoop = new BackgroundLoop('the look at the checks of the operators', log, () =>
-    customChecks.poll(),
-  )
-  shutdownHooks.add('the look at the checks of the operators', () => customChecksLoop.stop())
+  shutdownHooks.add('notifier settings sync', () => settingsLoop.stop())
+  const connectionLoop = new BackgroundLoop('connection limiter', log, () => connectionLimiter.poll())
+  shutdownHooks.add('connection limiter', () => connectionLoop.stop())
+  const backupsLoop = new BackgroundLoop('backup monitor', log, () => backups.poll())
+  shutdownHooks.add('backup monitor', () => backupsLoop.stop())
+  const customChecksLoop = new BackgroundLoop('custom check sync', log, () => customChecks.poll())
+  shutdownHooks.add('custom check sync', () => customChecksLoop.stop())
   const policingLoop = new BackgroundLoop('policing', log, () => policer.poll())
-  shutdownHooks.add('the rules of the kernel', async () => {
+  shutdownHooks.add('nftables rules', async () => {
     await policingLoop.stop()
     policer.stop()
   })
   controller.start()
-  shutdownHooks.add('the control loop', () => controller.stop())
+  shutdownHooks.add('control loop', () => controller.stop())
   await systemd.ready()
   log.info(`started, version ${VERSION}`)
 }
@@ -338,14 +338,14 @@ async function openSockets(
   const services = readServiceAccount(paths)?.uid ?? process.getuid?.()
   requireAdminForWrites(api, adminServer, callers, log, services)
   limitConnectionsPerUser(api.server, callers.peerOf.bind(callers), services, MAX_USER_REQUESTS_PER_SECOND)
-  logThrottledClients(api.server, 'the socket', log)
+  logThrottledClients(api.server, 'Unix socket', log)
   await api.ready()
   // Not api.listen(), which cannot take a socket that is passed; and so the connections are closed here.
   const passed = takeActivationSockets()
   const group = readAdminGroupId(paths)
   await listenOnGroupSocket(adminServer, paths.ctsAdminSocket, group, passed.get('cts-auth-admin'))
   await listenOnPublicSocket(api.server, paths.ctsAuthSocket, passed.get('cts-auth'))
-  shutdownHooks.add('the configuration sockets', () => {
+  shutdownHooks.add('admin API sockets', () => {
     adminServer.close()
     for (const server of [adminServer, api.server]) server.closeAllConnections()
     return api.close()
@@ -369,7 +369,7 @@ function readMemberSecrets(paths: Paths, log: Log): ClusterSecrets | undefined {
     return readSecrets(paths)
   } catch (error) {
     if (!(error instanceof DamagedFileError)) throw error
-    log.warning(`${paths.secrets} was damaged, and is kept as ${quarantineFile(paths.secrets)}`)
+    log.warning(`${paths.secrets} is corrupt and was moved to ${quarantineFile(paths.secrets)}`)
     return undefined
   }
 }
@@ -382,7 +382,7 @@ async function resetAdminPassword(paths: Paths, services: ServiceSupervisor, log
   const password = generateAdminPassword(paths, log.warning)
   for (const service of ['sentinel', 'redis'] as const) {
     if (!hasAdminSocket(paths, service) || !(await services.running(service))) continue
-    log.warning(`the log-in to ${service} is lost here (${paths.adminPassword}): it restarts with another`)
+    log.warning(`the admin password (${paths.adminPassword}) is lost; restarting ${service} with a new one`)
     await services.stop(service)
   }
   return password
@@ -393,7 +393,7 @@ async function readAgentSummary(store: StoreStatsReader): Promise<AgentSummary |
   if (!stats) return undefined
   const { fresh, waiting, rotten } = stats.agents
   return {
-    description: `${fresh} fresh, ${waiting} waiting, ${rotten} rotten; ${pluralize(stats.spooledSum, 'batch', 'batches')} in their spools`,
+    description: `${fresh} fresh, ${waiting} waiting, ${rotten} rotten; ${pluralize(stats.spooledSum, 'batch', 'batches')} spooled`,
     reporting: stats.reporting,
   }
 }
@@ -415,10 +415,12 @@ async function serveHealth(
     })
   const server = createHealthServer({ version: VERSION, store, snapshot, readHistoryStats })
   logThrottledClients(server.server, `port ${HEALTH_PORT}`, log, throttled.add)
-  shutdownHooks.add('the port for health', () => server.close())
+  shutdownHooks.add('health server', () => server.close())
   try {
     await server.listen({ host: address ?? '0.0.0.0', port: HEALTH_PORT })
   } catch (error) {
-    log.warning(`health is not served over HTTP, and all else is: ${errorMessage(error)}`)
+    log.warning(
+      `cannot open the health and metrics port (other functions are not affected): ${errorMessage(error)}`,
+    )
   }
 }

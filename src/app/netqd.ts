@@ -13,8 +13,7 @@ import { loadPeerCredentialsReader } from '../platform/native/ffi.ts'
 import { toVrfDevice } from '../platform/native/vrf.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import { listenOnPublicSocket } from '../platform/net/unix-listen.ts'
-import { QueryRelay } from '../query/relay/relay.ts'
-import { readUpstreamServers } from '../query/relay/upstreams.ts'
+import { QueryRelay, readUpstreamServers } from '../query/relay/relay.ts'
 import { createRestListener } from '../query/rest/handler.ts'
 import { WatchManager } from '../query/rest/watch.ts'
 import { QueryDispatcher } from '../query/service/dispatcher.ts'
@@ -35,19 +34,19 @@ export class QueryDaemon extends Daemon {
   private readonly dispatcher: QueryDispatcher
   private relay: QueryRelay | undefined
 
-  constructor(parts: DaemonDeps) {
-    super(parts)
-    this.dispatcher = new QueryDispatcher(parts.paths, parts.address)
+  constructor(deps: DaemonDeps) {
+    super(deps)
+    this.dispatcher = new QueryDispatcher(deps.paths, deps.address)
   }
 
   async start(): Promise<void> {
     const { paths, address, log, systemd, shutdownHooks } = this.deps
-    shutdownHooks.add('the connection to Redis', () => this.dispatcher.close())
-    const unread = new ResponseBudget()
+    shutdownHooks.add('Redis connection', () => this.dispatcher.close())
+    const responseBudget = new ResponseBudget()
     const listener = createQueryRpcListener({
       show: (request) => this.show(request),
       log,
-      responseBudget: unread,
+      responseBudget,
     })
     const peerOf = await loadPeerCredentialsReader()
     const serviceUid = process.getuid?.()
@@ -59,13 +58,13 @@ export class QueryDaemon extends Daemon {
         name: peerOf(socket)?.uid === serviceUid ? name : getClientId(socket),
       }),
       log,
-      responseBudget: unread,
+      responseBudget,
     })
     const server = createServer(routeByPath(listener, localRest))
     limitConnectionsPerUser(server, peerOf, serviceUid, MAX_USER_REQUESTS_PER_SECOND)
-    logThrottledClients(server, 'the socket', log)
+    logThrottledClients(server, 'Unix socket', log)
     await listenOnPublicSocket(server, paths.netqdSocket)
-    shutdownHooks.add('the socket', () => {
+    shutdownHooks.add('Unix socket', () => {
       server.close()
       server.closeAllConnections()
     })
@@ -73,20 +72,20 @@ export class QueryDaemon extends Daemon {
       show: (request) => this.dispatcher.show(request),
       token: (text) => this.dispatcher.token(text),
       log,
-      responseBudget: unread,
+      responseBudget,
       // Not on the socket: the console, which asks there, cannot tell when its user logs out.
       watches: new WatchManager(),
     })
     const httpsServer = createQueryHttpsServer({ paths, address, log }, listener, rest)
-    shutdownHooks.add('the port for the nodes', () => httpsServer.close())
-    const httpsLoop = new BackgroundLoop('answers to the nodes', log, () => httpsServer.reloadCertificate())
-    shutdownHooks.add('the look for the certificate', () => httpsLoop.stop())
-    const selfCheckLoop = new BackgroundLoop('a question to myself', log, async () => {
+    shutdownHooks.add('HTTPS server', () => httpsServer.close())
+    const httpsLoop = new BackgroundLoop('HTTPS server', log, () => httpsServer.reloadCertificate())
+    shutdownHooks.add('certificate reload', () => httpsLoop.stop())
+    const selfCheckLoop = new BackgroundLoop('self-check', log, async () => {
       await callDaemon(paths.netqdSocket, '/v1/alive')
       systemd.alive()
       return SELF_CHECK_INTERVAL_MS
     })
-    shutdownHooks.add('the question to myself', () => selfCheckLoop.stop())
+    shutdownHooks.add('self-check', () => selfCheckLoop.stop())
     await systemd.ready()
     log.info(`started, version ${VERSION}`)
   }
@@ -99,7 +98,7 @@ export class QueryDaemon extends Daemon {
     const { servers, vrf } = (await readNetqConfig(paths)).agent
     if (servers.join() === '127.0.0.1') {
       const problem =
-        'This node was told of no telemetry server. To tell it: sudo netq config add server <ip>, or the three of a cluster.'
+        'No telemetry server is configured on this node. Run: sudo netq config add server <ip> (for a cluster, list all three addresses).'
       return toProblemReply(createProblem(503, 'told-of-no-server', problem))
     }
     const currentServers = () => readUpstreamServers(paths.agentStatus, servers)

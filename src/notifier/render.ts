@@ -1,5 +1,5 @@
 import { formatAge } from '../text/format/duration.ts'
-import { convertTimesToSeconds } from '../text/format/json-times.ts'
+import { convertTimesToSeconds } from '../text/format/json.ts'
 import { formatTable } from '../text/format/table.ts'
 import { listReceivers, redactIntegration } from './channels/index.ts'
 import { formatSyslogUrl } from './channels/syslog.ts'
@@ -7,38 +7,38 @@ import type { FilterRule, NotifierSettings } from './config/parse.ts'
 import type { ReceiverStatus } from './dispatch/receiver-queue.ts'
 import type { NotifierStatus } from './status.ts'
 
-/** It says how it is every 2 s; what is older than this, in milliseconds, is told with its age. */
+/** The notifier updates its status every 2 s. An older status is shown with a warning. */
 const MAX_STATUS_AGE_MS = 10_000
 
-/** A receiver is behind by so much now and then although all is well, in milliseconds. */
+/** A healthy receiver occasionally lags by this much. */
 const MAX_NORMAL_LAG_MS = 30_000
 
 export interface NotifierOverview {
   readonly running: boolean
-  /** Whether this server is the master, whose notifier is the one that sends. */
+  /** True if this server is the master, whose notifier does the sending. */
   readonly master: boolean
-  /** For how long the notifier of another server that is the master has said nothing; absent: it speaks. */
+  /** The time since the notifier on another master last updated its status. Absent if it is responsive. */
   readonly masterSilentSeconds?: number | undefined
   readonly status: NotifierStatus | undefined
   readonly settings: NotifierSettings
-  /** By the name of the receiver: how much of the log it has still to be told of. */
+  /** Each receiver's lag behind the change log, keyed by name. */
   readonly behind: Readonly<Record<string, { readonly behindMs?: number | undefined }>>
-  /** What is wrong with netq.yml here, a line each. */
+  /** The errors in the local netq.yml, one line each. */
   readonly mistakes: readonly string[]
 }
 
-/** `netq config ts show notifier json`: what may be shown to everybody. */
+/** Builds the output of `netq config ts show notifier json`, which every user may read. */
 export function toRedactedOverview({ settings, ...rest }: NotifierOverview): object {
   const overview = {
     ...rest,
-    // Build f0105f5 has `mistakes` inside `status`.
+    // Build f0105f5 has `mistakes` inside `status`, so it appears in both places.
     status: rest.status && { ...rest.status, mistakes: rest.mistakes },
     settings: { ...settings, integrations: settings.integrations.map(redactIntegration) },
   }
   return convertTimesToSeconds(overview, ['updated', 'lastSent', 'since', 'time', 'until']) as object
 }
 
-/** `netq config ts show notifier`. */
+/** Builds the output of `netq config ts show notifier`. */
 export function formatNotifierOverview(overview: NotifierOverview, logFile: string, now: number): string {
   const { running, master, masterSilentSeconds, status, settings, behind, mistakes: errors } = overview
   const isMasterSending = !master && masterSilentSeconds === undefined
@@ -112,7 +112,9 @@ function formatReceiverStatus(receiverStatus: ReceiverStatus | undefined, now: n
     : `ok, last sent ${formatAge(now - receiverStatus.lastSent)} ago`
 }
 
-/** What a server that does not send knows by the store: nobody else would say that the master's hangs. */
+/**
+ * Describes a receiver on a standby server from its cursor lag, which reveals a hung notifier on the master.
+ */
 function formatLag(behindMs: number | undefined, isMasterSending: boolean): string {
   if (behindMs === undefined) return '-'
   if (behindMs < MAX_NORMAL_LAG_MS) return isMasterSending ? 'sent by the master' : 'not sending'

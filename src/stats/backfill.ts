@@ -1,31 +1,29 @@
 import type { Log } from '../platform/log.ts'
 import { errorMessage } from '../platform/log.ts'
-import { pluralize } from '../text/format/plural.ts'
+import { pluralize } from '../text/format/prose.ts'
 import type { InfluxStore, SampleRange } from './influx/store.ts'
 
-/** Points asked for at once: more than one minute only while it is no more than these. 10,000 are 2 MB. */
+/** Adjacent minutes are fetched together up to this many points, which is about 2 MB. */
 const MAX_POINTS_PER_FETCH = 10_000
 const MINUTE_MS = 60_000
 const DAY_MS = 24 * 3600 * 1000
-/** How long to wait while there is nothing to fill, in milliseconds. */
 const IDLE_INTERVAL_MS = 5000
 
 /**
- * By how much the time of a sample may be after that of its entry: what an agent's clock may be wrong, and
- * more.
+ * The margin by which a sample's time may exceed that of its stream entry, to allow for agent clock error.
  */
 const MAX_SAMPLE_SKEW_MS = MINUTE_MS
 
 export type MinuteCounts = readonly (readonly [minute: number, count: number])[]
 
-/** What a server's InfluxDB has of a range. */
+/** The sample counts that a server's InfluxDB has for a time range. */
 export interface SampleInventory {
   readonly counts: MinuteCounts
-  /** Up to when it has written the stream, ms since the epoch. */
+  /** The time up to which the server has written the stream, in epoch milliseconds. */
   readonly upTo: number
 }
 
-/** The other servers of the cluster, as this server's cts-auth reaches them. */
+/** Access to the statistics on the other cluster members. */
 export interface StatsPeers {
   list(): Promise<readonly string[]>
   fetchInventory(server: string, range: SampleRange): Promise<SampleInventory>
@@ -33,9 +31,8 @@ export interface StatsPeers {
 }
 
 /**
- * The ranges to ask another server for: the minutes in which it has another number of samples than are here,
- * joined where they follow one another. Counting finds what late agents delivered too, hours after it was
- * sampled.
+ * Returns the ranges to fetch from a peer: the minutes whose sample counts differ, merged where adjacent.
+ * Comparing counts also finds samples that agents delivered hours late.
  */
 export function findRangesToFetch(
   local: MinuteCounts,
@@ -61,17 +58,17 @@ export function findRangesToFetch(
 }
 
 /**
- * Fills the gaps that Pushd has noted, from the InfluxDBs of the other servers, and closes a gap when every
- * one of them was asked: the one that answers first may itself have been down.
+ * Fills the gaps that StatsWriter records from the other servers' InfluxDBs. A gap is closed only after every
+ * peer has been queried, because any one of them may have been down as well.
  */
 export class StatsBackfill {
   private readonly store: InfluxStore
   private readonly peers: StatsPeers
   private readonly retentionDays: number
   private readonly log: Log
-  /** The servers of which everything before a time was taken, as `<time> <server>`. */
+  /** The completed fetches, as `<gap time> <server>`. */
   private readonly completed = new Set<string>()
-  /** Counts the gaps that were noted: what was taken for one that was noted before says nothing. */
+  /** Incremented for each new gap, which invalidates the fetches that are in progress. */
   private generation = 0
 
   constructor(deps: { store: InfluxStore; peers: StatsPeers; retentionDays: number; log: Log }) {
@@ -82,17 +79,17 @@ export class StatsBackfill {
   }
 
   /**
-   * A gap is about to be noted: all servers are asked for it. It may end at the time of one that was closed
-   * before: the database was lost since, and what was taken is gone with it.
+   * Must be called before a gap is recorded, so that all peers are queried again. The gap may have the same
+   * time as one that was already filled, if the database has been lost since.
    */
   reset(): void {
     this.generation += 1
     this.completed.clear()
   }
 
-  /** @returns the milliseconds until the next step; rejects with a sentence if a server could not be asked */
+  /** @returns the delay until the next step in milliseconds; rejects if a peer could not be queried */
   async step(signal: AbortSignal): Promise<number> {
-    // While Pushd has not made the database there is no gap either.
+    // There are no gaps until StatsWriter has created the database.
     const { generation } = this
     const gap = Math.max(0, ...(await this.store.listGaps().catch(() => [])))
     if (gap === 0) return IDLE_INTERVAL_MS
@@ -117,9 +114,9 @@ export class StatsBackfill {
     return 0
   }
 
-  /** The newest day first: it is what is asked for most. */
+  /** Fetches the newest day first, since recent samples are queried most. */
   private async fillFrom(server: string, before: number, signal: AbortSignal): Promise<number> {
-    // Of the oldest hour InfluxDB may be deleting already.
+    // Skip the oldest hour, which InfluxDB may already be deleting.
     const begin = Date.now() - this.retentionDays * DAY_MS + 60 * MINUTE_MS
     let written = 0
     for (let to = ceilToMinute(before + MAX_SAMPLE_SKEW_MS); to > begin; to -= DAY_MS) {

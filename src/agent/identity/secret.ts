@@ -3,14 +3,14 @@ import { readFileIfExists, replaceFile } from '../../platform/files.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import type { AgentCredentials } from '../../store/ingest/session.ts'
-import { formatAgentFingerprint } from '../../text/net/agent-fingerprint.ts'
+import { formatAgentFingerprint } from '../../text/net/fingerprint.ts'
 
 const SECRET_PATTERN = /^[\w-]{43}$/
 const OWNER_ONLY_MODE = 0o600
 
 /**
- * What makes an agent the owner of its host name: 256 bits by chance, in a file that only root reads. It is
- * presented with each hello, and the store keeps its SHA-1.
+ * Proves that an agent owns its hostname: 256 random bits in a file that only root can read. The agent sends
+ * the secret with each hello, and the store keeps its SHA-1.
  */
 export class AgentSecret {
   private readonly paths: Pick<Paths, 'agentSecret' | 'agentToken'>
@@ -23,14 +23,14 @@ export class AgentSecret {
     this.log = log
   }
 
-  /** The one that is here came with the files of another machine: it is never presented, and replaced. */
+  /** Replaces the stored secret without ever sending it, because it was cloned from another machine. */
   discard(): void {
     this.isDiscarded = true
   }
 
   /**
-   * To present now. Without a secret while the disk does not take one: the name would belong to one that is
-   * lost with this process.
+   * Returns no secret while none can be persisted: the hostname would be bound to a secret that is lost when
+   * this process exits.
    */
   credentials(): AgentCredentials {
     try {
@@ -43,7 +43,9 @@ export class AgentSecret {
     }
   }
 
-  /** By which an operator knows this agent, here and on the servers; undefined while it has no secret. */
+  /**
+   * Identifies the agent to operators, on the node and on the servers. Undefined while there is no secret.
+   */
   get fingerprint(): string | undefined {
     const { secret } = this
     return secret && formatAgentFingerprint(createHash('sha1').update(secret).digest('hex'))

@@ -3,7 +3,7 @@ import { type Batch, createGapBatch } from '../../model/protocol/batch.ts'
 import { lockDirectory } from '../../platform/lock.ts'
 import type { Log } from '../../platform/log.ts'
 import { errorMessage } from '../../platform/log.ts'
-import { pluralize } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/prose.ts'
 import type { LostRange, LostRanges } from './lost-ranges.ts'
 import { LostRanges as LossList } from './lost-ranges.ts'
 import { encodeRecord, SEGMENT_HEADER_BYTES } from './record.ts'
@@ -12,25 +12,24 @@ import { SegmentSet } from './segment-set.ts'
 import { TailCache } from './tail-cache.ts'
 
 export interface SpoolOptions {
-  /** How much disk the spool may take, in bytes; beyond it, the oldest batches become a gap. */
+  /** Disk space limit. Beyond it, the oldest batches become a gap. */
   readonly capBytes: number
-  /** Size at which a segment file is ended, in bytes: what is dropped at once when the cap is reached. */
+  /** Segment rollover size, which is also the amount dropped at a time when the limit is reached. */
   readonly segmentBytes?: number
   /**
-   * Batches from..to were lost (cap, full disk, unreadable disk). Called from within the spool's methods, so
-   * it must not call them: it notes that a full reading is due. Do that reading when the gap was taken by the
-   * store, not at once: while nothing can be sent, a full reading would only push more out of a full spool.
+   * Reports lost batches (size limit, full disk, unreadable disk). Must not call back into the spool.
+   * Schedule the full sync for after the store has accepted the gap: while nothing can be sent, it would only
+   * evict more data from a full spool.
    */
   readonly onLoss?: (lost: LostRange) => void
 }
 
-/** What a comparison with the store's mark came to. */
 export interface ReconcileResult {
-  /** Whether batches may be sent. False only if the disk refuses to record the numbering; try again later. */
+  /** True if batches may be sent. If false (the numbering could not be persisted), retry later. */
   readonly ready: boolean
-  /** Whether the store's state of this node cannot be believed until it had a full reading. */
+  /** True if the store's state of this node is unreliable until a full sync. */
   readonly needsFullSync: boolean
-  /** What was found and done, for the log. */
+  /** Describes the outcome, for the log. */
   readonly message: string
 }
 
@@ -38,45 +37,42 @@ const DEFAULT_SEGMENT_BYTES = 1 << 20
 const MAX_CACHE_BYTES = 4 << 20
 
 /**
- * The agent's batches from when they are made until the store has them: numbered, on disk, in order.
+ * Ordered on-disk queue of numbered batches, held until the store has them.
  *
- * The promise: no number that may have been sent is ever used for other data, and every number up to `last`
- * is either a batch or part of an explicit gap. A gap may stand for a number whose data was sent before: that
- * is harmless, the store takes one of the two, and if it took the data, nothing was lost.
+ * Invariant: a sequence number that may have been sent is never reused for other data, and every number up to
+ * `last` is either a batch or part of an explicit gap. A gap may cover a batch that was already sent. That is
+ * harmless: the store applies only one of the two, and if it applied the batch, nothing was lost.
  *
- * OPENED. After open() the store may have batches that are no longer on this disk (power loss, an older disk,
- * batches that were pushed from memory while the disk was full). So numbers given out by append() are
- * provisional: they are in files of an unsettled chapter, above `base`, the last number of the settled ones.
- * after() gives nothing, so nothing provisional is ever sent. A life that ends here leaves the chapter
- * unsettled; the next goes on with it.
+ * OPENED. After open(), the store may have batches that are missing from this disk (power loss, an older
+ * disk, batches pushed from memory while the disk was full). New numbers are therefore provisional: they
+ * belong to an unfinalized generation above `base`, the last final number. after() returns nothing, so
+ * provisional numbers are never sent. If the process exits in this state, the next one continues the same
+ * generation.
  *
- * OPENED -> SETTLED, by reconcile(mark) only. mark <= base: the numbers stay. mark > base: everything up to
- * base was applied, and the provisional numbers are shifted to mark+1... Either way each file of the chapter
- * gets the shift and the word "settled" into its header, the oldest first, each synced: the oldest remaining
- * file of a chapter decides for all of it, so one sector decides, and a crash before leaves OPENED, after it
- * SETTLED. The sync is needed: without it, a power loss could bring back "unsettled" for numbers that were
- * sent, which would be numbered again. If the disk refuses, the state stays OPENED and nothing is sent. New
- * batches go to a new chapter.
+ * OPENED -> FINALIZED, only through reconcile(appliedSeq). If appliedSeq <= base, the numbers are kept.
+ * Otherwise everything up to base was applied, and the provisional numbers shift to start at appliedSeq + 1.
+ * The shift and the finalized flag are written to each segment header of the generation and fsynced, oldest
+ * first. The oldest remaining segment is authoritative, so the transition is one atomic sector write. Without
+ * the fsync, a power loss could make sent numbers provisional again, and they would be renumbered. If the
+ * write fails, the state stays OPENED. Later batches start a new generation.
  *
- * SETTLED. Numbers are final. mark <= last: go on sending after(mark). mark > last: someone else numbers
- * batches of this host (a second agent, a restored store); what is held is dropped, number mark+1 is spent as
- * the gap that says so, and a full reading is asked for. SETTLED ends with the process: close(), kill or
- * power loss.
+ * FINALIZED, until the process exits. If appliedSeq <= last, sending resumes after appliedSeq. Otherwise
+ * another writer has numbered batches for this host (a second agent, a restored store): held batches are
+ * dropped, appliedSeq + 1 becomes a gap that reports this, and a full sync is requested.
  *
- * The mark must be read in a way that keeps out whatever an earlier connection of this agent still has in
- * flight: a batch of an earlier life that is applied after the mark was read is not seen here.
+ * The caller must obtain appliedSeq in a way that fences this agent's earlier connections. A batch that is
+ * still in flight and is applied afterwards would go unnoticed.
  *
- * WRITING. append() writes the record before it returns. There is no fsync per batch: write() survives kill
- * -9, and after a power loss the mark tells which numbers are spent, while the full reading at start brings
- * the state; syncing each batch would cost a switch's flash more than it saves. If the disk refuses (ENOSPC,
- * EIO, EROFS), batches stay in memory, numbered, and may be sent from there; each append tries again from the
- * oldest unwritten one, so the disk never holds n+1 without n, unless n became part of a gap or was
- * acknowledged. Above 4 MB the oldest become a gap.
+ * WRITING. append() writes the record before it returns, without fsync, which would wear a switch's flash for
+ * little gain: write() survives kill -9, and after a power loss appliedSeq shows which numbers are used, and
+ * the full sync at startup restores the state. If the write fails (ENOSPC, EIO, EROFS), numbered batches stay
+ * in memory and can be sent from there; above 4 MB the oldest become a gap. Each append retries from the
+ * oldest unwritten batch, so the disk never holds n + 1 without n, unless n is acknowledged or part of a gap.
  *
- * LOSS. What the cap, the disk or replaceWithGap() took is a range of lost numbers with a reason. Gaps are
- * not stored as batches: after(seq) makes them, so a gap always begins where the mark is, however far it has
- * widened since. Numbers that are missing without a recorded reason (a corrupt file, a store that forgot)
- * become gaps the same way.
+ * LOSS. Batches lost to the size limit, the disk or replaceWithGap() are recorded as ranges with a reason.
+ * after(seq) builds gap batches on demand, so a gap always starts at the store's position, however much the
+ * range has grown. Numbers missing without a recorded reason (a corrupt file, a store that lost data) become
+ * gaps the same way.
  */
 export class Spool {
   private readonly segments: SegmentSet
@@ -85,14 +81,14 @@ export class Spool {
   private readonly log: Log
   private readonly unlock: () => void
   private readonly cache = new TailCache()
-  /** Losses that are not on the disk yet, so that the reason survives a restart. */
+  /** Losses that still have to be written to disk, so that their reason survives a restart. */
   private readonly unsavedLosses = new LossList()
   private finalized = false
   private generation: number
-  /** The last number before the chapter. */
+  /** The last sequence number before this generation. */
   private base: number
   private lastSeq: number
-  /** Numbers above it are in memory only. */
+  /** Batches above this number are in memory only. */
   private writtenSeq: number
   private trimmedSeq = 0
   private isDiskFailing = false
@@ -119,8 +115,8 @@ export class Spool {
   }
 
   /**
-   * Opens the spool in this folder, which is made if need be, and keeps others out until close().
-   * Throws one sentence if another agent has it, or if the folder cannot be used at all.
+   * Opens the spool, creating its directory if needed, and locks it until close(). Throws if another agent
+   * holds the lock or the directory is unusable.
    */
   static open(directory: string, options: SpoolOptions, log: Log): Spool {
     const unlock = lockSpoolDirectory(directory, log)
@@ -137,11 +133,11 @@ export class Spool {
     }
   }
 
-  /** The last number given out; 0 if there never was one. Provisional until the first reconcile(). */
+  /** The last assigned sequence number, or 0. Provisional until the first reconcile(). */
   get last(): number {
     return this.lastSeq
   }
-  /** Number of the oldest batch that is still needed; last + 1 if there is none. */
+  /** Sequence number of the oldest retained batch; last + 1 if there is none. */
   get first(): number {
     const threshold = this.trimmedSeq
     const onDisk = this.segments.all.find(
@@ -152,11 +148,11 @@ export class Spool {
       this.cache.after(threshold)?.seq ?? this.lastSeq + 1,
     )
   }
-  /** How many batches are still needed. */
+  /** Number of retained batches. */
   get count(): number {
     return this.countAfter(this.trimmedSeq)
   }
-  /** How many of the batches that are still needed have a greater number. */
+  /** Number of retained batches above `seq`. */
   countAfter(seq: number): number {
     const threshold = Math.max(seq, this.trimmedSeq)
     const onDisk = this.segments.all.map((segment) =>
@@ -164,7 +160,7 @@ export class Spool {
     )
     return onDisk.reduce((sum, n) => sum + n, 0) + this.cache.countAfter(Math.max(this.writtenSeq, threshold))
   }
-  /** Bytes of the batches that are still needed, framing included, on disk and in memory only. */
+  /** Size of the retained batches on disk (including framing) and of those in memory only. */
   get bytes(): number {
     const threshold = this.trimmedSeq + 1
     const onDisk = this.segments.all.map((segment) => segment.bytesFrom(threshold))
@@ -173,24 +169,23 @@ export class Spool {
       this.cache.bytesAfter(Math.max(this.writtenSeq, this.trimmedSeq))
     )
   }
-  /** When the oldest batch that is still needed was made (ms since the epoch); undefined if there is none. */
+  /** Timestamp of the oldest retained batch, if any. */
   get oldestTime(): number | undefined {
     return this.readBatches(this.first, 1, 0)[0]?.time
   }
 
-  /** How much disk it may take, in bytes. */
   get capBytes(): number {
     return this.options.capBytes
   }
 
-  /** Why batches are kept in memory only; undefined while the disk takes them. */
+  /** Explains why batches are held in memory only. Undefined while the disk is writable. */
   get problem(): string | undefined {
     return this.isDiskFailing
       ? 'the disk is not writable; changes are kept in memory only, up to 4 MB'
       : undefined
   }
 
-  /** Takes a batch; `time` in ms since the epoch. Never throws for the disk's sake: see WRITING above. */
+  /** `time` is in milliseconds since the Unix epoch. Never throws on disk errors (see WRITING above). */
   append(time: number, payload: string): Batch {
     const batch: Batch = { prev: this.lastSeq, seq: this.lastSeq + 1, time, payload }
     this.lastSeq = batch.seq
@@ -206,8 +201,7 @@ export class Spool {
   }
 
   /**
-   * Compares with the number of the last batch that the store applied; before anything is sent on a
-   * connection.
+   * Aligns the spool with the last batch that the store applied. Call it on each connection before sending.
    */
   reconcile(appliedSeq: number): ReconcileResult {
     if (!Number.isSafeInteger(appliedSeq) || appliedSeq < 0)
@@ -243,15 +237,14 @@ export class Spool {
   }
 
   /**
-   * The batches that follow number `seq`, oldest first: a chain whose first `prev` is `seq`, gaps included.
-   * At most `maxBatches`, and about `maxBytes` of payload, but at least one if there is one. Nothing before
-   * reconcile().
+   * Returns a contiguous chain of batches and gaps whose first `prev` is `seq`: at most `maxBatches` and
+   * about `maxBytes` of payload, but at least one if available. Returns nothing before reconcile().
    */
   after(seq: number, maxBatches: number, maxBytes: number): Batch[] {
     return this.finalized ? this.readBatches(seq + 1, maxBatches, maxBytes) : []
   }
 
-  /** Numbers up to `seq` are no longer needed. */
+  /** Discards batches up to and including `seq`. */
   trim(seq: number): void {
     const upTo = Math.min(seq, this.finalized ? this.lastSeq : this.base)
     if (upTo <= this.trimmedSeq) return
@@ -263,12 +256,12 @@ export class Spool {
     try {
       this.segments.trim(upTo)
     } catch (error) {
-      // What could not be deleted is deleted by a later trim; it is never sent again, the mark is beyond it.
+      // A later trim retries. The batches are never resent, because the store is past them.
       this.log.debug(`cannot delete a spool segment: ${errorMessage(error)}`)
     }
   }
 
-  /** Drops everything and goes on with number seq + 1, final. The caller owes the store a full reading. */
+  /** Drops everything and continues with the final number seq + 1. The caller must then send a full sync. */
   restartAfter(seq: number): void {
     if (seq < this.lastSeq)
       throw new Error(
@@ -289,14 +282,14 @@ export class Spool {
     this.trim(seq)
   }
 
-  /** A batch that the store refuses becomes a gap of its own number. */
+  /** Replaces a batch that the store rejects with a gap of the same number. */
   replaceWithGap(seq: number, reason: string): void {
     if (seq <= this.trimmedSeq || seq > this.lastSeq) return
     this.recordLoss({ from: seq, to: seq, time: Date.now(), reason })
     this.saveLosses()
   }
 
-  /** Tries once more to write what is in memory only, and gives the folder free. */
+  /** Retries writing the batches that are in memory only, and releases the lock. */
   close(): void {
     this.flush()
     this.segments.closeActive()
@@ -337,7 +330,7 @@ export class Spool {
     return { ready: true, needsFullSync: false, message: message }
   }
 
-  /** Writes what is in memory only, oldest first, until the disk refuses. */
+  /** Writes the batches that are in memory only, oldest first, until a write fails. */
   private flush(): void {
     try {
       for (let batch = this.cache.after(this.writtenSeq); batch; batch = this.cache.after(this.writtenSeq)) {
@@ -405,7 +398,7 @@ export class Spool {
         segment.append({ kind: 'lost', ...range, text: reason })
       this.unsavedLosses.dropThrough(Number.POSITIVE_INFINITY)
     } catch {
-      // Tried again with the next batch; a restart before that would still find the gap, but not the reason.
+      // Retried with the next batch. A restart before then would still detect the gap, but lose its reason.
     }
   }
 
@@ -433,7 +426,7 @@ export class Spool {
     return batches
   }
 
-  /** Some batches from number `next` on: one gap, or what memory or one segment has up to the next gap. */
+  /** Returns one gap, or consecutive batches from the cache or from one segment, up to the next gap. */
   private readRun(next: number, maxBatches: number, maxBytes: number): Batch[] {
     const lost = this.losses.at(next)
     if (lost) return [createGapBatch(next, lost.to, lost.time, lost.reason)]

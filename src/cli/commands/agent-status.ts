@@ -5,8 +5,8 @@ import type { Paths } from '../../platform/paths.ts'
 import { NewerFormatError } from '../../platform/storage-format.ts'
 import { parseJsonObject, readVersionedFile } from '../../platform/versioned-files.ts'
 import { formatAge } from '../../text/format/duration.ts'
-import { convertTimesToSeconds } from '../../text/format/json-times.ts'
-import { pluralize } from '../../text/format/plural.ts'
+import { convertTimesToSeconds } from '../../text/format/json.ts'
+import { pluralize } from '../../text/format/prose.ts'
 
 /** How the agent of a node is, as far as can be known from outside. */
 export interface LocalAgentState {
@@ -48,21 +48,21 @@ export function getConnectionStatus(
   if (pid === undefined) return { status: 'agent not running' }
   if (newerFormat !== undefined)
     return {
-      status: `not known: the agent's status has the newer format version ${newerFormat}; restart the agent`,
+      status: `unknown: the agent's status file has a newer format (version ${newerFormat}); restart the agent`,
     }
-  if (!status) return { status: 'not known: the agent has not said anything yet' }
-  if (!status.servers.includes(server)) return { status: 'not used now' }
+  if (!status) return { status: 'unknown: the agent has not reported its status yet' }
+  if (!status.servers.includes(server)) return { status: 'not in use' }
   const heard = status.heard === undefined ? {} : { lastTried: status.heard }
   if (status.state === 'connected' && status.master === server)
     return { status: 'connected (master)', ...heard }
   const tried = status.tried[server]
   if (tried) {
     const refuses = status.state === 'refused'
-    return { status: refuses ? `refuses: ${tried.why}` : tried.why, lastTried: tried.at }
+    return { status: refuses ? `rejected: ${tried.why}` : tried.why, lastTried: tried.at }
   }
   return {
     status:
-      status.state === 'connected' ? 'not asked yet' : 'not known: the agent is searching for the master',
+      status.state === 'connected' ? 'not contacted yet' : 'unknown: the agent is searching for the master',
   }
 }
 
@@ -83,32 +83,32 @@ export function listAgentWarnings(
   if ([...status.servers].sort().join() !== [...servers].sort().join()) {
     const why =
       status.configured?.join() === servers.join()
-        ? 'the cluster named them, and netq asks them too'
-        : 'the configuration is newer than the agent: netq config restart agent'
-    said.push(`netq-agent now uses ${status.servers.join(', ')} (${status.sentence}): ${why}`)
+        ? 'the cluster supplied this list, and netq queries use it too'
+        : 'the configuration changed after the agent started. Run: netq config restart agent'
+    said.push(`netq-agent currently uses ${status.servers.join(', ')} (${status.sentence}): ${why}`)
   }
   if (status.secure === false)
-    said.push(`What ${status.master} is sent goes in clear text: it offers no TLS that reaches this node`)
+    said.push(`Traffic to ${status.master} is unencrypted: this node cannot reach a TLS port on that server`)
   said.push(...describeSpool(status))
-  if (status.spoolProblem !== undefined) said.push(`The spool is in trouble: ${status.spoolProblem}`)
+  if (status.spoolProblem !== undefined) said.push(`Spool error: ${status.spoolProblem}`)
   if (status.state === 'searching') {
     said.push(
-      `No writable server for ${formatAge(now - status.since)}: what changes is kept in the spool and sent later`,
+      `No writable server for ${formatAge(now - status.since)}: updates are spooled and will be sent later`,
     )
   }
   if (status.asks) {
-    const by = status.fingerprint === undefined ? '' : `, where it is known by ${status.fingerprint}`
+    const by = status.fingerprint === undefined ? '' : `; this agent's fingerprint is ${status.fingerprint}`
     said.push(
-      `It has asked to be let in for ${formatAge(now - status.since)} (on a telemetry server: netq config ts show ` +
-        `enrolment${by}); what changes is kept in the spool and sent after`,
+      `Enrollment has been pending approval for ${formatAge(now - status.since)} (on a telemetry server, run: netq config ts show ` +
+        `enrollment${by}). Updates are spooled and will be sent after approval`,
     )
   } else if (status.state === 'refused') {
     said.push(
-      `Nothing has been taken of this node for ${formatAge(now - status.since)}: what changes is kept in the spool and sent later`,
+      `Updates from this node have been rejected for ${formatAge(now - status.since)}: updates are spooled and will be sent later`,
     )
   }
   if (now - status.updated > MAX_STATUS_AGE_MS) {
-    said.push(`netq-agent said this ${formatAge(now - status.updated)} ago, and nothing since: it may hang`)
+    said.push(`netq-agent last updated its status ${formatAge(now - status.updated)} ago and may be hung`)
   }
   return said
 }
@@ -118,10 +118,12 @@ function describeSpool({ spooledBatches, spooledBytes, waitingBatches, inCluster
   if (spooledBatches === 0) return []
   if (waitingBatches > 0)
     return [
-      `In the spool, ${pluralize(waitingBatches, 'batch', 'batches')} not acknowledged yet, ${pluralize(spooledBytes, 'byte')} in all`,
+      `Spool: ${pluralize(waitingBatches, 'batch', 'batches')} not acknowledged yet, ${pluralize(spooledBytes, 'byte')} in total`,
     ]
-  const why = inCluster ? 'not yet on two replicas' : 'kept for 10 minutes, as there is one server only'
+  const why = inCluster
+    ? 'not yet confirmed by two replicas'
+    : 'retained for 10 minutes because there is only one server'
   return [
-    `In the spool, acknowledged and ${why}: ${pluralize(spooledBatches, 'batch', 'batches')}, ${pluralize(spooledBytes, 'byte')}`,
+    `Spool (acknowledged, ${why}): ${pluralize(spooledBatches, 'batch', 'batches')}, ${pluralize(spooledBytes, 'byte')}`,
   ]
 }

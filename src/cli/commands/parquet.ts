@@ -5,9 +5,9 @@ import type { SqlColumn, SqlColumnType } from '../../model/queries/sql-column.ts
 import { replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { pluralize } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/prose.ts'
 import type { CommandContext } from '../core/command.ts'
-import { fetchQueryJson } from '../core/request-json.ts'
+import { fetchQueryJson } from '../core/request.ts'
 
 interface SqlResponse {
   readonly columns: readonly SqlColumn[]
@@ -33,25 +33,26 @@ const PARQUET_TYPES = {
  * the key `netq.notes`. Rejects with a sentence where the answer is cut, as no reader of the file would know,
  * and where something else than a file of Parquet has that name.
  */
-export async function writeParquet(
+export async function runParquetExport(
   { file, parquet: _, ...args }: QueryArguments,
   context: CommandContext,
 ): Promise<number> {
   const path = String(file)
-  const refused = (why: string, what: string) => new UserError(`${why}, so nothing was written. ${what}`)
+  const refused = (why: string, what: string) => new UserError(`${why}. Nothing was written. ${what}`)
   const writing = <T>(write: () => T): T => {
     try {
       return write()
     } catch (error) {
-      throw refused(`${path} cannot be written (${errorMessage(error)})`, 'Name another file.')
+      throw refused(`cannot write ${path} (${errorMessage(error)})`, 'Choose another path.')
     }
   }
   if (!writing(() => isSafeToOverwrite(path)))
-    throw refused(`${path} is there, and is no file of Parquet`, 'Name another file.')
+    throw refused(`${path} exists and is not a Parquet file`, 'Choose another path.')
   const answer = await fetchQueryJson<SqlResponse>('query', args, context)
   if (typeof answer === 'number') return answer
   const { columns, query: rows, truncatedResult, notes = [] } = answer
-  if (truncatedResult) throw refused('The answer is not complete', 'Name hosts, fields or a shorter time.')
+  if (truncatedResult)
+    throw refused('the query result is truncated', 'Select fewer hosts or fields, or a shorter time range.')
   const { parquetWriteBuffer } = await import('hyparquet-writer')
   const bytes = parquetWriteBuffer({
     columnData: columns.map(({ name, type }) => ({
@@ -62,7 +63,7 @@ export async function writeParquet(
     kvMetadata: [{ key: 'netq.notes', value: notes.map(({ sentence }) => sentence).join('\n') }],
   })
   writing(() => replaceFile(path, new Uint8Array(bytes), 0o666 & ~process.umask()))
-  await context.io.out(`${path} has ${pluralize(rows.length, 'row')}.\n`)
+  await context.io.out(`Wrote ${pluralize(rows.length, 'row')} to ${path}.\n`)
   return EXIT.success
 }
 

@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import { pluralize } from '../../text/format/plural.ts'
-import { stripPeriod } from '../../text/format/punctuate.ts'
+import { pluralize, stripPeriod } from '../../text/format/prose.ts'
 import {
   type CatalogValue,
   defineCatalog,
@@ -15,18 +14,21 @@ import { unreachableReasons } from './unreachable.ts'
 
 const server = { server: safeName }
 
-/** What the control loop of a server does or waits for, and why; and how a change ends that is not made. */
+/**
+ * The reasons for the control loop's decisions, and for rejecting a proposal. Peers of build f0105f5 match
+ * some of this text; see protocol/legacy-reasons.ts.
+ */
 export const controllerReasons = defineCatalog({
   starting: fixedText('starting'),
-  /** What keeps the last action from being done; the words are those of whatever failed. */
+  /** The error from the last action, verbatim. */
   failed: template({ problem: safeText }, (f) => f.problem),
-  /** The words of a server whose version sends no codes, or one that is not known here. */
+  /** Verbatim text from a peer that sent no code, or an unknown one. */
   said: template({ sentence: safeText }, (f) => f.sentence),
 
-  // The processes of this server.
+  // Local processes.
   'redis-loading': fixedText('Redis is loading its data'),
   'redis-loaded': fixedText('Redis has loaded its data; accepting agent connections'),
-  /** It runs, and must not be started a second time. */
+  /** Redis is running but unresponsive, so it must not be started again. */
   'redis-silent': template({ problem: safeText }, (f) => f.problem),
   'redis-outdated': fixedText('restarting Redis: its configuration is from another netq version'),
   'settings-outdated': template(
@@ -46,7 +48,7 @@ export const controllerReasons = defineCatalog({
     'no server runs build f0105f5 (protocol 1) any longer; disabling the legacy Redis login',
   ),
 
-  // A single server.
+  // Standalone server.
   'lost-cluster': template(
     { cluster: safeName },
     (f) =>
@@ -58,7 +60,7 @@ export const controllerReasons = defineCatalog({
   'alone-settings': fixedText('applying the standalone configuration to Redis'),
   alone: fixedText('running as a standalone server'),
 
-  // A server that has a list, and no cluster yet.
+  // Cluster formation.
   'own-data': template(
     { server: safeName, self: safeName },
     (f) =>
@@ -84,7 +86,7 @@ export const controllerReasons = defineCatalog({
   forming: fixedText('all three servers have the same server list; forming the cluster'),
   'waiting-for-first': template(server, (f) => `waiting for ${f.server} to form the cluster`),
 
-  // A member.
+  // Cluster member.
   idle: fixedText('this server is the master'),
   replica: template(server, (f) => `replicating from ${f.server}`),
   'waiting-for-link': template(server, (f) => `waiting for the replication link to ${f.server}`),
@@ -127,7 +129,7 @@ export const controllerReasons = defineCatalog({
   'master-died': fixedText('the local Redis master has exited; waiting for the Sentinels to fail over'),
   'asking-failover': fixedText('the local Redis master has exited; requesting a failover'),
 
-  // No master.
+  // Failover and election.
   'sentinels-choosing': fixedText('no master; the Sentinels are electing one'),
   'former-master': template(
     server,
@@ -165,7 +167,7 @@ export const controllerReasons = defineCatalog({
   ),
   promoted: template(server, (f) => `the Sentinels have promoted ${f.server}`),
 
-  // A change that an operator asked for: what it waits for, and how it ends.
+  // Progress and rejection of proposals.
   'waiting-for-confirmation': fixedText('waiting for a replica that can acknowledge the new server list'),
   committing: template({ order: nameList }, (f) => `changing the server list to ${f.order.join(' ')}`),
   'waiting-for-cts-auth': template(server, (f) => `waiting for ${f.server}: its cts-auth is not responding`),
@@ -196,7 +198,7 @@ export const controllerReasons = defineCatalog({
   ),
   'given-up': fixedText('The change could not be applied within an hour and was abandoned'),
 
-  // What servers that do what they should are not all agreed on yet.
+  // Convergence after a change.
   'not-here-yet': template(server, (f) => `${f.server} has not joined the cluster yet, or is not responding`),
   'list-not-everywhere': template(server, (f) => `${f.server} has not received the server list yet`),
   'no-master-yet': fixedText('no master has been elected yet'),
@@ -217,14 +219,14 @@ export const controllerReasons = defineCatalog({
   ),
   'sentinel-quorum': template(server, (f) => `the Sentinel on ${f.server} has no quorum yet`),
 
-  // Clear text and TLS.
+  // TLS mode.
   'refusing-clear-text': fixedText('clear text is refused; switching Redis to TLS only'),
   'allowing-clear-text': fixedText('clear text is allowed; enabling unencrypted connections to Redis'),
   'sentinel-other-way': fixedText(
     'restarting Sentinel to apply the clear-text setting that Redis already uses',
   ),
 
-  // A restore.
+  // Restore.
   'looking-at-staged': template(
     { name: safeText },
     (f) => `restoring ${f.name}: verifying that the staged data is complete`,
@@ -249,7 +251,7 @@ export const controllerReasons = defineCatalog({
 
 export type ControllerReason = CatalogValue<typeof controllerReasons>
 
-/** What a command that follows a restore tells of it. */
+/** The reasons that `netq config ts restore` prints as progress. */
 export const RESTORE_REASON_CODES: ReadonlySet<ControllerReason['code']> = new Set([
   'fencing',
   'aside-failed',

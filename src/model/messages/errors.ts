@@ -1,5 +1,4 @@
-import { pluralize } from '../../text/format/plural.ts'
-import { stripPeriod } from '../../text/format/punctuate.ts'
+import { pluralize, stripPeriod } from '../../text/format/prose.ts'
 import { TIME_OR_SNAPSHOT_EXAMPLES } from '../../text/parse/time.ts'
 import { toLimitLabel } from '../settings/limits.ts'
 import {
@@ -17,9 +16,8 @@ import {
 import { UserError } from './exit.ts'
 import { HTTP_RETRY_STATUS } from './problem.ts'
 
-/** Who asks is wrong. */
 const badRequest = {
-  /** What it was asked is not well formed; the words are those of whoever reads it. */
+  /** `problem` is the parser's own message. */
   malformed: template({ problem: safeText }, (f) => f.problem),
   'addresses-missing': fixedText('No server addresses were given. Nothing was changed.'),
   'bad-addresses': template({ problem: safeText }, (f) => f.problem),
@@ -88,12 +86,12 @@ const badRequest = {
   ),
   'bad-limit': fixedText('A limit must be an integer from 1 to 1000000000. Nothing was changed.'),
   mistakes: template({ mistakes: textList }, (f) => {
-    // A file of another kind has one in each line.
+    // A file in the wrong format has an error on every line.
     const more = f.mistakes.length > 5 ? `... and ${pluralize(f.mistakes.length - 5, 'more error')}\n` : ''
     const first = f.mistakes.slice(0, 5).map((mistake) => `${mistake}\n`)
     return `${first.join('')}${more}Nothing was changed.`
   }),
-  // Of a question.
+  // Queries.
   'bad-argument': template({ problem: safeText }, (f) => f.problem),
   'no-ip': template(
     { word: safeText },
@@ -156,14 +154,13 @@ const badRequest = {
   ),
 }
 
-/** Who asks may not. */
 const forbidden = {
   'not-an-administrator': template(
     { command: safeText },
     (f) =>
       `${f.command} requires root or membership in the netq group; run it again with sudo. Nothing was changed.`,
   ),
-  // In the console.
+  // Web console.
   'not-logged-in': fixedText('Your session has ended. Log in again. Nothing was changed.'),
   'may-only-look': template(
     { user: safeText, command: safeText },
@@ -172,7 +169,6 @@ const forbidden = {
   ),
 }
 
-/** What is named is not there. */
 const notFound = {
   'no-question': template(
     { method: safeName, path: safeText },
@@ -248,7 +244,7 @@ const notFound = {
   ),
 }
 
-/** What is so now does not go with it. */
+/** The request conflicts with the current state. */
 const conflicts = {
   'clear-text-needs': template(
     { servers: textList },
@@ -331,12 +327,12 @@ const conflicts = {
   'not-asked-for': fixedText('the change is no longer pending'),
 }
 
-/** Asked for once more it is done. */
+/** The request will succeed if the client repeats it. */
 const retryRequired = {
   'starting-anew': template({ why: safeText }, (f) => `cts-auth is restarting: ${f.why}`),
 }
 
-/** Something is missing that it takes. */
+/** Something that the request depends on is unavailable. */
 const unavailable = {
   'no-master': fixedText(
     'Cannot restore: the cluster has no master. Nothing was changed. To check the servers: netq config ts show server',
@@ -367,8 +363,8 @@ const unavailable = {
 }
 
 /**
- * Why something is not done, or not answered, that was asked for: nothing was changed. Sentences without the
- * last full stop where a word follows.
+ * The reasons that a request is rejected, leaving everything unchanged. A message may lack its final period,
+ * which the caller adds (see ensurePeriod).
  */
 export const apiErrors = defineCatalog({
   ...{ ...badRequest, ...forbidden, ...notFound },
@@ -377,7 +373,6 @@ export const apiErrors = defineCatalog({
 
 export type ErrorValue = CatalogValue<typeof apiErrors>
 
-/** The HTTP status of each. */
 const HTTP_STATUSES = [
   [badRequest, 400],
   [forbidden, 403],
@@ -389,7 +384,7 @@ const HTTP_STATUSES = [
 export const errorCodeToHttpStatus = (code: ErrorValue['code']) =>
   HTTP_STATUSES.find(([codes]) => Object.hasOwn(codes, code))![1]
 
-/** What was asked for is not done, for this reason, and nothing was changed. */
+/** A request was rejected for a cataloged reason, and nothing was changed. */
 export class ApiError extends UserError {
   readonly reason: ErrorValue
 

@@ -1,6 +1,5 @@
 import { formatAge } from '../../text/format/duration.ts'
-import { pluralize } from '../../text/format/plural.ts'
-import { ensurePeriod, stripPeriod } from '../../text/format/punctuate.ts'
+import { ensurePeriod, pluralize, stripPeriod } from '../../text/format/prose.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { changeBlockers } from './blockers.ts'
@@ -24,11 +23,11 @@ import { unreachableReasons } from './unreachable.ts'
 const server = { server: safeName }
 const reason = { reason: controllerReasons.schema }
 const seconds = optional(numberFact)
-/** What a command waits for, which says so again every few seconds. */
+/** The suffix of a waiting message, which is repeated every few seconds. */
 const elapsed = (f: { readonly seconds?: number | undefined }) =>
   f.seconds === undefined ? '' : ` (${f.seconds} s so far)`
 const joinAnd = (servers: readonly string[]) => servers.join(' and ')
-/** Some of many hosts by their names, and how many more there are. */
+/** The first few hostnames, and the number of hosts omitted. */
 const hosts = { hosts: textList, more: numberFact }
 interface HostSample {
   readonly hosts: readonly string[]
@@ -36,18 +35,16 @@ interface HostSample {
 }
 const formatHosts = ({ hosts, more }: HostSample) =>
   [...hosts, ...(more > 0 ? [`${more} more`] : [])].join(', ').replace(/, ([^,]+)$/, ' and $1')
-/** A word for one, or for several. */
 const inflect = ({ hosts, more }: HostSample, singular: string, plural: string) =>
   hosts.length + more === 1 ? singular : plural
 const addServerCommand = (order: readonly string[]) => `netq config ts add server ${order.join(' ')}`
 
 /**
- * What the commands of an operator say as they go on: a plan, what is done and waited for, and how it ends.
- * What is in the middle of a command is indented.
+ * The output of long-running commands: the plan, the progress and the outcome. Progress lines are indented.
  */
 export const progressSteps = defineCatalog({
-  // Of every command.
-  /** What the master, or this server, does or waits for. */
+  // All commands.
+  /** The latest decision of the master or the local server. */
   doing: template(
     { server: safeName, ...reason, seconds },
     (f) => `  ${f.server}: ${controllerReasons.format(f.reason)}${elapsed(f)}`,
@@ -67,11 +64,11 @@ export const progressSteps = defineCatalog({
     'The change continues in the background; follow it with netq config ts show server. To cancel it: netq config ts cancel',
   ),
   declined: template({ why: apiErrors.schema }, (f) => ensurePeriod(apiErrors.format(f.why))),
-  /** A fault, in the words of whatever failed. */
+  /** An unexpected error, verbatim. */
   failed: template({ problem: safeText }, (f) => ensurePeriod(f.problem)),
   'not-known': fixedText('The change may or may not have been applied. To check: netq config ts show server'),
 
-  // add server: a list for servers that are in no cluster.
+  // add server: forming a cluster.
   'cluster-told': fixedText('The cluster is expecting this server; joining it.'),
   configured: template(
     { told: numberFact, servers: numberFact },
@@ -115,7 +112,7 @@ export const progressSteps = defineCatalog({
     (f) => `The cluster is not fully formed yet: ${controllerReasons.format(f.reason)}.`,
   ),
 
-  // add server: another list for a cluster.
+  // add server: reconfiguring a cluster.
   'list-kept': template(
     { order: nameList, master: optional(safeName) },
     (f) =>

@@ -1,9 +1,9 @@
-import { pluralize } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/prose.ts'
 import { type CatalogValue, defineCatalog, numberFact, template } from './catalog.ts'
 
 /**
- * Why the servers take nothing of a host now, by the codes of lua/limits.lua. What is not taken stays with
- * its agent, which tries again.
+ * The reasons that the store rejects a host's updates, keyed by the codes in lua/limits.lua. The agent keeps
+ * rejected updates in its spool and retries.
  */
 export const quotaReasons = defineCatalog({
   rows: template(
@@ -41,17 +41,17 @@ export const quotaReasons = defineCatalog({
   ),
 })
 
-/** A limit is reached for this long after something was refused for it last, in milliseconds. */
+/** A limit counts as reached for this long after the last rejection. */
 export const LIMIT_ACTIVE_MS = 60_000
 
-/** A limit that a host has reached: since when, and when something was refused for it last, ms. */
+/** A limit that a host has reached, with the first and latest rejection in epoch milliseconds. */
 export interface QuotaViolation {
   readonly limitation: QuotaReason
   readonly since: number
   readonly last: number
 }
 
-/** Hellos of hosts that are not known and were told to come later: how many ever, and when last, ms. */
+/** Hellos from new hosts that were told to retry later: the total, and the latest in epoch milliseconds. */
 export interface DeferredHellos {
   readonly refused: number
   readonly last: number
@@ -59,12 +59,12 @@ export interface DeferredHellos {
 
 export type QuotaReason = CatalogValue<typeof quotaReasons>
 
-/** Undefined: that is no code of this version. */
+/** Returns undefined for a code that this version does not know. */
 export function parseQuotaReason(code: string, limit: number): QuotaReason | undefined {
   return quotaReasons.schema.safeParse({ code, facts: { limit } }).data
 }
 
-/** The codes of those that one host can reach, and is shown for: `readings` is over in a second or two. */
+/** The limits that are reported per host. `readings` is excluded because it clears within seconds. */
 export const PER_HOST_QUOTA_CODES = quotaReasons.codes.filter(
   (code) => code !== 'hosts' && code !== 'arrivals' && code !== 'readings',
 )

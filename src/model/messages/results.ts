@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { pluralize } from '../../text/format/plural.ts'
-import { toSafeJson } from '../../text/format/safe-json.ts'
+import { toSafeJson } from '../../text/format/json.ts'
+import { pluralize } from '../../text/format/prose.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { ENROLLMENT_MODE_DESCRIPTIONS, ENROLLMENT_MODES } from '../settings/enrollment.ts'
 import {
@@ -25,9 +25,9 @@ const named = { name: safeText }
 const server = { server: safeText }
 const limit = z.enum(limitNames as [LimitName, ...LimitName[]])
 
-/** What a command says that is done at once. What goes on for a while says steps (model/messages/progress.ts). */
+/** The output of commands that complete immediately. Long-running commands use progress.ts. */
 export const commandResults = defineCatalog({
-  // Tokens. With `json` the token is a fact; else it is all that stands on the standard output.
+  // Tokens. With `json` the token is a fact; otherwise it is the only text on standard output.
   'api-token-made': template(
     { name: safeText, token: safeText },
     (f) => `Created API token ${f.name}. It is valid on every telemetry server and will not be shown again.`,
@@ -46,7 +46,7 @@ export const commandResults = defineCatalog({
     (f) => `Deleted enrollment token ${f.name}. Hosts that enrolled with it are not affected.`,
   ),
 
-  // What is set on all servers.
+  // Replicated settings.
   'enrolment-set': template(
     { enrolment: z.enum(ENROLLMENT_MODES) },
     (f) => `${ENROLLMENT_MODE_DESCRIPTIONS[f.enrolment]} Enrolled hosts are not affected.`,
@@ -95,7 +95,7 @@ export const commandResults = defineCatalog({
   'blueprint-deleted': fixedText('Deleted the blueprint.'),
   'validation-deleted': template(named, (f) => `Deleted validation ${f.name}.`),
 
-  // The settings of the notifier.
+  // Notifier settings.
   'item-added': template({ what: safeName, name: safeText }, (f) => `Added ${f.what} ${f.name}.`),
   'item-changed': template({ what: safeName, name: safeText }, (f) => `Updated ${f.what} ${f.name}.`),
   'item-deleted': template({ what: safeName, name: safeText }, (f) => `Deleted ${f.what} ${f.name}.`),
@@ -110,7 +110,7 @@ export const commandResults = defineCatalog({
   'syslog-deleted': fixedText('Removed the remote syslog server.'),
   'used-by-all': template({ servers: numberFact }, (f) => `The change applies to all ${f.servers} servers.`),
 
-  // The notifier itself.
+  // Notifier service.
   'test-taken': template(named, (f) => `${f.name} accepted the test notification`),
   'notifier-runs': template({ pid: numberFact }, (f) => `netq-notifier is running (pid ${f.pid}).`),
   'notifier-ran-already': template(
@@ -128,8 +128,8 @@ export const commandResults = defineCatalog({
 export type CommandResult = CatalogValue<typeof commandResults>
 
 /**
- * The answer to who asked for it: a line for each; with `json` as a value, and the exit status as the last,
- * as in the answer of a command that goes on.
+ * Formats one line per result. With `json`, each line is a message object and the last has the exit status,
+ * as in the output of a long-running command.
  */
 export function formatCommandResults(
   request: { readonly json?: boolean } | undefined,
@@ -143,5 +143,5 @@ export function formatCommandResults(
   return lines.map((line) => `${line}\n`).join('')
 }
 
-/** The last line of every answer in JSON lines. */
+/** The last line of every JSON Lines response. */
 export const formatExitLine = (exit: number) => JSON.stringify({ exit })

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { formatAge } from '../../text/format/duration.ts'
-import { pluralize } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/prose.ts'
 import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
 import {
   booleanFact,
@@ -16,16 +16,15 @@ import {
 } from './catalog.ts'
 import { quotaReasons } from './quota-reasons.ts'
 
-/** A duration as it reads; facts have it in seconds. */
 const formatSeconds = (seconds: number) => formatAge(Math.round(seconds * 1000))
 
-/** A moment as it reads in a sentence; UTC, as on every screen. */
+/** A formatted UTC timestamp. */
 const timestamp = z.string().max(40)
 
-/** Each server has a past of its own. */
+/** Each server has its own history, so results from it name the server. */
 const source = ({ server }: { readonly server: string }) => `(source: ${server})`
 
-/** Some of many with their names, and how many more there are: notes must not push a table off the screen. */
+/** The first few hosts and the number omitted, so that warnings do not push the table off the screen. */
 const hostSample = <S extends z.ZodRawShape>(fields: S) => ({
   hosts: z.array(z.object({ hostname: safeName, ...fields })).readonly(),
   more: numberFact,
@@ -43,11 +42,11 @@ const formatSilence = ({ silentSeconds }: { readonly silentSeconds?: number | un
   silentSeconds === undefined ? 'never reported' : formatSeconds(silentSeconds)
 
 /**
- * What to know before believing an answer: of the copy that it is made from, of the agents whose rows it has,
- * and of what was named and is nowhere. The word before the colon says to people which kind it is.
+ * Warnings that qualify a query result: stale data, gaps in the history, unhealthy agents and unknown names.
+ * Scripts grep for the uppercase prefix, so it must not change.
  */
 export const queryWarnings = defineCatalog({
-  // This server's copy.
+  // Replication.
   'no-writes': template(
     { seconds: optional(numberFact) },
     (f) =>
@@ -67,7 +66,7 @@ export const queryWarnings = defineCatalog({
       `CLOCK: this server's clock is ${formatSeconds(f.seconds)} behind the master's, so the ages shown are too low by that amount.`,
   ),
 
-  // The past.
+  // History.
   'as-of': template(
     { time: timestamp, server: safeText },
     (f) => `PAST: state as of ${f.time} ${source(f)}.`,
@@ -85,7 +84,7 @@ export const queryWarnings = defineCatalog({
     { from: timestamp, until: timestamp, server: safeText },
     (f) => `PAST: differences between ${f.from} and ${f.until} ${source(f)}.`,
   ),
-  /** What is to be known of the earlier of two moments. */
+  /** Wraps a warning that applies to the earlier of two compared times. */
   'of-earlier': template(
     { time: timestamp, note: safeText },
     (f) => `${f.note} This applies to the earlier time, ${f.time}.`,
@@ -109,7 +108,7 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `PAST: this server has no history from ${f.from} to ${f.until} (${f.why}). Changes during the gap are dated at its end.`,
   ),
-  /** Tables and hosts of which less is kept than of the others. */
+  /** A table or host whose history was pruned earlier than the rest. */
   forgotten: template({ why: safeText }, (f) => `FORGOTTEN: ${toPrintable(f.why)}.`),
   'more-forgotten': template(
     { more: numberFact },
@@ -121,20 +120,19 @@ export const queryWarnings = defineCatalog({
       `INCOMPLETE: too many changes; showing only those since ${f.time}. For earlier changes, query a time range that ends there.`,
   ),
 
-  /** `why` completes `..., as ...`. */
   'failed-before': template(
     { time: timestamp, why: safeText },
     (f) =>
       `PAST: failures with a duration marked "over" already existed at ${f.time}; their start is unknown (${f.why}).`,
   ),
 
-  // The telemetry servers.
+  // Telemetry servers.
   'servers-unknown': template(
     { why: safeText },
     (f) => `UNREADABLE: cannot get the status of the telemetry servers: ${f.why}`,
   ),
 
-  // What operators have said of failures.
+  // Suppressions.
   suppressed: template(
     { name: safeText, failures: numberFact },
     (f) => `SUPPRESSED: ${pluralize(f.failures, 'failure')} ignored by suppression ${toPrintable(f.name)}.`,
@@ -150,24 +148,24 @@ export const queryWarnings = defineCatalog({
       `SUPPRESSED: suppression ${toPrintable(f.name)} no longer matches any failure. To delete it: netq config ts del suppression ${toPrintable(f.name)}`,
   ),
 
-  // The agents.
+  // Agents.
   rotten: template(
     hostSample(silenceFacts),
     (f) => `ROTTEN: no heartbeat from ${formatHosts(f, formatSilence)}; the data shown is stale.`,
   ),
-  /** `writableSeconds`: for how long the servers have been able to take data again. */
+  /** `writableSeconds` is the time since the cluster resumed accepting writes. */
   waiting: template(
     { ...hostSample(silenceFacts), writableSeconds: numberFact },
     (f) =>
       `WAITING: no heartbeat from ${formatHosts(f, formatSilence)}, but the cluster has only been accepting writes again for ${formatSeconds(f.writableSeconds)}; the data shown is stale.`,
   ),
-  /** `behindSeconds`: below zero for a clock that is ahead. */
+  /** `behindSeconds` is negative for a clock that is ahead. */
   'clocks-wrong': template(
     hostSample({ behindSeconds: numberFact }),
     (f) =>
       `CLOCK: clock skew on ${formatHosts(f, ({ behindSeconds }) => `${formatSeconds(Math.abs(behindSeconds))} ${behindSeconds > 0 ? 'behind' : 'ahead'}`)}. The times shown are corrected for it. Check NTP there.`,
   ),
-  /** `read`: whether it was ever read since the agent was started. */
+  /** `read` is true if the table has been collected at least once since the agent started. */
   unreadable: template(
     { table: safeName, why: safeText, ...hostSample({ seconds: numberFact, read: booleanFact }) },
     (f) => {
@@ -175,7 +173,7 @@ export const queryWarnings = defineCatalog({
         host.read
           ? `for ${formatSeconds(host.seconds)}`
           : `since the agent started ${formatSeconds(host.seconds)} ago`
-      // An agent that has never read it may have found rows of the one before.
+      // Even if this agent never collected the table, rows from its previous run may remain.
       const rows = f.hosts.some(({ read }) => read)
         ? 'Rows marked ? are stale, and newer rows are missing.'
         : 'Rows are missing or, if marked ?, stale.'
@@ -203,7 +201,7 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `INCOMPLETE: rows not collected on ${formatHosts(f, ({ table, rows }) => `${rows} in ${toPrintable(table)}`)}. The limit is \`rows_per_table\` in the node's netq.yml.`,
   ),
-  /** Another agent asks for the name of a host that is known. */
+  /** A second agent claims the hostname of an enrolled host. */
   'name-asked-for': template(
     { hostname: safeName, seconds: numberFact, address: optional(safeText), fingerprint: optional(safeText) },
     (f) => {
@@ -236,7 +234,7 @@ export const queryWarnings = defineCatalog({
       `LIMITED: ${pluralize(f.hellos, 'connection attempt')} by new hosts ${f.hellos === 1 ? 'was' : 'were'} deferred, most recently ${formatSeconds(f.seconds)} ago. See the limits hosts and new-hosts: netq config ts show limits`,
   ),
 
-  // What was asked for.
+  // Query arguments.
   'not-asked': template(
     { hosts: numberFact, of: numberFact },
     (f) =>
@@ -246,7 +244,7 @@ export const queryWarnings = defineCatalog({
     { hostname: safeText },
     (f) => `UNKNOWN: no agent named ${truncatePrintable(f.hostname)} has ever reported to these servers.`,
   ),
-  /** A server that was replaced, or left alone when HA was turned off, has nothing and is in order. */
+  /** A server that was replaced, or emptied when HA was turned off, is healthy but has no data. */
   'no-agents': fixedText(
     'NO AGENTS: no agent has reported to this server, so it has no network data. To check its cluster membership: netq config ts show server',
   ),
@@ -255,7 +253,7 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `UNKNOWN: ${truncatePrintable(f.state)} is not a valid state. Valid states: ${f.states.join(', ')}.`,
   ),
-  /** `instead`: what there is, unless that is a long list. */
+  /** `instead` lists the first few existing values. */
   'unknown-value': template({ what: safeText, value: safeText, instead: textList, more: numberFact }, (f) => {
     const more = f.more > 0 ? ` and ${f.more} more` : ''
     const instead =
@@ -278,7 +276,7 @@ export const queryWarnings = defineCatalog({
     'NO CHECKS: no custom checks are defined. Add them as files in /etc/netq/checks.d on any server.',
   ),
 
-  // Queries.
+  // SQL.
   'read-as-netql': template(
     { sql: safeText },
     (f) => `NETQL: the query was translated to the SQL \`${f.sql}\`.`,
@@ -303,7 +301,7 @@ export const queryWarnings = defineCatalog({
 
 export type Warning = CatalogValue<typeof queryWarnings>
 
-/** What the operator named is not known here: the command ends with 1. */
+/** True if the operator named something that does not exist, which makes the command exit with 1. */
 export const isNotFoundWarning = ({ code }: Warning) => NOT_FOUND_CODES.includes(code)
 const NOT_FOUND_CODES: readonly Warning['code'][] = [
   'unknown-host',
@@ -312,10 +310,10 @@ const NOT_FOUND_CODES: readonly Warning['code'][] = [
   'no-validation',
 ]
 
-/** As people read them, a line each. */
+/** Formats one warning per line. */
 export const formatWarnings = (warnings: readonly Warning[]) =>
   warnings.map((warning) => queryWarnings.format(warning)).join('\n')
 
-/** As programs read them: no list where there is nothing to know. */
+/** Returns the `notes` key of a JSON result, which is omitted if there are no warnings. */
 export const warningsToJson = (warnings: readonly Warning[]) =>
   warnings.length > 0 ? { notes: warnings.map(queryWarnings.toMessage) } : {}

@@ -1,12 +1,41 @@
+import { builtinQueries } from '../../model/queries/specs.ts'
 import { formatCell } from '../../tables/core/columns.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
-import { getTableTitle } from '../../tables/index.ts'
+import { getTableTitle, selectTables } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
-import { stringSchema } from '../core/json-schema.ts'
+import { type QueryHandler, renderResultTable } from '../core/handler.ts'
+import { stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { formatFieldChanges } from './field-diff.ts'
 import type { ParsedChange } from './range.ts'
+import { readChanges } from './range.ts'
 import { changeJsonFields, toChangeJson, toDbState } from './table-changes.ts'
+
+/** Handles `show changes`: recent changes across all tables, such as those that preceded an incident. */
+export const changesHandler: QueryHandler = {
+  name: builtinQueries.changes.name,
+  command: {
+    line: builtinQueries.changes,
+    records: { name: 'changes', fields: { ...changeSummaryFields, lastChanged: timestampSchema } },
+  },
+  async execute(params, sources, now) {
+    const { items, count, isTruncated, warnings } = await readChanges(
+      selectTables(params.args),
+      params,
+      sources,
+      now,
+    )
+    const resultTable = {
+      name: 'changes',
+      count,
+      isTruncated: isTruncated,
+      headers: CHANGE_SUMMARY_HEADERS,
+      cells: () => formatChangeRows(items, now),
+      records: () => items.map(toChangeSummaryJson),
+    }
+    return renderResultTable(resultTable, params, warnings, { markerTime: now, writableSince: 0 }, now)
+  },
+}
 
 /** Limit on the text that describes an added or removed row. */
 const MAX_ROW_TEXT_LENGTH = 50

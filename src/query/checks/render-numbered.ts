@@ -1,6 +1,6 @@
 import { type Warning, warningsToJson } from '../../model/messages/warnings.ts'
 import { toCheckName } from '../../model/queries/check-specs.ts'
-import { pluralize } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/prose.ts'
 import type { QueryContent, QueryParams } from '../core/handler.ts'
 import type { CheckFinding, CheckResult } from './engine/evaluate.ts'
 import type { CheckSnapshot } from './engine/snapshot.ts'

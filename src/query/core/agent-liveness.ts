@@ -3,6 +3,17 @@ import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.
 import { isReplicaStale } from '../../store/read/staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 
+const MAX_TOLERATED_SKEW_MS = 5_000
+
+export function hasClockSkew(agent: AgentRecord): boolean {
+  return Math.abs(agent.skew) > MAX_TOLERATED_SKEW_MS
+}
+
+/** Converts a timestamp from the agent's last heartbeat to server time if the agent's clock is skewed. */
+export function correctClockSkew(time: number, agent: AgentRecord): number {
+  return hasClockSkew(agent) ? time + agent.skew : time
+}
+
 /** An agent seen within this many master heartbeats (one per second) is Fresh. */
 const RECENT_MASTER_HEARTBEATS = 5
 

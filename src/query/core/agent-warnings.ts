@@ -1,8 +1,113 @@
+import { LIMIT_ACTIVE_MS, quotaReasons } from '../../model/messages/quota-reasons.ts'
 import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
+import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../../model/settings/enrollment.ts'
 import { isReplicaStale } from '../../store/read/staleness.ts'
-import { evaluateLiveness, type LivenessStatus } from './agent-liveness.ts'
-import { hasClockSkew } from './clock-skew.ts'
+import { formatAgentFingerprint } from '../../text/net/fingerprint.ts'
+import { evaluateLiveness, hasClockSkew, type LivenessStatus } from './agent-liveness.ts'
+import { type JsonSchema, messageJsonSchema, nullableStringSchema, timestampSchema } from './json-schema.ts'
+
+/**
+ * Warns about agents that are pending approval. An agent that claims an existing hostname is listed
+ * individually, because it may be that node reinstalled. New hosts are only counted.
+ */
+export function buildEnrollmentWarnings(
+  pendingAgents: readonly PendingAgent[],
+  agents: readonly AgentRecord[],
+  now: number,
+): Warning[] {
+  const knownHosts = new Set(agents.map(({ hostname }) => hostname))
+  const active = pendingAgents.filter(
+    ({ asked: lastRequestTime }) => now - lastRequestTime < PENDING_AGENT_ACTIVE_MS,
+  )
+  const conflicting = active.filter(({ hostname }) => knownHosts.has(hostname))
+  const result: Warning[] = conflicting
+    .slice(0, MAX_LISTED_HOSTS)
+    .map(({ hostname, since, digest, address }) =>
+      queryWarnings.create('name-asked-for', {
+        ...{ hostname, seconds: (now - since) / 1000 },
+        ...(address === undefined ? {} : { address }),
+        ...(digest === undefined ? {} : { fingerprint: formatAgentFingerprint(digest) }),
+      }),
+    )
+  if (conflicting.length > MAX_LISTED_HOSTS)
+    result.push(
+      queryWarnings.create('more-names-asked-for', { agents: conflicting.length - MAX_LISTED_HOSTS }),
+    )
+  const newHostCount = active.length - conflicting.length
+  if (newHostCount > 0) result.push(queryWarnings.create('new-hosts-wait', { hosts: newHostCount }))
+  return result
+}
+
+/** Timestamps in the JSON are in seconds since the epoch. */
+export function toPendingAgentJson({
+  since,
+  asked: lastRequestTime,
+  digest,
+  address,
+}: PendingAgent): Record<string, unknown> {
+  return {
+    since: since / 1000,
+    lastAsked: lastRequestTime / 1000,
+    address: address ?? null,
+    fingerprint: digest === undefined ? null : formatAgentFingerprint(digest),
+  }
+}
+
+export const pendingAgentJsonSchema: JsonSchema = {
+  type: ['object', 'null'],
+  properties: {
+    since: timestampSchema,
+    lastAsked: timestampSchema,
+    address: nullableStringSchema,
+    fingerprint: nullableStringSchema,
+  },
+}
+
+/** Returns the quota that the host has reached, if its updates were rejected recently. */
+function getActiveQuota({ limited }: AgentRecord, now: number): AgentRecord['limited'] {
+  return limited && now - limited.last < LIMIT_ACTIVE_MS ? limited : undefined
+}
+
+/** Warns about hosts whose updates are being rejected, and about new agents that were told to retry later. */
+export function buildQuotaWarnings(
+  agents: readonly AgentRecord[],
+  { late }: StoreHealth,
+  now: number,
+): Warning[] {
+  const limitedHosts = agents.flatMap((agent) => {
+    const limited = getActiveQuota(agent, now)
+    return limited ? [{ hostname: agent.hostname, ...limited }] : []
+  })
+  const result: Warning[] = limitedHosts
+    .slice(0, MAX_LISTED_HOSTS)
+    .map(({ hostname, limitation, since }) =>
+      queryWarnings.create('limited', { hostname, seconds: (now - since) / 1000, why: limitation }),
+    )
+  if (limitedHosts.length > MAX_LISTED_HOSTS)
+    result.push(queryWarnings.create('more-limited', { hosts: limitedHosts.length - MAX_LISTED_HOSTS }))
+  if (late && now - late.last < LIMIT_ACTIVE_MS)
+    result.push(
+      queryWarnings.create('hellos-late', { hellos: late.refused, seconds: (now - late.last) / 1000 }),
+    )
+  return result
+}
+
+/** Returns null if no quota is reached. Timestamps in the JSON are in seconds since the epoch. */
+export function toQuotaJson(agent: AgentRecord, now: number): Record<string, unknown> | null {
+  const limited = getActiveQuota(agent, now)
+  if (!limited) return null
+  const { limitation, since, last } = limited
+  return {
+    ...quotaReasons.toMessage(limitation),
+    ...{ since: since / 1000, last: last / 1000 },
+  }
+}
+
+export const quotaJsonSchema: JsonSchema = {
+  type: ['object', 'null'],
+  properties: { ...(messageJsonSchema.properties as object), since: timestampSchema, last: timestampSchema },
+}
 
 /** Further hosts are only counted, so that a warning does not push the table off the screen. */
 export const MAX_LISTED_HOSTS = 5

@@ -1,9 +1,8 @@
 import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import type { AgentRecord, MissingRowsCallback, StoreHealth } from '../../model/queries/store-reader.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
-import { evaluateLiveness } from './agent-liveness.ts'
+import { correctClockSkew, evaluateLiveness } from './agent-liveness.ts'
 import { summarizeHosts } from './agent-warnings.ts'
-import { correctClockSkew } from './clock-skew.ts'
 import { type JsonSchema, nullableTimestampSchema, stringSchema, timestampSchema } from './json-schema.ts'
 
 /** Further warnings are only counted, so that they do not push the table off the screen. */

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http'
+import { z } from 'zod'
 import type { KnownServers } from '../../http/known-servers.ts'
 import { PinnedHttpsClient } from '../../http/pinned-client.ts'
 import { type HttpReply, toProblemReply } from '../../http/reply.ts'
@@ -9,8 +10,30 @@ import { EXIT_HEADER, SHOW_PORT, type ShowRequest, WARNING_HEADER } from '../../
 import { errorMessage, type Log } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
-import { stripPeriod } from '../../text/format/punctuate.ts'
+import { readVersionedFile } from '../../platform/versioned-files.ts'
+import { stripPeriod } from '../../text/format/prose.ts'
 import { parseProblem } from '../../text/parse/problem.ts'
+
+const serverListSchema = z.object({ configured: z.array(z.string()), servers: z.array(z.string()).min(1) })
+
+/**
+ * Returns the servers to query, preferring the member list that the cluster last sent to the local agent. A
+ * replaced server may still be running with no data, and would show an empty network.
+ * @param configured the servers in netq.yml; the agent's list is used only if it started with the same ones
+ */
+export function readUpstreamServers(
+  agentStatusPath: string,
+  configured: readonly string[],
+): readonly string[] {
+  try {
+    const status = serverListSchema.parse(
+      JSON.parse(readVersionedFile('agent-status', agentStatusPath) ?? 'null'),
+    )
+    return status.configured.join() === configured.join() ? status.servers : configured
+  } catch {
+    return configured
+  }
+}
 
 const CONNECT_TIMEOUT_MS = 1000
 /**

@@ -4,9 +4,16 @@ import { PENDING_AGENT_TTL_MS, type PendingAgent } from '../../model/settings/en
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { evaluateLiveness } from '../core/agent-liveness.ts'
-import { buildAgentWarnings } from '../core/agent-warnings.ts'
-import { correctClockSkew } from '../core/clock-skew.ts'
+import { correctClockSkew, evaluateLiveness } from '../core/agent-liveness.ts'
+import {
+  buildAgentWarnings,
+  buildEnrollmentWarnings,
+  buildQuotaWarnings,
+  pendingAgentJsonSchema,
+  quotaJsonSchema,
+  toPendingAgentJson,
+  toQuotaJson,
+} from '../core/agent-warnings.ts'
 import {
   buildExcludedRowWarnings,
   buildUnreadableWarnings,
@@ -14,11 +21,6 @@ import {
   toUnreadableJson,
   unreadableTableSchema,
 } from '../core/collection-warnings.ts'
-import {
-  buildEnrollmentWarnings,
-  pendingAgentJsonSchema,
-  toPendingAgentJson,
-} from '../core/enrollment-warnings.ts'
 import { buildHostWarnings, createHostFilter, type QueryHandler, renderResultTable } from '../core/handler.ts'
 import {
   createEnumSchema,
@@ -27,7 +29,6 @@ import {
   numberSchema,
   stringSchema,
 } from '../core/json-schema.ts'
-import { buildQuotaWarnings, quotaJsonSchema, toQuotaJson } from '../core/quota-warnings.ts'
 import type { ResultTable } from '../core/result-table.ts'
 
 const HEADERS = [

@@ -8,7 +8,7 @@ import { lockDirectory } from '../../platform/lock.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { connectAsReader } from '../../store/client/local-connection.ts'
-import { pluralize } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/prose.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { type BackupFile, type BackupRole, formatBackupName, listBackups } from './files.ts'
 import { freeBackupSpace, selectExpiredBackups } from './retention.ts'
@@ -44,8 +44,8 @@ export async function createBackup(options: BackupOptions): Promise<BackupFile |
   for (const directory of [paths.backup, paths.olderBackups])
     mkdirSync(directory, { recursive: true, mode: 0o750 })
   const unlock = lockDirectory(paths.backup, log, {
-    label: 'the folder of the backups',
-    advice: 'another cts-backup is running; look into its log',
+    label: 'the backup directory',
+    advice: 'another cts-backup is running; see its log',
   })
   const store = await connectStore(options).catch((error: unknown) => {
     unlock()
@@ -55,7 +55,7 @@ export async function createBackup(options: BackupOptions): Promise<BackupFile |
     for (const name of readdirSync(paths.backup)) if (name.endsWith('.new')) rmSync(join(paths.backup, name))
     const role: BackupRole = ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
     if (settings.on === 'master' && role !== 'master')
-      return 'this server is a replica, and backups are made on the master only'
+      return 'this server is a replica, and backups are configured to run on the master only'
     const backup = await writeBackup(options, store, role)
     await options.afterBackup()
     return backup
@@ -74,7 +74,8 @@ async function writeBackup(options: BackupOptions, store: Redis, role: BackupRol
     ...{ paths, store, prefix: secrets.prefix, target: tempPath },
     async reserveSpace(needs) {
       const removed = await freeBackupSpace(needs, listBackups(paths))
-      if (removed.length > 0) log.warning(`removed ${pluralize(removed.length, 'old backup')} to make room`)
+      if (removed.length > 0)
+        log.warning(`removed ${pluralize(removed.length, 'old backup')} to free disk space`)
     },
   })
   publish(paths, tempPath, name, log)
@@ -82,7 +83,7 @@ async function writeBackup(options: BackupOptions, store: Redis, role: BackupRol
   for (const { path } of selectExpiredBackups(listBackups(paths), settings, Date.now()))
     rmSync(path, { force: true })
   log.info(
-    `made ${name}: ${formatSiUnits(bytes, 'B')} of ${formatSiUnits(uncompressedBytes, 'B')}, ${pluralize(agents, 'agent')}, in ${((Date.now() - startedAt) / 1000).toFixed(1)} s; ${method}`,
+    `created ${name}: ${formatSiUnits(bytes, 'B')} (${formatSiUnits(uncompressedBytes, 'B')} uncompressed), ${pluralize(agents, 'agent')}, in ${((Date.now() - startedAt) / 1000).toFixed(1)} s; ${method}`,
   )
   return { path: join(paths.backup, name), name, role, time: Date.now(), bytes }
 }
@@ -107,7 +108,7 @@ function publish(paths: Paths, tempPath: string, name: string, log: Log): void {
     try {
       move(file.path, join(paths.olderBackups, file.name))
     } catch (error) {
-      log.warning(`${file.path} stays there: ${errorMessage(error)}`)
+      log.warning(`cannot move ${file.path}; leaving it in place: ${errorMessage(error)}`)
     }
   }
 }

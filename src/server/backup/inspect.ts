@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../store/client/keys.ts'
-import { pluralize } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/prose.ts'
 
 /** What is in a store, as far as two copies of it can be compared by it. */
 export interface StoreSummary {
@@ -27,18 +27,18 @@ export async function readBackupSummary(redis: Redis, path: string): Promise<Sto
       const [, prefix] = KEY_PATTERN.exec(key) ?? []
       if (prefix === undefined)
         throw new Error(
-          `${path} is not a backup of netq: it holds the key ${JSON.stringify(key.slice(0, 40))}`,
+          `${path} is not a netq backup: it contains the key ${JSON.stringify(key.slice(0, 40))}`,
         )
       prefixes.add(prefix)
     }
   }
   const [prefix, other] = prefixes
-  if (prefix === undefined) throw new Error(`${path} is empty: there is nothing in it to restore`)
-  if (other !== undefined) throw new Error(`${path} holds the data of more than one cluster`)
+  if (prefix === undefined) throw new Error(`${path} is empty: there is nothing to restore`)
+  if (other !== undefined) throw new Error(`${path} contains data from more than one cluster`)
   const format = await redis.hget(buildStoreKeys(prefix).cluster, 'format')
   if (format !== STORE_FORMAT_VERSION) {
     throw new Error(
-      `${path} was written by another version of netq (its data have the format ${format ?? 'of before 1'}, and this version reads ${STORE_FORMAT_VERSION})`,
+      `${path} was written by another version of netq (data format ${format ?? 'older than 1'}; this version reads format ${STORE_FORMAT_VERSION})`,
     )
   }
   return readStoreSummary(redis, prefix)
@@ -83,15 +83,15 @@ export function findCopyMismatch(
   before: StoreSummary,
   after: StoreSummary,
 ): string | undefined {
-  if (copy.clusterId !== before.clusterId) return 'it names another cluster'
+  if (copy.clusterId !== before.clusterId) return 'its cluster ID differs'
   const within = (value: number, low: number, high: number) => value >= low && value <= high
   if (!within(copy.marker, before.marker, after.marker))
-    return `its mark is ${copy.marker}, not that of the store`
+    return `its heartbeat counter is ${copy.marker}, but the store had ${before.marker} to ${after.marker}`
   if (!within(copy.applied, before.applied, after.applied))
-    return `it has ${pluralize(copy.applied, 'batch', 'batches')}, and the store had ${before.applied} to ${after.applied}`
+    return `it has ${pluralize(copy.applied, 'batch', 'batches')}, but the store had ${before.applied} to ${after.applied}`
   for (const [host, sequence] of before.appliedByHost) {
     if (!within(copy.appliedByHost.get(host) ?? -1, sequence, after.appliedByHost.get(host) ?? sequence))
-      return `it has ${copy.appliedByHost.get(host) ?? 'none'} as the last batch of ${host}, and the store had ${sequence}`
+      return `its last batch from ${host} is ${copy.appliedByHost.get(host) ?? 'missing'}, but the store had ${sequence}`
   }
   return undefined
 }

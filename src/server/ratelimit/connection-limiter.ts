@@ -7,7 +7,7 @@ import {
 import type { Log } from '../../platform/log.ts'
 import { RedisConnectError } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/info.ts'
-import { pluralize } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/prose.ts'
 import type { AdminConnections } from '../redis/admin-connections.ts'
 import {
   type ExcessClients,
@@ -108,7 +108,7 @@ export class ConnectionLimiter {
     )
     if (!killed) return
     this.log.warning(
-      `${killed.ip} held all connections of ${REDIS_PROCESS_NAMES[program]} here: the kernel has ended its ${killed.holds}`,
+      `${killed.ip} exhausted the connection limit of the local ${REDIS_PROCESS_NAMES[program]}; closed its ${killed.connectionCount} connections through the kernel`,
     )
   }
 
@@ -148,14 +148,14 @@ export class ConnectionLimiter {
     const state = this.states[program]
     if (this.refusingProgram !== program)
       this.log.error(
-        `${REDIS_PROCESS_NAMES[program]} here refuses connections: all ${connectionsMax} are taken`,
+        `the local ${REDIS_PROCESS_NAMES[program]} is refusing connections: the limit of ${connectionsMax} is reached`,
       )
     state.refusedAt = performance.now()
   }
 
   private onEvicted(program: RedisProcess, evictedCount: number): void {
     this.log.warning(
-      `${REDIS_PROCESS_NAMES[program]} here has ended ${pluralize(evictedCount, 'connection')}: all of them took more memory than they may`,
+      `the local ${REDIS_PROCESS_NAMES[program]} evicted ${pluralize(evictedCount, 'connection')}: the client memory limit was exceeded`,
     )
   }
 
@@ -169,7 +169,7 @@ export class ConnectionLimiter {
     state.loggedAt = performance.now()
     const [largestHolder] = excess.toSorted((a, b) => b.connectionCount - a.connectionCount)
     this.log.warning(
-      `${largestHolder!.ip} holds ${largestHolder!.connectionCount} of ${pluralize(connections, 'connection')} of ${REDIS_PROCESS_NAMES[program]} here, and others need room: ${pluralize(largestHolder!.toKill.length, 'connection')} of it are ended, and what it opens more`,
+      `${largestHolder!.ip} holds ${largestHolder!.connectionCount} of ${pluralize(connections, 'connection')} to the local ${REDIS_PROCESS_NAMES[program]}; closing ${largestHolder!.toKill.length} of them, and any further excess, to leave capacity for other clients`,
     )
   }
 
@@ -177,7 +177,7 @@ export class ConnectionLimiter {
     const state = this.states[program]
     if (state.killedSinceRecovery === 0 || performance.now() - state.loggedAt < LOG_INTERVAL_MS) return
     this.log.info(
-      `${REDIS_PROCESS_NAMES[program]} here has room again; ${pluralize(state.killedSinceRecovery, 'connection')} were ended in all`,
+      `connection load on the local ${REDIS_PROCESS_NAMES[program]} is back to normal; closed ${pluralize(state.killedSinceRecovery, 'connection')} in total`,
     )
     state.killedSinceRecovery = 0
   }

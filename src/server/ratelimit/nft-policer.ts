@@ -7,7 +7,7 @@ import {
 import { readServiceAccount, readUserName } from '../../platform/accounts.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { pluralize } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/prose.ts'
 import { formatStorePorts, rules, STORE_RATE_LIMIT_TEXT, STRICT_PERIOD_SECONDS } from './nft-rules.ts'
 
 /** Between two looks at how soon Redis and the Sentinel answer, and at whom the rules hold back; in ms. */
@@ -86,7 +86,7 @@ export class NftPolicer {
       const off = errorMessage(error)
       if (off !== this.state.off)
         // Most containers may not: that is how they are, and nothing that went wrong.
-        this.log.info(`what an address may send to Redis and the Sentinel here is not limited: ${off}`)
+        this.log.info(`per-address rate limiting for Redis and Sentinel is disabled: ${off}`)
       this.state = { held: [], off }
       return RETRY_INTERVAL_MS
     }
@@ -110,9 +110,8 @@ export class NftPolicer {
     if (first === undefined || performance.now() - this.loggedAt < LOG_INTERVAL_MS) return
     this.loggedAt = performance.now()
     const { name, limit } = first
-    const subject =
-      others.length === 0 ? `${name} sends` : `${name} and ${pluralize(others.length, 'other')} send`
-    this.log.warning(`${subject} Redis or a Sentinel more than ${limit} a second: slowed down to that`)
+    const subject = others.length === 0 ? name : `${name} and ${pluralize(others.length, 'other')}`
+    this.log.warning(`throttling ${subject}: traffic to Redis or Sentinel exceeds ${limit} per second`)
   }
 
   private async readThrottled(): Promise<readonly ThrottledSource[]> {
@@ -134,12 +133,12 @@ export class NftPolicer {
       ...addresses.map((ip) => ({
         ip: String(ip),
         name: String(ip),
-        most: STORE_RATE_LIMIT_TEXT.perAddress,
+        limit: STORE_RATE_LIMIT_TEXT.perAddress,
       })),
       ...users.map((uid) => ({
         ip: this.address ?? LOOPBACK,
-        name: `${readUserName(Number(uid), this.paths)}, a user of this server,`,
-        most: STORE_RATE_LIMIT_TEXT.perUser,
+        name: `local user ${readUserName(Number(uid), this.paths)}`,
+        limit: STORE_RATE_LIMIT_TEXT.perUser,
       })),
     ]
   }
@@ -184,7 +183,7 @@ class NftProcess {
       }
       this.child.stderr.setEncoding('utf8').on('data', (text: string) => end(text.split('\n')[0]!))
       this.child.on('error', (error) => end(errorMessage(error)))
-      this.child.on('exit', () => end('nft has ended'))
+      this.child.on('exit', () => end('nft exited'))
     })
     this.ended.catch(() => {})
     this.child.stdin.on('error', () => {})
@@ -203,7 +202,7 @@ class NftProcess {
     this.send(command)
     const { stdout } = this.child
     const response = new Promise<string>((resolve, reject) => {
-      const timer = setTimeout(() => reject(new Error('nft does not answer')), NFT_TIMEOUT_MS)
+      const timer = setTimeout(() => reject(new Error('nft did not respond')), NFT_TIMEOUT_MS)
       const onData = () => {
         if (!this.output.endsWith('\n')) return
         clearTimeout(timer)

@@ -26,7 +26,7 @@ import {
   readAofManifest,
 } from '../../store/aof/format.ts'
 import { findAofHoles } from '../../store/aof/repair.ts'
-import { pluralize } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/prose.ts'
 
 /**
  * Whether the append only file of a stopped Redis cannot be loaded. redis-check-aof says so; of a Redis that
@@ -70,7 +70,7 @@ export async function prepareDataDirectory({ paths, log }: { paths: Paths; log: 
     ]
     const { stdout } = await promisify(execFile)(command, rest)
     log.warning(
-      `Redis' append only file had ${pluralize(Number(stdout), 'zero')} in it, which a full disk leaves and Redis does not load: they were taken out, nothing is missing`,
+      `repaired the Redis append-only file: removed ${pluralize(Number(stdout), 'zero byte')} left by a full disk; no data was lost`,
     )
     return
   }

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { ConsoleMasterChanges } from '../../../src/model/protocol/console.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
-import { pluralize } from '../../../src/text/format/plural.ts'
+import { pluralize } from '../../../src/text/format/prose.ts'
 import { formatIsoSeconds, parseTime } from '../../../src/text/parse/time.ts'
 import { WarningBanner } from '../../components/common.tsx'
 import { useFetch, usePolling } from '../../lib/api.ts'
@@ -26,8 +26,8 @@ export function FailoverHistory({ now, until = now, master }: FailoverHistoryPro
   const changes = data?.changes.filter(({ time }) => time * 1000 <= until).slice(0, 8) ?? []
   return (
     <section>
-      <h2>Changes of master</h2>
-      {data && changes.length === 0 && <p class="quiet">There was none.</p>}
+      <h2>Failover history</h2>
+      {data && changes.length === 0 && <p class="quiet">No failovers recorded.</p>}
       {changes.length > 0 && (
         <ol class="changes">
           {changes.map(({ time, from, to, why, gapSeconds, resent }) => (
@@ -41,10 +41,13 @@ export function FailoverHistory({ now, until = now, master }: FailoverHistoryPro
               </span>
               <span class="quiet">{why}</span>
               <span class="gap">
-                {gapSeconds === null ? '' : `${gapSeconds.toFixed(2)} s without writes`}
+                {gapSeconds === null ? '' : `${gapSeconds.toFixed(2)} s write outage`}
                 {resent > 0 && (
-                  <span class="quiet" title="Agents had seen no answer: each was applied once.">
-                    {pluralize(resent, 'batch', 'batches')} sent again
+                  <span
+                    class="quiet"
+                    title="Agents resent unacknowledged batches. Each batch was applied exactly once."
+                  >
+                    {pluralize(resent, 'batch', 'batches')} resent
                   </span>
                 )}
               </span>
@@ -64,17 +67,17 @@ export function HistoricalCluster({ around }: { readonly around: string }) {
   const last = until === undefined ? undefined : data?.changes.find(({ time }) => time * 1000 <= until)
   const said =
     until === undefined
-      ? `${around} is not known here as a time: 2h, or 2026-11-23T15:00:00Z. These are all changes.`
+      ? `This page cannot resolve the time ${around}; use a form such as 2h or 2026-11-23T15:00:00Z. Showing the latest failovers.`
       : last
-        ? `${last.to} was the master on ${formatIsoSeconds(until)}.`
-        : `Who was the master on ${formatIsoSeconds(until)} is not known.`
+        ? `${last.to} was the master at ${formatIsoSeconds(until)}.`
+        : `The master at ${formatIsoSeconds(until)} is unknown.`
   return (
     <>
       <div class="title">
         <h1>Cluster</h1>
-        <span class="live off">the past</span>
+        <span class="live off">historical</span>
       </div>
-      {data && <WarningBanner messages={[`${said} How the servers were otherwise is not kept.`]} />}
+      {data && <WarningBanner messages={[`${said} No other cluster state is kept in history.`]} />}
       <FailoverHistory now={now} {...(until === undefined ? {} : { until })} />
     </>
   )

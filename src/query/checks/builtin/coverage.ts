@@ -1,6 +1,6 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
-import { pluralize } from '../../../text/format/plural.ts'
+import { pluralize } from '../../../text/format/prose.ts'
 import { type CheckDefinition, evaluateRows } from '../engine/types.ts'
 
 /**

@@ -5,7 +5,7 @@ import { type AcceptAgentRequest, EXIT_NEEDS_CONFIRMATION } from '../../../model
 import { MAX_HOSTS_PER_REQUEST } from '../../../model/protocol/peer.ts'
 import type { EnrollmentOutcome } from '../../../model/settings/enrollment.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
-import { formatAgentFingerprint, parseAgentFingerprint } from '../../../text/net/agent-fingerprint.ts'
+import { formatAgentFingerprint, parseAgentFingerprint } from '../../../text/net/fingerprint.ts'
 import { createHostMatcher, normalizeHostname } from '../../../text/net/hostname.ts'
 import { isGlobPattern } from '../../../text/parse/glob.ts'
 import type { CommandDeps } from '../core/deps.ts'
@@ -14,16 +14,15 @@ import { findWritableServer, pollCluster } from '../core/poll.ts'
 import { truncateHostList } from './decommission.ts'
 import { applyEnrollmentEditLocally, readEnrollmentStatus } from './enrollment.ts'
 
-/** Who is to be let in. */
 interface ApprovalRequest {
-  /** A name, or a glob over names. */
+  /** A hostname or a glob pattern. */
   readonly hostname: string
-  /** The beginning of the digest of its secret, where an operator named it. */
+  /** A prefix of the digest of the agent's secret, if the operator gave a fingerprint. */
   readonly digest?: string
   readonly yes: boolean
 }
 
-/** What an operator asks for. Throws Declined if it makes no sense; then nothing has changed. */
+/** Validates an `accept agent` request. Throws ApiError if it is invalid. */
 export function parseAcceptRequest({ hostname, fingerprint, yes }: AcceptAgentRequest): ApprovalRequest {
   if (typeof hostname !== 'string' || hostname === '') throw new ApiError(apiErrors.create('host-missing'))
   if (fingerprint === undefined) return { hostname, yes: yes === true }
@@ -35,7 +34,7 @@ export function parseAcceptRequest({ hostname, fingerprint, yes }: AcceptAgentRe
 }
 
 /**
- * `netq config ts accept agent`: gives host names to the agents that ask for them.
+ * Runs `netq config ts accept agent`: assigns hostnames to agents that are pending approval.
  * @returns the exit status of the command
  */
 export async function acceptAgents(
@@ -55,7 +54,8 @@ export async function acceptAgents(
     (agent) => matches(agent.hostname) && (digest === undefined || agent.digest?.startsWith(digest)),
   )
   const agents = matching.map((agent) => ({ host: agent.hostname, digest: agent.digest ?? '-' }))
-  // Who is named by its fingerprint need not be listed: another may have asked first, or it is still to come.
+  // An agent identified by fingerprint need not be pending: another may have requested the name first, or it
+  // may not have connected yet.
   const unlistedDigest = digest !== undefined && agents.length === 0 ? digest : undefined
   if (unlistedDigest !== undefined) agents.push({ host: hostname, digest: unlistedDigest })
   if (agents.length === 0) {
@@ -92,7 +92,7 @@ export async function acceptAgents(
   return changed.length > 0 ? EXIT.negative : EXIT.success
 }
 
-/** Of so many a plan says what becomes of their names. */
+/** The maximum number of hostname takeovers that the plan lists individually. */
 const MAX_PLAN_LINES = 20
 
 function approveOnMaster(

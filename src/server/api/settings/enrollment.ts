@@ -21,7 +21,7 @@ import {
 import { formatAge } from '../../../text/format/duration.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { formatTable } from '../../../text/format/table.ts'
-import { formatAgentFingerprint } from '../../../text/net/agent-fingerprint.ts'
+import { formatAgentFingerprint } from '../../../text/net/fingerprint.ts'
 import {
   fetchClusterSize,
   type LocalStoreDeps,
@@ -39,17 +39,16 @@ import {
   toTokensJson,
 } from './api-tokens.ts'
 
-/** Of a SHA-1 in hex. */
 const SHA1_HEX_LENGTH = 40
 
-/** What this server's copy has of who is let in, and who asks. */
+/** The enrollment mode, its tokens, and the agents that are pending or pre-approved. */
 export interface EnrollmentStatus extends Awaited<ReturnType<typeof readEnrollmentSettings>> {
   readonly pending: readonly (PendingAgent & { readonly known: boolean })[]
-  /** Agents that were accepted by their fingerprints and have not come yet. */
+  /** Agents that were approved by fingerprint and have not connected yet. */
   readonly expected: readonly { readonly hostname: string; readonly digest: string }[]
 }
 
-/** `netq config ts set|show enrolment`, `netq config ts add|del enrolment-token`. */
+/** Registers the routes of `netq config ts set|show enrollment` and `add|del enrollment-token`. */
 export function registerEnrollmentRoutes(server: FastifyInstance, deps: SettingsDeps): void {
   server.post<{ Body: JsonRequest & { choice?: unknown } }>('/v1/enrolment/set', async (request, reply) => {
     const choice = ENROLLMENT_MODES.find((item) => item === request.body?.choice)
@@ -82,10 +81,7 @@ export function registerEnrollmentRoutes(server: FastifyInstance, deps: Settings
   })
 }
 
-/**
- * As this server's copy has it; who has not asked for ten minutes is left out. Rejects if Redis does not
- * answer.
- */
+/** Reads from the local replica, omitting pending agents that have not retried for ten minutes. */
 export async function readEnrollmentStatus(deps: LocalStoreDeps, now: number): Promise<EnrollmentStatus> {
   const store = await openLocalStore(deps)
   const { redis, keys } = store
@@ -110,7 +106,7 @@ export async function readEnrollmentStatus(deps: LocalStoreDeps, now: number): P
   }
 }
 
-/** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
+/** Applies an edit on this server, which must be the master. */
 export async function applyEnrollmentEditLocally(
   deps: LocalStoreDeps,
   edit: EnrollmentEdit,

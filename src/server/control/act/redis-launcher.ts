@@ -4,13 +4,13 @@ import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
 import { quarantineIfDirectory, replaceFile } from '../../../platform/files.ts'
 import type { Log } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
-import { pluralize } from '../../../text/format/plural.ts'
+import { pluralize } from '../../../text/format/prose.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
 import { formatRedisConfig, type RedisStartOptions } from '../../redis/config.ts'
 import { isAofCorrupt, moveToArchive, prepareDataDirectory } from '../../redis/data-directory.ts'
 
 /**
- * A Redis that has ended so often while it loaded its data is started again only as often as this, in
+ * A Redis that has ended so often while loading its data is started again only as often as this, in
  * milliseconds.
  */
 const MAX_IMMEDIATE_STARTS = 3
@@ -58,7 +58,7 @@ export class RedisLauncher {
     if (this.failedLoads >= MAX_IMMEDIATE_STARTS && now - this.startedAt < RESTART_BACKOFF_MS) {
       this.checkAofInBackground()
       throw new Error(
-        `Redis has ended ${pluralize(this.failedLoads, 'time')} while it loaded its data${this.isAofCorrupt ? ', which are damaged' : ''}: see ${this.paths.logs.redis}`,
+        `Redis exited ${pluralize(this.failedLoads, 'time')} while loading its data${this.isAofCorrupt ? ', which is corrupt' : ''}: see ${this.paths.logs.redis}`,
       )
     }
     this.failedLoads++
@@ -98,7 +98,7 @@ export class RedisLauncher {
     const archivePath = moveToArchive(this.paths, 'damaged')
     this.resetLoadState()
     this.log.warning(
-      `what Redis had on its disk is damaged and kept in ${archivePath}; it copies the master again`,
+      `the Redis data on disk is corrupt and was moved to ${archivePath}; resyncing from the master`,
     )
   }
 }

@@ -4,8 +4,8 @@ import { serverStatuses } from '../../../model/messages/server-status.ts'
 import { unreachableReasons } from '../../../model/messages/unreachable.ts'
 import { encodeServerReport } from '../../../model/protocol/peer-report.ts'
 import { formatAge } from '../../../text/format/duration.ts'
-import { convertTimesToSeconds } from '../../../text/format/json-times.ts'
-import { pluralize } from '../../../text/format/plural.ts'
+import { convertTimesToSeconds } from '../../../text/format/json.ts'
+import { pluralize } from '../../../text/format/prose.ts'
 import { formatBytes } from '../../../text/format/units.ts'
 import { parseValidity } from '../../pki/x509.ts'
 import { getHeartbeatClock } from '../decide/cluster-facts.ts'
@@ -80,7 +80,7 @@ export function buildServerDetail(
           ? 'master'
           : redis.follows
             ? `replica of ${redis.follows}`
-            : 'fenced (a replica of nobody)',
+            : 'fenced (replica without a master)',
       ],
       ['Link to the master', redis.role === 'master' ? '-' : redis.linkUp ? 'up' : 'down'],
       ['Replication offset', String(redis.offset)],
@@ -96,8 +96,7 @@ export function buildServerDetail(
       ],
       ['Batches applied', String(redis.applied)],
     )
-    if (redis.onlyTls)
-      rows.push(['Clear text', 'refused: agents of protocol 1 (build f0105f5) cannot report'])
+    if (redis.onlyTls) rows.push(['Clear text', 'refused: protocol 1 agents (build f0105f5) cannot connect'])
     if (redis.load) {
       const { memoryUsed, memoryMax, aofBytes, diskFree, diskTotal, connections } = redis.load
       const disk = redis.diskOk ? 'ok' : 'the last write failed'
@@ -111,7 +110,7 @@ export function buildServerDetail(
   } else rows.push(['Redis', redisProblem ?? 'not running'])
   if (sentinel) {
     rows.push(
-      ['Sentinel', `watches ${sentinel.master}, epoch ${sentinel.epoch}`],
+      ['Sentinel', `monitors ${sentinel.master}, epoch ${sentinel.epoch}`],
       [
         'Sentinel knows',
         `${pluralize(sentinel.replicas, 'replica')}, ${pluralize(sentinel.others, 'other Sentinel')}`,
@@ -119,7 +118,8 @@ export function buildServerDetail(
       ['Quorum', sentinel.quorum ? 'ok' : 'not reached'],
     )
   } else rows.push(['Sentinel', sentinelProblem ?? 'not running'])
-  if (refuses) rows.push(['Refused', `${REDIS_PROCESS_NAMES[refuses]} refuses connections: all are taken`])
+  if (refuses)
+    rows.push(['Refused', `${REDIS_PROCESS_NAMES[refuses]} is refusing connections: limit reached`])
   if (policed) rows.push(['Held back', formatThrottled(policed)])
   return rows
 }
@@ -128,11 +128,11 @@ export function buildServerDetail(
 function formatValidity(pem: string, now: number): string {
   const day = (ms: number) => new Date(ms).toISOString().slice(0, 10)
   const dates = parseValidity(pem)
-  if (!dates) return 'cannot be read'
+  if (!dates) return 'unreadable'
   const { from, until } = dates
-  if (from > now) return `not valid before ${day(from)}: is a clock wrong?`
-  return until < now ? `has expired on ${day(until)}` : `valid until ${day(until)}`
+  if (from > now) return `not valid before ${day(from)}: check the system clocks`
+  return until < now ? `expired on ${day(until)}` : `valid until ${day(until)}`
 }
 
 const formatThrottled = ({ held, off }: PolicingStatus) =>
-  [...held, ...(off ? [`at the store nobody: ${off}`] : [])].join(', ') || '-'
+  [...held, ...(off ? [`rate limiting for Redis and Sentinel is disabled: ${off}`] : [])].join(', ') || '-'
