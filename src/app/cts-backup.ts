@@ -33,7 +33,7 @@ export async function runBackupCommand(argv: readonly string[], paths: Paths): P
   try {
     return await runBackups(paths, log, argv.includes('--due') && !consumeBackupRequest(paths))
   } catch (error) {
-    log.error(`no backup was made: ${errorMessage(error)}`)
+    log.error(`backup failed: ${errorMessage(error)}`)
     return EXIT.negative
   }
 }
@@ -41,16 +41,16 @@ export async function runBackupCommand(argv: readonly string[], paths: Paths): P
 async function runBackups(paths: Paths, log: Log, ifDue: boolean): Promise<number> {
   const { backup: settings } = await readNetqConfig(paths)
   const secrets = readServiceSecrets(paths)
-  if (!secrets) throw new Error('this is no telemetry server: cts-auth has not run here yet')
+  if (!secrets) throw new Error('this host is not a telemetry server: cts-auth has never run on it')
   let status: number = EXIT.success
   const afterBackup = (): Promise<void> =>
     runHistoryBackup(paths, settings, log).catch((error: unknown) => {
-      log.error(`the history was not backed up: ${errorMessage(error)}`)
+      log.error(`history backup failed: ${errorMessage(error)}`)
       status = EXIT.negative
     })
   const result = await createBackup({ paths, secrets, settings, log, ifDue, afterBackup })
   if (typeof result !== 'string' || ifDue) return status
-  log.info(`no backup was made: ${result}`)
+  log.info(`backup skipped: ${result}`)
   return EXIT.negative
 }
 

@@ -24,11 +24,11 @@ export async function runSupportCommand(
     const source = { paths, address, secrets: readSecrets(paths) }
     const archive = await createSupportArchive(source, address ?? hostname())
     process.stdout.write(
-      `${archive}\nIt holds configuration, logs and state of this server, and no passwords or keys.\n`,
+      `${archive}\nThe archive contains this server's configuration, logs and state. It contains no passwords or keys.\n`,
     )
     return EXIT.success
   } catch (error) {
-    process.stderr.write(`No archive was made: ${errorMessage(error)}\n`)
+    process.stderr.write(`Cannot create the support archive: ${errorMessage(error)}\n`)
     return EXIT.negative
   }
 }

@@ -19,8 +19,8 @@ export function buildHealthSnapshot(
     roundAgeMs,
     gapMs,
   }: Pick<LoopObserver<ControlView>, 'last' | 'rounds' | 'roundAgeMs' | 'gapMs'>,
-  { activity }: Pick<ClusterController, 'doing'>,
-  connections: ConnectionLimiter['figures'],
+  { activity }: Pick<ClusterController, 'activity'>,
+  connections: ConnectionLimiter['stats'],
 ): HealthSnapshot {
   const now = Date.now()
   const loop = {
@@ -34,7 +34,7 @@ export function buildHealthSnapshot(
   const { mine, peers, self } = last.view
   const { ageMs } = last
   const policed = mine.policed ? { policed: mine.policed } : {}
-  const named = mine.desired && findSentinelMaster(collectMemberReports(last.view))?.ip
+  const sentinelMaster = mine.desired && findSentinelMaster(collectMemberReports(last.view))?.ip
   const servers = buildServerRows({ mine, peers, roles: new Map(), now })
   const reports = collectReports({ mine, peers })
   const formed = mine.desired?.formed === true
@@ -44,6 +44,6 @@ export function buildHealthSnapshot(
     ...loop,
     ...policed,
     now: heartbeatClock,
-    observation: { ageMs, self, mine, reports, formed, doing: activity, servers, sentinelMaster: named },
+    observation: { ageMs, self, mine, reports, formed, activity, servers, sentinelMaster },
   }
 }

@@ -25,25 +25,25 @@ export class ConsoleDaemon extends Daemon {
       log,
     })
     const httpsServer = new HttpsServer({ paths, address, port: CONSOLE_PORT, listener, log })
-    shutdownHooks.add('the port of the console', () => httpsServer.close())
+    shutdownHooks.add('console HTTPS server', () => httpsServer.close())
     // A port that is taken keeps nobody from the other one, nor this service from waiting for it.
     const httpsLoop = new BackgroundLoop(
-      'the console',
+      'console HTTPS server',
       log,
       () => httpsServer.reloadCertificate(),
       () => systemd.alive(),
     )
-    shutdownHooks.add('the look for the certificate', () => httpsLoop.stop())
+    shutdownHooks.add('certificate reload', () => httpsLoop.stop())
     let redirectServer: Awaited<ReturnType<typeof startConsoleRedirect>> | undefined
-    shutdownHooks.add('the plain port', () => {
+    shutdownHooks.add('HTTP redirect server', () => {
       redirectServer?.close()
       redirectServer?.closeAllConnections()
     })
-    const redirectLoop = new BackgroundLoop('the way to the console', log, async () => {
+    const redirectLoop = new BackgroundLoop('HTTP redirect server', log, async () => {
       redirectServer ??= await startConsoleRedirect(address)
       return REDIRECT_RETRY_MS
     })
-    shutdownHooks.add('the look at the plain port', () => redirectLoop.stop())
+    shutdownHooks.add('HTTP redirect retry', () => redirectLoop.stop())
     await systemd.ready()
     log.info(`started, version ${VERSION}`)
   }

@@ -31,13 +31,13 @@ export class HistoryDaemon extends Daemon {
     mkdirSync(dirname(paths.history), { recursive: true, mode: 0o750 })
     await migrateHistory(paths.history, log, systemd)
     let file = openHistory(paths.history, log)
-    shutdownHooks.add('the past', () => file.close())
+    shutdownHooks.add('history database', () => file.close())
     const connection = createReaderConnection({
       paths,
       secrets: () => requireServiceSecrets(paths),
       commandMs: 5000,
     })
-    shutdownHooks.add('the connection to Redis', () => connection.close())
+    shutdownHooks.add('Redis connection', () => connection.close())
     let consumer = new LogConsumer(connection, file, log)
     /** Whoever meets damage has that piece left out, or else the file put aside, and begins again. */
     const withRecovery = (step: () => Promise<number> | number) => async () => {
@@ -52,37 +52,37 @@ export class HistoryDaemon extends Daemon {
       }
     }
     const consumerLoop = new BackgroundLoop(
-      'the past',
+      'history ingest',
       log,
       withRecovery(() => consumer.step()),
       () => systemd.alive(),
     )
-    shutdownHooks.add('the look at the log', () => consumerLoop.stop())
-    const retentionLoop = new BackgroundLoop('what is old of the past', log, async () => {
+    shutdownHooks.add('history ingest', () => consumerLoop.stop())
+    const retentionLoop = new BackgroundLoop('history retention', log, async () => {
       const { redis, keys } = await connection.get()
       enforceRetention(file, await redis.hgetall(keys.limits), Date.now())
       return RETENTION_INTERVAL_MS
     })
-    shutdownHooks.add('the look at its age', () => retentionLoop.stop())
-    const sizeLimitLoop = new BackgroundLoop('room for the past', log, async () => {
+    shutdownHooks.add('history retention', () => retentionLoop.stop())
+    const sizeLimitLoop = new BackgroundLoop('history size limit', log, async () => {
       enforceSizeLimit(file, paths.history, log)
       return SIZE_CHECK_INTERVAL_MS
     })
-    shutdownHooks.add('the look at the disk', () => sizeLimitLoop.stop())
+    shutdownHooks.add('history size limit', () => sizeLimitLoop.stop())
     const scrub = new Scrubber(log)
     const scrubLoop = new BackgroundLoop(
-      'damage of the past',
+      'history scrub',
       log,
       withRecovery(() => scrub.step(file)),
     )
-    shutdownHooks.add('the look for damage', () => scrubLoop.stop())
+    shutdownHooks.add('history scrub', () => scrubLoop.stop())
     const server = createHistoryRpcServer(
       () => file,
       paths.history,
       (id) => removeCorruptChunk(file, id, log),
     )
     await listenOnGroupSocket(server, paths.historySocket, undefined)
-    shutdownHooks.add('the socket', () => {
+    shutdownHooks.add('Unix socket', () => {
       server.close()
       server.closeAllConnections()
     })
@@ -90,7 +90,7 @@ export class HistoryDaemon extends Daemon {
     const importer = new HistoryImporter(dirname(paths.history), log, (path) =>
       migrateHistory(path, log, systemd),
     )
-    shutdownHooks.add('the history import', () => importer.close())
+    shutdownHooks.add('history import', () => importer.close())
     // One loop for both sources: the database records the progress of a single transfer.
     let backfillDueMs = 0
     const backfillLoop = new BackgroundLoop(
@@ -105,7 +105,7 @@ export class HistoryDaemon extends Daemon {
         return Math.min(IMPORT_POLL_MS, backfillDueMs - performance.now())
       }),
     )
-    shutdownHooks.add('the look at the other servers', () => backfillLoop.stop())
+    shutdownHooks.add('history backfill', () => backfillLoop.stop())
     await systemd.ready()
     log.info(`started, version ${VERSION}`)
   }

@@ -14,17 +14,17 @@ interface NotifierDaemonDeps extends DaemonDeps {
 /** The netq-notifier of one server. */
 export class NotifierDaemon extends Daemon<NotifierDaemonDeps> {
   async start(): Promise<void> {
-    const { log, systemd, shutdownHooks, ...parts } = this.deps
-    requireSupportedFiles(parts.paths, 'netq-notifier')
-    const looked = () => systemd.alive()
+    const { log, systemd, shutdownHooks, ...deps } = this.deps
+    requireSupportedFiles(deps.paths, 'netq-notifier')
+    const onPollEnd = () => systemd.alive()
     const notifier = new Notifier({
-      ...parts,
+      ...deps,
       log,
       getAgentStatus: evaluateLiveness,
-      listUnreadableTables: listUnreadableTables,
-      onPollEnd: looked,
+      listUnreadableTables,
+      onPollEnd,
     })
-    shutdownHooks.add('the notifier', () => notifier.stop())
+    shutdownHooks.add('notifier', () => notifier.stop())
     notifier.start()
     await systemd.ready()
     log.info(`started, version ${VERSION}`)

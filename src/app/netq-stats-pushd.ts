@@ -25,28 +25,30 @@ export class StatsDaemon extends Daemon {
     const passwords = () =>
       [ensureInfluxPassword(paths.influxPassword), ensureInfluxPassword(paths.grafanaPassword)] as const
     const stream = new StatsStream(paths)
-    shutdownHooks.add('the connection to Redis', () => stream.close())
+    shutdownHooks.add('Redis connection', () => stream.close())
     const backfill = new StatsBackfill({
-      database,
-      others: createStatsPeers(paths.ctsAuthSocket),
+      store: database,
+      peers: createStatsPeers(paths.ctsAuthSocket),
       retentionDays,
       log,
     })
     const onGap = () => backfill.reset()
-    const writer = new StatsWriter({ stream, database, passwords, retentionDays, onGap, log })
+    const writer = new StatsWriter({ stream, store: database, passwords, retentionDays, onGap, log })
     const feedWatchdog = () => systemd.alive()
     const writerLoop = new BackgroundLoop('statistics', log, () => writer.step(), feedWatchdog)
-    shutdownHooks.add('the pushing', () => writerLoop.stop())
-    const backfillLoop = new BackgroundLoop('statistics of before', log, (signal) => backfill.step(signal))
-    shutdownHooks.add('the filling', () => backfillLoop.stop())
+    shutdownHooks.add('statistics writer', () => writerLoop.stop())
+    const backfillLoop = new BackgroundLoop('statistics backfill', log, (signal) => backfill.step(signal))
+    shutdownHooks.add('statistics backfill', () => backfillLoop.stop())
     const proxy = new InfluxReadProxy(toInfluxEndpoint(paths))
-    shutdownHooks.add('the port for Grafana', () => proxy.close())
+    shutdownHooks.add('Grafana proxy', () => proxy.close())
     try {
       await proxy.open(resolveInfluxHost(address), INFLUX_PROXY_PORT)
     } catch (error) {
-      log.warning(`Grafana cannot ask for the statistics here, and all else works: ${errorMessage(error)}`)
+      log.warning(
+        `cannot open the Grafana query port (statistics are still recorded): ${errorMessage(error)}`,
+      )
     }
     await systemd.ready()
-    log.info(`started, version ${VERSION}; samples are kept for ${retentionDays} days`)
+    log.info(`started, version ${VERSION}; samples are retained for ${retentionDays} days`)
   }
 }

@@ -32,7 +32,7 @@ import { peerRequestSchemas } from '../../model/protocol/peer.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup } from '../../store/history-backup.ts'
-import { toSafeJson } from '../../text/format/safe-json.ts'
+import { toSafeJson } from '../../text/format/json.ts'
 import { isListedBackup, listBackups, listSafetyCopies } from '../backup/files.ts'
 import { formatBackupListing, toBackupListingJson } from '../backup/listing.ts'
 import {
@@ -64,19 +64,19 @@ import { fetchConsoleOverview } from './status/console-view.ts'
 import { renderServerStatus, type ServerStatusDeps } from './status/show-servers.ts'
 
 export interface AdminApiDeps extends ServerStatusDeps {
-  /** The address that this server works with; undefined as long as it knows none. */
+  /** The address that this server is using. Undefined until it has one. */
   readonly address: string | undefined
   readonly paths: Paths
-  /** The addresses that may become its own by an operator's list. */
+  /** Returns the local addresses by which a server list may refer to this server. */
   ownAddresses(): readonly string[]
-  /** Ends this process, so that the next one works with another address. */
+  /** Exits, so that cts-auth is restarted with a different address. */
   restart(reason: string): void
   renewSentinel(master: string, epoch: number): Promise<void>
-  /** How the servers are as a whole. */
+  /** Evaluates the overall health of the cluster. */
   check(): ClusterHealth
 }
 
-/** What `netq config ts ...` asks of cts-auth, on its unix socket. */
+/** Creates the HTTP API behind `netq config ts ...`, which cts-auth serves on its unix socket. */
 export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   const server = fastify({ ...FASTIFY_NO_SCHEMA_OPTIONS, bodyLimit: 64 * 1024, forceCloseConnections: true })
   const replyWithError = (reply: FastifyReply, error: unknown) => {
@@ -90,7 +90,8 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   server.setNotFoundHandler(async ({ method, url }, reply) =>
     replyWithError(reply, new ApiError(apiErrors.create('no-question', { method, path: url }))),
   )
-  // The others may take seconds to be asked: who asked is to know that this is at work (cli/core/http-client.ts).
+  // Polling peers can take seconds, so send 102 Processing to keep the client waiting
+  // (cli/core/http-client.ts).
   server.addHook('preHandler', async (_request, reply) => reply.raw.writeProcessing())
   server.post<{ Body: AddServersRequest }>('/v1/servers', async (request, reply) => {
     await waitForPendingLeave(deps)
@@ -145,7 +146,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   server.post<{ Body: RestoreRequest }>('/v1/restore', async (request, reply) => {
     const { file, yes } = request.body ?? {}
     if (typeof file !== 'string' || file === '') throw new ApiError(apiErrors.create('file-missing'))
-    // The console has no files, and this is root.
+    // This process is root, so console users may only restore listed backups, not arbitrary paths.
     if (request.headers.authorization !== undefined && !isListedBackup(deps.paths, file))
       throw new ApiError(apiErrors.create('not-listed'))
     const command = { file, yes: yes === true }
@@ -158,7 +159,12 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   server.post<{ Body: JsonRequest }>('/v1/backups/show', async (request, reply) => {
     const restored = (await deps.controller.report()).redis?.restored
     const history = findNewestHistoryBackup(deps.paths.historyBackups)
-    const view = { made: listBackups(deps.paths), aside: listSafetyCopies(deps.paths), history, restored }
+    const view = {
+      backups: listBackups(deps.paths),
+      safetyCopies: listSafetyCopies(deps.paths),
+      history,
+      restored,
+    }
     return request.body?.json
       ? toBackupListingJson(view)
       : reply.type('text/plain').send(formatBackupListing(view, Date.now()))
@@ -215,8 +221,8 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
 }
 
 /**
- * Sends the steps of an operation as it goes on, a line each, and its exit status at the end: as sentences,
- * or as JSON. What broke off by a fault may have changed something before.
+ * Streams an operation's steps, one line each as text or JSON, followed by its exit status. An operation that
+ * fails with anything but an ApiError may already have changed something.
  */
 function streamSteps(
   reply: FastifyReply,
@@ -245,14 +251,14 @@ function streamSteps(
       return EXIT.indeterminate
     })
     .then((exitStatus) => {
-      // A plan that waits for a `yes` has not ended: whoever asks for that does.
+      // A plan that needs confirmation is not final: the client prompts, and prints the exit line itself.
       if (json && exitStatus !== EXIT_NEEDS_CONFIRMATION) writeLine(formatExitLine(exitStatus))
       stream.end(`${EXIT_LINE_PREFIX}${exitStatus}\n`)
     })
   return reply.type('text/plain').send(stream)
 }
 
-/** Takes the operator's list. Throws Declined if it cannot be; then nothing has changed. */
+/** Validates a server list and, if no cluster is formed yet, saves it. If it throws, nothing was changed. */
 function acceptServerList(
   { address, ownAddresses, state, controller }: AdminApiDeps,
   request: AddServersRequest,
@@ -287,7 +293,7 @@ function acceptServerList(
   return { kind: 'change', request: { order, base: desired.generation }, from: desired.order }
 }
 
-/** A question of a service of this server to another one, which is handed on. */
+/** A query that a local service asks cts-auth to relay to another server. */
 interface RelayRequest {
   readonly server?: unknown
 }
@@ -299,7 +305,7 @@ function requirePeer(deps: AdminApiDeps, { server }: RelayRequest) {
   return { peers: deps.peers, ip }
 }
 
-/** The other members of the cluster that this server belongs to. */
+/** Lists the other members of this server's cluster. */
 function listPeers({ state, self }: AdminApiDeps): string[] {
   return state.desired?.formed ? state.desired.order.filter((ip) => ip !== self) : []
 }

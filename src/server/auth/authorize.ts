@@ -48,26 +48,26 @@ export const SERVICE_ROUTES: readonly string[] = [
 export const AUDIT_NAMES: Readonly<Record<string, string>> = {
   '/v1/decommission': 'netq decommission',
   '/v1/enrolment/accept': 'netq config ts accept agent',
-  '/v1/enrolment/set': 'netq config ts set enrolment',
+  '/v1/enrolment/set': 'netq config ts set enrollment',
   '/v1/clear-text/set': 'netq config ts set clear-text',
-  '/v1/enrolment/tokens/add': 'netq config ts add enrolment-token',
-  '/v1/enrolment/tokens/delete': 'netq config ts del enrolment-token',
+  '/v1/enrolment/tokens/add': 'netq config ts add enrollment-token',
+  '/v1/enrolment/tokens/delete': 'netq config ts del enrollment-token',
   '/v1/backup': 'netq config ts backup',
   '/v1/blueprint/add': 'netq config ts add blueprint',
   '/v1/blueprint/delete': 'netq config ts del blueprint',
   '/v1/servers/trust': 'netq config ts trust server',
   '/v1/cancel': 'netq config ts cancel',
   '/v1/limits/set': 'netq config ts set limit',
-  '/v1/log-in': 'a log-in to the console',
-  '/v1/log-in/end': 'a log-out from the console',
-  '/v1/log-in/session': 'whose a session of the console is',
-  '/v1/moments/add': 'netq config ts add moment',
-  '/v1/moments/delete': 'netq config ts del moment',
+  '/v1/log-in': 'console login',
+  '/v1/log-in/end': 'console logout',
+  '/v1/log-in/session': 'console session lookup',
+  '/v1/moments/add': 'netq config ts add snapshot',
+  '/v1/moments/delete': 'netq config ts del snapshot',
   '/v1/notifier/edit': 'netq config ts add|del notifier',
   '/v1/notifier/service': 'netq config ts start|stop|restart notifier',
   '/v1/notifier/test': 'netq config ts notifier test',
-  '/v1/past/ask': 'a look at the past of another server',
-  '/v1/stats/ask': 'a look at the samples of another server',
+  '/v1/past/ask': 'peer history request',
+  '/v1/stats/ask': 'peer statistics request',
   '/v1/reset': 'netq config ts reset-cluster',
   '/v1/restore': 'netq config ts restore',
   '/v1/servers': 'netq config ts add server',
@@ -121,10 +121,10 @@ export function requireAdminForWrites(
       log.info(`${command}, by ${await callers.requireConsoleAdmin(request.raw, command)} in the console`)
       return
     }
-    log.warning(`refused ${command} to ${peer?.name}, who is not in the group netq`)
+    log.warning(`denied ${command} to ${peer?.name}: not in the netq group`)
     throw new ApiError(apiErrors.create('not-an-administrator', { command }))
   })
 }
 
 const describePeer = (peer: PeerCredentials | undefined) =>
-  peer ? `uid ${peer.uid} (pid ${peer.pid})` : 'somebody'
+  peer ? `uid ${peer.uid} (pid ${peer.pid})` : 'unknown user'

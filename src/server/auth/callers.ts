@@ -33,7 +33,7 @@ export class CallerResolver {
   /** The name of the account that asks. */
   resolveUser(request: IncomingMessage): string {
     const peer = this.peerOf(request.socket)
-    return this.consoleUsers.get(request) ?? (peer ? readUserName(peer.uid, this.deps.paths) : 'somebody')
+    return this.consoleUsers.get(request) ?? (peer ? readUserName(peer.uid, this.deps.paths) : 'unknown user')
   }
 
   /**
@@ -47,11 +47,11 @@ export class CallerResolver {
     const [, session = ''] = (request.headers.authorization ?? '').split('Bearer ')
     const user = sessions.findUser(session, Date.now())
     if (user === undefined) {
-      log.warning(`refused ${command} to the console, which showed no session that is good`)
+      log.warning(`denied ${command} to the console: no valid session`)
       throw new ApiError(apiErrors.create('not-logged-in'))
     }
     if (!sessions.isAdmin(session) || !(await isLocalAdministrator(user, paths))) {
-      log.warning(`refused ${command} to ${user} in the console, who may only look`)
+      log.warning(`denied ${command} to console user ${user}: read-only access`)
       throw new ApiError(apiErrors.create('may-only-look', { user, command }))
     }
     this.consoleUsers.set(request, user)

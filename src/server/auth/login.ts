@@ -28,9 +28,9 @@ export function registerLoginRoutes(server: FastifyInstance, paths: Paths, sessi
   server.post<{ Body: LoginRequest }>('/v1/log-in', async (request): Promise<LoginSessionResponse> => {
     const { user, password } = request.body ?? {}
     if (typeof user !== 'string' || typeof password !== 'string' || user === '' || password === '')
-      return { ok: false, why: 'the user or the password is missing' }
+      return { ok: false, why: 'the user name or password is missing' }
     if (activeLogins >= MAX_CONCURRENT_LOGINS)
-      return { ok: false, why: 'too many log in at once: try again in a few seconds' }
+      return { ok: false, why: 'too many concurrent logins: try again in a few seconds' }
     activeLogins += 1
     try {
       const result = await runPamHelper<LoginResponse>({ user, password } satisfies LoginRequest, paths)
@@ -84,7 +84,7 @@ function runPamHelper<Result>(request: object, paths: Paths): Promise<Result> {
     child.on('close', (code) => {
       clearTimeout(timer)
       if (code === 0) resolve(JSON.parse(text) as Result)
-      else reject(new Error('the account could not be checked: the log of cts-auth says why'))
+      else reject(new Error('cannot verify the account: see the cts-auth log'))
     })
   })
 }

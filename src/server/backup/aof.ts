@@ -42,8 +42,8 @@ export class AofSnapshot {
     for (const deadline = performance.now() + FLUSH_TIMEOUT_MS; ; ) {
       const info = new RedisInfo(await redis.info('persistence'))
       if (info.text('aof_last_write_status') === 'err')
-        throw new Error('Redis cannot write to its disk, so there is nothing to copy: see cts-redis.log')
-      let problem = `Redis has not written to its disk for ${FLUSH_TIMEOUT_MS / 1000} s`
+        throw new Error('Redis cannot write to disk, so its data cannot be copied: see cts-redis.log')
+      let problem = `Redis has not flushed its writes to disk for ${FLUSH_TIMEOUT_MS / 1000} s`
       if (info.requireNumber('aof_buffer_length') === 0) {
         const expectedBytes = info.requireNumber('aof_current_size')
         const copy = await AofSnapshot.open(dataDirectory)
@@ -79,7 +79,9 @@ export class AofSnapshot {
       }
       await closeAll(handles)
     }
-    throw new Error(`${directory} has no append only file of Redis: is Redis running on this server?`)
+    throw new Error(
+      `${directory} contains no Redis append-only file: check that Redis is running on this server`,
+    )
   }
 
   /** How much there is to copy, in bytes. */
@@ -123,7 +125,7 @@ async function* readChunks({ handle, bytes }: OpenFile): AsyncGenerator<Buffer> 
   for (let offset = 0; offset < bytes; ) {
     const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, bytes - offset))
     const { bytesRead } = await handle.read(chunk, 0, chunk.length, offset)
-    if (bytesRead === 0) throw new Error('the append only file became shorter while it was read')
+    if (bytesRead === 0) throw new Error('the append-only file was truncated while it was being read')
     yield chunk.subarray(0, bytesRead)
     offset += bytesRead
   }

@@ -26,12 +26,17 @@ export function formatBackupName(role: BackupRole, time: number): string {
 
 /** Those that cts-backup made: the newest is in one folder, the earlier ones in another. The newest first. */
 export function listBackups(paths: Paths): BackupFile[] {
-  return sortNewestFirst([...backupsIn(paths.backup), ...backupsIn(paths.olderBackups)])
+  return sortNewestFirst([
+    ...listBackupsInDirectory(paths.backup),
+    ...listBackupsInDirectory(paths.olderBackups),
+  ])
 }
 
 /** What restores have put aside, which is a backup too. */
 export function listSafetyCopies(paths: Paths): BackupFile[] {
-  return sortNewestFirst(listDirectory(paths.archive).flatMap((name) => backupsIn(join(paths.archive, name))))
+  return sortNewestFirst(
+    listDirectory(paths.archive).flatMap((name) => listBackupsInDirectory(join(paths.archive, name))),
+  )
 }
 
 /**
@@ -49,7 +54,7 @@ export const isListedBackup = (paths: Paths, file: string) =>
 
 const listAll = (paths: Paths) => [...listBackups(paths), ...listSafetyCopies(paths)]
 
-function backupsIn(directory: string): BackupFile[] {
+function listBackupsInDirectory(directory: string): BackupFile[] {
   return listDirectory(directory).flatMap((name) => {
     const [, role, day, hour, minute, second] = NAME_PATTERN.exec(name) ?? []
     if (role === undefined) return []

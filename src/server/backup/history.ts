@@ -96,7 +96,7 @@ export async function stageHistory(
   if (spareBytes < neededBytes) {
     throw new Error(
       `Restoring the history needs ${formatSiUnits(neededBytes, 'B')} on the disk of ${directory}, which has ` +
-        `${formatSiUnits(Math.max(0, spareBytes), 'B')} to spare. Free space there`,
+        `${formatSiUnits(Math.max(0, spareBytes), 'B')} available. Free space on that disk`,
     )
   }
   for (const [index, backup] of backups.entries()) {

@@ -49,11 +49,11 @@ export type SpaceRequirements = readonly { readonly directory: string; readonly 
 export async function freeBackupSpace(
   needs: SpaceRequirements,
   files: readonly BackupFile[],
-  readSpare: (folder: string) => Promise<number> = readSpareDiskBytes,
+  readSpare: (directory: string) => Promise<number> = readSpareDiskBytes,
 ): Promise<BackupFile[]> {
   const toDelete = new Set<BackupFile>()
   for (const [disk, onDisk] of Map.groupBy(needs, ({ directory }) => getDeviceId(directory))) {
-    const [{ directory } = { folder: '' }] = onDisk
+    const [{ directory } = { directory: '' }] = onDisk
     const needed = onDisk.reduce((sum, { bytes }) => sum + bytes, 0)
     const free = await readSpare(directory)
     let freed = 0
@@ -65,7 +65,7 @@ export async function freeBackupSpace(
     }
     if (free + freed < needed) {
       throw new Error(
-        `there is no room for a backup: it takes up to ${formatSiUnits(needed, 'B')} on the disk of ${directory}, which has ${formatSiUnits(Math.max(0, free), 'B')} to spare. Nothing was changed; make room there`,
+        `not enough disk space for a backup: it needs up to ${formatSiUnits(needed, 'B')} on the disk of ${directory}, which has ${formatSiUnits(Math.max(0, free), 'B')} available. Nothing was changed. Free space on that disk`,
       )
     }
   }

@@ -84,7 +84,9 @@ export class TempRedis {
           checkedAt = bytes
           const spareBytes = await readSpareDiskBytes(directory).catch(() => 0)
           if (spareBytes < SPACE_CHECK_INTERVAL_BYTES) {
-            done(new Error(`there is no room to unpack ${path} in ${directory}: make room on its disk`))
+            done(
+              new Error(`not enough disk space to unpack ${path} in ${directory}: free space on that disk`),
+            )
             return
           }
         }
@@ -105,7 +107,7 @@ export class TempRedis {
     }
     this.encoding = readAofEncoding(this.file)
     if (this.encoding === undefined)
-      throw new Error(`${path} is not a backup: what is packed in it are not the data of a Redis`)
+      throw new Error(`${path} is not a backup: it does not contain Redis data`)
     return bytes
   }
 
@@ -170,7 +172,7 @@ export class TempRedis {
     this.chownToService(files)
     for (const file of files) {
       const result = await checkAofFile(file, this.runAsPrefix)
-      if (result === 'corrupt') throw new Error(`${path} is damaged: redis-check-aof cannot read all of it`)
+      if (result === 'corrupt') throw new Error(`${path} is corrupt: redis-check-aof cannot read all of it`)
       if (result === 'unknown') throw new Error(`${path} was not verified: redis-check-aof did not finish`)
     }
   }
@@ -221,11 +223,11 @@ export class TempRedis {
   private explainLoadFailure(): string {
     const text = this.readLog()
     if (/Can't handle RDB format version/.test(text))
-      return 'it was made by a newer version of Redis than this server runs. Install that version to restore it'
+      return 'it was created by a newer version of Redis than this server runs. Install that version to restore it'
     if (this.encoding === 'valkey-rdb' && !/Valkey/.test(text))
-      return 'it was made by Valkey 9 or later, whose format Redis cannot read. Install Valkey to restore it'
-    if (/Unexpected end of file|Short read|truncated/i.test(text)) return 'it ends in the middle'
-    if (/Bad file format/.test(text)) return 'it is damaged'
+      return 'it was created by Valkey 9 or later, whose format Redis cannot read. Install Valkey to restore it'
+    if (/Unexpected end of file|Short read|truncated/i.test(text)) return 'it is truncated'
+    if (/Bad file format/.test(text)) return 'it is corrupt'
     const [last = 'Redis did not start'] = text.trim().split('\n').slice(-1)
     return last.replace(/^.*? [*#.-] /, '')
   }
@@ -236,14 +238,13 @@ function explainUnpackError(path: string, error: NodeJS.ErrnoException, isSandbo
   const isHidden = isSandboxed && HIDDEN_DIRECTORIES.some((directory) => path.startsWith(directory))
   if (isHidden && (error.code === 'ENOENT' || error.code === 'EACCES'))
     return `${path} is in a directory that netq's services cannot see. Copy the backup elsewhere, such as /srv`
-  if (error.code === 'ENOENT') return `${path} is not there`
-  if (error.code === 'ELOOP') return `${path} is a link, which is not followed: name the file itself`
-  if (error.code === 'EACCES') return `${path} may not be read`
-  if (error.code === 'ENOSPC')
-    return `there is no room to unpack ${path}: make room on the disk of this server`
-  if (error.code === 'Z_BUF_ERROR') return `${path} is cut off: it ends in the middle`
-  if (error.message === 'incorrect header check') return `${path} is not a backup: it is no gzip file`
-  if (error.code?.startsWith('Z_')) return `${path} is damaged: it cannot be unpacked (${error.message})`
+  if (error.code === 'ENOENT') return `${path} does not exist`
+  if (error.code === 'ELOOP') return `${path} is a symbolic link: specify the file that it points to`
+  if (error.code === 'EACCES') return `${path} cannot be read: permission denied`
+  if (error.code === 'ENOSPC') return `not enough disk space to unpack ${path}: free space on this server`
+  if (error.code === 'Z_BUF_ERROR') return `${path} is truncated`
+  if (error.message === 'incorrect header check') return `${path} is not a backup: it is not a gzip file`
+  if (error.code?.startsWith('Z_')) return `${path} is corrupt: it cannot be unpacked (${error.message})`
   return error.message
 }
 

@@ -41,7 +41,9 @@ export async function writeVerifiedCopy(request: CopyRequest): Promise<VerifiedC
   try {
     aof = await AofSnapshot.openWhenFlushed(store, paths.redisData)
     const { bytes } = aof
-    await request.reserveSpace([tempRedis.directory, dirname(target)].map((folder) => ({ folder, bytes })))
+    await request.reserveSpace(
+      [tempRedis.directory, dirname(target)].map((directory) => ({ directory, bytes })),
+    )
     await aof.writeTo(target)
     const method = await verify(request, tempRedis, before, aof.baseBytes)
     return { uncompressedBytes: bytes, agents: before.appliedByHost.size, method }
@@ -68,11 +70,11 @@ async function verify(
   const usedBytes = new RedisInfo(await store.info('memory')).requireNumber('used_memory')
   if (readAvailableMemory() < COPY_MEMORY_FACTOR * usedBytes) {
     await tempRedis.checkWithoutLoading(target, baseBytes)
-    return 'read through, as there is no memory to load it'
+    return 'verified with redis-check-aof (not enough memory to load it)'
   }
   const copy = await readBackupSummary(await tempRedis.load(target), target)
   const difference = findCopyMismatch(copy, before, await readStoreSummary(store, before.prefix))
   if (difference !== undefined)
-    throw new Error(`the copy differs from the store and was deleted: ${difference}`)
-  return 'loaded and compared'
+    throw new Error(`the backup does not match the store and was deleted: ${difference}`)
+  return 'verified by loading it and comparing it with the store'
 }

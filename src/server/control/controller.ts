@@ -256,7 +256,7 @@ export class ClusterController {
         acted = action.do !== 'nothing'
         this.timers.recordAction(action, mine)
       }
-      if (this.problem) this.log.info('that works again')
+      if (this.problem) this.log.info('control loop recovered')
       this.problem = undefined
     } catch (error) {
       const problem = errorMessage(error)
@@ -284,8 +284,8 @@ export class ClusterController {
     if (!proposal || outcome === undefined) return
     this.outcomes.set(proposal.id, outcome)
     const successMessage = proposal.restore
-      ? `${proposal.restore} is restored`
-      : `the servers are ${proposal.order.join(' ')} now`
+      ? `restored ${proposal.restore}`
+      : `server list changed to ${proposal.order.join(' ')}`
     this.log.info(outcome === 'made' ? successMessage : controllerReasons.format(outcome))
     this.state.dropProposal()
   }

@@ -16,27 +16,28 @@ interface WriteAvailability extends ProbeResult {
  */
 export function checkClusterHealth(snapshot: HealthSnapshot): ClusterHealth {
   const observation = getFreshObservation(snapshot)
-  if (!observation) return createUnknownHealth(healthReasons.toMessage(evaluateProbe('health', snapshot).why))
+  if (!observation)
+    return createUnknownHealth(healthReasons.toMessage(evaluateProbe('health', snapshot).reason))
   const writes = checkWrites(observation, snapshot.now)
-  const { servers, reports, formed, doing, ageMs } = observation
+  const { servers, reports, formed, activity, ageMs } = observation
   const notifierSilentSeconds = reports.get(writes.master ?? '')?.notifierSilentSeconds
-  const seen = [
-    writes.why,
+  const allReasons = [
+    writes.reason,
     ...(writes.master !== undefined && notifierSilentSeconds !== undefined
       ? [healthReasons.create('nobody-told', { server: writes.master, seconds: notifierSilentSeconds })]
       : []),
-    ...(servers.length > 1 && !formed ? [healthReasons.create('not-formed', { doing })] : []),
+    ...(servers.length > 1 && !formed ? [healthReasons.create('not-formed', { doing: activity })] : []),
     ...servers.flatMap(({ server, status }) =>
       status.code === 'ok' ? [] : [healthReasons.create('not-ok', { server, status })],
     ),
   ]
-  const exit = !writes.ok ? 2 : seen.length > 1 ? 1 : 0
+  const exit = !writes.ok ? 2 : allReasons.length > 1 ? 1 : 0
   return {
     state: writes.known ? CLUSTER_HEALTH_STATES[exit] : 'not known',
     exit,
     writesTaken: writes.known ? writes.ok : null,
     master: writes.master ?? null,
-    reasons: seen.map(healthReasons.toMessage),
+    reasons: allReasons.map(healthReasons.toMessage),
     ageSeconds: Math.round(ageMs / 100) / 10,
   }
 }
@@ -54,5 +55,5 @@ function checkWrites(observation: ClusterObservation, now: number): WriteAvailab
 
 function reportNoMaster({ reports, servers }: ClusterObservation): WriteAvailability {
   const known = servers.every(({ server }) => reports.has(server))
-  return { ok: false, known, why: healthReasons.create(known ? 'no-master' : 'no-master-seen') }
+  return { ok: false, known, reason: healthReasons.create(known ? 'no-master' : 'no-master-seen') }
 }

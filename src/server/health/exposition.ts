@@ -1,4 +1,4 @@
-import { escapeUnprintable } from '../../text/format/safe-json.ts'
+import { escapeUnprintable } from '../../text/format/json.ts'
 
 /** The type of the answer, as Prometheus asks for it. */
 export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'

@@ -3,7 +3,7 @@ import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../../http/con
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
 import type { HistoryStats } from '../../model/protocol/history-stats.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../store/client/replication.ts'
-import { toSafeJson } from '../../text/format/safe-json.ts'
+import { toSafeJson } from '../../text/format/json.ts'
 import { DURATION_EXAMPLES, parseDuration } from '../../text/parse/time.ts'
 import { formatExposition, PROMETHEUS_CONTENT_TYPE } from './exposition.ts'
 import { collectMetrics } from './metrics.ts'
@@ -59,15 +59,18 @@ export function createHealthServer(deps: HealthServerDeps): FastifyInstance {
   server.setReplySerializer((body) => toSafeJson(body))
   server.setErrorHandler(async (error, _request, reply) => {
     const { statusCode = 500 } = error as { statusCode?: number }
-    const reason = statusCode < 500 ? 'the request is not well formed' : 'this server could not answer'
+    const reason = statusCode < 500 ? 'malformed request' : 'internal server error'
     return reply.code(statusCode).send({ reason })
   })
   server.setNotFoundHandler(async (request, reply) => {
     if (!METHODS.includes(request.method)) {
-      return reply.code(405).header('allow', METHODS.join(', ')).send({ reason: 'this can only be read' })
+      return reply
+        .code(405)
+        .header('allow', METHODS.join(', '))
+        .send({ reason: 'method not allowed: this endpoint is read-only' })
     }
     const paths = [...Object.keys(PROBE_PATHS), '/metrics'].join(' ')
-    return reply.code(404).send({ reason: `there is nothing here; ask for one of ${paths}` })
+    return reply.code(404).send({ reason: `not found; valid paths: ${paths}` })
   })
   for (const [url, probe] of Object.entries(PROBE_PATHS)) {
     server.route({ method: METHODS, url, handler: (request, reply) => answer(deps, probe, request, reply) })
@@ -98,9 +101,9 @@ async function answer(
 ): Promise<FastifyReply> {
   const maxLagMs = probe === 'replica' ? parseLagParameter(request.query) : MASTER_HEARTBEAT_STALE_MS
   if (maxLagMs === undefined) {
-    return reply
-      .code(400)
-      .send({ reason: `lag is a number of seconds, or ${DURATION_EXAMPLES}: /replica?lag=10` })
+    return reply.code(400).send({
+      reason: `lag must be a number of seconds or a duration (${DURATION_EXAMPLES}), as in /replica?lag=10`,
+    })
   }
   const snapshot = deps.snapshot()
   const { ok, reason } = evaluateProbe(probe, snapshot, maxLagMs)

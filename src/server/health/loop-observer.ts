@@ -47,7 +47,7 @@ export class LoopObserver<View extends ObservedView> {
   gapMs: number | undefined
 
   /** The loop has seen this; it asked at `at` (performance.now()). */
-  looked(view: View, at: number): void {
+  onObserved(view: View, at: number): void {
     this.seen = { view, at }
     const { redis } = view.mine
     const by = redis?.role === 'master' ? view.self : redis?.follows
@@ -64,7 +64,7 @@ export class LoopObserver<View extends ObservedView> {
   }
 
   /** A round of the loop has ended, well or not. */
-  roundEnded(): void {
+  onRoundEnd(): void {
     this.rounds += 1
     this.roundEndedAt = performance.now()
   }

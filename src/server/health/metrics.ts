@@ -33,133 +33,157 @@ export function collectMetrics(
   const servers = observation?.servers ?? []
   const epoch = redis || sentinel ? Math.max(redis?.epoch ?? 0, sentinel?.epoch ?? 0) : undefined
   return [
-    gauge('build_info', 'Always 1; the version of this server is its label.', [
+    gauge('build_info', 'Always 1; the version label holds the version of this server.', [
       { labels: { version }, value: 1 },
     ]),
     gauge(
       'health_ok',
-      'Whether the endpoint of this name answers 200.',
+      'Whether the health endpoint named by the check label returns 200.',
       HEALTH_PROBES.map((check) => sample({ check }, evaluateProbe(check, snapshot).ok)),
     ),
     gauge(
       'server_role',
-      'Roles of the servers as this one knows them: 1 for the role that a server has.',
+      'Role of each server as seen from this server: 1 for its current role, 0 for the others.',
       servers.flatMap(({ server, role }) => ROLES.map((one) => sample({ server, role: one }, role === one))),
     ),
     gauge(
       'server_ok',
-      'Whether netq config ts show server on this server has this one as ok.',
+      'Whether the server has status ok in netq config ts show server, as seen from this server.',
       servers.map(({ server, status }) => sample({ server }, status.code === 'ok')),
     ),
-    one('redis_up', 'Whether the Redis of this server runs and answers.', observation && redis !== undefined),
+    one('redis_up', 'Whether the local Redis is running and responding.', observation && redis !== undefined),
     one(
       'sentinel_up',
-      'Whether the Sentinel of this server runs and answers.',
+      'Whether the local Sentinel is running and responding.',
       observation && sentinel !== undefined,
     ),
     one(
       'replication_lag_seconds',
-      'How old the copy of this server may be: the age of the last mark that arrived in it; 0 on the master.',
+      'Upper bound on replication lag: age of the last replicated master heartbeat; 0 on the master.',
       redis && toSeconds(getReplicationLagMs(redis, now)),
     ),
-    one('replication_offset_bytes', 'How far this server is in the stream of replication.', redis?.offset),
-    one('replication_link_up', 'Whether this replica is linked to its master.', replica?.linkUp),
-    one('replication_syncing', 'Whether this replica is copying all data.', replica && isSyncing(replica)),
+    one('replication_offset_bytes', 'Replication offset of this server.', redis?.offset),
+    one('replication_link_up', 'Whether the replication link to the master is up.', replica?.linkUp),
+    one(
+      'replication_syncing',
+      'Whether a full sync from the master is in progress.',
+      replica && isSyncing(replica),
+    ),
     gauge(
       'replica_lag_seconds',
-      'Since when the master has not heard of this replica; on the master only.',
+      'Time since the last acknowledgment from the replica (master only).',
       (master?.replicas ?? []).map(({ ip, lag }) => sample({ replica: ip }, lag)),
     ),
     gauge(
       'replica_offset_bytes',
-      'How far this replica is in the stream of replication; on the master only.',
+      'Replication offset acknowledged by the replica (master only).',
       (master?.replicas ?? []).map(({ ip, offset }) => sample({ replica: ip }, offset)),
     ),
-    one('replicas_required', 'Replicas without which the master takes no writes.', master?.minReplicas),
-    one('quorum_ok', 'Whether the Sentinels can change the master.', sentinel?.quorum),
-    one('sentinel_replicas', 'Usable replicas that the Sentinel here knows.', sentinel?.replicas),
-    one('sentinel_others', 'Other Sentinels that the Sentinel here knows.', sentinel?.others),
-    one('sentinel_tilt', 'Whether the Sentinel here is passive after its clock jumped.', sentinel?.tilt),
-    one('epoch', 'Grows with every change of master.', epoch),
+    one(
+      'replicas_required',
+      'Number of replicas that the master requires to accept writes.',
+      master?.minReplicas,
+    ),
+    one('quorum_ok', 'Whether the Sentinels have the quorum needed for a failover.', sentinel?.quorum),
+    one('sentinel_replicas', 'Number of usable replicas known to the local Sentinel.', sentinel?.replicas),
+    one('sentinel_others', 'Number of other Sentinels known to the local Sentinel.', sentinel?.others),
+    one(
+      'sentinel_tilt',
+      'Whether the local Sentinel is in TILT mode (passive after a clock jump).',
+      sentinel?.tilt,
+    ),
+    one('epoch', 'Cluster epoch; increases with every master change.', epoch),
     one(
       'mark_age_seconds',
-      'Age of the last mark of the master in this copy.',
+      'Age of the last master heartbeat in the local store.',
       redis && toSeconds(getHeartbeatAgeMs(redis, now)),
     ),
     one(
       'last_write_gap_seconds',
-      'At the last change of master, if it was seen here: from the last mark of the former to the first seen of the present one.',
+      'Write gap at the last master change that this server observed: from the last heartbeat of the old master to the first observed heartbeat of the new one.',
       toSeconds(gapMs),
     ),
-    counter('batches_applied_total', 'Batches that were ever applied to the store.', redis?.applied),
+    counter('batches_applied_total', 'Total number of agent batches applied to the store.', redis?.applied),
     one(
       'store_readable',
-      'Whether the figures below could be read of the local store.',
+      'Whether the log, memory and agent metrics could be read from the local store.',
       storeStats !== undefined,
     ),
-    one('log_entries', 'Entries of the log of changes.', storeStats?.logEntries),
-    one('memory_used_bytes', 'Memory that Redis uses.', storeStats?.memoryUsedBytes),
-    one('memory_max_bytes', 'Memory that Redis may use; 0 is no limit.', storeStats?.memoryMaxBytes),
+    one('log_entries', 'Number of entries in the change log.', storeStats?.logEntries),
+    one('memory_used_bytes', 'Memory used by Redis.', storeStats?.memoryUsedBytes),
+    one('memory_max_bytes', 'Memory limit of Redis; 0 means unlimited.', storeStats?.memoryMaxBytes),
     gauge(
       'agents',
-      'Agents by status, as netq show agents has it.',
+      'Number of agents by status, as shown by netq show agents.',
       Object.entries(storeStats?.agents ?? {}).map(([status, count]) => sample({ status }, count)),
     ),
     gauge(
       'agents_unreadable',
-      'Agents that cannot read this table, as they last said: what the store has of it there is from before.',
+      'Number of agents whose last heartbeat reported that they cannot collect the table; their data for it is stale.',
       Object.entries(storeStats?.unreadable ?? {}).map(([table, count]) => sample({ table }, count)),
     ),
     one(
       'agents_asking',
-      'Agents that ask for a host name and wait for an operator, as netq config ts show enrolment has them.',
+      'Number of agents pending operator approval, as shown by netq config ts show enrollment.',
       storeStats?.pendingApproval,
     ),
     one(
       'agents_spooled_batches',
-      'Batches in the spools of all agents, as they last said.',
+      'Number of batches spooled on all agents, as of their last heartbeats.',
       storeStats?.spooledSum,
     ),
-    one('agents_spooled_batches_max', 'Batches in the fullest spool of an agent.', storeStats?.spooledMax),
+    one(
+      'agents_spooled_batches_max',
+      'Largest number of batches spooled on a single agent.',
+      storeStats?.spooledMax,
+    ),
     gauge(
       'agents_limited',
-      'Agents of which nothing more is taken, by the limit that they have reached.',
+      'Number of agents whose updates are being rejected, by the limit reached.',
       Object.entries(storeStats?.limited ?? {}).map(([limit, count]) => sample({ limit }, count)),
     ),
-    counter('hellos_refused_total', 'Hellos of new hosts that had to come later.', storeStats?.hellosRefused),
+    counter(
+      'hellos_refused_total',
+      'Total number of handshakes from new hosts that were deferred by a limit.',
+      storeStats?.hellosRefused,
+    ),
     gauge(
       'store_bytes',
-      'What fills the room for the data; on the master only.',
+      'Memory used by stored data, by kind (master only).',
       collectMemorySamples(master?.filled),
     ),
-    one('store_room_bytes', 'What the data may take; on the master only.', master?.filled?.most),
+    one('store_room_bytes', 'Memory available for stored data (master only).', master?.filled?.most),
     ...collectHistoryMetrics(history, now),
     ...collectConnectionMetrics(snapshot),
-    counter('control_rounds_total', 'Rounds of the control loop since it started.', rounds),
-    one('control_round_age_seconds', 'Time since the last round of the control loop.', toSeconds(roundAgeMs)),
+    counter('control_rounds_total', 'Total number of control loop rounds since cts-auth started.', rounds),
+    one('control_round_age_seconds', 'Time since the last control loop round ended.', toSeconds(roundAgeMs)),
   ]
 }
 
 function collectHistoryMetrics(history: HistoryStats | undefined, now: number): MetricFamily[] {
   return [
-    one('past_up', 'Whether netq-history runs here and keeps the past.', history !== undefined),
+    one(
+      'past_up',
+      'Whether netq-history is running on this server and recording history.',
+      history !== undefined,
+    ),
     one(
       'past_behind_seconds',
-      'How far what it has kept is behind now; it grows while it does not follow this copy.',
+      'Time by which the history lags behind; grows while netq-history is not consuming the change log.',
       history && toSeconds(Math.max(0, now - history.until)),
     ),
     one(
       'past_kept_seconds',
-      'How far back this server can be asked.',
+      'Age of the oldest history that this server can query.',
       history && toSeconds(now - history.begin),
     ),
     one(
       'past_unknown_seconds',
-      'How long of that it does not know.',
+      'Total duration of gaps in the retained history.',
       history && toSeconds(history.unknownMs),
     ),
-    one('past_bytes', 'What the past takes of the disk.', history?.bytes),
-    one('past_max_bytes', 'What it may take; then it forgets the oldest.', history?.most),
+    one('past_bytes', 'Disk space used by the history.', history?.bytes),
+    one('past_max_bytes', 'History size above which the oldest data is pruned.', history?.most),
   ]
 }
 
@@ -184,43 +208,47 @@ function collectConnectionMetrics({ connections = {}, policed }: HealthSnapshot)
   return [
     gauge(
       'connections',
-      'Connections that are open.',
+      'Number of open client connections.',
       perProgram((one) => one.connections),
     ),
     gauge(
       'connections_max',
-      'Connections that may be open.',
+      'Maximum number of client connections.',
       perProgram((one) => one.connectionsMax),
     ),
     gauge(
       'connections_memory_bytes',
-      'Memory that the connections take.',
+      'Memory used by client connections.',
       perProgram((one) => one.bytes),
     ),
     gauge(
       'connections_memory_max_bytes',
-      'Memory that they may take.',
+      'Memory limit for client connections.',
       perProgram((one) => one.bytesMax),
     ),
-    programCounter('connections_refused_total', 'Refused because all were taken.', (one) => one.refused),
+    programCounter(
+      'connections_refused_total',
+      'Total number of connections refused at the connection limit.',
+      (one) => one.refused,
+    ),
     programCounter(
       'connections_evicted_total',
-      'Ended because all together took too much memory.',
+      'Total number of connections evicted at the client memory limit.',
       (one) => one.evicted,
     ),
     programCounter(
       'connections_ended_total',
-      'Ended because their address held more than others.',
+      'Total number of connections closed because their source address exceeded its fair share.',
       (one) => one.ended,
     ),
     one(
       'policing',
-      'Whether the kernel limits what an address may send to Redis and the Sentinel.',
+      'Whether per-address rate limiting (nftables) is active for Redis and Sentinel.',
       policed && policed.off === undefined,
     ),
     one(
       'addresses_held_back',
-      'Addresses that lately sent more than their share to a port.',
+      'Number of addresses recently throttled for exceeding a rate or connection limit.',
       policed?.held.length,
     ),
   ]

@@ -7,7 +7,7 @@ import type { ClusterObservation, HealthSnapshot, RedisObservation } from './typ
 export const HEALTH_PROBES = ['primary', 'replica', 'health', 'liveness', 'readiness'] as const
 export type HealthProbe = (typeof HEALTH_PROBES)[number]
 
-/** Whether it is so, and why. */
+/** Whether it is so, and reason. */
 export interface ProbeResult {
   readonly ok: boolean
   readonly reason: HealthReason
@@ -48,8 +48,8 @@ export function evaluateProbe(
 ): ProbeResult {
   if (probe === 'liveness') return probeLiveness(snapshot)
   const current = getCurrentRedis(snapshot)
-  if ('why' in current) return fail(current.why)
-  const { look: observation, redis } = current
+  if ('reason' in current) return fail(current.reason)
+  const { observation, redis } = current
   switch (probe) {
     case 'health':
       return pass(healthReasons.create('redis-answers', { role: redis.role }))
@@ -59,8 +59,8 @@ export function evaluateProbe(
       return probeReplica(redis, snapshot.now, maxLagMs)
     case 'readiness': {
       if (redis.role === 'replica') return probeLink(redis)
-      const why = findSplitBrain(observation, observation.self, {})
-      return why ? fail(why) : pass(healthReasons.create('is-master'))
+      const reason = findSplitBrain(observation, observation.self, {})
+      return reason ? fail(reason) : pass(healthReasons.create('is-master'))
     }
   }
 }
@@ -69,7 +69,7 @@ export function evaluateProbe(
 export function buildHealthResponse(
   snapshot: HealthSnapshot,
   since: number | undefined,
-  why: HealthReason,
+  reason: HealthReason,
 ): HealthResponse {
   const observation = getFreshObservation(snapshot)
   const row = observation?.servers.find(({ server }) => server === observation.self)
@@ -82,8 +82,8 @@ export function buildHealthResponse(
     lag: lagMs === undefined ? null : Math.round(lagMs / 100) / 10,
     epoch: redis || sentinel ? Math.max(redis?.epoch ?? 0, sentinel?.epoch ?? 0) : null,
     since: since === undefined ? null : since / 1000,
-    reason: healthReasons.format(why),
-    code: why.code,
+    reason: healthReasons.format(reason),
+    code: reason.code,
   }
 }
 
@@ -114,20 +114,20 @@ function probeLiveness({ roundAgeMs, rounds }: HealthSnapshot): ProbeResult {
 /** This server's Redis as it is now, if it runs and answers. */
 function getCurrentRedis(
   snapshot: HealthSnapshot,
-): { look: ClusterObservation; redis: RedisObservation } | { why: HealthReason } {
+): { observation: ClusterObservation; redis: RedisObservation } | { reason: HealthReason } {
   const observation = getFreshObservation(snapshot)
   if (!observation) {
     const last = snapshot.observation && { seconds: snapshot.observation.ageMs / 1000 }
-    return { why: healthReasons.create('not-looked', last ?? {}) }
+    return { reason: healthReasons.create('not-looked', last ?? {}) }
   }
   const { redis, redisProblem: problem } = observation.mine
   if (!redis)
     return {
-      why: problem
+      reason: problem
         ? healthReasons.create('redis-silent', { problem })
         : healthReasons.create('redis-stopped'),
     }
-  return redis.loading ? { why: healthReasons.create('redis-loading') } : { look: observation, redis }
+  return redis.loading ? { reason: healthReasons.create('redis-loading') } : { observation, redis }
 }
 
 function probePrimary(observation: ClusterObservation, redis: RedisObservation, now: number): ProbeResult {
@@ -198,5 +198,5 @@ function probeLink({ follows: master, syncing: percent, linkUp }: RedisObservati
     : fail(healthReasons.create('link-down', { master }))
 }
 
-const pass = (why: HealthReason): ProbeResult => ({ ok: true, reason: why })
-const fail = (why: HealthReason): ProbeResult => ({ ok: false, reason: why })
+const pass = (reason: HealthReason): ProbeResult => ({ ok: true, reason })
+const fail = (reason: HealthReason): ProbeResult => ({ ok: false, reason })

@@ -94,7 +94,7 @@ export class StoreStatsReader {
     let timer: NodeJS.Timeout | undefined
     const timeout = new Promise<never>((_, reject) => {
       const ms = this.deadlineMs
-      timer = setTimeout(() => reject(new Error(`Redis did not answer in ${ms} ms`)), ms)
+      timer = setTimeout(() => reject(new Error(`Redis did not respond within ${ms} ms`)), ms)
     })
     try {
       return await Promise.race([promise, timeout])

@@ -71,7 +71,7 @@ export interface ClusterObservation {
   /** Whether this server belongs to a cluster of several. */
   readonly formed: boolean
   /** What the control loop does, or what keeps it from that. */
-  readonly doing: ControllerReason
+  readonly activity: ControllerReason
   readonly servers: readonly ServerSummary[]
   /** The master that a majority of the Sentinels names. */
   readonly sentinelMaster: string | undefined

@@ -120,9 +120,9 @@ export class PeerClient {
   async probe(ip: string): Promise<PeerObservation> {
     const request = {
       path: '/v1/report',
-      answer: peerResponseSchemas.report,
-      what: 'report',
-      judge: () => {},
+      schema: peerResponseSchemas.report,
+      description: 'report',
+      verify: () => {},
     }
     return this.transport
       .request(ip, request)
@@ -148,16 +148,16 @@ export class PeerClient {
    */
   async fingerprint(ip: string): Promise<string> {
     let presented: string | undefined
-    const judge = (fingerprint: string | undefined) => {
+    const verify = (fingerprint: string | undefined) => {
       presented = fingerprint
       throw new PeerUnreachableError(unreachableReasons.create('no-certificate', { server: ip }))
     }
     const request = {
       path: '/v1/report',
-      ms: OPERATOR_TIMEOUT_MS,
-      answer: peerResponseSchemas.report,
-      what: 'report',
-      judge,
+      timeoutMs: OPERATOR_TIMEOUT_MS,
+      schema: peerResponseSchemas.report,
+      description: 'report',
+      verify,
     }
     try {
       await this.transport.request(ip, request)
@@ -175,7 +175,12 @@ export class PeerClient {
   /** Asks for the vote of `ip` for this server in an election. */
   async vote(ip: string, epoch: number): Promise<boolean> {
     try {
-      const request = { path: '/v1/vote', body: { epoch }, answer: peerResponseSchemas.vote, what: 'vote' }
+      const request = {
+        path: '/v1/vote',
+        body: { epoch },
+        schema: peerResponseSchemas.vote,
+        description: 'vote',
+      }
       return (await this.transport.request(ip, request)).granted
     } catch {
       return false
@@ -217,14 +222,13 @@ export class PeerClient {
 
   /** Has `ip`, the master, read or write what the notifiers of all servers share. Rejects with a sentence. */
   async notifier(ip: string, request: NotifierPeerRequest): Promise<NotifierPeerResponse> {
-    const [path, bytes, what] = ['/v1/notifier', MAX_NOTIFIER_BODY_BYTES, 'answer about the notifier']
     return this.transport.request(ip, {
-      path,
+      path: '/v1/notifier',
       body: request,
       timeoutMs: NOTIFIER_TIMEOUT_MS,
-      maxBytes: bytes,
+      maxBytes: MAX_NOTIFIER_BODY_BYTES,
       schema: peerResponseSchemas.notifier,
-      description: what,
+      description: 'notifier response',
     })
   }
 
@@ -233,9 +237,9 @@ export class PeerClient {
     const request = {
       path: '/v1/token',
       body: edit,
-      ms: SETTING_TIMEOUT_MS,
-      answer: peerResponseSchemas.token,
-      what: 'answer',
+      timeoutMs: SETTING_TIMEOUT_MS,
+      schema: peerResponseSchemas.token,
+      description: 'response',
     }
     return (await this.transport.request(ip, request)).outcome
   }
@@ -247,13 +251,12 @@ export class PeerClient {
 
   /** Has `ip`, the master, change who is let in. Rejects with a sentence. */
   async enrolment(ip: string, edit: EnrollmentEdit): Promise<EnrollmentOutcome> {
-    const [path, what] = ['/v1/enrolment', 'answer']
     return this.transport.request(ip, {
-      path,
+      path: '/v1/enrolment',
       body: edit,
       timeoutMs: SETTING_TIMEOUT_MS,
       schema: peerResponseSchemas.enrolment,
-      description: what,
+      description: 'response',
     })
   }
 
@@ -264,39 +267,36 @@ export class PeerClient {
 
   /** Has `ip`, the master, remove hosts that are gone. Rejects with a sentence. */
   async decommission(ip: string, body: DecommissionPeerRequest): Promise<DecommissionPeerResponse> {
-    const [path, what] = ['/v1/decommission', 'answer about hosts']
     return this.transport.request(ip, {
-      path,
+      path: '/v1/decommission',
       body,
       timeoutMs: DECOMMISSION_TIMEOUT_MS,
       schema: peerResponseSchemas.decommission,
-      description: what,
+      description: 'decommission response',
     })
   }
 
   /** Asks `ip` what it has of the interface statistics. Rejects with a sentence. */
   async stats(ip: string, request: object): Promise<object> {
-    const [path, bytes, what] = ['/v1/stats', MAX_SAMPLES_BODY_BYTES, 'answer about samples']
     return this.transport.request(ip, {
-      path,
+      path: '/v1/stats',
       body: request,
       timeoutMs: STATS_TIMEOUT_MS,
-      maxBytes: bytes,
+      maxBytes: MAX_SAMPLES_BODY_BYTES,
       schema: peerResponseSchemas.stats,
-      description: what,
+      description: 'statistics response',
     })
   }
 
   /** Asks `ip` of its past. Rejects with a sentence. */
   async past(ip: string, request: HistoryPeerRequest): Promise<HistoryPeerResponse> {
-    const [path, bytes, what] = ['/v1/past', MAX_HISTORY_BODY_BYTES, 'answer about the past']
     return this.transport.request(ip, {
-      path,
+      path: '/v1/past',
       body: request,
       timeoutMs: HISTORY_TIMEOUT_MS,
-      maxBytes: bytes,
+      maxBytes: MAX_HISTORY_BODY_BYTES,
       schema: peerResponseSchemas.past,
-      description: what,
+      description: 'history response',
     })
   }
 
@@ -310,7 +310,7 @@ export class PeerClient {
       body,
       timeoutMs: ms,
       schema: peerResponseSchemas.done,
-      description: 'answer',
+      description: 'response',
     })
   }
 }
@@ -325,6 +325,6 @@ const toUnreachable = (error: unknown): PeerObservation => ({
 
 /** The report of a server is about itself. */
 function requireReportFrom(ip: string, report: ServerReport): ServerReport {
-  if (report.ip !== ip) throw new Error(`${ip} answered the report of ${report.ip}`)
+  if (report.ip !== ip) throw new Error(`${ip} returned the report of another server, ${report.ip}`)
   return report
 }

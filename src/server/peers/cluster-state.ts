@@ -43,12 +43,12 @@ export class ClusterState {
     }
     if (!copied)
       throw new Error(
-        `${this.path} is damaged. It was left as it is: restore it, or remove it and run netq config ts add server with the cluster's servers here`,
+        `${this.path} is corrupt. Nothing was changed. Restore the file, or remove it and run netq config ts add server on this server with the cluster's server list`,
       )
     const movedTo = quarantineFile(this.path)
     this.write(copied)
     warn(
-      `${this.path} was damaged, and is as before again, from ${this.copyPath}; what was there is kept as ${movedTo}`,
+      `${this.path} was corrupt and has been restored from ${this.copyPath}; the corrupt file was moved to ${movedTo}`,
     )
   }
 

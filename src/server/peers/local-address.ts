@@ -27,7 +27,7 @@ export async function waitForLocalAddress(
     const message = `none of ${known.join(', ')} is an address of this machine (${local.join(', ')})`
     if (performance.now() > deadline) {
       throw new Error(
-        `${message}. Nothing was changed: give it back its address, or replace this server on the others`,
+        `${message}. Nothing was changed. Restore the address, or replace this server from one of its peers`,
       )
     }
     if (!hasWarned) log.warning(`${message} yet; waiting for the network`)

@@ -44,7 +44,7 @@ const CONNECTION_LIMITS = {
   anonymousConnectsPerSecond: 20,
   requestsPerSecond: 1000,
 }
-const INVALID_REQUEST = 'that is no question for this server'
+const INVALID_REQUEST = 'invalid peer request'
 
 /** What a peer may ask of this server. Handlers throw a sentence to refuse. */
 export interface PeerHandlers {

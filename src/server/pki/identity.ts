@@ -2,7 +2,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { lstatSync, rmSync } from 'node:fs'
 import { quarantineFile, readIfRegularFile, replaceFile, writeRecoveryCopy } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { generateKeyPair } from './openssl.ts'
+import { generateKeyPair } from './x509.ts'
 
 /** What every server is called in its certificates, whatever its address is. */
 export const CERTIFICATE_COMMON_NAME = 'netq-telemetry-server'
@@ -38,14 +38,14 @@ export function loadIdentity(paths: Paths, warn: (message: string) => void = () 
     const movedTo = existing.map(quarantineFile)
     writeIdentity(paths, copy)
     warn(
-      `the identity of this server was damaged, and is as before again, from ${paths.identityCopy}; what was there is kept as ${movedTo.join(' and ')}`,
+      `this server's identity was corrupt and has been restored from ${paths.identityCopy}; the previous files were moved to ${movedTo.join(' and ')}`,
     )
     return copy
   }
   // With the key alone a first start was interrupted, or the certificate is lost: nothing brings it back.
   if (!existing.includes(paths.identityCertificate)) return { ...createIdentity(paths), isNew: true }
   throw new Error(
-    `the identity of this server is damaged: ${paths.identityKey} and ${paths.identityCertificate} are missing, cannot be read or are not a pair. Nothing was changed. Restore both; or remove both, start again, and run netq config ts add server with the cluster's servers here: it says what to type on another server`,
+    `this server's identity is corrupt: ${paths.identityKey} and ${paths.identityCertificate} are missing, unreadable or do not match. Nothing was changed. Restore both files. Alternatively, remove both, restart cts-auth, and run netq config ts add server on this server with the cluster's server list; it prints the command to run on a peer`,
   )
 }
 

@@ -97,12 +97,14 @@ export function ensureHttpsCertificate(
     chmodSync(paths.identityKey, 0o600)
   } catch (error) {
     // The cluster needs its control more than its questions.
-    warn(`netqd and the console have no certificate until cts-auth is restarted: ${errorMessage(error)}`)
+    warn(
+      `cannot write the HTTPS certificate for netqd and the console (restart cts-auth to retry): ${errorMessage(error)}`,
+    )
     return undefined
   }
   if (pem === formatIdentityPem(identity))
     warn(
-      'netqd and the console hold the key of this server, as nodes of build f0105f5 know no other. ' +
+      "netqd and the console use this server's identity key, because nodes of build f0105f5 accept no other. " +
         `Once all nodes are upgraded, remove ${paths.httpsCertificate} and restart cts-auth, netqd and netq-gui`,
     )
   return new X509Certificate(pem).fingerprint256

@@ -10,9 +10,7 @@ export async function callStoreFunction(redis: Redis, name: string, ...args: str
     return await redis.call('FCALL', name, 0, ...args)
   } catch (error) {
     if (/^NOREPLICAS/.test((error as Error).message)) {
-      throw new Error(
-        'no replica is connected: the master takes no writes, so that there are never two masters',
-      )
+      throw new Error('no replica is connected: the master rejects writes to prevent split brain')
     }
     throw error
   }

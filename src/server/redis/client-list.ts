@@ -47,14 +47,14 @@ export function selectExcessClients(
   const byAddress = Map.groupBy(clients, ({ ip }) => ip)
   const holdings = [...byAddress].map(([ip, owned]) => ({
     ip,
-    own: owned,
+    owned,
     weight: owned.reduce((sum, client) => sum + weigh(client), 0),
   }))
   const share = computeFairShare(
     holdings.map(({ weight }) => weight),
     capacity,
   )
-  return holdings.flatMap(({ ip, own: owned, weight }) => {
+  return holdings.flatMap(({ ip, owned, weight }) => {
     const toKill: RedisClientInfo[] = []
     let remaining = weight
     for (const client of owned.toSorted(compare)) {
@@ -62,7 +62,7 @@ export function selectExcessClients(
       toKill.push(client)
       remaining -= weigh(client)
     }
-    return toKill.length === 0 ? [] : [{ ip, holds: owned.length, ended: toKill }]
+    return toKill.length === 0 ? [] : [{ ip, connectionCount: owned.length, toKill }]
   })
 }
 

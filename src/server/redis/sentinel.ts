@@ -21,7 +21,7 @@ export async function forceSentinelFailover(sentinel: Redis, epoch: number, from
     (await sentinel.call('SENTINEL', 'MASTER', SENTINEL_MASTER_NAME)) as string[],
   )
   const ip = master.get('ip') ?? ''
-  if (from !== undefined && ip !== from) throw new Error(`the Sentinel here does not name ${from} but ${ip}`)
+  if (from !== undefined && ip !== from) throw new Error(`the local Sentinel monitors ${ip}, not ${from}`)
   if (Number(master.get('config-epoch')) < epoch) {
     const id = String(await sentinel.call('SENTINEL', 'MYID'))
     // Asked for its vote in an epoch, for itself, it takes the epoch for the current one.

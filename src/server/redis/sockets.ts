@@ -29,7 +29,7 @@ export async function killTopClientSockets(
   program: RedisProcess,
   address: string | undefined,
   threshold: number,
-): Promise<{ readonly ip: string; readonly holds: number } | undefined> {
+): Promise<{ readonly ip: string; readonly connectionCount: number } | undefined> {
   const ports = listServicePorts(program).flatMap((port) =>
     (address === undefined ? [''] : listBindAddresses(address)).map(
       (bindAddress) => `src ${bindAddress}:${port}`,
@@ -45,5 +45,5 @@ export async function killTopClientSockets(
   const [top] = [...counts].sort(([, a], [, b]) => b - a)
   if (!top || top[1] <= threshold) return undefined
   await run('ss', ['--kill', ...filter, 'and', 'dst', top[0]], { maxBuffer: 2 ** 24 })
-  return { ip: top[0], holds: top[1] }
+  return { ip: top[0], connectionCount: top[1] }
 }

@@ -76,10 +76,10 @@ export async function promoteAtOffset(
 ): Promise<void> {
   for (const deadline = performance.now() + CATCH_UP_TIMEOUT_MS; ; ) {
     const info = new RedisInfo(await candidate.info('replication'))
-    if (info.text('master_host') !== master) throw toPromotionError(`${ip} does not follow ${master}`)
+    if (info.text('master_host') !== master) throw toPromotionError(`${ip} is not a replica of ${master}`)
     const localOffset = info.requireNumber('slave_repl_offset')
     if (!isAwaited() || localOffset > offset)
-      throw toPromotionError(`${master} has gone on meanwhile; nothing was changed`)
+      throw toPromotionError(`${master} has already resumed writes; nothing was changed`)
     if (localOffset === offset) break
     if (performance.now() > deadline)
       throw toPromotionError(`${ip} did not catch up within ${CATCH_UP_TIMEOUT_MS} ms; nothing was changed`)

@@ -234,21 +234,26 @@ export class ActionExecutor {
 
   private archiveBeforeDemotion(master: string): void {
     try {
-      this.log.warning(`this server gives way to ${master}; its copy is kept in ${linkToArchive(this.paths)}`)
+      this.log.warning(
+        `demoting this server to a replica of ${master}; its data is archived in ${linkToArchive(this.paths)}`,
+      )
     } catch (error) {
       // A second master is worse than a copy less.
-      this.log.error(`this server gives way to ${master}; its copy could not be kept: ${errorMessage(error)}`)
+      this.log.error(
+        `demoting this server to a replica of ${master}; cannot archive its data: ${errorMessage(error)}`,
+      )
     }
   }
 
   private async runElection(epoch: number, view: ControlView): Promise<void> {
     const peers = [...view.peers.keys()]
     if (!this.state.voteFor(epoch, view.self))
-      throw new Error(`this server has voted for another in epoch ${epoch}`)
+      throw new Error(`this server has already voted for another candidate in epoch ${epoch}`)
     const granted = await Promise.all(peers.map((ip) => requireAddressed(this.peers).vote(ip, epoch)))
     const votes = 1 + granted.filter(Boolean).length
     const needed = quorumSize(peers.length + 1)
-    if (votes < needed) throw new Error(`${votes} of ${needed} votes for epoch ${epoch}`)
+    if (votes < needed)
+      throw new Error(`received ${votes} of the ${needed} votes required for epoch ${epoch}`)
     await (await this.local.redis()).call('REPLICAOF', 'NO', 'ONE')
     this.promotionCause = MASTER_CHANGE_CAUSES.election
   }

@@ -47,7 +47,7 @@ export async function evictRemovedServers(
         const redis = await connectRedis({ host, port, login, ...options })
         try {
           await redis.call(...command)
-          log.info(`sent ${host}:${port} away: it is no member, and nobody there has noticed`)
+          log.info(`detached ${host}:${port}: it was removed from the cluster but is still running`)
         } finally {
           redis.disconnect()
         }
@@ -110,12 +110,12 @@ export class MembershipExecutor {
   async join(member: string, view: ControlView): Promise<void> {
     const seen = view.peers.get(member)
     const clusterConfig = seen && 'report' in seen ? seen.report.desired : undefined
-    if (!clusterConfig) throw new Error(`${member} does not answer any more`)
+    if (!clusterConfig) throw new Error(`${member} is no longer reachable`)
     const key = await requireAddressed(this.peers).clusterKey(member)
     await this.services.stop('redis')
     const archivePath = moveToArchive(this.paths)
     if ((view.mine.redis?.applied ?? 0) > 0)
-      this.log.warning(`what this server held alone is kept in ${archivePath}`)
+      this.log.warning(`archived this server's standalone data in ${archivePath}`)
     writeSecrets(this.paths, key)
     this.secrets = deriveSecrets(key)
     this.state.setDesired({ ...clusterConfig, formed: true })
@@ -140,7 +140,7 @@ export class MembershipExecutor {
       ...alone,
     )
     if (Number(await redis.call('WAIT', 1, REPLICA_ACK_TIMEOUT_MS)) < 1)
-      throw new Error('no replica confirmed the new list yet')
+      throw new Error('no replica has acknowledged the new server list yet')
     if (alone.length === 1) this.leave(generation)
     else this.state.setDesired({ ...desired!, order, generation })
   }
@@ -157,9 +157,7 @@ export class MembershipExecutor {
   async retire(ended?: ClusterMembership): Promise<void> {
     await this.services.stop('sentinel')
     await this.services.stop('redis')
-    this.log.warning(
-      `this server is in the cluster no more; what it held is kept in ${moveToArchive(this.paths)}`,
-    )
+    this.log.warning(`this server left the cluster; its data is archived in ${moveToArchive(this.paths)}`)
     this.secrets = generateSecrets(this.paths)
     this.state.leave(ended)
   }

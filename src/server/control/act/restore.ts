@@ -8,7 +8,7 @@ import { formatBackupName } from '../../backup/files.ts'
 import { freeBackupSpace } from '../../backup/retention.ts'
 import { writeVerifiedCopy } from '../../backup/verified-copy.ts'
 import type { AdminConnections } from '../../redis/admin-connections.ts'
-import { allocateArchivePath } from '../../redis/archive.ts'
+import { allocateArchivePath } from '../../redis/data-directory.ts'
 import type { ControlAction } from '../decide/types.ts'
 
 /** Carries out the steps of a restore that server/control/decide/restore.ts decides on. */
@@ -48,11 +48,11 @@ export class RestoreExecutor {
     this.aside = { id, done: false }
     this.writeSafetyCopy().then(
       (path) => {
-        this.log.info(`what this server held before the restore is in ${path}`)
+        this.log.info(`saved a pre-restore safety copy to ${path}`)
         this.aside = { id, done: true }
       },
       (error: unknown) => {
-        this.log.error(`what this server holds could not be put aside: ${errorMessage(error)}`)
+        this.log.error(`cannot save a pre-restore safety copy: ${errorMessage(error)}`)
         this.aside = { id, done: true, problem: errorMessage(error) }
       },
     )

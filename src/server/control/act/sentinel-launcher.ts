@@ -5,8 +5,8 @@ import type { Paths } from '../../../platform/paths.ts'
 import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
 import type { AdminConnections } from '../../redis/admin-connections.ts'
-import { startSentinel } from '../../redis/sentinel-start.ts'
-import { requireAddressed } from './require-peers.ts'
+import { startSentinel } from '../../redis/sentinel.ts'
+import { requireAddressed } from './deps.ts'
 
 /** Starts the Sentinel of this server: for the loop, and for whoever finds that it has to be renewed. */
 export class SentinelLauncher {

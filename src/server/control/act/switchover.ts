@@ -11,7 +11,7 @@ import type { AdminConnections } from '../../redis/admin-connections.ts'
 import { demoteMaster, promoteAtOffset } from '../../redis/switchover.ts'
 import { createPinVerifier } from '../decide/tls-mode.ts'
 import type { ControlView } from '../decide/types.ts'
-import { requireAddressed } from './require-peers.ts'
+import { requireAddressed } from './deps.ts'
 
 /** Both halves of a planned change of the master: this server hands over, or takes over. */
 export class SwitchoverExecutor {

@@ -75,7 +75,7 @@ export function decideStandaloneRestore(view: ControlView, idleReason: Controlle
 /** Ends a change that is not made. */
 export const createRejecter =
   ({ id }: Proposal) =>
-  (reason: ControllerReason): ControlDecision => ({ action: { do: 'refuse', id, reason }, reason: reason })
+  (reason: ControllerReason): ControlDecision => ({ action: { do: 'refuse', id, reason }, reason })
 
 /**
  * What this server holds is put aside as soon as agents wait for that: nothing is acknowledged that is not in

@@ -68,7 +68,7 @@ export function shouldStartTlsOnly(view: ControlView, paths: Paths): boolean {
 export function createPinVerifier(state: ClusterState, ip: string): (socket: TLSSocket) => void {
   return (socket) => {
     if (getSignerFingerprint(socket) !== state.pin(ip))
-      throw new Error('its certificate is not the known one')
+      throw new Error('the certificate does not match the pinned fingerprint')
   }
 }
 

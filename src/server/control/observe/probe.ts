@@ -49,7 +49,7 @@ async function probeService<T>(
   try {
     return { value: await read() }
   } catch (error) {
-    return { problem: `${name} runs, but ${errorMessage(error)}` }
+    return { problem: `${name} is running, but the status check failed: ${errorMessage(error)}` }
   }
 }
 

@@ -69,7 +69,7 @@ export function buildServerDetail(
   } = seen.report
   const heartbeatClock = getHeartbeatClock(seen.report, master, now)
   rows.push(['Version', version], ['Protocol', String(protocol)], ['Fingerprint', fingerprint])
-  if (doorFingerprint) rows.push(['Fingerprint in a browser', doorFingerprint])
+  if (doorFingerprint) rows.push(['HTTPS fingerprint', doorFingerprint])
   if (certificate) rows.push(['Certificate', formatValidity(certificate, now)])
   rows.push(['Configured servers', desired?.order.join(' ') ?? 'none (HA is off)'])
   if (redis) {
@@ -89,9 +89,9 @@ export function buildServerDetail(
         redis.replicas.map((r) => `${r.ip} (lag ${r.lag} s, offset ${r.offset})`).join(', ') || '-',
       ],
       ['Replicas required for writes', String(redis.minReplicas)],
-      ['Epoch, mark', `${redis.epoch}, ${redis.marker}`],
+      ['Epoch, heartbeat', `${redis.epoch}, ${redis.marker}`],
       [
-        'Age of the last mark',
+        'Last heartbeat age',
         redis.markerTime === 0 ? '-' : formatAge(Math.max(0, heartbeatClock - redis.markerTime)),
       ],
       ['Batches applied', String(redis.applied)],

@@ -88,7 +88,7 @@ function splitReplicas(
 /** The cell `Replicas`; a replica that is not heard says so, with the age of its last word. */
 export function formatReplicas({ replicas, silentReplicas }: ServerRow): string {
   const silent = silentReplicas.map(
-    ({ server, silentSeconds }) => `${server} (not heard for ${formatAge(silentSeconds * 1000)})`,
+    ({ server, silentSeconds }) => `${server} (unresponsive for ${formatAge(silentSeconds * 1000)})`,
   )
   return [...replicas, ...silent].join(', ') || '-'
 }

@@ -28,7 +28,7 @@ export function formatBackupListing(
   ]
   const rows = [...backups.map(toRow('backup')), ...safetyCopies.map(toRow('before a restore'))]
   const table = formatTable(['File', 'Made', 'On The', 'Size', 'Why'], rows)
-  const emptyText = 'There are no backups on this server. To make one: netq config ts backup\n'
+  const emptyText = 'There are no backups on this server. To create one, run: netq config ts backup\n'
   const restoredText = restored ? `\nRestored ${formatAge(now - restored.time)} ago: ${restored.name}\n` : ''
   return (rows.length > 0 ? table + formatHistoryBackup(history, now) : emptyText) + restoredText
 }
