@@ -3,31 +3,29 @@ import { join, resolve } from 'node:path'
 import { describe, expect, it } from 'vitest'
 
 /*
- * Nobody finds out what goes on by looking into a sentence of the project's own: those are values, and a
- * wording that is mended must break nothing (decision 22). What is looked into here is what foreign programs
- * write.
+ * Code must not parse netq's own messages, so that rewording one breaks nothing (decision 22). Only the
+ * output of other programs may be matched.
  */
 
 const root = resolve(import.meta.dirname, '../../..')
 /**
- * `model` declares the values and knows former words for one upgrade, `tables` reads programs, `text` makes
- * words fit.
+ * Exempt: `model` maps the text of earlier releases, `tables` parses other programs, and `text` formats text.
  */
-const LEFT = /^src\/(model|tables|text)\//
+const EXEMPT = /^src\/(model|tables|text)\//
 
-/** Words of others that are looked for, by file; `*`: the whole file is about them. */
+/** Foreign text that a file may match; `*` allows any. */
 const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {
   'src/query/sql/handler.ts': { why: 'SQLite', literals: ['/^no such /'] },
   'src/query/rest/handler.ts': { why: 'HTTP', literals: ['/^Bearer +(\\S+) *$/i'] },
   'src/cli/core/http-client.ts': { why: 'HTTP', literals: ['/chunked/i'] },
-  'src/cli/main.ts': { why: 'the line of a command', literals: ['/^(config show|help|example) /'] },
+  'src/cli/main.ts': { why: 'command syntax', literals: ['/^(config show|help|example) /'] },
   'src/agent/hostname-watcher.ts': {
-    why: 'host names as systems come',
+    why: 'default hostnames',
     literals: ['/^(localhost\\d?(\\.localdomain\\d?|\\.local)?|debian|cumulus|linux|sonic|switch)$/i'],
   },
-  'src/notifier/channels/classify-response.ts': { why: 'answers of receivers', literals: ['*'] },
+  'src/notifier/channels/classify-response.ts': { why: 'responses of receivers', literals: ['*'] },
   'src/server/backup/files.ts': {
-    why: 'names of files',
+    why: 'file names',
     literals: ['/^appendonly\\.aof_(master|replica)_(\\d{4}-\\d\\d-\\d\\d)_(\\d\\d)(\\d\\d)(\\d\\d)\\.gz$/'],
   },
   'src/server/backup/temp-redis.ts': {
@@ -49,7 +47,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     literals: ['/No such master/', '/s_down|disconnected/', '/^tls-replication yes$/m'],
   },
   'src/server/redis/config.ts': { why: 'a line of a file', literals: ['/^# settings [0-9a-f]+$/m'] },
-  'src/store/history-backup.ts': { why: 'names of files', literals: ['/^\\d{6}\\.(base|delta|tail)$/'] },
+  'src/store/history-backup.ts': { why: 'file names', literals: ['/^\\d{6}\\.(base|delta|tail)$/'] },
   'src/store/client/stream.ts': { why: 'Redis', literals: ['/no such key/'] },
   'src/store/client/admin-connection.ts': {
     why: "Redis' configuration",
@@ -65,8 +63,8 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     ],
   },
   'src/store/ingest/session.ts': { why: 'Redis', literals: ['/Function not found/'] },
-  'src/support/collect.ts': { why: 'names of files', literals: ['/^(cts|netq)[\\w-]*\\.log(\\.1)?$/'] },
-  'src/support/redact.ts': { why: 'keys of configurations', literals: ['*'] },
+  'src/support/collect.ts': { why: 'file names', literals: ['/^(cts|netq)[\\w-]*\\.log(\\.1)?$/'] },
+  'src/support/redact.ts': { why: 'configuration keys', literals: ['*'] },
 }
 
 const REGEX =
@@ -74,21 +72,21 @@ const REGEX =
 const SEARCHED = /\.(?:startsWith|endsWith|includes|indexOf|search|match)\(\s*(['"`])((?:\\.|(?!\1).)*)\1/g
 const COMPARED = /[!=]==?\s*(['"`])((?:\\.|(?!\1).)*)\1|\bcase (['"`])((?:\\.|(?!\3).)*)\3:/g
 
-/** A regular expression without what is no letter of it: classes, escapes, names of groups. */
+/** Strips the syntax from a regular expression: classes, escapes and group names. */
 const bare = (regex: string) =>
   regex
     .replace(/\/[a-z]*$/, '')
     .replace(/\\[pP]\{[^}]*\}|\\.|\[(?:[^\]\\]|\\.)*\]/g, '.')
     .replace(/\(\?<\w+>/g, '(')
 
-/** A word in small letters that is no name of a field, nor a part of one. */
+/** A lowercase word that is not a field name or part of one. */
 const WORD = /(?<![\w.@"-])[A-Z]?[a-z]{4,}(?![\w=_.?-]|:(?! ))/
 const TWO_WORDS = /[A-Za-z]{2}:? [A-Za-z]/
-/** The end of a word and a space, which a sentence would go on after. */
+/** A word followed by a space: the start of a message. */
 const BEGINS = /[a-z]{2}:? $|[A-Z]{2}: $/
 
-/** What a file looks for in texts that are sentences, or might be. */
-function proseIn(source: string): string[] {
+/** Lists the literals that a source file matches against and that look like prose. */
+function findProse(source: string): string[] {
   const code = source
     .replace(/\/\*[\s\S]*?\*\//g, (comment) => comment.replace(/[^\n]/g, ' '))
     .replace(/(^|\s)\/\/ .*$/gm, '')
@@ -106,11 +104,11 @@ function proseIn(source: string): string[] {
 const files = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.ts'))
   .map((name) => `src/${name}`)
-  .filter((name) => !LEFT.test(name))
-const found = new Map(files.map((file) => [file, proseIn(readFileSync(join(root, file), 'utf8'))]))
+  .filter((name) => !EXEMPT.test(name))
+const found = new Map(files.map((file) => [file, findProse(readFileSync(join(root, file), 'utf8'))]))
 
-describe('a sentence', () => {
-  it('is looked into by nobody, but where foreign programs wrote it', () => {
+describe('message text', () => {
+  it('is matched only where another program wrote it', () => {
     const wrong = [...found].flatMap(([file, prose]) => {
       const allowed = FOREIGN[file]?.literals ?? []
       return allowed.includes('*')
@@ -120,7 +118,7 @@ describe('a sentence', () => {
     expect(wrong).toEqual([])
   })
 
-  it('that may be looked into is', () => {
+  it('has no unused entry in the allow list', () => {
     const idle = Object.entries(FOREIGN).flatMap(([file, { literals }]) => {
       const prose = found.get(file) ?? []
       return literals
@@ -131,9 +129,9 @@ describe('a sentence', () => {
   })
 })
 
-describe('the rule itself', () => {
+describe('the prose detector', () => {
   it.each([
-    // As they were.
+    // Prose.
     ["'unreachable' in seen && /certificate/.test(seen.unreachable)", '/certificate/'],
     ["if (/holds data and/.test(report?.doing ?? '')) {", '/holds data and/'],
     [
@@ -153,7 +151,7 @@ describe('the rule itself', () => {
     ["const isUnknown = (note: string) => note.startsWith('UNKNOWN: ')", 'UNKNOWN: '],
     ["if (to === 'no quorum')", 'no quorum'],
     ["case 'Redis is down':", 'Redis is down'],
-    // What is no sentence.
+    // Not prose.
     ["if (status === 'ok')", undefined],
     ['/^used_memory:(\\d+)/m.exec(text)', undefined],
     ['if (/^slave\\d+$/.test(name))', undefined],
@@ -161,6 +159,6 @@ describe('the rule itself', () => {
     ["error.message.startsWith('READONLY')", undefined],
     ['// what is /put aside/ here', undefined],
   ])('%s', (line, what) => {
-    expect(proseIn(line)[0]).toBe(what)
+    expect(findProse(line)[0]).toBe(what)
   })
 })

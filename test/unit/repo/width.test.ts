@@ -7,13 +7,13 @@ const root = join(import.meta.dirname, '../../..')
 const COLUMNS = 110
 const read = (file: string) => readFileSync(join(root, file), 'utf8')
 
-/** The project's own texts; what was recorded of other programs is as they print it. */
+/** Fixtures are excluded: they keep the output of other programs verbatim. */
 const files = execFileSync('git', ['-C', root, 'ls-files'], { encoding: 'utf8' })
   .split('\n')
   .filter((file) => /\.(tsx?|mjs|cjs|lua|md)$/.test(file) && !file.startsWith('test/fixtures/'))
 
-/** Lines that are longer and could be broken: comments, and prose outside of tables and printed screens. */
-function tooLong(file: string): string[] {
+/** Lists overlong comment and prose lines. Tables and code blocks are exempt. */
+function findLongLines(file: string): string[] {
   let printed = false
   return read(file)
     .split('\n')
@@ -27,17 +27,17 @@ function tooLong(file: string): string[] {
 }
 
 it('comments and prose are within 110 columns', () => {
-  expect(files.flatMap(tooLong)).toEqual([])
+  expect(files.flatMap(findLongLines)).toEqual([])
 })
 
-it('a heading is a line by itself: the text below it does not go on with it', () => {
+it('a heading does not continue on the next line', () => {
   const joined = (file: string) =>
     [...read(file).matchAll(/^#{1,4} .*\n[a-z].*/gm)].map(([lines]) => `${file}: ${lines}`)
   expect(files.filter((file) => file.endsWith('.md')).flatMap(joined)).toEqual([])
 })
 
-/** Files that a text names, `store/lua/batch.lua` or `server/control/act/executor.ts`: in comments, and anywhere in a document. */
-function namedIn(file: string): string[] {
+/** Lists the source files named in comments, or anywhere in a document. */
+function listNamedFiles(file: string): string[] {
   const isComment = file.endsWith('.lua') ? /^\s*--/ : /^\s*(\/\/|\/?\*)/
   return read(file)
     .split('\n')
@@ -45,12 +45,12 @@ function namedIn(file: string): string[] {
     .flatMap((line) => line.match(/(?<![\w@.<>*/-])([\w@-]+\/)*[\w-]+(\.[\w-]+)*\.(ts|lua|mjs|md)\b/g) ?? [])
 }
 
-it('a file that a comment or a document names is there', () => {
+it('every file named in a comment or a document exists', () => {
   const ends = new Set(
     files.flatMap((file) => file.split('/').map((_, i, parts) => parts.slice(i).join('/'))),
   )
   const wrong = files.flatMap((file) =>
-    namedIn(file)
+    listNamedFiles(file)
       .filter((name) => !ends.has(name))
       .map((name) => `${file}: ${name}`),
   )
