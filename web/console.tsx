@@ -2,13 +2,17 @@ import { type FunctionComponent, render } from 'preact'
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
 import type { ConsoleSession } from '../src/model/protocol/console.ts'
 import { formatAge } from '../src/text/format/duration.ts'
-import { LoadingIndicator, PageLink, WarningBanner } from './components/common.tsx'
-import { OfflineBanner } from './components/offline-banner.tsx'
+import { LoadingIndicator, OfflineBanner, PageLink, WarningBanner } from './components/common.tsx'
 import { TimePicker } from './components/time-picker.tsx'
-import { type FetchError, fetchConsoleJson, getOldestDataAgeMs, setLogoutHandler } from './lib/api.ts'
+import {
+  type FetchError,
+  fetchConsoleJson,
+  getOldestDataAgeMs,
+  SessionContext,
+  setLogoutHandler,
+} from './lib/api.ts'
 import { useQueryCatalog } from './lib/openapi.ts'
 import { navigate, useLocation } from './lib/router.ts'
-import { SessionContext } from './lib/session.ts'
 import { ClusterPage } from './pages/cluster/cluster.tsx'
 import { ComparePage } from './pages/compare.tsx'
 import { EventsPage } from './pages/events.tsx'
@@ -110,7 +114,7 @@ function RefreshButton() {
   }
   return (
     <button type="button" class="age" onClick={again}>
-      As of {formatAge(age)} ago: ask again
+      Updated {formatAge(age)} ago: Refresh
     </button>
   )
 }
@@ -119,7 +123,7 @@ function RefreshButton() {
 function PageBoundary({ page }: { readonly page: (typeof PAGES)[number] }) {
   const [fault] = useErrorBoundary((error) => reportError(error))
   if (fault === undefined) return <page.Page />
-  const what = `This page has a fault (${fault}). What it shows can be asked for in the terminal: netq help`
+  const what = `This page failed to render (${fault}). The same data is available from the CLI; see: netq help`
   return <WarningBanner messages={[what]} level="bad" />
 }
 

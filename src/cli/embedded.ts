@@ -2,17 +2,16 @@ import { EXIT, UserError } from '../model/messages/exit.ts'
 import { errorMessage } from '../platform/log.ts'
 import type { QueryArguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
-import { ensurePeriod } from '../text/format/punctuate.ts'
+import { ensurePeriod } from '../text/format/prose.ts'
 import { VERSION } from '../version.ts'
 import { buildEmbeddedCommands } from './commands/index.ts'
 import type { CommandIo } from './core/io.ts'
-import { printCommandError } from './core/report-error.ts'
-import { ask } from './core/request.ts'
+import { printCommandError } from './core/io.ts'
+import { runRemoteCommand } from './core/request.ts'
 import type { CliTargets } from './core/targets.ts'
 import { completeCommandLine } from './parse/completion.ts'
 import { printContextHelp } from './parse/help.ts'
-import { parseGlobalOptions } from './parse/options.ts'
-import { detectJsonFlag, parseCommandOrReport } from './parse/parse.ts'
+import { detectJsonFlag, parseCommandOrReport, parseGlobalOptions } from './parse/parse.ts'
 
 /** Somebody who types without a shell: in the console of the server of this root. */
 export interface ConsoleCaller {
@@ -26,7 +25,7 @@ const commands = buildEmbeddedCommands(tables)
  * Does what was typed after `netq`, with the rights of the visitor's session. Resolves to the exit status.
  * Whatever goes wrong is told on `io.err` in words; rejects only where `io` does.
  */
-export async function runAfar(
+export async function runEmbeddedCli(
   words: readonly string[],
   visitor: ConsoleCaller,
   io: CommandIo,
@@ -40,14 +39,14 @@ export async function runAfar(
       return EXIT.success
     }
     if (on !== undefined || watch !== undefined)
-      throw new Error('`--on` and `--watch` are for a terminal: leave them out here.')
+      throw new Error('`--on` and `--watch` are not available in the console.')
     const places = toTargets(visitor)
     const understood = await parseCommandOrReport(commands, rest, () => places, io)
     if (!understood) return EXIT.failed
     const { command, args } = understood
     asked = args
-    const context = { io, places, commands, session: visitor.session }
-    return await ('run' in command ? command.run(args, context) : ask(command, args, context))
+    const context = { io, targets: places, commands, session: visitor.session }
+    return await ('run' in command ? command.run(args, context) : runRemoteCommand(command, args, context))
   } catch (error) {
     const refused = { code: 'said', facts: {}, sentence: ensurePeriod(errorMessage(error)) }
     return printCommandError(
@@ -61,7 +60,10 @@ export async function runAfar(
 }
 
 /** What the last of the words may become, as at a prompt. */
-export async function completeAfar(words: readonly string[], visitor: ConsoleCaller): Promise<string[]> {
+export async function completeEmbeddedCli(
+  words: readonly string[],
+  visitor: ConsoleCaller,
+): Promise<string[]> {
   const candidates = await completeCommandLine(commands, words, toTargets(visitor))
   return candidates.filter((candidate) => candidate !== '--watch')
 }

@@ -2,26 +2,29 @@ import { EXIT, UserError } from '../model/messages/exit.ts'
 import { errorMessage } from '../platform/log.ts'
 import type { QueryArguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
-import { ensurePeriod } from '../text/format/punctuate.ts'
+import { ensurePeriod } from '../text/format/prose.ts'
 import { VERSION } from '../version.ts'
 import { demoCommand, isDemoCommand } from './commands/demo.ts'
 import { buildCommands } from './commands/index.ts'
 import type { CliCommand, CommandContext } from './core/command.ts'
 import type { CommandIo } from './core/io.ts'
+import { printCommandError } from './core/io.ts'
 import { runWithPager } from './core/pager.ts'
-import { printCommandError } from './core/report-error.ts'
 import { RootRequiredError, rerunWithSudo } from './core/sudo.ts'
 import { getTargetByName, readCliTargets } from './core/targets.ts'
 import { COMPLETE_SUBCOMMAND, completeCommandLine } from './parse/completion.ts'
 import { printContextHelp } from './parse/help.ts'
-import { parseGlobalOptions } from './parse/options.ts'
-import { detectJsonFlag, parseCommandOrReport } from './parse/parse.ts'
+import { detectJsonFlag, parseCommandOrReport, parseGlobalOptions } from './parse/parse.ts'
 
 /**
  * Does what the operator typed after `netq`. Resolves to the exit status. Whatever goes wrong is told on
  * `io.err` in words.
  */
-export async function run(words: readonly string[], env: NodeJS.ProcessEnv, io: CommandIo): Promise<number> {
+export async function runCommandLine(
+  words: readonly string[],
+  env: NodeJS.ProcessEnv,
+  io: CommandIo,
+): Promise<number> {
   const commands = buildCommands(tables)
   let asked: QueryArguments = detectJsonFlag(words)
   try {
@@ -53,14 +56,13 @@ export async function run(words: readonly string[], env: NodeJS.ProcessEnv, io: 
         ...(on === undefined ? {} : { on }),
       }
       if ('run' in command) return await command.run(args, context)
-      const { ask } = await import('./core/request.ts')
-      return await ask(command, args, context)
+      const remote = await import('./core/request.ts')
+      return await remote.runRemoteCommand(command, args, context)
     }
     if (seconds === undefined) return await (isReadOnly(command) ? runWithPager(once, io, env) : once(io))
-    if (!isReadOnly(command))
-      throw new Error('`--watch` repeats what shows something, and this is no such command.')
-    const { watch } = await import('./core/watch.ts')
-    return await watch(`Every ${seconds} s: netq ${rest.join(' ')}`, seconds * 1000, once, io)
+    if (!isReadOnly(command)) throw new Error('`--watch` works only with read-only commands.')
+    const watcher = await import('./core/watch.ts')
+    return await watcher.watchCommand(`Every ${seconds} s: netq ${rest.join(' ')}`, seconds * 1000, once, io)
   } catch (error) {
     const status = error instanceof RootRequiredError ? await rerunWithSudo(words) : undefined
     if (status !== undefined) return status

@@ -29,7 +29,7 @@ export async function proxyToNetqd(
     }
     const asked = request({ ...to, headers }, resolve)
     asked.on('timeout', () => asked.destroy())
-    asked.on('error', () => reject(new Error('netqd does not answer on this server: ask another')))
+    asked.on('error', () => reject(new Error('netqd is not responding on this server; try another server')))
     // Who asked has hung up: nobody works on it for nothing.
     response.once('close', () => asked.destroy())
     asked.end()

@@ -11,6 +11,8 @@ export async function callCtsAuth<T>(paths: Paths, path: string, body: object, m
   } catch (error) {
     // The system's own words name a file, which helps nobody in a browser.
     const { syscall } = ((error as Error).cause ?? error) as NodeJS.ErrnoException
-    throw syscall === undefined ? error : new Error('cts-auth does not run on this server: ask another')
+    throw syscall === undefined
+      ? error
+      : new Error('cts-auth is not running on this server; try another server')
   }
 }

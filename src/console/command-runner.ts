@@ -3,7 +3,7 @@ import type { ConsoleCaller } from '../cli/embedded.ts'
 import type { ConsoleOutput } from '../model/protocol/console.ts'
 import { MAX_ARGUMENT_CHARS } from '../model/protocol/local-api.ts'
 import { readBodyText } from '../platform/net/body.ts'
-import { toSafeJson } from '../text/format/safe-json.ts'
+import { toSafeJson } from '../text/format/json.ts'
 
 const MAX_BODY_BYTES = 16_384
 /** The most words of a line. */
@@ -31,19 +31,18 @@ export class ConsoleCommandRunner {
     response: ServerResponse,
   ): Promise<string | undefined> {
     const words = parseWords(await readBodyText(call, MAX_BODY_BYTES))
-    if (!words) return 'That is no line of words.'
+    if (!words) return 'Invalid request: the command is malformed or too long.'
     const own = this.runningUsers.filter((one) => one === user).length
-    if (own >= MAX_CONCURRENT.perUser)
-      return 'Too many commands of yours are carried out: wait for one of them.'
+    if (own >= MAX_CONCURRENT.perUser) return 'You have too many commands running. Wait for one to finish.'
     if (this.runningUsers.length >= MAX_CONCURRENT.total)
-      return 'Too many commands are carried out at once: try again in a moment.'
+      return 'Too many commands are running on this server. Try again shortly.'
     this.runningUsers.push(user)
     try {
       response.writeHead(200, { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' })
       const say = (said: ConsoleOutput) => writeChunk(response, `${toSafeJson(said)}\n`)
       const decoder = new TextDecoder()
-      const { runAfar } = await loadCli()
-      const exit = await runAfar(words, visitor, {
+      const cli = await loadCli()
+      const exit = await cli.runEmbeddedCli(words, visitor, {
         out: (text, goesOn = false) =>
           say({ out: typeof text === 'string' ? text : decoder.decode(text, { stream: goesOn }) }),
         err: (text) => say({ err: text }),
@@ -60,8 +59,8 @@ export class ConsoleCommandRunner {
 
   async complete(words: readonly string[], visitor: ConsoleCaller): Promise<string[]> {
     if (!isWordList(words)) return []
-    const { completeAfar } = await loadCli()
-    return completeAfar(words, visitor)
+    const cli = await loadCli()
+    return cli.completeEmbeddedCli(words, visitor)
   }
 }
 

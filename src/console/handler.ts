@@ -6,8 +6,8 @@ import type { ConsoleCompletion, ConsoleSession } from '../model/protocol/consol
 import { errorMessage, type Log } from '../platform/log.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import type { Paths } from '../platform/paths.ts'
-import { ensurePeriod } from '../text/format/punctuate.ts'
-import { toSafeJson } from '../text/format/safe-json.ts'
+import { toSafeJson } from '../text/format/json.ts'
+import { ensurePeriod } from '../text/format/prose.ts'
 import { VERSION } from '../version.ts'
 import { proxyToNetqd } from './api-proxy.ts'
 import { callCtsAuth } from './auth-client.ts'
@@ -38,7 +38,7 @@ const SECURITY_HEADERS = {
 
 export interface ConsoleHandlerDeps {
   readonly paths: Paths
-  readonly sessions: Pick<ConsoleSessionCache, 'logIn' | 'personOf' | 'logOut'>
+  readonly sessions: Pick<ConsoleSessionCache, 'logIn' | 'fetchAccount' | 'logOut'>
   readonly staticFiles: StaticFiles
   readonly log: Log
 }
@@ -90,15 +90,15 @@ class ConsoleHandler {
     const [path = '', query = ''] = (call.url ?? '').split('?')
     if (call.method !== 'GET' && call.method !== 'HEAD') {
       const act = this.mutatingRoutes[`${call.method} ${path}`]
-      if (!act) return sendError(response, 405, 'only-get', 'This can only be looked at.')
+      if (!act) return sendError(response, 405, 'only-get', 'This resource is read-only.')
       if (!isSameOrigin(call))
-        return sendError(response, 403, 'other-page', 'That came from a page of others.')
+        return sendError(response, 403, 'other-page', 'Cross-origin requests are not allowed.')
       return act(call, response, session)
     }
     const isRest = path.startsWith('/api/')
     if (!isRest && !path.startsWith('/console/')) {
       const file = staticFiles.respondTo(path, call.headers)
-      if (!file) return sendError(response, 404, 'no-page', 'There is no such page.')
+      if (!file) return sendError(response, 404, 'no-page', 'Page not found.')
       response.writeHead(file.status, file.headers).end(file.body)
       return
     }
@@ -119,7 +119,7 @@ class ConsoleHandler {
       case '/console/changes':
         return sendJson(response, await this.fetchStatus('/v1/history'))
       default:
-        return sendError(response, 404, 'no-page', 'There is no such page.')
+        return sendError(response, 404, 'no-page', 'Page not found.')
     }
   }
 
@@ -152,13 +152,18 @@ class ConsoleHandler {
     if (!this.loginRate.tryTake(from, performance.now())) {
       const wait = String(1 / LOGIN_RATE.perSecond)
       response.setHeader('retry-after', wait)
-      return sendError(response, 429, 'too-many', `There were too many log-ins from here: wait ${wait} s.`)
+      return sendError(
+        response,
+        429,
+        'too-many',
+        `Too many login attempts from this address. Try again in ${wait} s.`,
+      )
     }
     const { user, password } = parseCredentials(await readBodyText(call, MAX_LOGIN_BYTES))
     const answer = await sessions.logIn(user, password)
     if (!answer.ok) {
       // Without the name: people type their passwords there.
-      log.warning(`refused a log-in from ${from}: ${answer.why}`)
+      log.warning(`login failed from ${from}: ${answer.why}`)
       return sendError(response, 403, 'wrong', ensurePeriod(answer.why))
     }
     log.info(`${user} logged in from ${from}`)

@@ -52,7 +52,7 @@ export class ConsoleSessionCache {
     const known = this.cache.get(session)
     if (known && now < known.expiresAt) return known.account
     if (!known && !(this.lookupRatePerAddress.tryTake(from, now) && this.lookupRate.tryTake('', now)))
-      throw new OverloadedError('Too many sessions are shown that are not known here.', 1)
+      throw new OverloadedError('Too many requests with unknown sessions. Try again shortly.', 1)
     const person = await callCtsAuth<SessionLookupResponse>(this.paths, '/v1/log-in/session', { session })
     if (person.user === undefined) {
       this.cache.delete(session)

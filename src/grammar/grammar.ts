@@ -63,7 +63,7 @@ function isHostname(node: GrammarNode | undefined): boolean {
 function parseUsage(usage: string): GrammarNode {
   const tokens = usage.match(/<[^>]*>(?:\.\.\.)?|[[\]()|]|[^\s[\]()|<>]+/g) ?? []
   let at = 0
-  const fault = () => new Error(`the usage line \`${usage}\` is not well formed`)
+  const fault = () => new Error(`malformed usage line \`${usage}\``)
 
   function parseItem(chosen: boolean): GrammarNode {
     const token = tokens[at++]

@@ -42,7 +42,7 @@ interface Slot {
   /** Absent: the words are there in any case. */
   readonly parameter?: string
   readonly required: boolean
-  readonly words: readonly { readonly word: string; readonly chosen: boolean }[]
+  readonly words: readonly { readonly word: string; readonly setsFlag: boolean }[]
   readonly value?: string
   readonly choices?: readonly string[]
 }
@@ -63,9 +63,7 @@ export function deriveParameters(usage: string, said: readonly string[] = []): U
       for (const word of said) args[word] = true
       const { parses } = matchUsage(grammar, [...words, ...said], () => false)
       if (parses.some((reading) => haveSameEntries(reading.args, args))) return args
-      throw new InvalidParametersError(
-        `These parameters cannot be asked for together: they are those of \`${usage}\`.`,
-      )
+      throw new InvalidParametersError(`Invalid combination of parameters. Usage: \`${usage}\`.`)
     },
   }
 }
@@ -134,7 +132,7 @@ function toParameter(name: string, places: readonly Slot[]): UsageParameter {
   const values = places.flatMap(({ value }) => (value === undefined ? [] : [value]))
   const choices = places.flatMap((place) => place.choices ?? [])
   const abouts = values.flatMap((value) => findValueHelp(value)?.description ?? [])
-  const words = choices.length > 0 ? choices.join(', ') : `\`${name}\` as in the command`
+  const words = choices.length > 0 ? choices.join(', ') : `same as \`${name}\` on the command line`
   const about = [...(choices.length > 0 ? [words] : []), ...abouts].join('; or ') || words
   return { name, required: places.some(({ required }) => required), values, choices, description: about }
 }
@@ -146,27 +144,25 @@ function validateParameters(all: readonly UsageParameter[], given: ReadonlyMap<s
     if (!parameter) {
       const names = all.map((one) => one.name).join(', ')
       throw new InvalidParametersError(
-        `There is no parameter ${JSON.stringify(name)} here; there are: ${names}.`,
+        `Unknown parameter ${JSON.stringify(name)}. Valid parameters: ${names}.`,
       )
     }
     const wrong = findValueError(parameter, text)
-    if (wrong !== undefined) throw new InvalidParametersError(`The parameter ${name} is ${wrong}.`)
+    if (wrong !== undefined) throw new InvalidParametersError(`Parameter ${name} must ${wrong}.`)
   }
   const missing = all.find(({ name, required }) => required && !given.has(name))
   if (missing)
-    throw new InvalidParametersError(`The parameter ${missing.name} is missing: ${missing.description}.`)
+    throw new InvalidParametersError(`Missing required parameter ${missing.name}: ${missing.description}.`)
 }
 
 /** What completes `The parameter x is ...`; undefined if nothing is wrong. */
 function findValueError({ values, choices }: UsageParameter, text: string): string | undefined {
   if (choices.includes(text)) return undefined
-  if (choices.length > 0 && values.length === 0)
-    return `none of its choices, which are: ${choices.join(', ')}`
-  if (values.length === 0)
-    return ['true', 'false'].includes(text) ? undefined : 'true, false, or left out, and nothing else'
+  if (choices.length > 0 && values.length === 0) return `be one of: ${choices.join(', ')}`
+  if (values.length === 0) return ['true', 'false'].includes(text) ? undefined : 'be true or false'
   if (values.some((value) => findValueType(value)?.accepts(text) ?? isPlainWord(text))) return undefined
   const kinds = values.flatMap((value) => findValueType(value)?.expected ?? [])
-  return kinds.length > 0 ? `not ${kinds.join(' or ')}` : 'empty, or begins with a dash'
+  return kinds.length > 0 ? `be ${kinds.join(' or ')}` : 'not be empty or start with a dash'
 }
 
 /** The words that the parameters are in the line, and the arguments that they are to be read as. */
@@ -184,9 +180,9 @@ function toCommandLine(places: readonly Slot[], given: ReadonlyMap<string, strin
         continue
       used.add(parameter)
     }
-    for (const { word, chosen: withFixedWords } of own) {
+    for (const { word, setsFlag } of own) {
       words.push(word)
-      if (withFixedWords) args[word] = true
+      if (setsFlag) args[word] = true
     }
     if (text === undefined) continue
     if (choices?.includes(text)) args[text] = true

@@ -52,7 +52,7 @@ const ADDRESS_LIKE = /^(\d+\.[\d.]*|[\da-f.]*:[\da-f:.]*)(\/[\d.]*)?$/i
 
 const hostType: ValueType = {
   accepts: (word) => /^[\w.*?[\]!-]+$/.test(word) && isPlainWord(word),
-  expected: 'a host name',
+  expected: 'a hostname',
 }
 const macType: ValueType = {
   accepts: (word) => /^[\da-f]{2}(:[\da-f]{2}){5}$/i.test(word),
@@ -72,100 +72,100 @@ const VALUE_TYPES: Readonly<Record<string, ValueType>> = {
   ip: { accepts: (word) => isIP(word) !== 0, expected: 'an IP address', resembles: ADDRESS_LIKE },
   'ip/prefixlen': {
     accepts: (word) => word.includes('/') && parsePrefix(word) !== undefined,
-    expected: 'an address with a prefix length such as 10.0.0.0/24',
+    expected: 'an IP prefix such as 10.0.0.0/24',
     resembles: ADDRESS_LIKE,
   },
   mac: macType,
   fingerprint: {
     accepts: (word) => parseFingerprintPrefix(word) !== undefined,
-    expected: 'the first 8 pairs, or more, of a fingerprint such as 0A:1B:2C:3D:4E:5F:60:71',
+    expected: 'a fingerprint of at least 8 bytes, such as 0A:1B:2C:3D:4E:5F:60:71',
   },
   time: timeType,
   'text-time': timeOrSnapshotType,
   'text-endtime': timeOrSnapshotType,
   end: {
     accepts: (word) => parseIsoTime(word) !== undefined,
-    expected: 'a time to come such as 2026-11-23T18:00:00Z',
+    expected: 'a future time such as 2026-11-23T18:00:00Z',
   },
   span: {
     accepts: (word) => parseDuration(word) !== undefined,
-    expected: `a length of time: ${DURATION_EXAMPLES}`,
+    expected: `a duration: ${DURATION_EXAMPLES}`,
   },
   retention: {
     accepts: (word) => /^[1-9]\d{0,5}(d|GB)$/.test(word),
-    expected: 'whole days or gigabytes such as 90d or 20GB',
+    expected: 'a whole number of days or gigabytes, such as 90d or 20GB',
   },
   hostname: hostType,
   hostnames: {
     accepts: (word) => word.split(',').every((one) => hostType.accepts(one)),
-    expected: 'host names with commas between them',
+    expected: 'a comma-separated list of hostnames',
   },
   sql: {
     accepts: (word) => /\S\s+\S/.test(word),
-    expected: 'SQL in quotes, such as "select * from bgp"',
+    expected: 'a quoted SQL statement such as "select * from bgp"',
   },
   addresses: {
     accepts: (word) => word.split(',').every((one) => isIP(one) !== 0 || macType.accepts(one)),
-    expected: 'IP or MAC addresses with commas between them',
+    expected: 'a comma-separated list of IP or MAC addresses',
     resembles: ADDRESS_LIKE,
   },
   tests: {
     accepts: (word) => /^\d{1,2}(-\d{1,2})?(,\d{1,2}(-\d{1,2})?)*$/.test(word),
-    expected: 'numbers of tests such as 0,2-4',
+    expected: 'a list of test numbers such as 0,2-4',
   },
   source: {
     accepts: (word) =>
       isIP(word) !== 0 || macType.accepts(word) || (/^\w[\w.-]*$/.test(word) && !ADDRESS_LIKE.test(word)),
-    expected: 'a host name, an IP address or a MAC address',
+    expected: 'a hostname, IP address or MAC address',
   },
 }
 
 const timeHelp: ValueHelp = { description: timeOrSnapshotType.expected, completeFrom: 'moments' }
-const interfaceHelp: ValueHelp = { description: "an interface, or a pattern: swp1, 'swp*', 'swp[1-4]'" }
+const interfaceHelp: ValueHelp = { description: "interface name or pattern: swp1, 'swp*', 'swp[1-4]'" }
 
 /**
  * The values of the usage lines by their names; those of one command alone are in its declaration
  * (command.ts).
  */
 const VALUE_HELP: Readonly<Record<string, ValueHelp>> = {
-  hostname: { description: "a host, or a pattern: leaf01, 'leaf*', 'leaf0[1-3]'", completeFrom: 'hosts' },
+  hostname: { description: "hostname or pattern: leaf01, 'leaf*', 'leaf0[1-3]'", completeFrom: 'hosts' },
   hostnames: {
-    description: "hosts, or patterns: leaf01,leaf02,'spine*'",
+    description: "comma-separated hostnames or patterns: leaf01,leaf02,'spine*'",
     completeFrom: 'hosts',
     isList: true,
   },
-  tests: { description: 'numbers of tests, as the answer has them: 0,2-4' },
+  tests: { description: 'test numbers, as listed in the check output: 0,2-4' },
   'text-time': timeHelp,
   'text-endtime': timeHelp,
-  source: { description: 'who sends: a host, an IP address or a MAC address', completeFrom: 'hosts' },
+  source: { description: 'source hostname, IP address or MAC address', completeFrom: 'hosts' },
   'remote-interface': interfaceHelp,
   'remote-physical-interface': interfaceHelp,
   'physical-port': interfaceHelp,
   interface: interfaceHelp,
   state: { description: LINK_STATES.join(', '), choices: LINK_STATES },
-  'text-vni': { description: 'the number of a VXLAN: 104001' },
-  'egress-port': { description: 'an interface, or a pattern: macs that are reached by it' },
-  kind: { description: "the kernel's name of a kind: ipip, tun, ipvlan" },
-  vrf: { description: 'the name of a VRF; default is the one without a name' },
-  ip: { description: 'an IPv4 or IPv6 address' },
-  'ip/prefixlen': { description: 'a prefix: 10.0.0.0/24' },
-  mac: { description: 'a MAC address: 00:02:00:00:00:11' },
-  'bgp-session': { description: 'a peer: its interface, its address, or its host name' },
-  'area-id': { description: 'an area: 0.0.0.1, or 1' },
-  'bfd-peer': { description: 'a peer: its address, or the interface to it' },
-  'number-asn': { description: 'the number of an autonomous system, of either side: 65020' },
-  name: { description: 'a name as the screen has it, or a pattern' },
-  vendor: { description: 'as the screen has it, in capitals or not' },
-  model: { description: 'as the screen has it, in capitals or not' },
-  'model-id': { description: 'as the screen has it, in capitals or not: BCM56960' },
-  version: { description: 'all that begins with it: 3.7 is every 3.7.x' },
-  arch: { description: 'an architecture: x86_64' },
-  transport: { description: 'how it is attached: sata, nvme, usb' },
-  image: { description: "an image, or a pattern: 'nginx:*'" },
-  namespace: { description: 'a namespace of containerd: k8s.io' },
-  network: { description: 'a network as the screen has it: bridge, host' },
-  table: { description: 'a table of netq query show tables' },
-  'memory-type': { description: 'as the screen has it: DDR4' },
+  'text-vni': { description: 'VXLAN network identifier (VNI): 104001' },
+  'egress-port': { description: 'egress interface name or pattern' },
+  kind: { description: 'kernel link type: ipip, tun, ipvlan' },
+  vrf: { description: 'VRF name; use default for the default VRF' },
+  ip: { description: 'IPv4 or IPv6 address' },
+  'ip/prefixlen': { description: 'IP prefix: 10.0.0.0/24' },
+  mac: { description: 'MAC address: 00:02:00:00:00:11' },
+  'bgp-session': { description: 'interface, address or hostname of the peer' },
+  'area-id': { description: 'OSPF area ID: 0.0.0.1 or 1' },
+  'bfd-peer': { description: 'address or interface of the peer' },
+  'number-asn': { description: 'local or remote AS number: 65020' },
+  name: { description: 'name as shown in the output, or a pattern' },
+  vendor: { description: 'vendor name (case-insensitive)' },
+  model: { description: 'model name (case-insensitive)' },
+  'model-id': { description: 'model ID (case-insensitive): BCM56960' },
+  version: { description: 'version prefix: 3.7 matches every 3.7.x' },
+  arch: { description: 'CPU architecture: x86_64' },
+  transport: { description: 'disk transport: sata, nvme, usb' },
+  image: { description: "image name or pattern: 'nginx:*'" },
+  namespace: { description: 'containerd namespace: k8s.io' },
+  network: { description: 'Docker network name: bridge, host' },
+  table: { description: 'table name, as listed by netq query show tables' },
+  'memory-type': { description: 'memory type: DDR4' },
 }
 
 /** What is known of a value by its name alone; undefined where its command has to say it. */

@@ -60,7 +60,7 @@ export class Consoles {
   }
 
   /** A page of this server until the test ends, and what goes wrong in it. */
-  async visit(server: LabServer): Promise<{ page: Page; wrong: string[] }> {
+  async visit(server: LabServer): Promise<{ page: Page; errors: string[] }> {
     const visited = await openPage(this.browser!, consoleOf(server))
     // Each asks once a second.
     onTestFinished(async ({ task }) => {
@@ -72,7 +72,7 @@ export class Consoles {
   }
 
   /** The same for somebody who is logged in. */
-  async visitor(server: LabServer, user = 'root'): Promise<{ page: Page; wrong: string[] }> {
+  async visitor(server: LabServer, user = 'root'): Promise<{ page: Page; errors: string[] }> {
     const visited = await this.visit(server)
     await logIn(visited.page, user, PASSWORD)
     await visited.page.getByRole('button', { name: 'Log out' }).waitFor()

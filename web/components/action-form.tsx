@@ -60,9 +60,9 @@ const isConfirmable = ({ steps, exit }: ActionRun) =>
 
 const OUTCOME_LABELS: Readonly<Record<number, readonly [StatusLevel, string]>> = {
   [EXIT.success]: ['good', 'Done'],
-  [EXIT.negative]: ['bad', 'Not done'],
-  [EXIT.indeterminate]: ['unknown', 'Not known to be done'],
-  [EXIT.failed]: ['bad', 'Not done'],
+  [EXIT.negative]: ['bad', 'Failed'],
+  [EXIT.indeterminate]: ['unknown', 'Outcome unknown'],
+  [EXIT.failed]: ['bad', 'Failed'],
 }
 
 interface ActionFormProps {
@@ -103,7 +103,7 @@ export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
   const isBusy = run !== undefined && run.exit === undefined
   const isPlanned = run?.isPreview === true && isConfirmable(run)
   const isOver = run !== undefined && !run.isPreview && !isBusy
-  const next = preview && !isPlanned ? 'What would it do?' : title
+  const next = preview && !isPlanned ? 'Preview' : title
   const end = run?.exit === undefined || isPlanned ? undefined : OUTCOME_LABELS[run.exit]
   return (
     <section class="act" aria-label={title}>
@@ -144,7 +144,7 @@ export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
               ))}
           </ol>
         )}
-        {isBusy && <p class="quiet busy">{run.isPreview ? 'Asking the servers' : 'At work'}</p>}
+        {isBusy && <p class="quiet busy">{run.isPreview ? 'Preparing the preview' : 'Running'}</p>}
         {end && <StatusBadge level={end[0]}>{end[1]}</StatusBadge>}
         {!isBusy && !isOver && (
           <button type="submit" class={preview === 'yes' && isPlanned ? 'primary final' : 'primary'}>
@@ -175,7 +175,7 @@ function FieldInput({ field, value, disabled, onChange }: FieldInputProps) {
         {...{ value, disabled }}
         required={!optional}
         list={names ? list : undefined}
-        placeholder={hint ?? (names?.length === 0 ? 'there is none' : '')}
+        placeholder={hint ?? (names?.length === 0 ? 'none available' : '')}
         autocapitalize="none"
         autocomplete="off"
         spellcheck={false}

@@ -1,6 +1,29 @@
 import type { ComponentChildren } from 'preact'
 import { buildUrl, navigate } from '../lib/router.ts'
 
+const PEERS_STORAGE_KEY = 'netq-other-servers'
+
+/** Keeps in the browser who the other servers are: when that is needed, this one cannot say it. */
+export function rememberPeerServers(servers: readonly string[]): void {
+  localStorage.setItem(PEERS_STORAGE_KEY, servers.join(' '))
+}
+
+/** Why this server cannot show a page, and where else it is. */
+export function OfflineBanner({ reason }: { readonly reason: string }) {
+  const others = localStorage.getItem(PEERS_STORAGE_KEY)?.split(' ').filter(Boolean) ?? []
+  const { port, pathname, search } = location
+  return (
+    <>
+      <WarningBanner messages={[reason]} level="bad" />
+      {others.map((server) => (
+        <p key={server}>
+          <a href={`https://${server}:${port}${pathname}${search}`}>Open this page on {server}</a>
+        </p>
+      ))}
+    </>
+  )
+}
+
 /** How something is: each has a shape and a word besides its colour. */
 export type StatusLevel = 'good' | 'coming' | 'bad' | 'unknown'
 
@@ -58,7 +81,7 @@ export function WarningBanner({
 export function LoadingIndicator() {
   return (
     <p class="quiet waiting" role="status">
-      Waiting for the answer
+      Loading
     </p>
   )
 }

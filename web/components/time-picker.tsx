@@ -29,7 +29,7 @@ export function TimePicker() {
         min="0"
         max={NOW_STOP}
         value={stop}
-        aria-label="How long ago"
+        aria-label="Time offset"
         aria-valuetext={SLIDER_STOPS[stop]}
         onInput={(event) => setText(SLIDER_STOPS[event.currentTarget.valueAsNumber]!)}
         onChange={(event) => show(SLIDER_STOPS[event.currentTarget.valueAsNumber]!)}
@@ -40,7 +40,7 @@ export function TimePicker() {
           value={text}
           list="moments"
           placeholder="now"
-          title="now, 2h (ago), 2026-11-23T15:00:00Z, or the name of a moment"
+          title="now, 2h (ago), 2026-11-23T15:00:00Z, or a snapshot name"
           autocapitalize="none"
           spellcheck={false}
           onInput={(event) => setText(event.currentTarget.value)}

@@ -1,5 +1,14 @@
-import { useEffect, useState } from 'preact/hooks'
+import { createContext } from 'preact'
+import { useContext, useEffect, useState } from 'preact/hooks'
+import type { ConsoleSession } from '../../src/model/protocol/console.ts'
 import { useLocation } from './router.ts'
+
+const NO_SESSION: ConsoleSession = { user: '', administers: false, server: '', version: '' }
+
+/** Who is logged in: pages show what that person may do. The server decides it. */
+export const SessionContext = createContext(NO_SESSION)
+
+export const useSession = () => useContext(SessionContext)
 
 /** Who has not answered by then is silent, in milliseconds: an answer about the past takes its time. */
 const DEFAULT_TIMEOUT_MS = 60_000
@@ -29,20 +38,21 @@ export async function fetchConsoleJson<T>(
 ): Promise<T> {
   const response = await fetchOrThrow(path, { ...init, signal: AbortSignal.timeout(ms) })
   const answer = await response.json().catch(() => undefined)
-  if (answer === undefined) throw new FetchError(response.status, `${location.host} cannot answer.`)
+  if (answer === undefined)
+    throw new FetchError(response.status, `${location.host} returned an invalid response.`)
   return answer as T
 }
 
 /** The answer of this server, which may still be coming. Throws a Refusal. */
 export async function fetchOrThrow(path: string, init: RequestInit): Promise<Response> {
   const response = await fetch(path, init).catch(() => undefined)
-  if (!response) throw new FetchError(0, `${location.host} does not answer.`)
+  if (!response) throw new FetchError(0, `${location.host} is not responding.`)
   if (response.ok) return response
   if (response.status === 401) onLoggedOut()
   const { detail } = ((await response.json().catch(() => undefined)) ?? {}) as { detail?: unknown }
   throw new FetchError(
     response.status,
-    typeof detail === 'string' ? detail : `${location.host} cannot answer.`,
+    typeof detail === 'string' ? detail : `${location.host} returned an invalid response.`,
   )
 }
 

@@ -2,7 +2,7 @@ import { useEffect, useState } from 'preact/hooks'
 import type { ConsoleCommand, ConsoleCompletion, ConsoleOutput } from '../../src/model/protocol/console.ts'
 import { FetchError, fetchConsoleJson, fetchOrThrow } from './api.ts'
 
-const INTERRUPTED_MESSAGE = 'The answer broke off: whether it was carried out is not known.'
+const INTERRUPTED_MESSAGE = 'The connection was interrupted. The command may or may not have completed.'
 
 /**
  * Carries out what is typed after `netq`. Resolves to its exit status. Throws a Refusal.

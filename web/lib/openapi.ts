@@ -98,6 +98,6 @@ export function toTimeParams(
   if (around === undefined || given.between || given.changes) return [{}]
   if (takes('around')) return [{ around }]
   const until = takes('between') ? resolvePageTime(around) : undefined
-  if (until === undefined) return [{}, `This cannot be asked for ${around}: it is as of now.`]
+  if (until === undefined) return [{}, `This view is not available for ${around}; showing current data.`]
   return [{ between: formatIsoSeconds(until - spanMs), and: formatIsoSeconds(until) }]
 }

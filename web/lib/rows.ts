@@ -63,7 +63,7 @@ const formatValue = (value: unknown): string => {
  */
 export function toTableData(fields: FieldSchemas, rows: readonly ApiRow[], now: number) {
   const heads = chooseColumns(fields, rows)
-  return { heads, rows: toLazyRows(fields, heads, rows, now) }
+  return { headers: heads, rows: toLazyRows(fields, heads, rows, now) }
 }
 
 /** The fields that any of the rows has. */

@@ -1,5 +1,5 @@
 /** What is said of a line whose quotes are not closed. */
-export const UNCLOSED_QUOTE_MESSAGE = 'A quote is not closed.'
+export const UNCLOSED_QUOTE_MESSAGE = 'Unterminated quote.'
 
 /**
  * The words of a line, as a shell would part them: spaces count within quotes, and after a backslash. All

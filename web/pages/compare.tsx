@@ -56,13 +56,13 @@ export function ComparePage() {
   const heads = listNonEmptyFields(told, rows)
   return (
     <section class="answered" aria-busy={loading}>
-      <h1>Compare two moments</h1>
+      <h1>Compare two points in time</h1>
       <CompareForm key={search.toString()} from={from} to={to} hostname={hostname} onSubmit={change} />
       {error && !loading && <WarningBanner messages={[error.message]} level="bad" />}
       {data && <WarningBanner messages={getResponseWarnings(data, around)} />}
       {loading && <LoadingIndicator />}
       {data && !error && tables.length === 0 && (
-        <p>Nothing is different{data.complete ? '' : ', as far as is known'}.</p>
+        <p>No differences{data.complete ? '' : ' in the available history, which is incomplete'}.</p>
       )}
       {table !== '' && <PageLink to={buildUrl(path, { from, to, hostname })}>All tables</PageLink>}
       <ul class="counts-of" aria-label="Tables">
@@ -80,7 +80,7 @@ export function ComparePage() {
         ))}
       </ul>
       {data?.truncatedResult === true && (
-        <p>These are the first {rows.length}; a host or a table has fewer.</p>
+        <p>Showing the first {rows.length} differences. Filter by host or table to narrow the result.</p>
       )}
       {rows.length > 0 && (
         <DataTable
@@ -104,8 +104,8 @@ interface CompareFormProps {
 
 function CompareForm({ onSubmit, ...given }: CompareFormProps) {
   const fields = [
-    { name: 'from', label: 'Earlier', list: 'moments' },
-    { name: 'to', label: 'Later', list: 'moments' },
+    { name: 'from', label: 'From', list: 'moments' },
+    { name: 'to', label: 'To', list: 'moments' },
     { name: 'hostname', label: 'Host', placeholder: 'all' },
   ] as const
   return (

@@ -13,11 +13,11 @@ import { getQueryCatalog, toTimeParams } from '../lib/openapi.ts'
 import { buildUrl, navigate, type UrlParams, useLocation } from '../lib/router.ts'
 import { type ApiResponse, type ApiRow, getResponseRows, getResponseWarnings } from '../lib/rows.ts'
 
-const RANGE_LABELS: UrlParams = { '1h': 'an hour', '6h': '6 hours', '1d': 'a day', '1w': 'a week' }
-const SEVERITY_LABELS: UrlParams = { '': 'all', warning: 'warnings and worse', error: 'errors and worse' }
+const RANGE_LABELS: UrlParams = { '1h': '1 hour', '6h': '6 hours', '1d': '1 day', '1w': '1 week' }
+const SEVERITY_LABELS: UrlParams = { '': 'all', warning: 'warning and above', error: 'error and above' }
 const DEFAULT_RANGE = '6h'
 /** The lines of the picture: by their place one is known without its colour. */
-const TIMELINE_ROWS = { Errors: 'bad', Warnings: 'coming', Others: 'good' } as const
+const TIMELINE_ROWS = { Errors: 'bad', Warnings: 'coming', Other: 'good' } as const
 /** Steps of time in it. */
 const BUCKET_COUNT = 96
 
@@ -51,21 +51,21 @@ export function EventsPage() {
       <h1>Events</h1>
       <div class="tools">
         <Select
-          label="Of the last"
+          label="Time range"
           value={span}
           options={RANGE_LABELS}
           onChoose={(one) => change({ span: one })}
         />
         <Select
-          label="Level"
+          label="Severity"
           value={level}
           options={SEVERITY_LABELS}
           onChoose={(one) => change({ level: one })}
         />
         <input
           type="search"
-          aria-label="Find in these events"
-          placeholder="Find in these events"
+          aria-label="Filter events"
+          placeholder="Filter events"
           value={find}
           onInput={(event) => change({ find: event.currentTarget.value })}
         />
@@ -96,7 +96,7 @@ export function EventsPage() {
 function TimeLink({ time }: { readonly time: number }) {
   const iso = formatIsoSeconds(time)
   return (
-    <PageLink to={buildUrl('/topology', {}, iso)} title={`The topology at ${iso}`}>
+    <PageLink to={buildUrl('/topology', {}, iso)} title={`Show the topology at ${iso}`}>
       <time dateTime={iso}>{iso.slice(5, 19).replace('T', ' ')}</time>
     </PageLink>
   )

@@ -37,9 +37,9 @@ export function NetworkPage() {
   return (
     <div class="network">
       <a class="skip" href="#answer">
-        Skip the questions
+        Skip to results
       </a>
-      <nav class="questions" aria-label="Questions">
+      <nav class="questions" aria-label="Queries">
         {inOrder.map((one) => (
           <PageLink key={one.name} to={toPagePath(one.name)} current={one === question}>
             {one.title}
@@ -47,7 +47,7 @@ export function NetworkPage() {
         ))}
       </nav>
       <label class="question">
-        Question
+        Query
         <select value={name} onChange={(event) => navigate(buildUrl(toPagePath(event.currentTarget.value)))}>
           {inOrder.map((one) => (
             <option key={one.name} value={one.name}>
@@ -59,7 +59,7 @@ export function NetworkPage() {
       {question ? (
         <QueryView key={name} query={question} />
       ) : (
-        <WarningBanner messages={[`There is no question ${name}.`]} />
+        <WarningBanner messages={[`Unknown query ${name}.`]} />
       )}
     </div>
   )
@@ -75,7 +75,7 @@ function QueryView({ query }: { readonly query: ApiQuery }) {
   const asked = `/api/v1/${query.name}?${new URLSearchParams({ ...given, ...moment })}`
   const { data, error, loading } = useFetch<ApiResponse>(missing.length > 0 ? undefined : asked)
   const change = (more: UrlParams) => navigate(buildUrl(path, { ...words, ...more }), false)
-  const missed = missing.map(({ name, description }) => `${name} is needed: ${description}.`)
+  const missed = missing.map(({ name, description }) => `${name} is required: ${description}.`)
   return (
     <section class="answered" id="answer" tabIndex={-1} aria-busy={loading}>
       <h1>{query.title}</h1>
@@ -123,7 +123,7 @@ function ParameterForm({ query, params, onSubmit }: ParameterFormProps) {
       {shown.map((parameter) => (
         <ParameterInput key={parameter.name} parameter={parameter} value={params[parameter.name] ?? ''} />
       ))}
-      <button type="submit">Ask</button>
+      <button type="submit">Search</button>
     </form>
   )
 }
@@ -196,8 +196,8 @@ function ResultTable({ query, response, find, sort, columns, onChange }: ResultT
       <div class="tools">
         <input
           type="search"
-          aria-label="Find in these rows"
-          placeholder="Find in these rows"
+          aria-label="Filter rows"
+          placeholder="Filter rows"
           value={find}
           onInput={(event) => onChange({ find: event.currentTarget.value })}
         />

@@ -23,7 +23,7 @@ interface OutputChunk {
 
 /** More of an answer is not shown, in letters: the tables of the page Network are for that. */
 const MAX_OUTPUT_CHARS = 500_000
-const TRUNCATION_NOTICE = '... and more. The page Network has all of it, with a search.\n'
+const TRUNCATION_NOTICE = '... output truncated. Use the Network page to view and search the full result.\n'
 
 /** It stays while other pages are looked at, and is gone with the tab: lines may hold secrets. */
 const scrollback: { entries: readonly Entry[]; lines: string[] } = { entries: [], lines: [] }
@@ -114,11 +114,11 @@ export function TerminalPage() {
     <>
       <div class="title">
         <h1>Terminal</h1>
-        <span class="quiet">netq, with your rights on this server</span>
+        <span class="quiet">Runs netq commands with your permissions on this server</span>
       </div>
       {around !== undefined && (
         <WarningBanner
-          messages={[`What you type is about now. For then, add to the line: around ${around}`]}
+          messages={[`Commands show current data. To query the selected time, append: around ${around}`]}
         />
       )}
       {/* biome-ignore lint/a11y/noStaticElementInteractions lint/a11y/useKeyWithClickEvents: a click beside the line leads to it */}
@@ -127,11 +127,11 @@ export function TerminalPage() {
         ref={screen}
         onClick={() => String(getSelection()) === '' && input.current?.focus()}
       >
-        <div role="log" aria-label="Answers" aria-busy={isBusy}>
+        <div role="log" aria-label="Output" aria-busy={isBusy}>
           {entries.length === 0 && (
             <p class="quiet">
-              Type <code>show agents</code>, or <code>help</code>. Tab completes a word, the arrows bring
-              lines back, Ctrl-C gives up.
+              Type <code>show agents</code> or <code>help</code>. Press Tab to complete, Up or Down for
+              command history, and Ctrl-C to cancel.
             </p>
           )}
           {entries.map((entry, i) => (
@@ -159,7 +159,7 @@ export function TerminalPage() {
           />
         </form>
         {candidates.length > 0 && (
-          <ul class="candidates" aria-label="What may follow">
+          <ul class="candidates" aria-label="Completions">
             {candidates.map((word) => (
               <li key={word}>
                 <button

@@ -1,32 +1,197 @@
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { listConfigFiles, type NetqConfig, readNetqConfig, VRF_NAME_PATTERN } from '../../config/netq-yml.ts'
-import { type AgentServers, writeAgentServers } from '../../config/netq-yml-edit.ts'
+import {
+  type AgentServers,
+  writeAgentLogLevel,
+  writeAgentServers,
+  writeAgentStats,
+} from '../../config/netq-yml-edit.ts'
 import { validateServers } from '../../config/servers.ts'
+import { ConfigError } from '../../config/yml-file.ts'
 import { EXIT, UserError } from '../../model/messages/exit.ts'
 import { createSupervisor, type ServiceName } from '../../platform/daemon/supervisor.ts'
 import { publishFile, replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
-import type { Paths } from '../../platform/paths.ts'
+import { type Paths, resolvePaths } from '../../platform/paths.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
-import { toSafeJson } from '../../text/format/safe-json.ts'
+import { toSafeJson } from '../../text/format/json.ts'
 import { formatTable } from '../../text/format/table.ts'
 import type { CommandContext } from '../core/command.ts'
-import {
-  formatConfigError,
-  formatWriteError,
-  getNodePaths,
-  readAgentConfig,
-  reportBadConfig,
-  requireRoot,
-} from './agent-files.ts'
+import type { CommandIo } from '../core/io.ts'
+import { printCommandError } from '../core/io.ts'
+import { RootRequiredError } from '../core/sudo.ts'
+import { getTargetByName } from '../core/targets.ts'
 import {
   getConnectionStatus,
   listAgentWarnings,
   readLocalAgentState,
   toAgentStateJson,
 } from './agent-status.ts'
+
+/** The files of the node that a command is for. */
+const getNodePaths = ({ targets, on }: CommandContext) =>
+  resolvePaths((on === undefined ? targets.node : getTargetByName(targets, on)).root)
+
+/**
+ * Throws a sentence if this user may not change this node. Where the node is the machine (its root folder is
+ * `/`) only root may; elsewhere the file system decides.
+ * @param command what was typed, without `netq`
+ */
+function requireRoot(paths: Paths, command: string): void {
+  if (paths.root !== '/' || process.getuid?.() === 0) return
+  throw new RootRequiredError(`this command requires root. Nothing was changed. Run: sudo netq ${command}`)
+}
+
+/**
+ * What the agent is configured to. On a telemetry server the file may hold keys of receivers, and is then not
+ * for everybody.
+ * @param command what was typed, without `netq`
+ */
+async function readAgentConfig(paths: Paths, command: string): Promise<NetqConfig['agent']> {
+  try {
+    return (await readNetqConfig(paths)).agent
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error
+    throw new RootRequiredError(`${paths.netqConfig} is not readable by this user. Run: sudo netq ${command}`)
+  }
+}
+
+/** Why netq.yml was not written, in a sentence. */
+function formatWriteError(error: unknown, paths: Paths): string {
+  if (error instanceof ConfigError)
+    return `${error.message}\nNothing was changed. Fix the file and try again.`
+  const { code } = error as NodeJS.ErrnoException
+  const advice = code === 'EACCES' || code === 'EPERM' ? ' Try again with sudo.' : ''
+  return `netq: cannot write ${paths.netqConfig} (${errorMessage(error)}). Nothing was changed.${advice}`
+}
+
+/** What is wrong with a configuration; one line a mistake. */
+const formatConfigError = (error: unknown) =>
+  error instanceof ConfigError ? error.message : errorMessage(error)
+
+/** Says why nothing is shown of an agent that cannot use its configuration. @returns the exit status */
+async function reportBadConfig(error: unknown, args: QueryArguments, io: CommandIo): Promise<number> {
+  if (error instanceof RootRequiredError) throw error
+  const sentence = `The netq-agent configuration is invalid:\n${formatConfigError(error)}`
+  return printCommandError(io, args, { code: 'bad-configuration', facts: {}, sentence }, EXIT.negative)
+}
+
+/** `netq config show agent [json]`: by the keys of netq.yml, with what holds where it has none. */
+export async function showAgentSettings(args: QueryArguments, context: CommandContext): Promise<number> {
+  const { io } = context
+  let agent: NetqConfig['agent']
+  try {
+    agent = await readAgentConfig(getNodePaths(context), 'config show agent')
+  } catch (error) {
+    return reportBadConfig(error, args, io)
+  }
+  const keyIn = (name: string) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
+  const rows = Object.entries(agent).map(([name, value]) => [keyIn(name), [value].flat().join(', ')])
+  const always = 'Sensor and container data is collected automatically when present.'
+  await io.out(`${args.json ? toSafeJson({ agent }, 4) : formatTable(['Setting', 'Value'], rows) + always}\n`)
+  return EXIT.success
+}
+
+/** `netq config (add|del) [agent] stats` */
+export async function setAgentStats(args: QueryArguments, context: CommandContext): Promise<number> {
+  const { io } = context
+  const paths = getNodePaths(context)
+  const on = args.add === true
+  requireRoot(paths, `config ${on ? 'add' : 'del'} agent stats`)
+  if (
+    !(await applySetting(
+      context,
+      () => writeAgentStats(paths, on),
+      ({ stats }) => stats === on,
+    ))
+  )
+    return EXIT.negative
+  await io.out(
+    `Interface statistics will be ${on ? 'enabled' : 'disabled'} after a restart. Run: netq config restart agent\n`,
+  )
+  return EXIT.success
+}
+
+/** `netq config (add|del) agent loglevel ...` */
+export async function setAgentLogLevel(args: QueryArguments, context: CommandContext): Promise<number> {
+  const paths = getNodePaths(context)
+  const level = LOG_LEVELS.find((one) => args[one])
+  const wanted = level ?? DEFAULT_LOG_LEVEL
+  requireRoot(paths, `config add agent loglevel ${wanted}`)
+  const write = () => writeAgentLogLevel(paths, level)
+  if (!(await applySetting(context, write, ({ logLevel }) => logLevel === wanted))) return EXIT.negative
+  await context.io.out(`netq-agent log level set to ${wanted}. A running agent applies it within 2 s.\n`)
+  return EXIT.success
+}
+
+/** `netq config show agent loglevel [json]` */
+export async function showAgentLogLevel(args: QueryArguments, context: CommandContext): Promise<number> {
+  const { logLevel } = await readAgentConfig(getNodePaths(context), 'config show agent loglevel')
+  const text = args.json ? JSON.stringify({ loglevel: logLevel }, null, 4) : `Log level: ${logLevel}`
+  await context.io.out(`${text}\n`)
+  return EXIT.success
+}
+
+const LOG_LEVELS = ['debug', 'info', 'warning', 'error'] as const
+const DEFAULT_LOG_LEVEL = 'info'
+
+/** Changes netq.yml; false, and said why, where that fails or is not what the agent reads then. */
+async function applySetting(
+  context: CommandContext,
+  write: () => Promise<boolean>,
+  isSo: (agent: NetqConfig['agent']) => boolean,
+): Promise<boolean> {
+  const { io } = context
+  const paths = getNodePaths(context)
+  try {
+    await write()
+  } catch (error) {
+    await io.err(`${formatWriteError(error, paths)}\n`)
+    return false
+  }
+  try {
+    if (isSo((await readNetqConfig(paths)).agent)) return true
+  } catch (error) {
+    await io.err(
+      `The change was saved, but netq-agent will reject its configuration:\n${formatConfigError(error)}\n`,
+    )
+    return false
+  }
+  await io.err(
+    `The change will not take effect: a file in ${paths.netqConfigDir} overrides ${paths.netqConfig}. Change the setting there.\n`,
+  )
+  return false
+}
+
+/** `netq config show agent stats [json]` */
+export async function showAgentStats(args: QueryArguments, context: CommandContext): Promise<number> {
+  const { io } = context
+  const paths = getNodePaths(context)
+  let configured: NetqConfig['agent']['stats']
+  try {
+    configured = (await readAgentConfig(paths, 'config show agent stats')).stats
+  } catch (error) {
+    return reportBadConfig(error, args, io)
+  }
+  const { status } = readLocalAgentState(paths, (await createSupervisor(paths).running('netq-agent'))?.pid)
+  const collecting = status?.stats === true
+  if (args.json) {
+    await io.out(`${JSON.stringify({ stats: { configured, collecting } }, null, 4)}\n`)
+    return EXIT.success
+  }
+  await io.out(`Interface statistics: ${describeStats(configured, collecting)}\n`)
+  return EXIT.success
+}
+
+function describeStats(configured: boolean, collecting: boolean): string {
+  if (configured && collecting) return 'collected every 15 s'
+  if (configured) return 'enabled, but not collected yet. Run: netq config restart agent'
+  return collecting
+    ? 'disabled, but still collected. Run: netq config restart agent'
+    : 'disabled. To enable them, run: netq config add stats'
+}
 
 /** The mode of a file that holds a secret. */
 const SECRET_FILE_MODE = 0o600
@@ -37,18 +202,16 @@ export async function addAgentServers(args: QueryArguments, context: CommandCont
   if ('problem' in checked) throw new UserError(checked.problem)
   const port = args.port === true ? Number(args['1025-65535']) : undefined
   if (port !== undefined && checked.addresses.length > 1) {
-    throw new UserError(
-      'the three servers of a cluster are always on port 6379. Nothing was changed. Leave out the port.',
-    )
+    throw new UserError('a three-server cluster always uses port 6379. Nothing was changed. Omit the port.')
   }
   const vrf = typeof args.vrf === 'string' ? args.vrf : undefined
   if (vrf !== undefined && !VRF_NAME_PATTERN.test(vrf)) {
-    throw new UserError(`${JSON.stringify(vrf)} cannot be the name of a VRF. Nothing was changed.`)
+    throw new UserError(`${JSON.stringify(vrf)} is not a valid VRF name. Nothing was changed.`)
   }
   const token = typeof args.token === 'string' ? args.token : undefined
   if (token !== undefined && !/^[\w-]{1,128}$/.test(token)) {
     throw new UserError(
-      'that is no enrolment token. Nothing was changed. To make one, on a telemetry server: netq config ts add enrolment-token <name>',
+      'invalid enrollment token. Nothing was changed. To create one, run on a telemetry server: netq config ts add enrollment-token <name>',
     )
   }
   const words = [
@@ -93,7 +256,7 @@ async function updateServers(
   if (token !== undefined) publishFile(fresh, paths.agentToken)
   if (wanted.servers === undefined) {
     rmSync(paths.agentToken, { force: true })
-    if (!changed) await io.out(`${paths.netqConfig} names no server: nothing was changed.\n`)
+    if (!changed) await io.out(`${paths.netqConfig} has no server configured. Nothing was changed.\n`)
   }
   const services = createSupervisor(paths)
   // On a node it is netqd that asks the servers for `netq show`, and it reads at its start which.
@@ -119,8 +282,8 @@ async function reportEffectiveServers(
   try {
     agent = (await readNetqConfig(paths)).agent
   } catch (error) {
-    const said = changed ? 'That is written, but netq-agent' : 'netq-agent'
-    await io.err(`${said} will refuse its configuration:\n${formatConfigError(error)}\n`)
+    const said = changed ? 'The change was saved, but netq-agent' : 'netq-agent'
+    await io.err(`${said} will reject its configuration:\n${formatConfigError(error)}\n`)
     return EXIT.negative
   }
   const asWanted =
@@ -131,15 +294,15 @@ async function reportEffectiveServers(
   const port = agent.port === 6379 ? '' : ` port ${agent.port}`
   const vrf = agent.vrf === 'default' ? '' : ` vrf ${agent.vrf}`
   await io.out(
-    `netq-agent will use ${agent.servers.join(', ')}${port}${vrf} after: netq config restart agent\n`,
+    `netq-agent will use ${agent.servers.join(', ')}${port}${vrf} after a restart. Run: netq config restart agent\n`,
   )
   if (agent.vrf !== 'default' && !existsSync(join('/sys/class/net', agent.vrf)))
     await io.err(
-      `This node has no VRF called ${agent.vrf}: netq-agent and netqd reach no server until it has.\n`,
+      `VRF ${agent.vrf} does not exist on this node. netq-agent and netqd cannot reach any server until it is created.\n`,
     )
   if (asWanted) return EXIT.success
   const others = listConfigFiles(paths).slice(1).join(', ')
-  await io.err(`That is not what ${paths.netqConfig} says: ${others} overrides it. Change it there.\n`)
+  await io.err(`The setting in ${paths.netqConfig} is overridden by ${others}. Change the setting there.\n`)
   return EXIT.negative
 }
 
@@ -185,7 +348,7 @@ export async function controlAgent(args: QueryArguments, context: CommandContext
   if (args.restart) return launchAgent(paths, io, 'Restarting', () => services.restart(name))
   if (args.start) {
     if (!running) return launchAgent(paths, io, 'Starting', () => services.start(name))
-    await io.out(`netq-agent is running already (pid ${running.pid}).\n`)
+    await io.out(`netq-agent is already running (pid ${running.pid}).\n`)
     return EXIT.success
   }
   if (args.stop) {
@@ -194,7 +357,7 @@ export async function controlAgent(args: QueryArguments, context: CommandContext
     return EXIT.success
   }
   if (!running) {
-    await io.out('netq-agent is not running. To start it: netq config start agent\n')
+    await io.out('netq-agent is not running. To start it, run: netq config start agent\n')
     return EXIT.negative
   }
   const { status } = readLocalAgentState(paths, running.pid)
@@ -219,7 +382,7 @@ async function launchAgent(
     await readNetqConfig(paths)
   } catch (error) {
     await io.err(
-      `${formatConfigError(error)}\nNothing was started or stopped. Correct the configuration first.\n`,
+      `${formatConfigError(error)}\nNothing was started or stopped. Fix the configuration and try again.\n`,
     )
     return EXIT.negative
   }
@@ -229,7 +392,7 @@ async function launchAgent(
     for (const end = Date.now() + STARTUP_WAIT_MS; Date.now() < end; ) {
       const running = await services.running('netq-agent')
       if (!running)
-        throw new Error(`netq-agent ended at once. Why is at the end of ${paths.logs['netq-agent']}`)
+        throw new Error(`netq-agent exited during startup. See the end of ${paths.logs['netq-agent']}`)
       if (readLocalAgentState(paths, running.pid).status) return
       await new Promise((resolve) => setTimeout(resolve, 20))
     }

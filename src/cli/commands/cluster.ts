@@ -35,8 +35,8 @@ export const clusterCommands: readonly AdminCommandSpec[] = [
     // cts-auth judges the addresses, so that the command line and the console refuse them in the same words.
     usage: 'config ts add server <address>... [dry-run]',
     displayUsage: ['config ts add server <ip-master> <ip-replica> <ip-replica> [dry-run]'],
-    summary: 'Make a cluster of three telemetry servers, change its master (the first) or replace a server',
-    values: { address: { description: 'three IPv4 addresses, the master first', completeFrom: 'servers' } },
+    summary: 'Form a three-server cluster, change its master (listed first) or replace a server',
+    values: { address: { description: 'three IPv4 addresses, master first', completeFrom: 'servers' } },
     examples: ['netq config ts add server 10.0.0.5 10.0.0.6 10.0.0.7'],
     mutates: true,
     request(args) {
@@ -49,10 +49,10 @@ export const clusterCommands: readonly AdminCommandSpec[] = [
   },
   {
     usage: 'config ts trust server <ip> fingerprint <fingerprint>',
-    summary: 'Believe the new certificate of a server that was reinstalled, on all servers',
+    summary: 'Trust the new certificate of a reinstalled server, on all servers',
     values: {
-      ip: { description: 'that server', completeFrom: 'servers' },
-      fingerprint: { description: 'the first 8 pairs, or more, of what it shows: AB:CD:...' },
+      ip: { description: 'address of the reinstalled server', completeFrom: 'servers' },
+      fingerprint: { description: 'at least the first 8 bytes of its certificate fingerprint: AB:CD:...' },
     },
     examples: ['netq config ts trust server 10.0.0.7 fingerprint 0A:1B:2C:3D:4E:5F:60:71'],
     mutates: true,
@@ -66,8 +66,8 @@ export const clusterCommands: readonly AdminCommandSpec[] = [
   },
   {
     usage: 'config ts show server [<ip>]',
-    summary: 'The servers of the cluster: roles, state, and since when',
-    values: { ip: { description: 'one of them, in detail', completeFrom: 'servers' } },
+    summary: 'Show the role and status of each server in the cluster, and its time in that state',
+    values: { ip: { description: 'show details of this server', completeFrom: 'servers' } },
     request(args) {
       const body: ShowServersRequest = {
         ...(typeof args.ip === 'string' ? { address: args.ip } : {}),
@@ -77,13 +77,13 @@ export const clusterCommands: readonly AdminCommandSpec[] = [
   },
   {
     usage: 'config ts show server config',
-    summary: 'What was configured on each server, against what is',
+    summary: 'Compare the configured and the actual state of each server',
     request: () => ({ path: '/v1/servers/config' }),
   },
   {
     usage: 'config ts check',
     summary:
-      'Whether the servers are in order: exit status 0; 1: degraded; 2: no writes, or nothing is known',
+      'Check cluster health. Exit status: 0 healthy, 1 degraded, 2 writes unavailable or health unknown',
     timeoutMs: CHECK_TIMEOUT_MS,
     onUnreachable(why, args) {
       const checked = createUnknownHealth({ code: 'unanswered', facts: { problem: why }, sentence: why })
@@ -93,29 +93,30 @@ export const clusterCommands: readonly AdminCommandSpec[] = [
   },
   {
     usage: 'config ts show history',
-    summary: 'Every change of master: when, why, and how long no write was taken',
+    summary: 'Show every failover and switchover, with its time, cause and write outage',
     request: () => ({ path: '/v1/history' }),
   },
   {
     usage: 'config ts show backups',
-    summary: 'The backups on this server, and what was restored last',
+    summary: 'List the backups on this server, and show the last restore',
     request: () => ({ path: '/v1/backups/show' }),
   },
   {
     usage: 'config ts set clear-text (allowed|refused)',
-    summary: 'Whether the servers and their agents may speak without TLS',
+    summary: 'Allow or refuse non-TLS connections from servers and agents',
     examples: ['netq config ts set clear-text refused'],
     mutates: true,
     request: (args) => ({ path: '/v1/clear-text/set', body: { refused: args.refused === true } }),
   },
   {
     usage: 'config ts show clear-text',
-    summary: 'Whether clear text is refused, where it is already, and who speaks it to this server now',
+    summary: 'Show the clear-text policy, where it is enforced, and the non-TLS clients of this server',
     request: () => ({ path: '/v1/clear-text/show' }),
   },
   {
     usage: 'config ts set enrolment (open|token|approve)',
-    summary: 'Let new hosts in by themselves, with a token, or by an operator; those that are known stay',
+    summary:
+      'Set how new hosts enroll: automatically, by token or by approval. Enrolled hosts are unaffected',
     examples: ['netq config ts set enrolment approve'],
     mutates: true,
     request(args) {
@@ -124,30 +125,32 @@ export const clusterCommands: readonly AdminCommandSpec[] = [
   },
   {
     usage: 'config ts show enrolment',
-    summary: 'How new hosts are let in, and which agents ask for a host name',
+    summary: 'Show the enrollment mode and the agents pending approval',
     request: () => ({ path: '/v1/enrolment/show' }),
   },
   {
     usage: 'config ts add enrolment-token <name>',
-    summary: 'Make a token that lets new hosts in; it is shown this once',
-    values: { name: { description: 'what it is for: 1 to 64 letters, digits, dots, dashes, underscores' } },
+    summary: 'Create an enrollment token for new hosts. The token is shown only once',
+    values: { name: { description: 'token name: 1 to 64 letters, digits, dots, dashes or underscores' } },
     examples: ['netq config ts add enrolment-token rack7'],
     mutates: true,
     request: (args) => ({ path: '/v1/enrolment/tokens/add', body: { name: args.name } }),
   },
   {
     usage: 'config ts del enrolment-token <name>',
-    summary: 'Delete an enrolment token; the hosts that it let in stay',
-    values: { name: { description: 'one of them', completeFrom: 'enrolmentTokens' } },
+    summary: 'Delete an enrollment token. Hosts that enrolled with it stay enrolled',
+    values: { name: { description: 'token name', completeFrom: 'enrolmentTokens' } },
     mutates: true,
     request: (args) => ({ path: '/v1/enrolment/tokens/delete', body: { name: args.name } }),
   },
   {
     usage: 'config ts accept agent <host> [fingerprint <agent-fingerprint>] [yes]',
-    summary: 'Give a host name to the agent that asks for it: a node that was reinstalled, or a new one',
+    summary: 'Approve a pending agent on a new or reinstalled node, and assign it the hostname',
     values: {
-      host: { description: 'a name, or a pattern such as leaf*', completeFrom: 'asking' },
-      'agent-fingerprint': { description: 'of that agent, as its node says it: netq config show server' },
+      host: { description: 'hostname, or a pattern such as leaf*', completeFrom: 'asking' },
+      'agent-fingerprint': {
+        description: 'agent fingerprint, as shown on its node by: netq config show server',
+      },
     },
     examples: ['netq config ts accept agent leaf07', "netq config ts accept agent 'leaf*' yes"],
     mutates: true,
@@ -163,7 +166,7 @@ export const clusterCommands: readonly AdminCommandSpec[] = [
   },
   {
     usage: `config ts set limit (${limitNames.join('|')}) (<1-${MAX_LIMIT_VALUE}>|default) [${historyTableNames.join('|')}]`,
-    summary: 'How much one host may have or send, and all together; what is more waits with its agent',
+    summary: 'Set a per-host or cluster-wide limit. Agents spool the updates that exceed it',
     values: { [`1-${MAX_LIMIT_VALUE}`]: { description: LIMITS_HELP_TEXT } },
     examples: ['netq config ts set limit rows 2000000', 'netq config ts set limit past-days 7 route'],
     mutates: true,
@@ -179,7 +182,7 @@ export const clusterCommands: readonly AdminCommandSpec[] = [
   },
   {
     usage: `config ts add retention (all|${historyTableNames.join('|')}) <retention>`,
-    summary: 'For how long the past is kept, or how much of it: the limits past-days and past-gigabytes',
+    summary: 'Set history retention by age or size (the limits history-days and history-gigabytes)',
     examples: ['netq config ts add retention all 90d', 'netq config ts add retention route 20GB'],
     mutates: true,
     request(args) {
@@ -194,45 +197,47 @@ export const clusterCommands: readonly AdminCommandSpec[] = [
   },
   {
     usage: 'config ts show limits',
-    summary: 'How much one host may have or send, and all together',
+    summary: 'Show the per-host and cluster-wide limits',
     request: () => ({ path: '/v1/limits/show' }),
   },
   {
     usage: 'config ts backup',
-    summary: 'Make a backup of the store of this server now, besides those that are made by themselves',
+    summary: 'Back up the data store of this server now, in addition to the scheduled backups',
     mutates: true,
     request: () => ({ path: '/v1/backup' }),
   },
   {
     usage: 'config ts restore <file> [yes]',
-    summary: 'Put a backup in the place of what is stored, while the cluster runs',
-    values: { file: { description: 'a path, or a name as `show backups` has it', completeFrom: 'backups' } },
+    summary: 'Replace the stored data with a backup, without stopping the cluster',
+    values: {
+      file: { description: 'a path, or a backup name from `show backups`', completeFrom: 'backups' },
+    },
     mutates: true,
     needsConfirmation: true,
     request: (args) => ({ path: '/v1/restore', body: { file: args.file, ...toConfirmation(args) } }),
   },
   {
     usage: 'config ts del server [yes]',
-    summary: 'Turn HA off: the master goes on alone with all data',
+    summary: 'Disable high availability. The master continues standalone and keeps all data',
     mutates: true,
     needsConfirmation: true,
     request: (args) => ({ path: '/v1/servers/delete', body: toConfirmation(args) }),
   },
   {
     usage: 'config ts cancel',
-    summary: 'Take back a change of the servers, or a restore, that was asked for and is not made yet',
+    summary: 'Cancel a pending cluster change or restore',
     mutates: true,
     request: () => ({ path: '/v1/cancel' }),
   },
   {
     usage: 'config ts step-down',
-    summary: 'Hand over from this server, if it is the master, to the next that is in step; the list stays',
+    summary: 'Switch over from this master to the next in-sync replica. The server list is unchanged',
     mutates: true,
     request: () => ({ path: '/v1/step-down' }),
   },
   {
     usage: 'config ts reset-cluster [yes]',
-    summary: "Rebuild the Sentinels' state; data are never touched",
+    summary: 'Rebuild the Sentinel state. Stored data is not modified',
     mutates: true,
     needsConfirmation: true,
     request: (args) => ({ path: '/v1/reset', body: toConfirmation(args) }),
@@ -240,7 +245,7 @@ export const clusterCommands: readonly AdminCommandSpec[] = [
   {
     usage: 'decommission <hostname> [yes|purge]',
     summary:
-      'Remove hosts that are gone from every screen; their past stays in the log; purge asks for patterns only',
+      'Remove retired hosts from all output; their history is kept. With purge, only patterns need confirmation',
     examples: ['netq decommission leaf07', 'netq decommission vm* yes'],
     mutates: true,
     needsConfirmation: true,

@@ -61,12 +61,6 @@ const lazyAgentCommand = (name: keyof typeof import('./agent-config.ts')) =>
     return commands[name](args, context)
   }
 
-const setting = (name: keyof typeof import('./agent-settings.ts')) =>
-  async function run(args: QueryArguments, context: CommandContext): Promise<number> {
-    const commands = await import('./agent-settings.ts')
-    return commands[name](args, context)
-  }
-
 const nodeCommands: readonly CliCommand[] = [
   {
     usage: 'config add server <server>... [port <1025-65535>] [vrf <vrf>] [token <token>]',
@@ -75,96 +69,90 @@ const nodeCommands: readonly CliCommand[] = [
       'config add server <ip> [port <1025-65535>] [vrf <vrf>]',
       'config add server <server>... token <token>',
     ],
-    summary: "Tell this node's agent which telemetry servers to report to",
+    summary: "Set the telemetry servers that this node's agent reports to",
     values: {
-      server: { description: 'IPv4 addresses: one, or the three of a cluster' },
-      vrf: { description: 'up to 15 characters; default if left out' },
-      token: { description: 'an enrolment token, where the servers want one of new hosts' },
+      server: { description: 'IPv4 address of a standalone server, or all three addresses of a cluster' },
+      vrf: { description: 'VRF name, up to 15 characters (default: the default VRF)' },
+      token: { description: 'enrollment token, if the servers require one from new hosts' },
     },
     examples: ['netq config add server 10.0.0.5 10.0.0.6 10.0.0.7'],
     handledBy: 'node',
-    run: lazyAgentCommand('addServers'),
+    run: lazyAgentCommand('addAgentServers'),
   },
   {
     usage: 'config show server [json]',
-    summary: "The servers of this node's agent, and how it gets on with each",
+    summary: "Show the servers of this node's agent and the status of each connection",
     handledBy: 'node',
-    run: lazyAgentCommand('showServers'),
+    run: lazyAgentCommand('showAgentServers'),
   },
   {
     usage: 'config del server',
-    summary: "Set this node's agent back to a server on this node",
+    summary: "Reset this node's agent to the default server (127.0.0.1)",
     handledBy: 'node',
-    run: lazyAgentCommand('deleteServers'),
+    run: lazyAgentCommand('deleteAgentServers'),
   },
   {
     usage: 'config (start|stop|status|restart) agent',
-    summary: "Start or stop this node's agent, or say how it is",
+    summary: "Start, stop or restart this node's agent, or show its status",
     handledBy: 'node',
     run: lazyAgentCommand('controlAgent'),
   },
   {
     usage: 'config (add|del) [agent] stats',
     displayUsage: ['config (add|del) agent stats', 'config (add|del) stats'],
-    summary: "Turn the statistics of this node's interfaces on or off",
+    summary: 'Enable or disable interface statistics on this node',
     handledBy: 'node',
-    run: setting('setStats'),
+    run: lazyAgentCommand('setAgentStats'),
   },
   {
     usage: 'config show agent [json]',
-    summary: "All that this node's agent is told",
+    summary: "Show all settings of this node's agent",
     handledBy: 'node',
-    run: setting('showSettings'),
+    run: lazyAgentCommand('showAgentSettings'),
   },
   {
     usage: 'config show agent stats [json]',
-    summary: "Whether this node's agent collects interface statistics",
+    summary: "Show whether this node's agent collects interface statistics",
     handledBy: 'node',
-    run: setting('showStats'),
+    run: lazyAgentCommand('showAgentStats'),
   },
   {
     usage: 'config add agent loglevel [debug|info|warning|error]',
-    summary: "From which level on this node's agent logs; info if none is said",
+    summary: "Set the log level of this node's agent (default: info)",
     handledBy: 'node',
-    run: setting('setLogLevel'),
+    run: lazyAgentCommand('setAgentLogLevel'),
   },
   {
     usage: 'config del agent loglevel',
-    summary: "Have this node's agent log as it does by default",
+    summary: "Reset the log level of this node's agent to the default",
     handledBy: 'node',
-    run: setting('setLogLevel'),
+    run: lazyAgentCommand('setAgentLogLevel'),
   },
   {
     usage: 'config show agent loglevel [json]',
-    summary: "From which level on this node's agent logs",
+    summary: "Show the log level of this node's agent",
     handledBy: 'node',
-    run: setting('showLogLevel'),
+    run: lazyAgentCommand('showAgentLogLevel'),
   },
 ]
 
 const shellCommands: readonly CliCommand[] = [
   {
     usage: `[<hostname>] ${builtinQueries.query.usage.replace('[json|csv]', 'parquet <file>')}`,
-    summary: 'Write the answer to a query as a file of Parquet, for pandas, DuckDB and the like',
-    values: { file: { description: 'a path; an earlier file of Parquet there is replaced' } },
+    summary: 'Export the result of a SQL query as a Parquet file, for tools such as pandas and DuckDB',
+    values: { file: { description: 'output path; an existing Parquet file is overwritten' } },
     handledBy: 'here',
-    async run(args, context) {
-      const { writeParquet } = await import('./parquet.ts')
-      return writeParquet(args, context)
-    },
+    run: async (args, context) => (await import('./parquet.ts')).runParquetExport(args, context),
   },
   {
     usage: 'resolve [vrf <vrf>|vlan <1-4096>] [around <text-time>]',
-    summary: 'Write behind each address in a text whose it is: ip route | netq resolve',
+    summary: 'Annotate each address on standard input with its host and interface: ip route | netq resolve',
     handledBy: 'here',
-    async run(args, context) {
-      const { resolve } = await import('./resolve.ts')
-      return resolve(args, context)
-    },
+    run: async (args, context) => (await import('./resolve.ts')).runResolveFilter(args, context),
   },
   {
     usage: 'completion (bash|zsh)',
-    summary: 'The completion for a shell: source <(netq completion bash)',
+    summary: 'Print the shell completion script: source <(netq completion bash)',
     handledBy: 'here',
     async run(args, { io }) {
       await io.out(args.zsh ? COMPLETION_SCRIPTS.zsh : COMPLETION_SCRIPTS.bash)
@@ -176,21 +164,21 @@ const shellCommands: readonly CliCommand[] = [
 const helpCommands: readonly CliCommand[] = [
   {
     usage: 'help [<keywords>...]',
-    summary: 'The commands that have these words, or else those that are for them',
-    values: { keywords: { description: 'words, or parts of them: netq help notifier add' } },
+    summary: 'Search commands by keyword; if no usage line matches, search the descriptions',
+    values: { keywords: { description: 'whole or partial words: netq help notifier add' } },
     handledBy: 'here',
     run: printHelp,
   },
-  { usage: 'help list', summary: 'Every command', handledBy: 'here', run: printHelpList },
+  { usage: 'help list', summary: 'List all commands', handledBy: 'here', run: printHelpList },
   {
     usage: 'help verbose',
-    summary: 'Every command, and what it does',
+    summary: 'List all commands with descriptions',
     handledBy: 'here',
     run: printVerboseHelp,
   },
   {
     usage: EXAMPLE_USAGE,
-    summary: 'What to type for a task, step by step',
+    summary: 'Show step-by-step examples of common tasks',
     handledBy: 'here',
     run: printExample,
   },

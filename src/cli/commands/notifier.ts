@@ -48,17 +48,17 @@ function pickArgs(args: QueryArguments, names: Readonly<Record<string, string>>)
 const SEVERITY_USAGE = '[severity <severity>]'
 
 const severityValue: ValueHelp = {
-  description: `${SEVERITIES.join(', ')}: it and what is worse; INFO, which is all, if left out`,
+  description: `${SEVERITIES.join(', ')}: minimum severity to send (default: INFO, all events)`,
   choices: SEVERITIES,
 }
 const keyValue: ValueHelp = { description: RULE_KEYS.join(', '), choices: RULE_KEYS }
 const patternValue: ValueHelp = {
-  description: `a regular expression for the whole of it: leaf-.*; types are ${EVENT_TYPES.join(', ')}`,
+  description: `regular expression that matches the whole value: leaf-.*; event types are ${EVENT_TYPES.join(', ')}`,
 }
 const nameValue: ValueHelp = {
-  description: 'up to 64 letters, digits, dots, dashes and underscores; given again, it is changed',
+  description: 'up to 64 letters, digits, dots, dashes or underscores; reuse a name to update it',
 }
-const urlValue: ValueHelp = { description: 'begins with https:// or http://, without a user and a password' }
+const urlValue: ValueHelp = { description: 'https:// or http:// URL without credentials' }
 
 /** The values that several kinds of integrations have. */
 const commonValues = { name: nameValue, url: urlValue, severity: severityValue }
@@ -83,7 +83,7 @@ const DELETABLE_KINDS = ['slack', 'pagerduty', 'webhook', 'email', 'filter', 'si
 const integrationCommands: readonly AdminCommandSpec[] = [
   defineEditCommand(
     `config ts add notifier slack <name> webhook <url> ${SEVERITY_USAGE} [tag <tag>]`,
-    'Tell a Slack channel, by its incoming webhook',
+    'Send notifications to a Slack channel through its incoming webhook',
     (args) => ({
       do: 'add-integration',
       type: 'slack',
@@ -91,7 +91,7 @@ const integrationCommands: readonly AdminCommandSpec[] = [
       keys: pickArgs(args, { webhook: 'url', severity: 'severity', tag: 'tag' }),
     }),
     {
-      values: { ...commonValues, tag: { description: 'put at the end of every message: @netops' } },
+      values: { ...commonValues, tag: { description: 'text appended to every message: @netops' } },
       examples: [
         'netq config ts add notifier slack ops webhook https://hooks.slack.com/services/... severity ERROR',
       ],
@@ -99,7 +99,7 @@ const integrationCommands: readonly AdminCommandSpec[] = [
   ),
   defineEditCommand(
     `config ts add notifier pagerduty <name> api-access-key <access-key> api-integration-key <integration-key> ${SEVERITY_USAGE}`,
-    'Tell PagerDuty (Events API v2)',
+    'Send notifications to PagerDuty (Events API v2)',
     (args) => ({
       do: 'add-integration',
       type: 'pagerduty',
@@ -113,14 +113,16 @@ const integrationCommands: readonly AdminCommandSpec[] = [
     {
       values: {
         ...commonValues,
-        'access-key': { description: 'kept, and never sent: version 2 of the API does not ask for it' },
-        'integration-key': { description: "the key of PagerDuty's service that the incidents are for" },
+        'access-key': { description: 'stored but never sent, because API v2 does not use it' },
+        'integration-key': {
+          description: 'integration key of the PagerDuty service that receives the incidents',
+        },
       },
     },
   ),
   defineEditCommand(
     `config ts add notifier webhook <name> url <url> secret <secret> ${SEVERITY_USAGE}`,
-    'Tell a program by a signed HTTP request',
+    'Send notifications to a webhook as signed HTTP requests',
     (args) => ({
       do: 'add-integration',
       type: 'webhook',
@@ -130,7 +132,7 @@ const integrationCommands: readonly AdminCommandSpec[] = [
     {
       values: {
         ...commonValues,
-        secret: { description: 'what the signature is made with: 16 to 1000 characters' },
+        secret: { description: 'signing secret, 16 to 1000 characters' },
       },
       examples: [
         'netq config ts add notifier webhook w1 url https://noc.example.net/netq secret "$(openssl rand -hex 16)"',
@@ -139,7 +141,7 @@ const integrationCommands: readonly AdminCommandSpec[] = [
   ),
   defineEditCommand(
     `config ts add notifier email <name> server <mail-server> from <sender> to <receiver>... [security (starttls|tls|none)] [user <user> password <password>] ${SEVERITY_USAGE}`,
-    'Tell people by e-mail; security starttls if left out',
+    'Send notifications by email (default security: starttls)',
     (args) => {
       const security = chosenKeyword(args, SECURITY_MODES)
       return {
@@ -158,12 +160,12 @@ const integrationCommands: readonly AdminCommandSpec[] = [
       values: {
         ...commonValues,
         'mail-server': {
-          description: 'a name or an address, and its port unless that is 25: mail.example.net:587',
+          description: 'hostname or address, with an optional port (default: 25): mail.example.net:587',
         },
-        sender: { description: 'netq@example.net' },
-        receiver: { description: 'noc@example.net; up to 100 of them, with spaces between' },
-        user: { description: 'for a server that asks for a log-in; security none is refused then' },
-        password: { description: 'shown to nobody; put it in quotes' },
+        sender: { description: 'sender address: netq@example.net' },
+        receiver: { description: 'up to 100 recipient addresses, separated by spaces: noc@example.net' },
+        user: { description: 'SMTP username; cannot be combined with security none' },
+        password: { description: 'SMTP password, in quotes; never displayed' },
       },
       examples: [
         'netq config ts add notifier email noc server mail.example.net:465 from netq@example.net to noc@example.net security tls',
@@ -172,7 +174,7 @@ const integrationCommands: readonly AdminCommandSpec[] = [
   ),
   defineEditCommand(
     'config ts add notifier syslog <ip> [port <1-65535>] [protocol (udp|tcp)]',
-    "Tell another machine's syslog all that the notifier writes; UDP and port 514 if left out",
+    'Forward all notifier output to a remote syslog server (default: UDP, port 514)',
     (args) => ({ do: 'set-syslog', server: formatSyslogUrl(args) }),
     { examples: ['netq config ts add notifier syslog 10.0.0.9 port 601 protocol tcp'] },
   ),
@@ -182,7 +184,7 @@ export const notifierCommands: readonly AdminCommandSpec[] = [
   ...integrationCommands,
   defineEditCommand(
     'config ts add notifier filter <name> [(before <anchor>|after <anchor>)] [rule <key> <value>] [output <integration>]',
-    'Choose by regular expressions which events go where; the first filter that fits decides',
+    'Route events to integrations by regular expression. The first matching filter applies',
     (args) => {
       const key = optionalArg(args, 'key')
       const output = optionalArg(args, 'integration')
@@ -198,16 +200,16 @@ export const notifierCommands: readonly AdminCommandSpec[] = [
     {
       values: {
         name: {
-          description: 'up to 64 characters; given again, it takes a further rule, output or another place',
+          description: 'up to 64 characters; reuse a name to add a rule or output, or to move the filter',
         },
         anchor: {
-          description: 'another filter; before the filter default if left out',
+          description: 'an existing filter; by default the new one goes before the filter named default',
           completeFrom: 'filter',
         },
         key: keyValue,
         value: patternValue,
         integration: {
-          description: 'an integration, several with commas, ALL or None',
+          description: 'comma-separated integration names, ALL or None',
           completeFrom: 'integrations',
         },
       },
@@ -216,7 +218,7 @@ export const notifierCommands: readonly AdminCommandSpec[] = [
   ),
   defineEditCommand(
     'config ts add notifier silence <key> <value> (for <span>|until <end>)',
-    'Tell nobody of what fits for a while, e.g. during maintenance; for a year at most',
+    'Silence matching events for up to one year, for example during maintenance',
     (args) => ({
       do: 'add-silence',
       rule: [requiredArg(args, 'key'), requiredArg(args, 'value')],
@@ -227,37 +229,39 @@ export const notifierCommands: readonly AdminCommandSpec[] = [
       values: {
         key: keyValue,
         value: patternValue,
-        end: { description: '2026-11-23T18:00:00Z; UTC where no zone is given' },
+        end: { description: 'end time, in UTC unless a zone is given: 2026-11-23T18:00:00Z' },
       },
       examples: ['netq config ts add notifier silence hostname leaf01 for 2h'],
     },
   ),
   defineEditCommand(
     `config ts add notifier loglevel (${LOG_LEVELS.join('|')})`,
-    'How much the notifier writes of itself in its own log',
+    'Set the log level of the notifier',
     (args) => ({ do: 'set-loglevel', level: chosenKeyword(args, LOG_LEVELS)! }),
   ),
-  defineEditCommand('config ts del notifier loglevel', 'Back to the default, info', () => ({
+  defineEditCommand('config ts del notifier loglevel', 'Reset the log level of the notifier to info', () => ({
     do: 'del-loglevel',
   })),
-  defineEditCommand('config ts del notifier syslog', "Tell the other machine's syslog no more", () => ({
+  defineEditCommand('config ts del notifier syslog', 'Stop forwarding to the remote syslog server', () => ({
     do: 'del-syslog',
   })),
   defineEditCommand(
     `config ts del notifier (${DELETABLE_KINDS.join('|')}) <name>`,
     'Delete an integration, a filter or a silence',
     (args) => ({ do: 'del', what: chosenKeyword(args, DELETABLE_KINDS)!, name: requiredArg(args, 'name') }),
-    { values: { name: { description: 'as `show notifier` has it', completeFrom: 'chosen' } } },
+    { values: { name: { description: 'name, as listed by `show notifier`', completeFrom: 'chosen' } } },
   ),
   {
     usage: 'config ts show notifier',
-    summary: 'The integrations, filters and silences, and how each receiver is doing',
+    summary: 'Show the integrations, filters and silences, and the delivery status of each receiver',
     request: () => ({ path: '/v1/notifier/show' }),
   },
   {
     usage: 'config ts notifier test <integration>',
-    summary: 'Send one notification to an integration, now',
-    values: { integration: { description: 'as `show notifier` has it', completeFrom: 'integrations' } },
+    summary: 'Send a test notification to an integration',
+    values: {
+      integration: { description: 'name, as listed by `show notifier`', completeFrom: 'integrations' },
+    },
     mutates: true,
     request: (args) => {
       const body: NotifierTestRequest = { integration: requiredArg(args, 'integration') }
@@ -267,12 +271,12 @@ export const notifierCommands: readonly AdminCommandSpec[] = [
   {
     usage:
       'config ts notifier explain [hostname <host>] [type <type>] [severity <severity>] [message <message>]',
-    summary: 'Which filter such an event hits, and why',
+    summary: 'Show which filter would match an event, and why',
     values: {
-      host: { description: 'leaf01 if left out', completeFrom: 'hosts' },
+      host: { description: 'hostname of the event (default: leaf01)', completeFrom: 'hosts' },
       type: { description: EVENT_TYPES.join(', '), choices: EVENT_TYPES },
       severity: { description: SEVERITIES.join(', '), choices: SEVERITIES },
-      message: { description: 'in quotes' },
+      message: { description: 'message text, in quotes' },
     },
     request: (args) => {
       const event = pickArgs(args, {
@@ -287,7 +291,7 @@ export const notifierCommands: readonly AdminCommandSpec[] = [
   },
   {
     usage: 'config ts (start|stop|status|restart) notifier',
-    summary: 'Start or stop the notifier of this server, or say how it is',
+    summary: 'Start, stop or restart the notifier on this server, or show its status',
     mutates: true,
     request: (args) => {
       const body: NotifierServiceRequest = {

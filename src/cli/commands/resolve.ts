@@ -4,7 +4,7 @@ import { toPrintable } from '../../text/format/table.ts'
 import { annotateAddresses } from '../../text/net/annotate.ts'
 import type { CommandContext } from '../core/command.ts'
 import { writeToStream } from '../core/io.ts'
-import { fetchQueryJson } from '../core/request-json.ts'
+import { fetchQueryJson } from '../core/request.ts'
 
 /** Addresses in one question: netqd takes one of 64 KB. */
 const ADDRESSES_PER_QUERY = 1000
@@ -21,9 +21,9 @@ interface AddressOwner {
  * `... | netq resolve`: what comes in goes out, with the names that the network has for its addresses. Bytes
  * that are no address stay as they are, whatever they mean; and all do where no server answers.
  */
-export async function resolve(args: QueryArguments, context: CommandContext): Promise<number> {
+export async function runResolveFilter(args: QueryArguments, context: CommandContext): Promise<number> {
   if (process.stdin.isTTY)
-    throw new Error('this takes a text and names the addresses in it. For example: ip route | netq resolve')
+    throw new Error('resolve annotates the addresses in piped input. For example: ip route | netq resolve')
   const names = new AddressAnnotator(args, context)
   let rest = ''
   for await (const part of process.stdin) {

@@ -11,29 +11,31 @@ const toCanonicalCheck = (word: unknown) => (word === 'mlag' ? 'clag' : word)
 export const settingCommands: readonly AdminCommandSpec[] = [
   {
     usage: 'config ts add api-token <name>',
-    summary: 'Make a token for the REST API of all servers; it is shown this once',
-    values: { name: { description: 'what it is for: 1 to 64 letters, digits, dots, dashes, underscores' } },
+    summary: 'Create a REST API token, valid on all servers. The token is shown only once',
+    values: {
+      name: { description: 'a descriptive name: 1 to 64 letters, digits, dots, dashes or underscores' },
+    },
     examples: ['netq config ts add api-token dashboard'],
     mutates: true,
     request: (args) => ({ path: '/v1/tokens/add', body: { name: args.name } }),
   },
   {
     usage: 'config ts show api-token',
-    summary: 'The tokens for the REST API: when each was made, and by whom',
+    summary: 'List the REST API tokens, with their creation time and creator',
     request: () => ({ path: '/v1/tokens/show' }),
   },
   {
     usage: 'config ts del api-token <name>',
-    summary: 'Delete a token for the REST API: no server takes it any more',
-    values: { name: { description: 'one of them', completeFrom: 'tokens' } },
+    summary: 'Revoke a REST API token on all servers',
+    values: { name: { description: 'token name', completeFrom: 'tokens' } },
     mutates: true,
     request: (args) => ({ path: '/v1/tokens/delete', body: { name: args.name } }),
   },
   {
     usage: 'config ts add moment <name> [<time>]',
-    summary: 'Name this moment, or a past one: the name can stand wherever a time can',
+    summary: 'Save the current or an earlier time as a snapshot. Its name is accepted wherever a time is',
     values: {
-      name: { description: 'up to 64 letters, digits, dots, dashes, underscores; the first is a letter' },
+      name: { description: 'up to 64 letters, digits, dots, dashes or underscores, starting with a letter' },
     },
     examples: ['netq config ts add moment before-upgrade', 'netq config ts add moment outage 2h'],
     mutates: true,
@@ -45,9 +47,9 @@ export const settingCommands: readonly AdminCommandSpec[] = [
   {
     // As the past is kept, only the moment has to be.
     usage: 'check all save <name>',
-    summary: 'Name this moment, to hold the network against it later: netq check all against <name>',
+    summary: 'Save a snapshot as a baseline for later comparison: netq check all against <name>',
     values: {
-      name: { description: 'up to 64 letters, digits, dots, dashes, underscores; the first is a letter' },
+      name: { description: 'up to 64 letters, digits, dots, dashes or underscores, starting with a letter' },
     },
     examples: ['netq check all save before-upgrade'],
     mutates: true,
@@ -55,25 +57,26 @@ export const settingCommands: readonly AdminCommandSpec[] = [
   },
   {
     usage: 'config ts show moment',
-    summary: 'The moments that have a name, the earliest first',
+    summary: 'List the snapshots, oldest first',
     request: () => ({ path: '/v1/moments/show' }),
   },
   {
     usage: 'config ts del moment <name>',
-    summary: 'Delete the name of a moment; the past stays as it is',
-    values: { name: { description: 'one of them', completeFrom: 'moments' } },
+    summary: 'Delete a snapshot. History is not affected',
+    values: { name: { description: 'snapshot name', completeFrom: 'moments' } },
     mutates: true,
     request: (args) => ({ path: '/v1/moments/delete', body: { name: args.name } }),
   },
   {
     usage:
       'config ts add suppression <name> check <check> [include <tests>] [hostname <hostname>] [about <text>] [for <span>]',
-    summary: 'Have a check not count known failures, for a while or until they change',
+    summary: 'Suppress known failures of a check, for a set time or until they change',
     values: {
-      name: { description: 'what it is for: 1 to 64 letters, digits, dots, dashes, underscores' },
-      check: { description: 'one of the checks', choices: checkNames },
+      name: { description: 'a descriptive name: 1 to 64 letters, digits, dots, dashes or underscores' },
+      check: { description: 'check name', choices: checkNames },
       text: {
-        description: "what fails, or why; a pattern or /regex/, also of one column: swp51, 'peerName=swp5*'",
+        description:
+          "pattern or /regex/ for the failing object or reason, optionally for one column: swp51, 'peerName=swp5*'",
       },
     },
     examples: [
@@ -95,23 +98,23 @@ export const settingCommands: readonly AdminCommandSpec[] = [
   },
   {
     usage: 'config ts show suppression',
-    summary: 'What the checks do not count, until when, and by whom',
+    summary: 'List the suppressions, with their expiry and creator',
     request: () => ({ path: '/v1/suppressions/show' }),
   },
   {
     usage: 'config ts del suppression <name>',
-    summary: 'Have these failures count again',
-    values: { name: { description: 'one of them', completeFrom: 'suppressions' } },
+    summary: 'Delete a suppression, so that its failures are reported again',
+    values: { name: { description: 'suppression name', completeFrom: 'suppressions' } },
     mutates: true,
     request: (args) => ({ path: '/v1/suppressions/delete', body: { name: args.name } }),
   },
   {
     usage:
       'config ts add validation <name> type <check> every <span> [include <tests>|exclude <tests>] [hostnames <hostnames>]',
-    summary: 'Have the servers make a check again and again, and tell when it fails',
+    summary: 'Schedule a check, with a notification when it fails',
     values: {
-      name: { description: 'what it is for: 1 to 64 letters, digits, dots, dashes, underscores' },
-      check: { description: 'one of the checks', choices: checkNames },
+      name: { description: 'a descriptive name: 1 to 64 letters, digits, dots, dashes or underscores' },
+      check: { description: 'check name', choices: checkNames },
     },
     examples: [
       'netq config ts add validation peering type bgp every 5m',
@@ -130,20 +133,24 @@ export const settingCommands: readonly AdminCommandSpec[] = [
   },
   {
     usage: 'config ts show validation',
-    summary: 'The checks that the servers make again and again, how often, and by whom',
+    summary: 'List the scheduled validations, with their interval and creator',
     request: () => ({ path: '/v1/validations/show' }),
   },
   {
     usage: 'config ts del validation <name>',
-    summary: 'Have the servers not make this check by themselves any more',
-    values: { name: { description: 'one of them', completeFrom: 'validations' } },
+    summary: 'Delete a scheduled validation',
+    values: { name: { description: 'validation name', completeFrom: 'validations' } },
     mutates: true,
     request: (args) => ({ path: '/v1/validations/delete', body: { name: args.name } }),
   },
   {
     usage: 'config ts add blueprint <file>',
-    summary: 'Say how the cables should be, for check topology: a graph in DOT, or JSON',
-    values: { file: { description: 'a path; edges are as in "leaf01":"swp51" -- "spine01":"swp1"' } },
+    summary: 'Set the expected cabling for check topology, from a DOT or JSON file',
+    values: {
+      file: {
+        description: 'path of the topology file; DOT edges look like "leaf01":"swp51" -- "spine01":"swp1"',
+      },
+    },
     examples: ['netq config ts add blueprint topology.dot'],
     mutates: true,
     readsFile: true,
@@ -154,18 +161,18 @@ export const settingCommands: readonly AdminCommandSpec[] = [
   },
   {
     usage: 'config ts show blueprint',
-    summary: 'The cables as they should be',
+    summary: 'Show the expected cabling',
     request: () => ({ path: '/v1/blueprint/show' }),
   },
   {
     usage: 'config ts del blueprint',
-    summary: 'Forget how the cables should be',
+    summary: 'Delete the expected cabling',
     mutates: true,
     request: () => ({ path: '/v1/blueprint/delete' }),
   },
   {
     usage: 'config ts show checks',
-    summary: 'The checks that operators have written, and what is wrong in the files here',
+    summary: 'List the custom checks, and any errors in their files on this server',
     request: () => ({ path: '/v1/checks/show' }),
   },
 ]
@@ -175,6 +182,6 @@ function readUserFile(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch (error) {
-    throw new UserError(`${path} cannot be read (${errorMessage(error)}). Nothing was changed.`)
+    throw new UserError(`cannot read ${path} (${errorMessage(error)}). Nothing was changed.`)
   }
 }

@@ -72,7 +72,7 @@ export type CliCommand = CommandHelp &
   )
 
 /** A question or a command for cts-auth, without what each of them takes: `json`. */
-export type AdminCommandSpec = Omit<Extract<CliCommand, { request: unknown }>, 'where' | 'question'>
+export type AdminCommandSpec = Omit<Extract<CliCommand, { request: unknown }>, 'handledBy' | 'queryName'>
 
 export function toAdminCommand(declared: AdminCommandSpec): CliCommand {
   const { usage, displayUsage } = declared

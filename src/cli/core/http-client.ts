@@ -47,7 +47,7 @@ const PROCESSING_TIMEOUT_MS = 60_000
  * @param session of the console, if it asks for somebody
  * @throws NoAnswer before the answer has begun
  */
-export async function post(
+export async function postToDaemon(
   socketPath: string,
   path: string,
   json: unknown,
@@ -66,7 +66,7 @@ export async function post(
     ...(session === undefined ? [] : [`Authorization: Bearer ${session}`]),
   ]
   const late = (ms: number) =>
-    setTimeout(() => socket.destroy(new DaemonConnectError(`no answer within ${ms / 1000} s`)), ms)
+    setTimeout(() => socket.destroy(new DaemonConnectError(`no response within ${ms / 1000} s`)), ms)
   let timer = late(firstByteMs)
   socket.write(Buffer.concat([Buffer.from(`${head.join('\r\n')}\r\n\r\n`), body]))
   const source = new SocketReader(socket)
@@ -78,7 +78,7 @@ export async function post(
       first = await source.readUntil('\r\n\r\n')
     }
     const status = Number(/^HTTP\/1\.[01] (\d{3})/.exec(first)?.[1] ?? Number.NaN)
-    if (Number.isNaN(status)) throw new DaemonConnectError('what it answered is not HTTP')
+    if (Number.isNaN(status)) throw new DaemonConnectError('invalid HTTP response')
     const field = (name: string) => new RegExp(`^${name}: *(.*?) *$`, 'im').exec(first)?.[1]
     const digits = field('content-length')
     const length = digits === undefined ? undefined : Number(digits)
@@ -111,12 +111,12 @@ function toConnectError(error: unknown, socketPath: string): DaemonConnectError 
 
 function describeSocketError(error: unknown, socketPath: string): string {
   const { code, message } = error as NodeJS.ErrnoException
-  if (code === 'ENOENT') return `not running: there is no ${socketPath}`
-  if (code === 'ECONNREFUSED') return `not running: nobody listens on ${socketPath}`
-  if (code === 'EACCES' || code === 'EPERM') return `permission denied on ${socketPath}: try it with sudo`
-  if (code === 'EAGAIN') return `too busy to take another question on ${socketPath}`
+  if (code === 'ENOENT') return `not running: ${socketPath} does not exist`
+  if (code === 'ECONNREFUSED') return `not running: connection refused on ${socketPath}`
+  if (code === 'EACCES' || code === 'EPERM') return `permission denied on ${socketPath}; try again with sudo`
+  if (code === 'EAGAIN') return `too many pending connections on ${socketPath}`
   if (code === 'ECONNRESET' || code === 'EPIPE' || error instanceof TruncatedResponseError)
-    return 'it hung up without an answer'
+    return 'connection closed without a response'
   return message
 }
 
@@ -127,7 +127,7 @@ async function* readBodyAndClose(socket: Socket, parts: AsyncIterable<Buffer>): 
   } catch (error) {
     throw error instanceof TruncatedResponseError
       ? error
-      : new TruncatedResponseError(`the answer broke off (${errorMessage(error)})`)
+      : new TruncatedResponseError(`the response was interrupted (${errorMessage(error)})`)
   } finally {
     socket.destroy()
   }
@@ -158,7 +158,7 @@ class SocketReader {
         this.buffered = this.buffered.subarray(end + mark.length)
         return text
       }
-      if (!(await this.fill())) throw new TruncatedResponseError('the answer broke off')
+      if (!(await this.fill())) throw new TruncatedResponseError('the response was interrupted')
     }
   }
 
@@ -168,7 +168,7 @@ class SocketReader {
     while (left > 0) {
       if (this.buffered.length === 0 && !(await this.fill())) {
         if (length === undefined) return
-        throw new TruncatedResponseError('the answer broke off')
+        throw new TruncatedResponseError('the response was interrupted')
       }
       const part = this.buffered.subarray(0, left)
       this.buffered = this.buffered.subarray(part.length)
@@ -181,7 +181,7 @@ class SocketReader {
   async *readChunks(): AsyncGenerator<Buffer> {
     for (;;) {
       const size = Number.parseInt(await this.readUntil('\r\n'), 16)
-      if (Number.isNaN(size)) throw new TruncatedResponseError('the answer is garbled')
+      if (Number.isNaN(size)) throw new TruncatedResponseError('the response is malformed')
       if (size === 0) return
       yield* this.readBytes(size)
       await this.readUntil('\r\n')

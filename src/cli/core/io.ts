@@ -1,5 +1,35 @@
+import type { QueryArguments } from '../../tables/core/table.ts'
 import { colorize } from '../../text/format/color.ts'
+import { toSafeJson } from '../../text/format/json.ts'
 import { TextWrapper } from '../../text/format/wrap.ts'
+import type { ParsedProblem } from '../../text/parse/problem.ts'
+
+/** Of a plan that was not confirmed. */
+export const NOT_CONFIRMED_ERROR: ParsedProblem = {
+  code: 'not-confirmed',
+  facts: {},
+  sentence: 'Nothing was changed. To confirm, run the command again with `yes` at the end.',
+}
+
+/**
+ * Says why a command is not carried out: the sentence on the standard error; with `json` a line like that of
+ * a step, with the exit status in it, on the standard output.
+ * @param by who says it, before the sentence
+ * @returns the exit status
+ */
+export async function printCommandError(
+  io: CommandIo,
+  args: QueryArguments,
+  refused: ParsedProblem,
+  exit: number,
+  by = '',
+): Promise<number> {
+  const words = () => io.err(`${by}${refused.sentence}\n`)
+  // Where the standard output cannot be written, that is why, or the reason is lost with it.
+  if (args.json) await io.out(`${toSafeJson({ ...refused, exit })}\n`).catch(words)
+  else await words()
+  return exit
+}
 
 /**
  * Where a command writes. Text is written as it is, but for a terminal, which it is made to fit: a line ends
@@ -46,7 +76,7 @@ export function writeToStream(stream: NodeJS.WriteStream, text: string | Uint8Ar
     stream.write(text, (error) => {
       if (!error) resolve()
       else if ((error as NodeJS.ErrnoException).code === 'EPIPE') process.exit(141)
-      else reject(new Error(`the output cannot be written (${error.message})`))
+      else reject(new Error(`cannot write output (${error.message})`))
     })
   })
 }

@@ -4,7 +4,7 @@ import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../model/protocol/
 import { formatDemoCommand } from '../../platform/installation.ts'
 import { resolvePaths } from '../../platform/paths.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { ensurePeriod } from '../../text/format/punctuate.ts'
+import { ensurePeriod } from '../../text/format/prose.ts'
 import { type ParsedProblem, parseProblem } from '../../text/parse/problem.ts'
 import type { CliCommand, CommandContext } from './command.ts'
 import {
@@ -74,7 +74,7 @@ export async function fetchQueryJson<T>(
 ): Promise<(T & WithWarnings) | number> {
   const { io, commands } = context
   const command = commands.find((one) => 'queryName' in one && one.queryName === question)
-  if (command?.handledBy !== 'netqd') throw new Error('there is no question for that')
+  if (command?.handledBy !== 'netqd') throw new Error(`unknown query ${question}`)
   const parts: Buffer[] = []
   const out = async (part: string | Uint8Array) => void parts.push(Buffer.from(part))
   const asJson = {
@@ -132,7 +132,7 @@ export async function runRemoteCommand(
   const said = new OutputDeduper(io)
   const status = await sendCommand(command, args, { ...context, io: { ...io, out: said.record } })
   if (status !== EXIT_NEEDS_CONFIRMATION) return status
-  const sure = await io.confirm('Go on?')
+  const sure = await io.confirm('Continue?')
   if (sure)
     return sendCommand(command, { ...args, yes: true }, { ...context, io: { ...io, out: said.printUnseen } })
   if (sure === undefined) return printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT.negative)
@@ -250,13 +250,13 @@ async function retryUntil(end: number, attempt: () => Promise<DaemonResponse>): 
 }
 
 function formatFallbackWarning(failure: RequestFailure, answered: CliTarget): string {
-  return `${failure.target.name} does not answer (${failure.reason}); this is ${answered.name}'s answer.\n`
+  return `${failure.target.name} is not responding (${failure.reason}); showing the response from ${answered.name}.\n`
 }
 
 /** Why there is no answer, in one sentence without a full stop. */
 function formatFailures(command: RemoteCommand, failures: readonly RequestFailure[]): string {
   const each = failures.map(
-    ({ target, reason }) => `${command.handledBy} on ${formatTarget(target)} does not answer (${reason})`,
+    ({ target, reason }) => `${command.handledBy} on ${formatTarget(target)} is not responding (${reason})`,
   )
   return each.join(', ')
 }
@@ -268,9 +268,9 @@ function mayHaveChanged(command: RemoteCommand, failures: readonly RequestFailur
 
 /** How what hosts several servers is started, or one of them that was killed. */
 function formatDemoHint(place: CliTarget | undefined): string {
-  const start = `To start the demo: ${formatDemoCommand(process.env)}`
+  const start = `To start the demo, run: ${formatDemoCommand(process.env)}`
   if (place?.address === undefined) return start
-  return `To start it again in the demo: ${formatDemoCommand(process.env, `--start ${place.name}`)}. ${start}`
+  return `To restart this demo server, run: ${formatDemoCommand(process.env, `--start ${place.name}`)}. ${start}`
 }
 
 /** What shows whether these have changed anything; of the others it has the same name (shownBy). */
@@ -308,23 +308,26 @@ function formatUnreachableError(
   const daemon = command.handledBy
   const only = failures.length === 1 ? failures[0] : undefined
   const lines = only
-    ? [`${daemon} on ${formatTarget(only.target)} does not answer (${only.reason}).`]
+    ? [`${daemon} on ${formatTarget(only.target)} is not responding (${only.reason}).`]
     : [
-        `${daemon} does not answer on any server:`,
+        `${daemon} is not responding on any server:`,
         ...failures.map((failure) => `  ${formatTarget(failure.target)}: ${failure.reason}`),
       ]
   const idle = failures.every(({ notRunning }) => notRunning)
   if (mayHaveChanged(command, failures)) {
     lines.push(
-      `Whether anything was changed is not known. To see it: netq ${findVerifyCommand(command, commands)}`,
+      `The change may or may not have been applied. To check, run: netq ${findVerifyCommand(command, commands)}`,
     )
   } else if (command.mutates) lines.push('Nothing was changed.')
   // One that cannot start says there why: systemd keeps its socket, and starts it again and again.
-  if (!idle && only) lines.push(`Its log may say why: ${resolvePaths(only.target.root).logs[daemon]}`)
+  if (!idle && only) lines.push(`Check its log: ${resolvePaths(only.target.root).logs[daemon]}`)
   if (idle && isDemo) lines.push(formatDemoHint(only?.target))
   else if (idle && canStartDemo)
-    lines.push(`Type it on a telemetry server, or start a demo here: ${formatDemoCommand(process.env)}`)
-  else if (idle) lines.push(`Type it on a telemetry server, or start it here: systemctl start ${daemon}`)
+    lines.push(
+      `Run this command on a telemetry server, or start a local demo: ${formatDemoCommand(process.env)}`,
+    )
+  else if (idle)
+    lines.push(`Run this command on a telemetry server, or start the service here: systemctl start ${daemon}`)
   return lines.join('\n')
 }
 
@@ -336,7 +339,7 @@ async function readErrorResponse(answer: DaemonResponse): Promise<ParsedProblem>
     // What has come of the sentence is better than nothing.
   }
   const refused = parseProblem(Buffer.concat(parts).toString())
-  const nothing = `The answer was refused with status ${answer.status}, without a reason.`
+  const nothing = `The request failed with HTTP status ${answer.status} and no error message.`
   return { ...refused, sentence: refused.sentence || nothing }
 }
 
@@ -377,6 +380,6 @@ async function printResponse(
   const status = /^(\d{1,3})\s*$/.exec(mark ?? '')?.[1]
   if (status !== undefined) return Number(status)
   if (answer.delimited && why === '' && held.length === 0) return answer.exit ?? EXIT.success
-  await io.err(`netq: ${why || 'the answer broke off'}: what ${title} has said above is not all of it.\n`)
+  await io.err(`netq: ${why || 'the response was interrupted'}: the output from ${title} is incomplete.\n`)
   return command.mutates ? EXIT.indeterminate : EXIT.failed
 }

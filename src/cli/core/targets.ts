@@ -34,11 +34,11 @@ export function readCliTargets(env: NodeJS.ProcessEnv): CliTargets {
   }
   try {
     const json = JSON.parse(text) as { servers?: unknown; node?: unknown }
-    if (!Array.isArray(json.servers) || json.servers.length === 0) throw new Error('it lists no servers')
+    if (!Array.isArray(json.servers) || json.servers.length === 0) throw new Error('no servers listed')
     const servers = json.servers.map((entry) => parseTarget(entry, file))
     return { servers, node: parseTarget(json.node, file), isDemo: true }
   } catch (error) {
-    throw new Error(`${file} is damaged (${errorMessage(error)}): start the demo again, or set NETQ_ROOT.`)
+    throw new Error(`${file} is invalid (${errorMessage(error)}). Restart the demo, or set NETQ_ROOT.`)
   }
 }
 
@@ -51,7 +51,8 @@ function findDefaultTargetsFile(env: NodeJS.ProcessEnv): string | undefined {
 
 function parseTarget(entry: unknown, file: string): CliTarget {
   const { name, root, address } = (entry ?? {}) as Record<string, unknown>
-  if (typeof name !== 'string' || typeof root !== 'string') throw new Error('a place needs a name and a root')
+  if (typeof name !== 'string' || typeof root !== 'string')
+    throw new Error('every entry needs a name and a root')
   return { name, root: resolve(dirname(file), root), ...(typeof address === 'string' ? { address } : {}) }
 }
 
@@ -64,13 +65,13 @@ export function listTargetNames(places: CliTargets): string[] {
 export function getTargetByName(places: CliTargets, on: string): CliTarget {
   if (!places.isDemo) {
     throw new Error(
-      '`--on` chooses among the servers of a demo, and none runs here: leave it out, or run the command on that server.',
+      '`--on` selects a demo server, but no demo is running here. Omit it, or run the command on that server.',
     )
   }
   const place = [...places.servers, places.node].find((entry) => entry.name === on)
   if (place) return place
   throw new Error(
-    `\`--on\` does not know ${JSON.stringify(on)}: it takes ${listTargetNames(places).join(', ')}.`,
+    `unknown \`--on\` target ${JSON.stringify(on)}. Valid targets: ${listTargetNames(places).join(', ')}.`,
   )
 }
 

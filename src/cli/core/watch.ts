@@ -26,7 +26,7 @@ interface RunOutput {
  * @param everyMs from the end of one round to the begin of the next
  * @returns the exit status of the last round
  */
-export async function watch(
+export async function watchCommand(
   title: string,
   everyMs: number,
   round: (io: CommandIo) => Promise<number>,
@@ -113,18 +113,18 @@ function renderScreen(
   const failed = last.status === EXIT.failed
   const late =
     startedAt > 0 && now - startedAt > SLOW_RESPONSE_MS
-      ? `no answer yet for ${formatAge(now - startedAt)}`
+      ? `no response for ${formatAge(now - startedAt)}`
       : undefined
   const why = late ?? (failed ? last.text.trim() : undefined)
   const old =
     lastGood && why !== undefined
-      ? `OLD: this was answered ${formatAge(now - lastGood.at)} ago; now: ${why}\n`
+      ? `OLD: last updated ${formatAge(now - lastGood.at)} ago; latest attempt: ${why}\n`
       : ''
   const shown = lastGood ? old + lastGood.text : last.text || `${why ?? ''}\n`
-  const head = `${title}    ${formatIsoSeconds(Date.now())}    Ctrl-C ends\n\n`
+  const head = `${title}    ${formatIsoSeconds(Date.now())}    Ctrl-C to exit\n\n`
   const text = wrapText(head + shown, columns).trimEnd()
   const lines = (terminal.hasColors() ? colorize(text) : text).split('\n')
   const left = lines.length - rows
-  const visible = left > 0 ? [...lines.slice(0, rows - 1), `... and ${left + 1} lines more`] : lines
+  const visible = left > 0 ? [...lines.slice(0, rows - 1), `... and ${left + 1} more lines`] : lines
   return `${HOME}${visible.map((line) => `${line}${CLEAR_LINE}`).join('\n')}${CLEAR_BELOW}`
 }

@@ -11,17 +11,17 @@ export const COMPLETE_SUBCOMMAND = '__complete'
 
 /** What `netq completion bash` and `netq completion zsh` print. */
 export const COMPLETION_SCRIPTS = {
-  bash: `# Completion of netq for bash. To use it: source <(netq completion bash)
+  bash: `# bash completion for netq. To enable it: source <(netq completion bash)
 _netq() {
   local word last= name begun rest=$COMP_LINE words=() IFS=$'\\n'
-  # bash ends a word at a colon, too, and addresses have them: what no space parts is one word.
+  # bash also splits words at colons, which occur in addresses. Rejoin parts not separated by a space.
   for word in "\${COMP_WORDS[@]:0:COMP_CWORD + 1}"; do
     if [[ $rest != [[:space:]]* && ($word == :* || $last == *:) ]]; then words[-1]+=$word; else words+=("$word"); fi
     rest=\${rest#*"$word"} last=$word
   done
   begun=\${words[-1]%"\${words[-1]##*:}"}
   COMPREPLY=()
-  # Within quotes, as SQL is, bash replaces all after the first, and as it is.
+  # Inside quotes (SQL), bash replaces everything after the opening quote verbatim, so do not escape.
   if [[ \${words[-1]} == [\\'\\"]* ]]; then
     mapfile -t COMPREPLY < <("\${words[0]}" ${COMPLETE_SUBCOMMAND} "\${words[@]:1}" 2>/dev/null)
     return
@@ -33,7 +33,7 @@ _netq() {
 complete -F _netq netq
 `,
   zsh: `#compdef netq
-# Completion of netq for zsh. To use it, after compinit: source <(netq completion zsh)
+# zsh completion for netq. To enable it, after compinit: source <(netq completion zsh)
 _netq() {
   local -a names
   names=("\${(@f)$("\${words[1]}" ${COMPLETE_SUBCOMMAND} "\${(@)words[2,CURRENT]}" 2>/dev/null)}")
@@ -136,7 +136,7 @@ function planLookup({ command, name, before, typed }: ValuePosition): NameLookup
   const path = '/v1/notifier/names'
   if (names === 'chosen') return { daemon: 'cts-auth', path, of: before.at(-1)! }
   if (names) return { daemon: 'cts-auth', path, of: names }
-  if (!('question' in command) || command.queryName === undefined) return undefined
+  if (!('queryName' in command) || command.queryName === undefined) return undefined
   const { takesHostname, prefixes } = getGrammar(command)
   const [first = ''] = before
   const hostname = takesHostname && !prefixes[0]!.startsWith(first) ? first : undefined
@@ -152,13 +152,13 @@ function toNetqdLookup(args: ShowRequest['args'], hostname?: string): NameLookup
 
 /** Nothing where the daemon does not answer, or knows no such names: a prompt is no place for a complaint. */
 async function fetchNames(question: NameLookup, place: CliTarget): Promise<readonly string[]> {
-  const { post } = await import('../core/http-client.ts')
+  const client = await import('../core/http-client.ts')
   const paths = resolvePaths(place.root)
   try {
     const fromNetqd = question.daemon === 'netqd'
     const answer = fromNetqd
-      ? await post(paths.netqdSocket, '/v1/show', question.body, LOOKUP_TIMEOUT_MS)
-      : await post(paths.ctsAuthSocket, question.path, {}, LOOKUP_TIMEOUT_MS)
+      ? await client.postToDaemon(paths.netqdSocket, '/v1/show', question.body, LOOKUP_TIMEOUT_MS)
+      : await client.postToDaemon(paths.ctsAuthSocket, question.path, {}, LOOKUP_TIMEOUT_MS)
     const parts: Buffer[] = []
     for await (const part of answer.body) parts.push(part)
     if (answer.status !== 200) return []

@@ -10,30 +10,29 @@ import {
 } from '../core/command.ts'
 import { findCommand, findContinuations, formatUsageProblem, joinAlternatives, quoteWords } from './match.ts'
 
-const DEMO_LINE = '  netq demo                           three servers and an agent on this machine\n'
+const DEMO_LINE = '  netq demo                           run three servers and an agent locally\n'
 
 const formatIntro = (
   withDemo: boolean,
-) => `netq shows what the network is, as the agents on its nodes report it.
+) => `netq shows the state of the network, as reported by the agents on its nodes.
 
-  netq show agents                    the agents, and whether each is heard of
-  netq 'leaf*' show interfaces        of the hosts whose name begins with leaf
-  netq show interfaces --watch 2      the same screen again, every 2 seconds
-  netq config ts show server          the telemetry servers and their roles
+  netq show agents                    list agents and their heartbeat status
+  netq 'leaf*' show interfaces        only hosts whose names start with leaf
+  netq show interfaces --watch 2      refresh the output every 2 seconds
+  netq config ts show server          list telemetry servers and their roles
 ${withDemo ? DEMO_LINE : ''}
-  netq help list                      every command
-  netq help verbose                   every command, what it does, its limits
-  netq help <keywords>                the commands that have these words
-  netq show interfaces --help         what may follow these words
-  netq --version                      the version
+  netq help list                      list all commands
+  netq help verbose                   list all commands with descriptions
+  netq help <keywords>                search commands by keyword
+  netq show interfaces --help         show the options of a command
+  netq --version                      print the version
 
-Words in [ ] may be left out, one of (a|b) is chosen, <name> is a value. Words
-may be cut short where that leaves no doubt. A pattern is as in a shell: *, ?,
-[1-4]; put it in quotes.
+In usage lines, [ ] is optional, (a|b) is a choice and <name> is a value.
+Keywords can be abbreviated to any unique prefix. Patterns use shell wildcards
+(*, ?, [1-4]) and must be quoted.
 
-The exit status is 0 if it was done or answered; 1 if the answer is no: refused,
-not found, not in order; 2 if it cannot be judged or taken now: no writes; 3 if
-it was not understood, or nobody answers.
+Exit status: 0 success; 1 negative result (rejected, not found, check failed);
+2 result unknown or writes unavailable; 3 usage error, or no server responded.
 `
 
 /** The console has only the commands that the daemons answer: none of the node's, and no demo. */
@@ -59,7 +58,9 @@ export async function printHelp(args: QueryArguments, { io, commands }: CommandC
   // Who does not know what a command is called says what it is for.
   const found = named.length > 0 ? named : having(({ summary }) => summary)
   if (found.length > 0) return printCommands(found, io)
-  await io.err(`netq: no command has ${JSON.stringify(args.keywords)} in it. All commands: netq help list\n`)
+  await io.err(
+    `netq: no command matches ${JSON.stringify(args.keywords)}. To list all commands, run: netq help list\n`,
+  )
   return EXIT.negative
 }
 
@@ -94,8 +95,8 @@ export async function printContextHelp(
   await printCommands(begun, io)
   const line =
     next.length > 0
-      ? `After ${quoteWords(words)} may follow ${joinAlternatives(next)}.`
-      : `${quoteWords(words)} is complete.`
+      ? `${quoteWords(words)} can be followed by ${joinAlternatives(next)}.`
+      : `${quoteWords(words)} takes no further arguments.`
   await io.out(`\n${line}\n`)
   return EXIT.success
 }

@@ -27,7 +27,7 @@ interface UsageProblem {
 export function formatUsageProblem(found: CommandMatch): string {
   if (!('problem' in found)) return ''
   const usage = found.usage.map((line) => `  ${line}\n`).join('')
-  return `netq: ${found.problem}\n${usage}All commands: netq help list\n`
+  return `netq: ${found.problem}\n${usage}To list all commands, run: netq help list\n`
 }
 
 /** How many usage lines an error shows at most. */
@@ -44,14 +44,11 @@ function matchCommand(commands: readonly CliCommand[], words: readonly string[])
   for (const abbreviate of [false, true]) {
     const candidates = abbreviate ? commands : commands.filter((command) => mayMatchCommand(command, words))
     const hits = candidates.flatMap((command) =>
-      matchUsage(getGrammar(command), words, isTaken, abbreviate).parses.map((reading) => ({
-        command,
-        reading,
-      })),
+      matchUsage(getGrammar(command), words, isTaken, abbreviate).parses.map((parse) => ({ command, parse })),
     )
-    const least = Math.min(...hits.map((hit) => hit.reading.abbreviated))
+    const least = Math.min(...hits.map((hit) => hit.parse.abbreviated))
     const best = preferUnhyphenated(
-      hits.filter((hit) => hit.reading.abbreviated === least),
+      hits.filter((hit) => hit.parse.abbreviated === least),
       words,
     )
     if (best.length === 0) continue
@@ -151,15 +148,15 @@ function findAmbiguity(
         (word) => word.startsWith(typed) && (meant.includes('-') || !word.includes('-')),
       )
       if (could.length > 1)
-        return { problem: `\`${typed}\` could be ${joinAlternatives(could)}: type more of it.`, usage }
+        return { problem: `\`${typed}\` is ambiguous: it could be ${joinAlternatives(could)}.`, usage }
     }
   }
   if (best.length === 1) return undefined
-  return { problem: `${quoteWords(words)} can be read in more than one way.`, usage }
+  return { problem: `${quoteWords(words)} matches more than one usage.`, usage }
 }
 
 function diagnoseUnknown(commands: readonly CliCommand[], words: readonly string[]): UsageProblem {
-  if (words.length === 0) return { problem: 'a command is missing.', usage: [] }
+  if (words.length === 0) return { problem: 'no command given.', usage: [] }
   const isTaken = createPrefixTest(commands)
   if (words.length === 1 && !isTaken(words)) {
     const [word = ''] = words
@@ -168,7 +165,7 @@ function diagnoseUnknown(commands: readonly CliCommand[], words: readonly string
     const beginnings = new Set(commands.flatMap((command) => getGrammar(command).prefixes))
     const near = suggestWord(word, [...beginnings], (text) => text.split(' ').at(-1)!)
     return {
-      problem: `there is no command ${quoteWords(words)}.${formatSuggestion(near)}`,
+      problem: `unknown command ${quoteWords(words)}.${formatSuggestion(near)}`,
       usage: [],
       ...host,
     }
@@ -177,13 +174,13 @@ function diagnoseUnknown(commands: readonly CliCommand[], words: readonly string
   const inSmall = small.join() === words.join() ? undefined : matchCommand(commands, small)
   if (inSmall && 'command' in inSmall)
     return {
-      problem: `there is no command ${quoteWords(words)}.${formatSuggestion(small.join(' '))}`,
+      problem: `unknown command ${quoteWords(words)}.${formatSuggestion(small.join(' '))}`,
       usage: formatUsageLines(inSmall.command),
     }
   const [first = '', ...rest] = words
   const without = findValueType('hostname')!.accepts(first) ? matchCommand(commands, rest) : undefined
   if (without && 'command' in without && !getGrammar(without.command).takesHostname) {
-    const problem = `${quoteWords(rest)} is not asked of a host: leave out ${quoteWords([first])}.`
+    const problem = `${quoteWords(rest)} does not take a hostname. Omit ${quoteWords([first])}.`
     return { problem, usage: formatUsageLines(without.command) }
   }
   const mistyped = isMistypedKeyword(commands, words)
@@ -192,7 +189,7 @@ function diagnoseUnknown(commands: readonly CliCommand[], words: readonly string
     const named = (command: CliCommand) =>
       getGrammar(command).prefixes.some((one) => whole.some((path) => path.endsWith(one)))
     return {
-      problem: `there is no command ${quoteWords(words)}.${formatSuggestion(...whole.slice(0, 3))}`,
+      problem: `unknown command ${quoteWords(words)}.${formatSuggestion(...whole.slice(0, 3))}`,
       usage: commands.filter(named).flatMap(formatUsageLines).slice(0, MAX_USAGE_LINES),
     }
   }
@@ -264,7 +261,7 @@ function describeMismatch(
   ]
   const typed = words[understood]
   if (typed === undefined) {
-    return `${quoteWords(words)} is not complete${next.length > 0 ? `: ${joinAlternatives(next)} is missing` : ''}.`
+    return `${quoteWords(words)} is incomplete${next.length > 0 ? `: expected ${joinAlternatives(next)}` : ''}.`
   }
   const near = suggestWord(
     typed,
@@ -273,14 +270,14 @@ function describeMismatch(
   const faults = unique((outcome) => outcome.typeErrors)
   if (faults.length > 0)
     return `${quoteWords([typed])} is not ${joinAlternatives(faults)}.${formatSuggestion(near)}`
-  if (understood < 2) return `there is no command ${quoteWords(words)}.${formatSuggestion(near)}`
+  if (understood < 2) return `unknown command ${quoteWords(words)}.${formatSuggestion(near)}`
   // A slip may have been taken for a value: in `show bgp arround 1h` for the name of a peer.
   const before = words[understood - 1]!
   const instead = suggestWord(before, listNextKeywords(understood - 1))
   const meant = near ?? (instead === before ? undefined : instead)
   const [alone, another] = listNextKeywords(understood)
-  const only = meant === undefined && alone && !another ? `: only ${alone} may follow` : ''
-  return `${quoteWords([typed])} is not understood after ${quoteWords(words.slice(0, understood))}${only}.${formatSuggestion(meant)}`
+  const only = meant === undefined && alone && !another ? `: expected ${alone}` : ''
+  return `unexpected ${quoteWords([typed])} after ${quoteWords(words.slice(0, understood))}${only}.${formatSuggestion(meant)}`
 }
 
 /** ` Did you mean ...?`, or nothing where that is not known. */

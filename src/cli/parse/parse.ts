@@ -2,10 +2,62 @@ import { EXIT } from '../../model/messages/exit.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CliCommand } from '../core/command.ts'
 import type { CommandIo } from '../core/io.ts'
-import { printCommandError } from '../core/report-error.ts'
+import { printCommandError } from '../core/io.ts'
 import type { CliTargets } from '../core/targets.ts'
 import { isReportingHost } from './completion.ts'
 import { type CommandMatch, findCommand, formatUsageProblem } from './match.ts'
+
+/** What stands beside a command: options, wherever they are, as no other word begins with a dash. */
+export interface GlobalOptions {
+  /** The words without them. */
+  readonly rest: readonly string[]
+  /** The name of the place that `--on` names. */
+  readonly on?: string
+  /** What follows the words is asked for. Those after the first `-h` or `--help` do not count. */
+  readonly help?: true
+  readonly version?: true
+  /** The command is run again so many seconds after its answer, until Ctrl-C. */
+  readonly watch?: number
+}
+
+/** Seconds between two rounds of `--watch` if none are given. */
+const DEFAULT_WATCH_INTERVAL_S = 2
+
+/**
+ * Reads `--on <name>`, `--on=<name>`, `-h`, `--help`, `--version`, `--watch [seconds]`. Throws one sentence
+ * if they make no sense.
+ */
+export function parseGlobalOptions(words: readonly string[]): GlobalOptions {
+  const asked = words.findIndex((word) => word === '-h' || word === '--help')
+  const read = asked < 0 ? words : words.slice(0, asked)
+  const rest: string[] = []
+  const names: string[] = []
+  let version = false
+  let watch: number | undefined
+  for (let index = 0; index < read.length; index++) {
+    const word = read[index]!
+    if (word === '--on') names.push(read[++index] ?? '')
+    else if (word.startsWith('--on=')) names.push(word.slice('--on='.length))
+    else if (word === '--version') version = true
+    else if (word === '--watch')
+      watch = /^\d+$/.test(read[index + 1] ?? '') ? Number(read[++index]) : DEFAULT_WATCH_INTERVAL_S
+    else if (word.startsWith('--watch=')) watch = Number(word.slice('--watch='.length))
+    else rest.push(word)
+  }
+  if (names.length > 1) throw new Error('`--on` can be given only once.')
+  if (names[0] === '') throw new Error('`--on` requires a server name, for example: netq --on ts01 ...')
+  if (watch !== undefined && !(watch >= 1 && watch <= 3600))
+    throw new Error(
+      'the `--watch` interval must be 1 to 3600 seconds, for example: netq show agents --watch 5',
+    )
+  return {
+    rest,
+    ...(watch === undefined ? {} : { watch }),
+    ...(names.length > 0 ? { on: names[0]! } : {}),
+    ...(asked < 0 ? {} : { help: true }),
+    ...(version ? { version } : {}),
+  }
+}
 
 /**
  * Whether words that are no command were meant for a program: it waits for JSON, also of why there is none.
@@ -28,7 +80,7 @@ export async function parseCommandOrReport(
   const { host, ...problem } = found
   const known = host !== undefined && (await isReportingHost(host, places().servers[0]!))
   const sentence = known
-    ? `${host} is a host; what to show of it is missing: netq ${host} show interfaces`
+    ? `${host} is a hostname and must be followed by a command, for example: netq ${host} show interfaces`
     : problem.problem
   const program = detectJsonFlag(words)
   if (known || program.json)

@@ -2,7 +2,7 @@ import { type CliCommand, getGrammar } from '../core/command.ts'
 
 /* How near what was typed is to what there is. */
 
-/** What stands beside any command (cli/parse/options.ts) and is typed as if it were a word of it. */
+/** What stands beside any command (cli/parse/parse.ts) and is typed as if it were a word of it. */
 const GLOBAL_OPTIONS = ['--help', '--version', '--watch']
 
 /**

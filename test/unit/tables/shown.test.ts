@@ -22,7 +22,7 @@ async function screenOf(typed: string, outputs: ReadonlyMap<string, string>): Pr
   const answer = await show(found.command.request(found.args).body as ShowRequest, reader, NOW)
   return answer.type === 'json'
     ? answer.body
-    : [...answer.notes.map(queryWarnings.format), answer.body].join('\n')
+    : [...answer.warnings.map(queryWarnings.format), answer.body].join('\n')
 }
 
 describe.each(shownFiles.map((file) => [basename(file), file] as const))('%s', (_, file) => {
@@ -85,7 +85,7 @@ it('have a screen of every question of a table, as text and as JSON', () => {
   const typed = shownFiles.flatMap(partsOf).filter(({ line }) => line.startsWith('> '))
   const shown = typed.map(({ line }) => {
     const found = findCommand(commands, line.split(' ').slice(2))
-    return 'command' in found && 'question' in found.command
+    return 'command' in found && 'queryName' in found.command
       ? `${found.command.queryName} ${found.args.json ? 'json' : 'text'}`
       : ''
   })

@@ -1,7 +1,7 @@
 import type { ConsoleCluster, ConsoleServer } from '../../../src/model/protocol/console.ts'
 import type { AdminAction } from '../../components/action-form.tsx'
 import { WarningBanner } from '../../components/common.tsx'
-import { useSession } from '../../lib/session.ts'
+import { useSession } from '../../lib/api.ts'
 
 const CONFIG_TS = ['config', 'ts'] as const
 
@@ -20,8 +20,8 @@ export function listServerActions(
       {
         title: `Replace ${server}`,
         description:
-          'Another server takes its place, with all data. The same line has to be typed on that one, too.',
-        fields: { ip: { label: 'New server', hint: 'its IP address' } },
+          'A new server replaces this one and receives all data. Run the same command on the new server too.',
+        fields: { ip: { label: 'New server', hint: 'IP address' } },
         toWords: ({ ip = '' }) => [...CONFIG_TS, 'add', 'server', ...addressesOf(masterFirst), ip],
         preview: 'dry-run',
       },
@@ -29,7 +29,7 @@ export function listServerActions(
   if (role !== 'master')
     return [
       {
-        title: `Make ${server} the master`,
+        title: `Switch over to ${server}`,
         toWords: () => [...CONFIG_TS, 'add', 'server', server, ...addressesOf(others)],
         preview: 'dry-run',
       },
@@ -40,7 +40,7 @@ export function listServerActions(
     {
       title: `Step down on ${server}`,
       description:
-        'It hands over to the next server that is in step, and may be stopped then. The list stays.',
+        'Switches over to the next in-sync replica, so that this server can be stopped. The server list is unchanged.',
       toWords: () => [...CONFIG_TS, 'step-down'],
     },
   ]
@@ -57,16 +57,16 @@ const COMMON_GROUPS: readonly ActionGroup[] = [
     actions: [
       {
         title: 'Test a channel',
-        description: 'One notification is sent to it, now.',
+        description: 'Sends one test notification to the channel.',
         fields: { integration: { label: 'Channel', completeAfter: [...CONFIG_TS, 'notifier', 'test'] } },
         toWords: ({ integration = '' }) => [...CONFIG_TS, 'notifier', 'test', integration],
       },
       {
         title: 'Silence a host',
-        description: 'Nobody is told of it for a while. What happens there is kept all the same.',
+        description: 'Mutes notifications for the host. Its events are still recorded.',
         fields: {
           host: { label: 'Host', hint: 'leaf01, or leaf-.*', completeAfter: ['decommission'] },
-          span: { label: 'For', value: '2h' },
+          span: { label: 'Duration', value: '2h' },
         },
         toWords: ({ host = '', span = '' }) => [
           ...CONFIG_TS,
@@ -85,12 +85,12 @@ const COMMON_GROUPS: readonly ActionGroup[] = [
     title: 'Agents',
     actions: [
       {
-        title: 'Let an agent in',
-        description: 'It gets the host name that it asks for: a new node, or one that was reinstalled.',
+        title: 'Approve an agent',
+        description: 'Assigns the requested hostname to the pending agent of a new or reinstalled node.',
         fields: {
           host: { label: 'Host', completeAfter: [...CONFIG_TS, 'accept', 'agent'] },
           // Or whoever asks between the plan and the yes would be let in unseen.
-          fingerprint: { label: 'Fingerprint', hint: 'as in: netq config ts show enrolment' },
+          fingerprint: { label: 'Fingerprint', hint: 'see: netq config ts show enrollment' },
         },
         toWords: ({ host = '', fingerprint = '' }) => [
           ...CONFIG_TS,
@@ -104,7 +104,7 @@ const COMMON_GROUPS: readonly ActionGroup[] = [
       },
       {
         title: 'Decommission a host',
-        description: 'It is gone from every screen. Its past stays.',
+        description: 'Removes the host from all views. Its history is kept.',
         fields: { host: { label: 'Host', completeAfter: ['decommission'] } },
         toWords: ({ host = '' }) => ['decommission', host],
         preview: 'yes',
@@ -118,20 +118,20 @@ const buildClusterGroup = (order: readonly string[]): ActionGroup => ({
   actions: [
     {
       title: 'Replace a server',
-      description: 'Name the new one in the place of the one that goes. The master comes first.',
+      description: 'Enter the address of the new server in place of the one to remove.',
       fields: Object.fromEntries(
-        ['Master', 'Replica', 'Other replica'].map((label, i) => [i, { label, value: order[i] ?? '' }]),
+        ['Master', 'Replica 1', 'Replica 2'].map((label, i) => [i, { label, value: order[i] ?? '' }]),
       ),
       toWords: (values) => [...CONFIG_TS, 'add', 'server', ...Object.values(values)],
       preview: 'dry-run',
     },
     {
-      title: 'Believe a reinstalled server',
+      title: 'Trust new server certificate',
       description:
-        'It has another certificate. Its own log and its screen name the fingerprint: compare them.',
+        'A reinstalled server has a new certificate. Verify the fingerprint against the log or CLI output on that server.',
       fields: {
         ip: { label: 'Server', completeAfter: [...CONFIG_TS, 'trust', 'server'] },
-        fingerprint: { label: 'Fingerprint', hint: 'the first 8 pairs: 0A:1B:...' },
+        fingerprint: { label: 'Fingerprint', hint: 'first 8 bytes: 0A:1B:...' },
       },
       toWords: ({ ip = '', fingerprint = '' }) => [
         ...CONFIG_TS,
@@ -143,31 +143,32 @@ const buildClusterGroup = (order: readonly string[]): ActionGroup => ({
       ],
     },
     {
-      title: 'Take back a change',
-      description: 'One of the servers, or a restore, that was asked for and is not made yet.',
+      title: 'Cancel a pending change',
+      description: 'Cancels a cluster change or restore that has not been applied yet.',
       toWords: () => [...CONFIG_TS, 'cancel'],
     },
     {
       title: 'Back up now',
-      description: 'One more backup of the store of this server, besides those that are made by themselves.',
+      description: 'Backs up the data store of this server, in addition to the scheduled backups.',
       toWords: () => [...CONFIG_TS, 'backup'],
     },
     {
       title: 'Restore a backup',
-      description: 'It takes the place of all that is stored, while the cluster runs.',
+      description: 'Replaces all stored data with the backup, without stopping the cluster.',
       fields: { file: { label: 'Backup', completeAfter: [...CONFIG_TS, 'restore'] } },
       toWords: ({ file = '' }) => [...CONFIG_TS, 'restore', file],
       preview: 'yes',
     },
     {
-      title: 'Rebuild the Sentinels',
-      description: 'They forget what they know of each other, and learn it again. Data are never touched.',
+      title: 'Reset the Sentinels',
+      description:
+        'Clears the Sentinel state, so that the Sentinels rediscover each other. Stored data is not modified.',
       toWords: () => [...CONFIG_TS, 'reset-cluster'],
       preview: 'yes',
     },
     {
-      title: 'Turn high availability off',
-      description: 'The master goes on alone, with all data.',
+      title: 'Disable high availability',
+      description: 'The master continues standalone and keeps all data.',
       toWords: () => [...CONFIG_TS, 'del', 'server'],
       preview: 'yes',
     },
@@ -191,7 +192,7 @@ export function ClusterActions({ cluster: { formed, servers }, onSelect }: Clust
       {!administers && (
         <WarningBanner
           messages={[
-            `${user} may look, and not change anything: that takes a log-in on this server with an account of its group netq.`,
+            `${user} has read-only access. To make changes, log in on this server as a member of its netq group.`,
           ]}
         />
       )}

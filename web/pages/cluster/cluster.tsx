@@ -4,11 +4,16 @@ import { CONSOLE_PORT } from '../../../src/model/protocol/console.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { formatBytes } from '../../../src/text/format/units.ts'
 import { ActionForm, type AdminAction } from '../../components/action-form.tsx'
-import { HostLink, StatusBadge, StatusIcon, type StatusLevel } from '../../components/common.tsx'
-import { OfflineBanner, rememberPeerServers } from '../../components/offline-banner.tsx'
-import { useFetch, usePolling } from '../../lib/api.ts'
+import {
+  HostLink,
+  OfflineBanner,
+  rememberPeerServers,
+  StatusBadge,
+  StatusIcon,
+  type StatusLevel,
+} from '../../components/common.tsx'
+import { useFetch, usePolling, useSession } from '../../lib/api.ts'
 import { useLocation } from '../../lib/router.ts'
-import { useSession } from '../../lib/session.ts'
 import { ClusterActions, listServerActions } from './actions.tsx'
 import { FailoverHistory, HistoricalCluster } from './failover-history.tsx'
 
@@ -50,8 +55,8 @@ function LiveCluster() {
     <>
       <div class="title">
         <h1>Cluster</h1>
-        <span class={old ? 'live off' : 'live'}>{old ? `as of ${formatAge(ageMs)} ago` : 'live'}</span>
-        <span class="quiet">as {data.self} sees it</span>
+        <span class={old ? 'live off' : 'live'}>{old ? `updated ${formatAge(ageMs)} ago` : 'live'}</span>
+        <span class="quiet">reported by {data.self}</span>
       </div>
       {old ? (
         <StaleSummary cluster={data} error={error?.message} ageMs={ageMs} />
@@ -86,6 +91,12 @@ function useHostnames(servers: readonly string[]): ReadonlyMap<string, string> {
   return new Map(data?.owners.map(({ address, hostname }) => [address, hostname]))
 }
 
+const HEALTH_LABELS: Readonly<Record<ConsoleCluster['state'], string>> = {
+  'in order': 'Healthy',
+  degraded: 'Degraded',
+  'no writes': 'Writes unavailable',
+  'not known': 'Health unknown',
+}
 const HEALTH_LEVELS: Readonly<Record<ConsoleCluster['state'], StatusLevel>> = {
   'in order': 'good',
   degraded: 'coming',
@@ -117,18 +128,18 @@ function HealthSummary({ cluster }: { readonly cluster: ConsoleCluster }) {
     <section class={`verdict ${grade}`} aria-live="polite">
       <StatusIcon level={grade} />
       <div>
-        <strong>{state}</strong>
+        <strong>{HEALTH_LABELS[state]}</strong>
         {reasons.map((reason) => (
           <p key={reason}>{reason}</p>
         ))}
       </div>
       <dl class="whole">
-        <Detail name="Agents">{agents ?? 'not known: the store of this server does not answer'}</Detail>
+        <Detail name="Agents">{agents ?? 'unknown: Redis on this server is not responding'}</Detail>
         <Detail name="Writes">
-          {rate === undefined ? 'not known yet' : `${rate.toFixed(1)} batches a second`}
+          {rate === undefined ? 'not measured yet' : `${rate.toFixed(1)} batches/s`}
         </Detail>
         {sentinels && (
-          <Detail name="Sentinels">
+          <Detail name="Sentinel quorum">
             <Quorum {...sentinels} />
           </Detail>
         )}
@@ -139,7 +150,7 @@ function HealthSummary({ cluster }: { readonly cluster: ConsoleCluster }) {
 
 /** As many as have to agree on a lost master: with fewer nobody takes its place. */
 function Quorum({ agree, all, needed }: NonNullable<ConsoleCluster['sentinels']>) {
-  const words = `${agree} of ${all} agree, ${needed} have to`
+  const words = `${agree}/${all} (${needed} required)`
   return agree < needed ? <StatusBadge level="bad">{words}</StatusBadge> : words
 }
 
@@ -150,10 +161,10 @@ function StaleSummary({ cluster, error, ageMs }: StaleSummaryProps) {
     <section class="verdict bad" role="alert">
       <StatusIcon level="bad" />
       <div>
-        <strong>Not known for {formatAge(ageMs)}</strong>
-        <p>{error ?? `${cluster.self} does not answer.`} What you see here is from before.</p>
+        <strong>Status unknown for {formatAge(ageMs)}</strong>
+        <p>{error ?? `${cluster.self} is not responding.`} The data shown is stale.</p>
         <p>
-          Ask another server:{' '}
+          Try another server:{' '}
           {others.map(({ server }) => (
             <a key={server} href={`https://${server}:${CONSOLE_PORT}/cluster`}>
               {server}
@@ -187,9 +198,9 @@ function ServerCard({ name, server, cluster, now, isStale, actions, onSelect }: 
   const { role, status, since, redis, sentinel, agents, lagSeconds, version, room } = server
   const answers = (yes: boolean | null) =>
     yes === null ? (
-      <StatusBadge level="unknown">not known</StatusBadge>
+      <StatusBadge level="unknown">unknown</StatusBadge>
     ) : yes ? (
-      'answers'
+      'up'
     ) : (
       <StatusBadge level="bad">down</StatusBadge>
     )
@@ -206,21 +217,21 @@ function ServerCard({ name, server, cluster, now, isStale, actions, onSelect }: 
         {isStale ? `was ${status}` : status}
       </StatusBadge>
       <dl>
-        <Detail name="So since">{since === null ? 'not known' : formatAge(now - since * 1000)}</Detail>
+        <Detail name="In this state for">{since === null ? 'unknown' : formatAge(now - since * 1000)}</Detail>
         <Detail name="High availability">{renderHaState(cluster.formed, isMaster)}</Detail>
         <Detail name="Redis">{answers(redis)}</Detail>
         <Detail name="Sentinel">{answers(sentinel)}</Detail>
         <Detail name="Agents">
-          {agents === null ? 'not known' : isMaster || !cluster.formed ? `${agents} report here` : '-'}
+          {agents === null ? 'unknown' : isMaster || !cluster.formed ? `${agents} connected` : '-'}
         </Detail>
-        <Detail name="Heard by the master">
-          {isMaster ? '-' : lagSeconds === null ? 'not known' : `${lagSeconds} s ago`}
+        <Detail name="Last replication ack">
+          {isMaster ? '-' : lagSeconds === null ? 'unknown' : `${lagSeconds} s ago`}
         </Detail>
         <Detail name="Memory">
-          {room ? `${formatBytes(room.memoryUsed)} of ${formatBytes(room.memoryMax)}` : 'not known'}
+          {room ? `${formatBytes(room.memoryUsed)} of ${formatBytes(room.memoryMax)}` : 'unknown'}
         </Detail>
-        <Detail name="Disk">{room ? `${formatBytes(room.diskFree)} free` : 'not known'}</Detail>
-        <Detail name="Version">{version ?? 'not known'}</Detail>
+        <Detail name="Disk">{room ? `${formatBytes(room.diskFree)} free` : 'unknown'}</Detail>
+        <Detail name="Version">{version ?? 'unknown'}</Detail>
       </dl>
       {actions.map((action) => (
         <button key={action.title} type="button" onClick={() => onSelect(action)}>

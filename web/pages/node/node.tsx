@@ -18,8 +18,8 @@ import { useTopology } from '../topology/use-topology.ts'
 import { TrafficChart } from './traffic-chart.tsx'
 
 /** What a node's page has of it, besides its links: questions of the registry, by their names. */
-const SESSION_QUERIES = { bgp: 'BGP sessions', ospf: 'OSPF neighbours', bfd: 'BFD sessions', clag: 'MLAG' }
-const HISTORY_QUERIES = { events: 'Events of the last day', changes: 'Changes of the last day' }
+const SESSION_QUERIES = { bgp: 'BGP sessions', ospf: 'OSPF neighbors', bfd: 'BFD sessions', clag: 'MLAG' }
+const HISTORY_QUERIES = { events: 'Events (last 24 hours)', changes: 'Changes (last 24 hours)' }
 const DAY_MS = 86_400_000
 /** Who reads them knows of which host they are; of what happened it is enough how it reads. */
 const HIDDEN_FIELDS = ['hostname', 'subject', 'before', 'after', 'dbState', 'type', 'recovers']
@@ -34,25 +34,25 @@ export function NodePage() {
   if (!data || !(agents.data ?? agents.error)) return <LoadingIndicator />
   const { nodes, bundles } = data.graph
   const node = nodes.get(name)
-  if (!node) return <WarningBanner messages={[`Nobody knows a host that is called ${name || 'so'}.`]} />
+  if (!node) return <WarningBanner messages={[name === '' ? 'No host selected.' : `Unknown host ${name}.`]} />
   const then = agents.data && getResponseTime(agents.data)
   // A moment with a name as a time: a while before it is asked for.
   const moment =
     around !== undefined && isSnapshotName(around) && then !== undefined ? formatIsoSeconds(then) : around
   const said = agents.data?.notes?.map(({ code }) => code) ?? []
-  const about = { name, around: moment, said }
+  const about = { name, around: moment, shownWarningCodes: said }
   return (
     <>
       <div class="title">
         <h1>{name}</h1>
-        <PageLink to={buildUrl('/topology', { find: name })}>In the topology</PageLink>
+        <PageLink to={buildUrl('/topology', { find: name })}>Show in topology</PageLink>
       </div>
       {node.agentStatus === undefined ? (
-        <WarningBanner messages={[`${name} has no agent: this is what its neighbours tell of it.`]} />
+        <WarningBanner messages={[`${name} has no agent. Showing data reported by its neighbors.`]} />
       ) : (
         <NodeSummary name={name} agents={agents} at={then ?? Date.now()} />
       )}
-      {error && <WarningBanner messages={[`The links are from before: ${error.message}`]} level="bad" />}
+      {error && <WarningBanner messages={[`Link data is stale: ${error.message}`]} level="bad" />}
       <LinkTable title="Links" bundles={bundles} hostname={name} />
       {node.agentStatus !== undefined && agents.data && <TrafficChart name={name} around={moment} />}
       {node.agentStatus !== undefined &&
@@ -84,13 +84,13 @@ function NodeSummary({ name, agents, at }: NodeSummaryProps) {
   const since = (time: unknown) => (typeof time === 'number' ? formatAge(at - time * 1000) : undefined)
   const facts: Readonly<Record<string, unknown>> = {
     Model: what.switch,
-    System: what.os,
-    Processor: what.cpu,
+    OS: what.os,
+    CPU: what.cpu,
     ASIC: what.asic,
     Ports: what.ports,
     Agent: agent.version,
-    'Up for': since(agent.sysUptime),
-    'Clock in sync': agent.ntpSync,
+    Uptime: since(agent.sysUptime),
+    'NTP sync': agent.ntpSync,
   }
   const refusals = [agents, inventory, checks].flatMap(({ error }) => error?.message ?? [])
   return (
@@ -98,7 +98,7 @@ function NodeSummary({ name, agents, at }: NodeSummaryProps) {
       <WarningBanner messages={[...new Set(refusals)]} level="bad" />
       {agents.data && <WarningBanner messages={getResponseWarnings(agents.data, around)} />}
       <div class="about">
-        <dl aria-label="What it is">
+        <dl aria-label="System information">
           {Object.entries(facts).map(([fact, value]) =>
             value === undefined || value === null || value === '' ? null : (
               <div key={fact} class="fact">
@@ -112,7 +112,7 @@ function NodeSummary({ name, agents, at }: NodeSummaryProps) {
           <h2>Checks</h2>
           {checks.loading && <LoadingIndicator />}
           {judged && failed.length + open.length === 0 && (
-            <StatusBadge level="good">None fails here</StatusBadge>
+            <StatusBadge level="good">No failed checks</StatusBadge>
           )}
           <ul>
             {failed.map(({ check, failed: count }) => (
@@ -126,7 +126,7 @@ function NodeSummary({ name, agents, at }: NodeSummaryProps) {
             ))}
           </ul>
           {open.length > 0 && (
-            <StatusBadge level="unknown">Not all is known of: {open.join(', ')}</StatusBadge>
+            <StatusBadge level="unknown">Incomplete results: {open.join(', ')}</StatusBadge>
           )}
         </section>
       </div>
@@ -164,7 +164,7 @@ function QuerySection({ name, title, queryName: asked, around, shownWarningCodes
     <section>
       <h2>{title}</h2>
       <WarningBanner messages={notes} />
-      {data && isPast && rows.length === 0 && <p class="quiet">Nothing.</p>}
+      {data && isPast && rows.length === 0 && <p class="quiet">None.</p>}
       {rows.length > 0 && (
         <DataTable
           name={title}

@@ -39,7 +39,7 @@ export function TrafficChart({
     navigate(buildUrl(path, { ...Object.fromEntries(search), port: chosen }), false)
   return (
     <section>
-      <h2>Traffic of the last hour</h2>
+      <h2>Traffic (last hour)</h2>
       <div class="traffic">
         <div class="tools">
           <label class="choice">
@@ -53,7 +53,7 @@ export function TrafficChart({
             </select>
           </label>
           <span class="quiet">
-            {troubles.map((counter) => `${counter} ${shown[counter]}`).join(', ') || 'No errors, no drops'}
+            {troubles.map((counter) => `${counter} ${shown[counter]}`).join(', ') || 'No errors or drops'}
           </span>
         </div>
         <Graph key={`${name} ${port} ${around}`} hostname={name} port={port} around={around} />
@@ -120,7 +120,7 @@ function Graph({ hostname, port, around }: GraphProps) {
               <path class={line.name} d="M0 6h28" />
             </svg>
             {line.name},{' '}
-            {line.rates.some(Number.isFinite) ? `at most ${formatSiUnits(line.most, 'bit/s')}` : 'not known'}
+            {line.rates.some(Number.isFinite) ? `peak ${formatSiUnits(line.most, 'bit/s')}` : 'no data'}
           </span>
         ))}
       </figcaption>

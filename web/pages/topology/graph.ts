@@ -181,24 +181,21 @@ function deriveState(
   ends: TopologyCable['ends'],
   heard: readonly Adjacency[],
   downAt: ReadonlyMap<string, Row>,
-): Pick<TopologyCable, 'state' | 'why' | 'since'> {
+): Pick<TopologyCable, 'state' | 'reason' | 'since'> {
   const broken = ends.map((end) => downAt.get(endKey(end))).filter((row) => row !== undefined)
   // Where one end is turned off, the other is down because of that.
   const row = broken.find(({ adminState }) => adminState === 'down') ?? broken[0]
   if (row) {
-    const how = row.adminState === 'down' ? 'is turned off' : 'is down'
+    const how = row.adminState === 'down' ? 'is administratively down' : 'is down'
     return {
       state: 'down',
       reason: `${asText(row.hostname)} ${asText(row.interface)} ${how}`,
       ...pickSince(row),
     }
   }
-  if (heard.every(({ isGone }) => isGone))
-    return { state: 'unknown', reason: 'LLDP hears nobody there any more' }
+  if (heard.every(({ isGone }) => isGone)) return { state: 'unknown', reason: 'LLDP neighbor lost' }
   const isKnown = heard.some(({ isCurrent, isGone }) => isCurrent && !isGone)
-  return isKnown
-    ? { state: 'up', reason: '' }
-    : { state: 'unknown', reason: 'what is known of it is from before' }
+  return isKnown ? { state: 'up', reason: '' } : { state: 'unknown', reason: 'data is stale' }
 }
 
 /** The cables with the BGP sessions over them that failed, and by host those that go over none. */
@@ -221,7 +218,7 @@ function applyFailedSessions(
         hostname,
         // By the interface; one between addresses by who is there.
         over: ports.has(port) ? port : pairs.has(pair) ? pair : '',
-        why: `BGP of ${hostname} with ${peer} failed${reason === '' ? '' : `: ${reason}`}`,
+        why: `BGP session from ${hostname} to ${peer} failed${reason === '' ? '' : `: ${reason}`}`,
         ...pickSince(row),
       }
     })
@@ -259,7 +256,14 @@ function findMissingCables(
     const key = keyOfBoth(ends)
     if (known.has(key) || ends.some(({ hostname }) => hostname === '')) return []
     known.add(key)
-    return [{ ends, state: 'missing', reason: `by the blueprint; ${asText(row.reason)}`, ...pickSince(row) }]
+    return [
+      {
+        ends,
+        state: 'missing',
+        reason: `expected by the blueprint; ${asText(row.reason)}`,
+        ...pickSince(row),
+      },
+    ]
   })
 }
 

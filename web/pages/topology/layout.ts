@@ -158,7 +158,15 @@ function layOutWithNodeWidth(box: number, levels: Tiers, racks: readonly Rack[],
     y = Math.max(...ends) + 2 * RACK_GAP_PX
   }
   const isFlat = bands.length < 2 && !isDense && sized.every((rack) => rack.leaves.length <= rack.columns)
-  return { places, turns, box, racks: areas, isDense, isFlat, height: Math.max(0, y - 2 * RACK_GAP_PX) }
+  return {
+    positions: places,
+    bendY: turns,
+    nodeWidth: box,
+    racks: areas,
+    isDense,
+    isFlat,
+    height: Math.max(0, y - 2 * RACK_GAP_PX),
+  }
 }
 
 /** Leaves that have servers or a cable in common are one rack; who is wired to no leaf stands in the last. */

@@ -8,10 +8,10 @@ import type { CableBundle, CableState, TopologyCable } from './graph.ts'
 
 export const CABLE_STATE_LABELS: Readonly<Record<CableState, string>> = {
   up: 'up',
-  missing: 'not as planned',
+  missing: 'blueprint mismatch',
   failed: 'BGP failed',
   down: 'down',
-  unknown: 'not known',
+  unknown: 'unknown',
 }
 export const CABLE_STATE_LEVELS: Readonly<Record<CableState, StatusLevel>> = {
   up: 'good',
@@ -22,7 +22,7 @@ export const CABLE_STATE_LEVELS: Readonly<Record<CableState, StatusLevel>> = {
 }
 
 const HOST_COLUMN = 'hostname'
-const COLUMNS = ['state', HOST_COLUMN, 'interface', 'peerHostname', 'peerInterface', 'since', 'why']
+const COLUMNS = ['state', HOST_COLUMN, 'interface', 'peerHostname', 'peerInterface', 'since', 'reason']
 
 interface LinkTableProps {
   readonly title: string

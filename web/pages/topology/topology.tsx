@@ -39,25 +39,21 @@ export function TopologyPage() {
       <div class="title">
         <h1>Topology</h1>
         <span class={isOld || around !== undefined ? 'live off' : 'live'}>
-          {around !== undefined ? 'the past' : isOld ? `as of ${formatAge(ageMs)} ago` : 'live'}
+          {around !== undefined ? 'historical' : isOld ? `updated ${formatAge(ageMs)} ago` : 'live'}
         </span>
       </div>
-      {error && (
-        <WarningBanner messages={[`${error.message} What you see here is from before.`]} level="bad" />
-      )}
+      {error && <WarningBanner messages={[`${error.message} The data shown is stale.`]} level="bad" />}
       <WarningBanner
         messages={[
           ...data.warnings,
-          ...truncatedHosts.map(
-            (name) => `${name} tells of more neighbours than any has: some are left out.`,
-          ),
-          ...(more > 0 ? [`${more} nodes are not drawn: find those that you look for.`] : []),
+          ...truncatedHosts.map((name) => `${name} reports too many neighbors; some are not shown.`),
+          ...(more > 0 ? [`${more} nodes are not shown. Search for a host to find it.`] : []),
         ]}
       />
       <div class="tools">
         <input
           type="search"
-          aria-label="Find a host and its neighbours"
+          aria-label="Find a host and its neighbors"
           placeholder="Find a host"
           value={find}
           onInput={(event) => navigate(buildUrl(path, { find: event.currentTarget.value }), false)}
@@ -65,20 +61,20 @@ export function TopologyPage() {
         <Legend bundles={seen.bundles} />
         {find !== '' && <PageLink to={path}>All nodes</PageLink>}
         {seen.bundles.length > MAX_DRAWN_LINKS && (
-          <span class="quiet">Links that are up are drawn once you choose a node.</span>
+          <span class="quiet">Select a node to show its healthy links.</span>
         )}
       </div>
-      {find === '' && <LinkTable title="What is wrong" bundles={seen.bundles} problemsOnly />}
+      {find === '' && <LinkTable title="Link problems" bundles={seen.bundles} problemsOnly />}
       {nodes.size === 0 ? (
         <p class="quiet">No agent has reported yet.</p>
       ) : seen.nodes.size === 0 ? (
-        <p class="quiet">No host is called so.</p>
+        <p class="quiet">No matching hosts.</p>
       ) : (
         picture
       )}
       {seen.found.size === 1 && (
         <p>
-          All about <HostLink name={[...seen.found][0]!} />
+          Node details: <HostLink name={[...seen.found][0]!} />
         </p>
       )}
       {find !== '' && <LinkTable title="Links" bundles={seen.bundles} />}
@@ -169,7 +165,7 @@ function Diagram({ nodes, bundles, found, all }: Subgraph & { readonly all: Topo
 const AGENT_BADGES: Readonly<Record<string, readonly [StatusLevel, string]>> = {
   Fresh: ['good', ''],
   Waiting: ['coming', 'waiting'],
-  Rotten: ['bad', 'silent'],
+  Rotten: ['bad', 'unresponsive'],
 }
 
 function NodeBox({

@@ -43,7 +43,7 @@ async function fetchTopology(
   const blueprint = answerTo('check-topology').catch(
     ({ message }: FetchError): ApiResponse => ({
       notes: [
-        { code: 'not-compared', sentence: `The cables are not compared with the blueprint. ${message}` },
+        { code: 'not-compared', sentence: `Links could not be compared with the blueprint. ${message}` },
       ],
     }),
   )
@@ -104,7 +104,7 @@ async function fetchLldpChanges(answer: ApiResponse): Promise<ApiResponse> {
       notes: said.filter(({ code }) => code !== 'changes'),
     }),
     ({ message }: FetchError) => ({
-      notes: [{ code: 'no-changes', sentence: `Cables that broke earlier are not drawn. ${message}` }],
+      notes: [{ code: 'no-changes', sentence: `Links that failed earlier are not shown. ${message}` }],
     }),
   )
 }

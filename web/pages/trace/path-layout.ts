@@ -112,7 +112,7 @@ function collectEdges(paths: readonly TracedPathJson[]) {
   return [...lines.values()]
 }
 
-function describeNode(name: string, paths: readonly TracedPathJson[]): Pick<PathNode, 'ends' | 'about'> {
+function describeNode(name: string, paths: readonly TracedPathJson[]): Pick<PathNode, 'outcome' | 'details'> {
   const ending = paths.filter(({ hops }) => hops.at(-1)?.hostname === name)
   const here = paths.flatMap(({ hops }) => hops.filter(({ hostname }) => hostname === name))
   const ports = here.map(({ inPort, outPort }) => [inPort, outPort].filter(Boolean).join(' → '))
@@ -123,7 +123,7 @@ function describeNode(name: string, paths: readonly TracedPathJson[]): Pick<Path
     details: [...new Set([...why, ...ports, ...routes])].filter(
       (one) => typeof one === 'string' && one !== '',
     ),
-  } as Pick<PathNode, 'ends' | 'about'>
+  } as Pick<PathNode, 'outcome' | 'details'>
 }
 
 function toHorizontalCurve(a: Point, b: Point, box: number): string {

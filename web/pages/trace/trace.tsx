@@ -26,9 +26,9 @@ const LINE_CLASSES: Readonly<Record<PathOutcome, string>> = {
 }
 
 const FIELDS = [
-  { name: 'from', label: 'From', hint: 'server01', required: true },
-  { name: 'to', label: 'To an address', hint: 'IP or MAC', required: true },
-  { name: 'vlan', label: 'VLAN, for a MAC', hint: '', required: false },
+  { name: 'from', label: 'Source', hint: 'server01', required: true },
+  { name: 'to', label: 'Destination', hint: 'IP or MAC', required: true },
+  { name: 'vlan', label: 'VLAN (MAC only)', hint: '', required: false },
   { name: 'vrf', label: 'VRF', hint: 'default', required: false },
 ] as const
 const MAC = /^([\da-f]{2}:){5}[\da-f]{2}$/i
@@ -87,8 +87,8 @@ export function TracePage() {
       {isAsked && data && !error && (
         <>
           <WarningBanner messages={getResponseWarnings(data, around)} />
-          <PathsSection title="There" paths={data.paths} />
-          {data.back && <PathsSection title="And back" paths={data.back.paths} />}
+          <PathsSection title="Forward path" paths={data.paths} />
+          {data.back && <PathsSection title="Return path" paths={data.back.paths} />}
         </>
       )}
     </section>
@@ -134,7 +134,7 @@ function PathsSection({
           ))}
         </ul>
       </div>
-      <ol aria-label={`${title}: ways`}>
+      <ol aria-label={`${title}: hops`}>
         {paths.map(({ id, verdict, hops, errors, unknown, warnings, mtu }) => (
           <li key={id}>
             <StatusBadge level={OUTCOME_LEVELS[verdict]}>{verdict}</StatusBadge>

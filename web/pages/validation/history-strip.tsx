@@ -39,7 +39,7 @@ export function useCheckHistory(around: string | undefined): CheckHistory {
     const lacks = (data?.notes ?? []).filter(({ code }) => isSaid(code))
     return {
       strips: new Map([...byName].map(([name, own]) => [name, toHourlyResults(own, until!)])),
-      notes: lacks.map(({ sentence }) => `Of the bars of the last day: ${sentence}`),
+      warnings: lacks.map(({ sentence }) => `24-hour results: ${sentence}`),
     }
   }, [data, until])
 }
@@ -67,7 +67,7 @@ export function CheckHistoryStrip({ strip }: { readonly strip: HourlyResults }) 
       viewBox={`0 0 ${HOURS} 1`}
       preserveAspectRatio="none"
       role="img"
-      aria-label={`The last ${HOURS} hours: ${said.join(', ')}`}
+      aria-label={`Last ${HOURS} hours: ${said.join(', ')}`}
     >
       {strip.map((verdict, hour) => {
         const height = BAR_HEIGHTS[verdict ?? ''] ?? 0

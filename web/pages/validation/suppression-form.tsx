@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import { ActionForm, type AdminAction } from '../../components/action-form.tsx'
+import { useSession } from '../../lib/api.ts'
 import type { ApiResponse, ApiRow } from '../../lib/rows.ts'
-import { useSession } from '../../lib/session.ts'
 
 const CONFIG_TS = ['config', 'ts'] as const
 
@@ -15,7 +15,7 @@ function buildSuppressAction(check: string, hosts: readonly string[]): AdminActi
   return {
     title: 'Suppress failures',
     description:
-      'The check does not count them until then, or, without a time, until they change. It says so.',
+      'The check lists matching failures as suppressed and does not count them. Without a duration, they stay suppressed until they change.',
     fields: {
       host: {
         label: 'Host',
@@ -24,10 +24,10 @@ function buildSuppressAction(check: string, hosts: readonly string[]): AdminActi
         suggestions: hosts,
         optional: true,
       },
-      about: { label: 'What fails there', hint: "all, or swp51, 'spine*'", optional: true },
-      span: { label: 'For', value: '2h', hint: 'until it changes', optional: true },
+      about: { label: 'Failing object', hint: "all, or swp51, 'spine*'", optional: true },
+      span: { label: 'Duration', value: '2h', hint: 'until it changes', optional: true },
       name: {
-        label: 'Called',
+        label: 'Name',
         hint: toDefaultName(check, hosts.length === 1 ? hosts[0]! : ''),
         optional: true,
       },
@@ -45,7 +45,7 @@ function buildSuppressAction(check: string, hosts: readonly string[]): AdminActi
 
 function buildUnsuppressAction(names: readonly string[]): AdminAction {
   return {
-    title: 'Count suppressed failures again',
+    title: 'Remove a suppression',
     fields: { name: { label: 'Suppression', value: names[0]!, suggestions: names } },
     toWords: ({ name = '' }) => [...CONFIG_TS, 'del', 'suppression', name],
   }

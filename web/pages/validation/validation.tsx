@@ -36,8 +36,8 @@ const HIDDEN_FIELDS = ['before', 'after', 'dbState']
 
 /** How much of it was judged: nothing is called right of which nothing is known. */
 function formatCounts({ judged, failed, unknown }: Omit<CheckCounts, 'verdict'>): string {
-  if (judged + unknown === 0) return 'nothing to judge'
-  const parts = [`${judged} judged`, failed > 0 && `${failed} failed`, unknown > 0 && `${unknown} not known`]
+  if (judged + unknown === 0) return 'nothing to check'
+  const parts = [`${judged} checked`, failed > 0 && `${failed} failed`, unknown > 0 && `${unknown} unknown`]
   return parts.filter(Boolean).join(', ')
 }
 
@@ -51,7 +51,7 @@ export function ValidationPage() {
   return question ? (
     <CheckDetail key={name} query={question} />
   ) : (
-    <WarningBanner messages={[`There is no check ${name}.`]} />
+    <WarningBanner messages={[`Unknown check ${name}.`]} />
   )
 }
 
@@ -140,7 +140,7 @@ function CheckDetail({ query }: { readonly query: ApiQuery }) {
         <h1>{query.title}</h1>
         {data && <StatusBadge level={VERDICT_LEVELS[data.verdict]}>{data.verdict}</StatusBadge>}
         {strip && (
-          <PageLink to={buildUrl('/network/validation-history', { name })} title="What came of it each time">
+          <PageLink to={buildUrl('/network/validation-history', { name })} title="Result history">
             <CheckHistoryStrip strip={strip} />
           </PageLink>
         )}
@@ -159,7 +159,7 @@ function CheckDetail({ query }: { readonly query: ApiQuery }) {
             <StatusBadge level={test.verdict === 'skipped' ? 'unknown' : VERDICT_LEVELS[test.verdict]}>
               <strong>{test.name}</strong>
               <br />
-              {test.verdict}: {test.verdict === 'skipped' ? 'made only where asked for' : formatCounts(test)}
+              {test.verdict}: {test.verdict === 'skipped' ? 'runs only on request' : formatCounts(test)}
             </StatusBadge>
           </li>
         ))}
@@ -188,8 +188,8 @@ function CheckDetail({ query }: { readonly query: ApiQuery }) {
 }
 
 const LIST_TITLES = {
-  failedNodes: 'What failed',
-  suppressedNodes: 'What is suppressed',
-  unknownNodes: 'What is not known',
-  changes: 'What changed around then',
+  failedNodes: 'Failures',
+  suppressedNodes: 'Suppressed failures',
+  unknownNodes: 'Unknown results',
+  changes: 'Related changes',
 }
