@@ -1,9 +1,9 @@
 import { z } from 'zod'
 import { toPrintable } from '../text/format/table.ts'
 
-/** What the schemas of the wires are made of, and how a text is read by one. */
+/** Building blocks and validation helpers for wire schemas. */
 
-/** Counted by the servers; far from where adding one more would be lost. */
+/** A server-side counter, bounded well below the point where an increment loses precision. */
 export const counterSchema = z
   .int()
   .min(0)
@@ -13,19 +13,18 @@ export const idSchema = z.string().regex(/^[!-~]{1,100}$/)
 export const serverListSchema = z.array(ipv4Schema).max(3)
 export const serverOrderSchema = serverListSchema.min(1)
 
-/** What is looked at later, if it is there: a former version does not send it. */
+/** A field that older versions omit, and that is validated separately if present. */
 export const uncheckedField = z.unknown().optional()
 
-/** A value that this version does not know is as good as none. */
+/** An enum that maps unknown values to undefined, so that newer versions can add values. */
 export const lenientEnum = <T extends string>(...values: readonly T[]) =>
   z.unknown().transform((value) => values.find((candidate) => candidate === value))
 
-/** What has every field of T: one that was forgotten here would not arrive. */
+/** Requires a schema for every field of T. A field without one would be dropped silently. */
 export type SchemaShape<T> = Record<keyof T, z.ZodType>
 
 /**
- * The value of a text, as the schema has it. Throws `what` with where it first differs: from the network
- * comes anything.
+ * Parses and validates untrusted JSON. The error starts with `description` and names the first invalid field.
  */
 export function parseJsonWithSchema<T>(schema: z.ZodType<T>, text: string, description: string): T {
   let value: unknown
@@ -37,7 +36,7 @@ export function parseJsonWithSchema<T>(schema: z.ZodType<T>, text: string, descr
   return validateWithSchema(schema, value, description)
 }
 
-/** The same of a value that was read already. */
+/** Like parseJsonWithSchema, for a value that is already parsed. */
 export function validateWithSchema<T>(schema: z.ZodType<T>, value: unknown, description: string): T {
   const result = schema.safeParse(value)
   if (result.success) return result.data

@@ -2,9 +2,9 @@ import type { Log } from '../platform/log.ts'
 import { toPrintable } from '../text/format/table.ts'
 import type { StatsEntry } from './influx/line-protocol.ts'
 
-/** Interfaces of a host of which samples are kept: a large switch has some hundreds that are physical. */
+/** A large switch has a few hundred physical interfaces. */
 export const MAX_INTERFACES_PER_HOST = 2000
-/** Hosts remembered at most; those that were heard last stay. */
+/** Beyond this number, the least recently seen host is evicted. */
 const MAX_TRACKED_HOSTS = 5000
 
 interface HostInterfaces {
@@ -13,8 +13,8 @@ interface HostInterfaces {
 }
 
 /**
- * Bounds the names that a host can bring into InfluxDB. Each is a series there, and past 100,000 names it
- * takes new ones of no host; any on the network may make up 10,000 a second.
+ * Limits the number of series that one host can create in InfluxDB. Past 100,000 interface names InfluxDB
+ * rejects new ones from every host, and a client on the network can invent 10,000 per second.
  */
 export class CardinalityLimiter {
   private readonly log: Log
@@ -24,7 +24,7 @@ export class CardinalityLimiter {
     this.log = log
   }
 
-  /** The entry without the samples of interfaces that are too many. */
+  /** Returns the entry without the samples of interfaces beyond the limit. */
   limit(entry: StatsEntry): StatsEntry {
     const { host } = entry
     const tracked = this.hosts.get(host) ?? { names: new Set(), hasWarned: false }
@@ -34,7 +34,7 @@ export class CardinalityLimiter {
     const lines = entry.lines.split('\n')
     const allowed = lines.filter((line) => {
       const name = line.slice(0, line.indexOf('\t'))
-      // A copy: a part of a text keeps all of it in memory, and an entry may have a megabyte.
+      // Copy the name: a substring would keep the whole entry, up to a megabyte, in memory.
       if (tracked.names.size < MAX_INTERFACES_PER_HOST && !tracked.names.has(name))
         tracked.names.add(Buffer.from(name).toString())
       return tracked.names.has(name)

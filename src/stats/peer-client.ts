@@ -6,29 +6,26 @@ import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { SampleInventory, StatsPeers } from './backfill.ts'
 import type { InfluxStore, SampleRange } from './influx/store.ts'
 
-/** How long counting a day's samples, or sending a few thousand, may take; milliseconds. */
+/** Allows for counting a day's samples, or transferring a few thousand. */
 const REQUEST_TIMEOUT_MS = 30_000
 
-/** A day, in milliseconds: everybody on the other server may have it asked. */
+/** Bounds the cost of a request, since any user on a peer can trigger one. */
 const MAX_RANGE_MS = 24 * 3600 * 1000
 
-/**
- * The most that is taken of another server's samples, in bytes; cts-auth, which brings them, takes as much.
- */
-const SAMPLES_BYTES = 128_000_000
+/** The response limit. It matches that of cts-auth, which relays the samples. */
+const MAX_RESPONSE_BYTES = 128_000_000
 
-/** What cts-auth answers; it has seen to the limits of what another server says (model/protocol/peer.ts). */
+/** cts-auth has already enforced the size limits on the peer's response (model/protocol/peer.ts). */
 const responseSchemas = {
   holding: z.object({ counts: z.array(z.tuple([z.int(), z.int()])), upTo: z.number() }),
   points: z.object({ points: z.array(z.string()) }),
 }
 
-/** What a server is asked of its statistics, by another one of its cluster. */
 export type StatsPeerRequest = SampleRange & { readonly what: 'holding' | 'points' }
 
-/** Answers another server's question from this server's InfluxDB. Rejects with a sentence. */
+/** Serves a peer's backfill request from the local store. */
 export async function handleStatsPeerRequest(
-  database: InfluxStore,
+  store: InfluxStore,
   { what, from, to }: StatsPeerRequest,
 ): Promise<object> {
   if (!Number.isSafeInteger(from) || !Number.isSafeInteger(to) || to - from > MAX_RANGE_MS)
@@ -36,20 +33,19 @@ export async function handleStatsPeerRequest(
       apiErrors.create('malformed', { problem: 'the time range is invalid or longer than one day' }),
     )
   const range = { from, to }
-  if (what === 'points') return { points: await database.readPoints(range) }
-  const [counts, checkpoint] = await Promise.all([database.countByMinute(range), database.readCheckpoint()])
+  if (what === 'points') return { points: await store.readPoints(range) }
+  const [counts, checkpoint] = await Promise.all([store.countByMinute(range), store.readCheckpoint()])
   return { counts, upTo: parseEntryTime(checkpoint?.id ?? '0-0') } satisfies SampleInventory
 }
 
 /**
- * The other servers, asked by way of this server's cts-auth: it alone has the key with which servers know
- * each other.
+ * Queries the peers through the local cts-auth, the only process that has the key for peer authentication.
  */
 export function createStatsPeers(ctsAuthSocket: string): StatsPeers {
-  const request = <T>(server: string, body: StatsPeerRequest, as: z.ZodType<T>) =>
+  const request = <T>(server: string, body: StatsPeerRequest, schema: z.ZodType<T>) =>
     callDaemon(ctsAuthSocket, '/v1/stats/ask', { server, ...body }, REQUEST_TIMEOUT_MS, {
-      maxBytes: SAMPLES_BYTES,
-      schema: as,
+      maxBytes: MAX_RESPONSE_BYTES,
+      schema: schema,
     })
   return {
     list: () => fetchPeerAddresses(ctsAuthSocket),

@@ -10,16 +10,16 @@ import {
 import type { InfluxStore, SampleRange } from './influx/store.ts'
 import { formatTimeCondition } from './influx/store.ts'
 
-/** The counters of an interface at one time. What is above 2^53 is rounded, by 2 KB at most. */
+/** The counters of an interface. Values above 2^53 are rounded, by at most 2 KB. */
 export type CounterValues = Readonly<Record<InterfaceCounter, number>>
 
 export interface CounterSample {
-  /** Milliseconds since the epoch. */
+  /** In epoch milliseconds. */
   readonly time: number
   readonly counters: CounterValues
 }
 
-/** What an interface did between the first and the last of its samples in a range. */
+/** The counter increases of an interface between its first and last samples in a range. */
 export interface InterfaceUsage {
   readonly hostname: string
   readonly interface: string
@@ -32,10 +32,9 @@ export interface InterfaceUsage {
 const WRAP_32 = 2 ** 32
 
 /**
- * By how much the counters grew between two samples. Where none went down, by the difference. Where some did,
- * either each of them is a 32-bit counter that turned over: it was below 2^32 and went on from 0 by less than
- * half a turn; or all counters began again at 0, because the node or the driver was restarted, and grew by
- * what they are now. 64-bit counters do not turn over in the life of an interface.
+ * Returns the increase of each counter between two samples. If every counter that decreased was below 2^32
+ * and advanced by less than half that range, they are 32-bit counters that wrapped. Otherwise the node or
+ * driver restarted, and all counters began again at 0. 64-bit counters never wrap in practice.
  */
 export function computeCounterIncrease(before: CounterValues, after: CounterValues): CounterValues {
   const decreased = INTERFACE_COUNTERS.filter((counter) => after[counter] < before[counter])
@@ -49,7 +48,7 @@ export function computeCounterIncrease(before: CounterValues, after: CounterValu
   return mapCounters(growth)
 }
 
-/** By how much they grew from the first sample to the last, step by step. */
+/** Sums the increases between consecutive samples. */
 export function sumCounterIncreases(samples: readonly CounterSample[]): CounterValues {
   return samples
     .slice(1)
@@ -60,19 +59,12 @@ export function sumCounterIncreases(samples: readonly CounterSample[]): CounterV
     )
 }
 
-/** Samples come every 15 s, so this is how many there are of a time and a number of interfaces, at most. */
+/** The agents' sampling interval, used to estimate the number of samples in a range. */
 const SAMPLE_INTERVAL_MS = 15_000
-/**
- * Up to so many, every sample is looked at: of 2,700 interfaces those of 5 minutes, of 54 those of 4 hours.
- */
+/** Up to this many samples are read individually: 5 minutes of 2,700 interfaces, or 4 hours of 54. */
 const MAX_EXACT_SAMPLES = 60_000
-/**
- * Beyond these an answer would take longer than anybody waits for it: 650,000 took 5 s on two cores with
- * other work.
- */
+/** Larger queries are rejected as too slow: 650,000 samples took 5 s on two busy cores. */
 const MAX_SAMPLES = 1_000_000
-
-/** More samples than are added up at once; the message says what to do. */
 
 interface InterfaceFilter {
   readonly hostname?: string
@@ -93,8 +85,8 @@ export async function queryInterfaceUsage(
   exact = MAX_EXACT_SAMPLES,
 ): Promise<InterfaceUsage[]> {
   const tags = Object.entries(filter).map(([tag, value]) => `"${tag}" = ${quoteString(value)}`)
-  // Not SHOW SERIES CARDINALITY: exact or not, InfluxDB 1.x counts an interface once for each shard, thirty
-  // times by default.
+  // SHOW SERIES CARDINALITY, exact or not, is no use here: InfluxDB 1.x counts a series once per shard, which
+  // is thirty times by default.
   const [[series] = []] = await database.query(
     `SHOW SERIES ON "${INFLUX_DATABASE}" FROM "${SAMPLES_MEASUREMENT}"${tags.length > 0 ? ` WHERE ${tags.join(' AND ')}` : ''}`,
   )
@@ -114,13 +106,13 @@ async function readExact(database: InfluxStore, where: string): Promise<Interfac
   return found.map((series) => toUsage(series, toSamples(series), series.values.length))
 }
 
-/** @param step the length of a step in milliseconds */
+/** @param step the bucket width in milliseconds */
 async function readDownsampled(
   database: InfluxStore,
   where: string,
   step: number,
 ): Promise<InterfaceUsage[]> {
-  // The other counters are those of the sample that has this rx_bytes, first or last.
+  // With a selector on rx_bytes, InfluxDB takes the other counters from the same sample.
   const [, ...others] = INTERFACE_COUNTERS
   const select = (selector: string) =>
     `SELECT ${selector}(rx_bytes) AS rx_bytes, ${others.join(', ')} ${where}`
@@ -138,7 +130,7 @@ async function readDownsampled(
   return firsts.flatMap((first) => {
     const name = seriesName(first)
     const [inSteps, last, counted] = [between!.get(name), end!.get(name), count!.get(name)]
-    // Samples may have gone or come between two of the statements.
+    // Samples may have been added or expired between the statements.
     if (!inSteps || !last || !counted) return []
     const examined = [...toSamples(first), ...toSamples(inSteps), ...toSamples(last)]
     return [toUsage(first, examined, Number(counted.values[0]![1]))]
@@ -173,7 +165,7 @@ function mapCounters(value: (counter: InterfaceCounter) => number): CounterValue
   >
 }
 
-/** A string of InfluxQL. */
+/** Quotes a string for InfluxQL. */
 function quoteString(text: string): string {
   return `'${text.replace(/[\\']/g, '\\$&').replace(/\n/g, '\\n')}'`
 }

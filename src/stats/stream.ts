@@ -6,18 +6,17 @@ import { AdaptivePageSize } from '../store/client/paging.ts'
 import { type RedisStreamPage, readStreamPage } from '../store/client/stream.ts'
 import type { StatsEntry } from './influx/line-protocol.ts'
 
-/** Entries read and written at once: of a switch with 54 ports 2,700 points. */
+/** For switches with 54 ports, this is 2,700 points. */
 const MAX_ENTRIES_PER_READ = 50
 
-/** What the local copy of the stream of statistics says. */
+/** A page of the statistics stream. */
 export interface StatsPage extends Omit<RedisStreamPage, 'entries'> {
-  /** The entries that follow the one that was asked for, in order. */
+  /** The entries after the requested ID, in order. */
   readonly entries: readonly StatsEntry[]
-  /** Whether none follows them. */
   readonly isLastPage: boolean
 }
 
-/** The stream of statistics in this server's own Redis, read as the reader. */
+/** Reads the statistics stream from the local Redis, as the read-only user. */
 export class StatsStream {
   private readonly connection: LocalRedisConnection
   private readonly pageSize = new AdaptivePageSize(MAX_ENTRIES_PER_READ)
@@ -30,7 +29,7 @@ export class StatsStream {
     })
   }
 
-  /** Some of the entries after `id`. Rejects with a sentence if Redis does not answer. */
+  /** Reads the next page after `id`. Rejects if Redis is unavailable. */
   async readAfter(id: string): Promise<StatsPage> {
     const handle = await this.connection.get()
     let part: RedisStreamPage | undefined

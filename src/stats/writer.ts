@@ -5,22 +5,20 @@ import { entryToPoints } from './influx/line-protocol.ts'
 import type { InfluxStore, StatsCheckpoint } from './influx/store.ts'
 import type { StatsStream } from './stream.ts'
 
-/** How long to wait once everything is written, in milliseconds. */
+/** The poll interval once the writer has caught up. */
 const IDLE_INTERVAL_MS = 1000
 /**
- * How far is gone back after a change of master, in milliseconds. What the lost master had given out may have
- * been read here and never reached the new one, whose numbers may then overlap with it, by as much as the
- * servers' clocks differ.
+ * The writer rewinds this far after a change of master. It may have read entries that never reached the new
+ * master, whose IDs can overlap with them by as much as the servers' clocks differ.
  */
 const FAILOVER_REWIND_MS = 10 * 60 * 1000
 
 const INITIAL_CHECKPOINT: StatsCheckpoint = { id: '0-0', replid: '' }
 
 /**
- * Carries the stream of statistics from this server's Redis into this server's InfluxDB. It keeps no sample
- * in memory: each step asks InfluxDB how far it got, writes what follows, and only then notes that it got
- * there. So whatever dies, samples may be written twice, which makes no difference to InfluxDB (a series has
- * one point a time), and never not.
+ * Copies the statistics stream from the local Redis to the local InfluxDB. Each step reads the checkpoint,
+ * writes the next entries, and only then advances the checkpoint. After a crash samples may be written twice,
+ * which is harmless because a series has one point per timestamp, but none are lost.
  */
 export class StatsWriter {
   private readonly stream: StatsStream
@@ -36,10 +34,10 @@ export class StatsWriter {
   constructor(deps: {
     stream: StatsStream
     store: InfluxStore
-    /** Of the users of InfluxDB; they are made if there are none. */
+    /** Returns the passwords of the InfluxDB users, generating them if necessary. */
     passwords: () => readonly [admin: string, reader: string]
     retentionDays: number
-    /** What is in the database has a gap now, which is about to be noted there. */
+    /** Called just before a gap is recorded. */
     onGap: () => void
     log: Log
   }) {
@@ -52,12 +50,12 @@ export class StatsWriter {
     this.limiter = new CardinalityLimiter(deps.log)
   }
 
-  /** @returns the milliseconds until the next step; rejects with a sentence if something does not answer */
+  /** @returns the delay until the next step in milliseconds; rejects if Redis or InfluxDB is unavailable */
   async step(): Promise<number> {
     try {
       return await this.copyNextPage()
     } catch (error) {
-      // It may be that the database is gone, or is another one when InfluxDB is back.
+      // The database may be missing or replaced when InfluxDB comes back.
       this.ready = false
       throw error
     }
@@ -95,7 +93,7 @@ export class StatsWriter {
 
   private async writeAll(points: readonly string[]): Promise<void> {
     const rejection = await this.store.write(points)
-    // How many it is differs from write to write, and is no news.
+    // Ignore the numbers in the message, which vary between writes, so that it is logged only once.
     const pattern = rejection?.replace(/\d+/g, '')
     if (pattern !== undefined && pattern !== this.lastRejection)
       this.log.warning(`dropped samples: ${rejection}`)

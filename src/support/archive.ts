@@ -8,14 +8,14 @@ import { collectSupportFiles, type SupportContext, type SupportFile } from './co
 import { Redactor } from './redact.ts'
 
 /**
- * Collects everything and packs it, without secrets, into one archive. Rejects with what the file system
- * says; nothing is left then.
- * @param name what the server is called, for the name of the archive
- * @returns where it is
+ * Collects the support files, redacts secrets and packs them into one archive. On a file system error it
+ * rejects and leaves nothing behind.
+ * @param name the server's name, for the archive's file name
+ * @returns the path of the archive
  */
-export async function createSupportArchive(source: SupportContext, name: string): Promise<string> {
-  const { paths } = source
-  const redactor = new Redactor(source.secrets)
+export async function createSupportArchive(context: SupportContext, name: string): Promise<string> {
+  const { paths } = context
+  const redactor = new Redactor(context.secrets)
   for (const path of listConfigFiles(paths)) {
     const text = readFileIfExists(path) ?? ''
     const parsed = await parseYamlFile(path, text).catch(() => undefined)
@@ -27,7 +27,7 @@ export async function createSupportArchive(source: SupportContext, name: string)
   mkdirSync(paths.support, { recursive: true, mode: 0o750 })
   const tempDir = mkdtempSync(join(paths.support, '.making-'))
   try {
-    for (const { path, text } of await collectSupportFiles(source))
+    for (const { path, text } of await collectSupportFiles(context))
       writeEntry(tempDir, title, { path, text: redactor.redact(text) })
     const archive = join(paths.support, `${title}.tar.gz`)
     const tempArchive = join(tempDir, 'archive')

@@ -14,12 +14,11 @@ import { SENTINEL_MASTER_NAME } from '../store/client/constants.ts'
 import { connectAsReader } from '../store/client/local-connection.ts'
 import { VERSION } from '../version.ts'
 
-/** Of a log its last part, in bytes: days of a quiet server, hours of a busy one. */
+/** Only the tail of each log is included: days on a quiet server, hours on a busy one. */
 const MAX_LOG_BYTES = 2 << 20
-/** How long anything that is asked may take, in milliseconds. */
 const REQUEST_TIMEOUT_MS = 10_000
 
-/** A file of the archive: where it is in there, and its text; a text that could not be had says why. */
+/** A file in the support archive. If it could not be collected, `text` has the error. */
 export interface SupportFile {
   readonly path: string
   readonly text: string
@@ -31,10 +30,7 @@ export interface SupportContext {
   readonly secrets: ClusterSecrets | undefined
 }
 
-/**
- * All that a support case needs of this server. Nothing of it rejects: what cannot be had is said in its
- * place.
- */
+/** Collects the diagnostics of this server. A failure is recorded in the affected file and never rejects. */
 export async function collectSupportFiles(context: SupportContext): Promise<SupportFile[]> {
   const { paths } = context
   return Promise.all([
@@ -66,7 +62,6 @@ export async function collectSupportFiles(context: SupportContext): Promise<Supp
   ])
 }
 
-/** What the daemons, Redis and the Sentinel say. */
 function queryDaemons(context: SupportContext): Promise<SupportFile>[] {
   const cts = (path: string, body: object = {}) =>
     callDaemon<unknown>(context.paths.ctsAuthSocket, path, body, REQUEST_TIMEOUT_MS).then(toJson)
@@ -117,13 +112,10 @@ async function capture(path: string, text: () => string | Promise<string>): Prom
   }
 }
 
-/**
- * The files with the settings; those with nothing but secrets (the key of the cluster, the identity) are left
- * out.
- */
+/** Lists the configuration files, except those that hold only secrets (the cluster key and the identity). */
 function listConfigFiles(paths: Paths): string[] {
-  const dropIns = [paths.netqConfigDir, paths.checks].flatMap((folder) =>
-    listDirectory(folder).map((name) => join(folder, name)),
+  const dropIns = [paths.netqConfigDir, paths.checks].flatMap((directory) =>
+    listDirectory(directory).map((name) => join(directory, name)),
   )
   return [
     paths.netqConfig,
@@ -137,16 +129,19 @@ function listConfigFiles(paths: Paths): string[] {
 
 function listLogFiles(paths: Paths): string[] {
   const directories = [paths.ctsLogs, dirname(paths.logs.netqd)]
-  // The one before, too: a rotation may have been a minute ago.
+  // Include the previous log too, in case it was just rotated.
   const logName = /^(cts|netq)[\w-]*\.log(\.1)?$/
-  return directories.flatMap((folder) =>
-    listDirectory(folder)
+  return directories.flatMap((directory) =>
+    listDirectory(directory)
       .filter((name) => logName.test(name))
-      .map((name) => join(folder, name)),
+      .map((name) => join(directory, name)),
   )
 }
 
-/** Of a file in a folder of the services' user, of which an archive must not have what only root may read. */
+/**
+ * Reads the end of a file in a directory that the service user owns, without letting that user redirect the
+ * read to a root-only file.
+ */
 function readTail(path: string): string {
   const file = openUntrustedFile(path)
   try {
@@ -179,7 +174,7 @@ async function describeVersions(): Promise<string> {
   return `netq ${VERSION}\nnode ${process.version}\n${(await Promise.all(outputs)).join('')}`
 }
 
-/** What a program prints, also where it fails; rejects if there is no such program. */
+/** Returns a command's output even if it fails. Rejects only if the command is not installed. */
 function run(command: string, ...args: string[]): Promise<string> {
   return new Promise((resolve, reject) => {
     execFile(command, args, { timeout: REQUEST_TIMEOUT_MS, maxBuffer: MAX_LOG_BYTES }, (error, out, err) => {

@@ -1,17 +1,16 @@
 import { createHash } from 'node:crypto'
 import type { ClusterSecrets } from '../config/secrets.ts'
 
-/** What is put in the place of a secret. */
 const PLACEHOLDER = '<hidden>'
-/** A secret that is shorter would take common words with it. */
+/** Redacting a shorter secret would also remove common words. */
 const MIN_SECRET_CHARS = 6
 
-/** Keys of netq.yml, and of what the store has of it, whose values are nobody's business. */
+/** The keys in netq.yml and in the stored settings whose values are secret. */
 const SECRET_KEY_PATTERN = /^(.*(password|secret|token|api_?\w*key|webhook|headers?|authorization).*|url)$/i
 
 /**
- * What is a secret by where it stands: for files that could not be learned from, and logs that repeat an
- * address. Root reads what others wrote: without bounds the first took 0.7 s for 2 kB of `token`.
+ * Recognizes secrets by context, for files that could not be parsed and for URLs in logs. The quantifiers are
+ * bounded because root reads untrusted text: unbounded, the first pattern took 0.7 s on 2 kB of `token`.
  */
 const SECRET_PATTERNS: readonly (readonly [RegExp, string])[] = [
   [/((?:password|secret|token|api\w{0,64}key|webhook)[\w-]{0,64}["']?\s*:\s*)\S.*$/gim, `$1${PLACEHOLDER}`],
@@ -24,8 +23,8 @@ const SECRET_PATTERNS: readonly (readonly [RegExp, string])[] = [
 ]
 
 /**
- * Takes secrets out of texts: the cluster's own wherever they stand, in the clear or as Redis keeps them, and
- * the values of telling keys of the configuration, there and in every other text.
+ * Removes secrets from text: the cluster secrets and their Redis ACL hashes, and the values of secret
+ * configuration keys, wherever they appear.
  */
 export class Redactor {
   private readonly known = new Set<string>()
@@ -37,10 +36,7 @@ export class Redactor {
     }
   }
 
-  /**
-   * Learns the secrets of a configuration (netq.yml, parsed): what is under a telling key is one, however
-   * deep.
-   */
+  /** Registers every value under a secret key of a parsed configuration, at any depth. */
   learnFrom(value: unknown, key = ''): void {
     if (Array.isArray(value)) for (const item of value) this.learnFrom(item, key)
     else if (value !== null && typeof value === 'object') {
@@ -49,13 +45,15 @@ export class Redactor {
     } else if (SECRET_KEY_PATTERN.test(key)) this.learn(String(value))
   }
 
-  /** The same of a text that cannot be parsed: what stands behind a telling word and a colon. */
+  /**
+   * Like learnFrom, for a file that cannot be parsed: registers the value of each `key: value` with a secret
+   * key.
+   */
   learnFromText(text: string): void {
     const pairs = text.matchAll(/([\w-]+)["']?\s*:\s*(?:"([^"]*)"|'([^']*)'|([^\s,}]+))/g)
     for (const [, key = '', ...values] of pairs) if (SECRET_KEY_PATTERN.test(key)) this.learn(values.join(''))
   }
 
-  /** The text without any secret that is known. */
   redact(text: string): string {
     let redacted = text
     for (const secret of [...this.known].sort((a, b) => b.length - a.length))
@@ -69,7 +67,7 @@ export class Redactor {
   private learn(secret: string): void {
     if (secret.length < MIN_SECRET_CHARS) return
     this.known.add(secret)
-    // As it stands in JSON, and in an address.
+    // Also match the JSON-escaped and URL-encoded forms.
     this.known.add(JSON.stringify(secret).slice(1, -1))
     this.known.add(encodeURIComponent(secret))
   }

@@ -1,32 +1,32 @@
-/** The programs of a server that anybody on the network may connect to, as they are called. */
+/** Display names of the Redis processes that accept connections from the network. */
 export const REDIS_PROCESS_NAMES = { redis: 'Redis', sentinel: 'Sentinel' } as const
 export type RedisProcess = keyof typeof REDIS_PROCESS_NAMES
 
-/** What is known of the connections of one of them. Counts are since it was started. */
+/** Connection statistics of Redis or Sentinel. Counters start at zero when the process starts. */
 export interface ConnectionStats {
   readonly connections: number
   readonly connectionsMax: number
-  /** What they take, and may take, of the memory, in bytes; of Redis only. */
+  /** Current and maximum memory used by client connections. Redis only. */
   readonly bytes?: number
   readonly bytesMax?: number
-  /** Refused because all were taken, and ended by itself for their memory. */
+  /** Connections rejected at the connection limit, and connections evicted for using too much memory. */
   readonly refused: number
   readonly evicted: number
-  /** Ended by cts-auth, since that was started, because their address held too many. */
+  /** Connections that cts-auth has closed since it started, because their address held too many. */
   readonly ended: number
 }
 
-/** Whose certificates they show over TLS. */
+/** The subject of the TLS certificate that Redis and Sentinel present. */
 export const REDIS_CERT_SUBJECT = 'CN=netq-telemetry-store'
-/** The same of netqd and the console. */
+/** The subject of the TLS certificate that netqd and the console present. */
 export const HTTPS_CERT_SUBJECT = 'CN=netq-telemetry-door'
 
-/** Addresses that are named at a time. */
+/** The maximum number of throttled addresses that a server reports. */
 export const MAX_THROTTLED_ADDRESSES = 20
 
-/** Whom a server holds back, as they send too much to one of its ports. */
+/** The client addresses that a server is throttling for sending too much traffic. */
 export interface PolicingStatus {
   readonly held: readonly string[]
-  /** Why its kernel does not do that for Redis and the Sentinel. */
+  /** The reason that kernel rate limiting is unavailable for Redis and Sentinel. */
   readonly off?: string
 }

@@ -7,7 +7,6 @@ const bytes = z.number()
 const shortText = z.string().max(2000)
 const time = z.number()
 
-/** What a server tells of its backups, also to the others. */
 export const backupStatusSchema = z.object({
   every: z.number(),
   since: time,
@@ -16,17 +15,16 @@ export const backupStatusSchema = z.object({
   onMaster: z.exactOptional(z.boolean()),
 })
 
-/** Below this share of free room, of the memory or of the disk, a server is short of it. */
+/** A server is low on memory or disk space when less than this fraction is free. */
 export const LOW_FREE_FRACTION = 0.1
 
-/** Which share of them is free. */
 export function computeFreeFractions(room: NonNullable<ClusterView['servers'][number]['room']>) {
   return { memory: 1 - room.memoryUsed / room.memoryMax, disk: room.diskFree / room.diskTotal }
 }
 
 /**
- * The servers as the other daemons are told of them by their cts-auth, which may be of another version: what
- * is unknown is left out.
+ * The cluster view that cts-auth serves to the other local daemons. They may be different versions, so
+ * unknown fields are dropped.
  */
 export const clusterViewSchema = z.object({
   self: shortText,

@@ -3,7 +3,7 @@ import { findTable } from '../../tables/index.ts'
 import type { Event } from './notifications.ts'
 import { type KeyedChange, toAgentEvent, toClusterEvent } from './system-events.ts'
 
-/** A change as the log has it. The rows are JSON texts; anybody on the network can send what is none. */
+/** A row change from the log. The rows are unvalidated JSON text from the network. */
 export interface LoggedChange {
   readonly hostname: string
   readonly table: string
@@ -12,19 +12,19 @@ export interface LoggedChange {
   readonly after?: string | undefined
 }
 
-/** An event without what tells it from another of the same kind. */
+/** An event that has not been assigned its ID yet. */
 export type UnidentifiedEvent = Omit<Event, 'id'>
 
 /**
- * What a change means to an operator; undefined: nothing, as with all that makes no sense. Pure.
- * @param time when the master learned of it, ms since the epoch
+ * Returns the event for a change, or undefined if the change is malformed or not worth reporting.
+ * @param time when the master received the change, in epoch milliseconds
  */
 export function changeToEvent(
   { hostname, table, key, ...texts }: LoggedChange,
   time: number,
 ): UnidentifiedEvent | undefined {
   const [before, after] = [parseRow(texts.before), parseRow(texts.after)]
-  // What is no row is not the end of one either.
+  // A malformed new row must not be mistaken for a deletion.
   if (texts.after !== undefined && !after) return undefined
   const change = { hostname, key, ...(before ? { before } : {}), ...(after ? { after } : {}) }
   const draft = toEventDraft(table, change)
@@ -37,7 +37,7 @@ function toEventDraft(table: string, change: KeyedChange): EventDraft | undefine
   return findTable(table)?.toEvent?.(change)
 }
 
-/** @param time ms since the epoch */
+/** @param time in epoch milliseconds */
 export function draftToEvent(
   hostname: string,
   time: number,

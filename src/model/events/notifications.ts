@@ -1,45 +1,40 @@
-/** What the notifier keeps of its work in the store, and `netq show notifications` reads. */
+/** Events, and the delivery records that the notifier stores for `netq show notifications`. */
 
 export const SEVERITIES = ['INFO', 'WARNING', 'ERROR', 'CRITICAL'] as const
 export type Severity = (typeof SEVERITIES)[number]
 
-/** What a rule can ask of an event; `ifname` is what the event is about on its host, e.g. swp1. */
+/** The event fields that a rule can match. `ifname` is the affected object on the host, such as swp1. */
 export const RULE_KEYS = ['hostname', 'type', 'severity', 'ifname', 'message'] as const
 export type RuleKey = (typeof RULE_KEYS)[number]
 
-/** One thing that happened, as an operator is told of it. */
+/** An event as it is delivered to operators. */
 export interface Event {
-  /** Stable: the same event has the same id on every server and after every failover. */
+  /** The same on every server and across failovers. */
   readonly id: string
-  /** Milliseconds since the epoch, by the master's clock when it learned of it. */
+  /** The time when the master received the change, in epoch milliseconds. */
   readonly time: number
   readonly hostname: string
-  /** The filter key `type`, e.g. Link, BgpSession, Agent, Cluster. */
+  /** The event type, such as Link, BgpSession, Agent or Cluster. */
   readonly type: string
   readonly severity: Severity
-  /**
-   * One line without the time, e.g. `BGP: leaf01 swp51: session state changed from established to failed`.
-   */
+  /** One line without a timestamp: `BGP: leaf01 swp51: session state changed from established to failed`. */
   readonly message: string
-  /**
-   * What it is about, the same for its beginning and its end, e.g. `Link leaf01 swp5`: incidents are kept by
-   * it.
-   */
+  /** The incident key, shared by a failure and its recovery: `Link leaf01 swp5`. */
   readonly subject: string
-  /** The end of a trouble: an incident of the same subject is over. */
+  /** True if the event resolves the incident with the same subject. */
   readonly recovers: boolean
 }
 
-/** What became of one event at one receiver. */
+/** The outcome of delivering one event to one receiver. */
 export interface DeliveryRecord {
-  /** When, ms since the epoch, by the clock of the server that sent it. */
+  /** In epoch milliseconds, by the clock of the sending server. */
   readonly time: number
   readonly integration: string
-  /** The name of the filter that sent it there. */
+  /** The name of the filter that routed the event. */
   readonly filter: string
-  /** `refused`: the receiver will never take it. `silenced`: a silence was in force. */
+  /** `refused`: the receiver rejected the event permanently. `silenced`: a silence matched it. */
   readonly outcome: 'sent' | 'refused' | 'silenced'
-  /** How many times it was given to the receiver until then. */
+  /** The number of delivery attempts. */
   readonly tries: number
   readonly problem?: string
   readonly event: Event

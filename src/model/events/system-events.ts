@@ -11,10 +11,9 @@ import { parseMasterChangeCause } from '../messages/failover-causes.ts'
 import { decodeStatusCode, toStatusLevel } from '../messages/server-status.ts'
 import type { ValidationResult, ValidationStatus } from '../settings/validation.ts'
 
-/** What the key of a row of the cluster begins with that is about a scheduled check; its name follows. */
+/** The key prefix of the cluster rows that hold validation results. The validation name follows it. */
 export const VALIDATION_KEY_PREFIX = 'validation '
 
-/** What such a row says: what came of the check that time. */
 export function parseValidationRow(
   key: string,
   row: string,
@@ -23,28 +22,25 @@ export function parseValidationRow(
   return { name: key.slice(VALIDATION_KEY_PREFIX.length), check: result.check, every: result.every, result }
 }
 
-/**
- * A change of what came of a scheduled check: that it fails, once, and that it does not any more. What cannot
- * be judged neither begins a failure nor ends one.
- */
+/** Reports when a scheduled check starts failing and when it stops. An unknown result does neither. */
 export function toValidationEvent(key: string, { before, after }: TableChange): EventDraft | undefined {
   const name = truncatePrintable(key.slice(VALIDATION_KEY_PREFIX.length))
-  const [was, is] = [isAlerting(before), isAlerting(after)]
-  if (was === is) return undefined
-  const tell = createEventBuilder('Validation', `VALIDATION: ${name}`, name)
+  const [wasAlerting, isNowAlerting] = [isAlerting(before), isAlerting(after)]
+  if (wasAlerting === isNowAlerting) return undefined
+  const buildEvent = createEventBuilder('Validation', `VALIDATION: ${name}`, name)
   const check = fieldText(after, 'check') ?? name
-  const [judged, failed] = ['judged', 'failed'].map((field) => fieldText(after, field) ?? '?')
-  if (is) {
-    const what = fieldText(after, 'what')
-    return tell(
+  const [checked, failed] = ['judged', 'failed'].map((field) => fieldText(after, field) ?? '?')
+  if (isNowAlerting) {
+    const firstFailure = fieldText(after, 'what')
+    return buildEvent(
       'ERROR',
-      `failed for ${failed} of ${judged}${what ? `, first ${what}` : ''}; for details: netq check ${check}`,
+      `failed for ${failed} of ${checked}${firstFailure ? `, first ${firstFailure}` : ''}; for details: netq check ${check}`,
     )
   }
   const passed = fieldText(after, 'verdict') === 'passed'
-  return tell(
+  return buildEvent(
     'INFO',
-    passed ? `passed again: ${judged} checked` : 'is not scheduled any more; its last result was a failure',
+    passed ? `passed again: ${checked} checked` : 'is not scheduled any more; its last result was a failure',
     true,
   )
 }
@@ -52,42 +48,38 @@ export function toValidationEvent(key: string, { before, after }: TableChange): 
 const isAlerting = (row: Row | undefined) => typeof row?.since === 'number' && row.quiet !== true
 
 /*
- * What it means when the servers write of the agents and of themselves, in two tables that no agent collects.
- * Only a change from something known is told, but for the master. Pure; rows may have fields missing or of
- * wrong types.
+ * Derives events from the `agent` and `cluster` tables, which the servers write themselves. Except for the
+ * master, the first value of a row produces no event. Rows may have missing or mistyped fields.
+ * Operators match on the start of each message, up to the new state, so only the text after it may change.
  */
 
 export interface KeyedChange extends TableChange {
-  /** The row's key in the store; the row need not repeat it. */
+  /** The row's key in the store, which the row itself may not contain. */
   readonly key: string
 }
 
-/** The two tables. */
 export const SERVER_WRITTEN_TABLES: readonly string[] = ['agent', 'cluster']
 
 /**
- * Whether an entry of the log may say something of a table: only the servers write of agents and of
- * themselves. What somebody on the network sends under these names is nothing.
- * @param seq the number of its batch; 0: the servers wrote it
+ * Checks that a log entry may change a table: servers write only their own tables, and agents only the
+ * others. This stops a client on the network from forging agent or cluster events.
+ * @param seq the batch sequence number; 0 for an entry that the servers wrote
  */
 export const isAuthorizedWriter = (table: string, seq: number) =>
   SERVER_WRITTEN_TABLES.includes(table) === (seq === 0)
 
-/**
- * What the key of a row begins with that is about a table which an agent cannot read; the name of the table
- * follows.
- */
+/** The key prefix of rows that record a collection failure. The table name follows it. */
 export const UNREADABLE_KEY_PREFIX = 'unreadable '
 
-/** The key of the row that says whether a host has reached one of its limits. No host has such a name. */
+/** The key of the row that records whether a host has reached a limit. It is not a valid hostname. */
 export const LIMIT_REACHED_KEY = 'limit reached'
 
 /**
- * A change of an agent's row.
+ * Returns the event for a change in the `agent` table.
  *
  * | key | row |
  * |---|---|
- * | the host name | {status: 'Fresh', 'Rotten' or 'Waiting', reason} |
+ * | the hostname | {status: 'Fresh', 'Rotten' or 'Waiting', reason} |
  * | `unreadable <table>` | {state: 'unreadable' or 'readable', why} |
  * | `limit reached` | {state: 'limited' or 'free', why} |
  */
@@ -95,69 +87,73 @@ export function toAgentEvent(change: KeyedChange): EventDraft | undefined {
   if (change.key.startsWith(UNREADABLE_KEY_PREFIX)) return toCollectionEvent(change)
   if (change.key === LIMIT_REACHED_KEY) return toLimitEvent(change)
   const name = truncatePrintable(change.key)
-  const tell = createEventBuilder('Agent', `AGENT: ${name}`, name)
-  const was = fieldText(change.before, 'status')
-  if (was !== undefined && !change.after)
-    return tell('INFO', `is not watched any more; it was ${was}`, was === 'Rotten')
+  const buildEvent = createEventBuilder('Agent', `AGENT: ${name}`, name)
+  const previousStatus = fieldText(change.before, 'status')
+  if (previousStatus !== undefined && !change.after)
+    return buildEvent(
+      'INFO',
+      `is not watched any more; it was ${previousStatus}`,
+      previousStatus === 'Rotten',
+    )
   const status = fieldChange(change, 'status')
   if (!status) return undefined
   const reason = fieldText(change.after, 'reason')
-  const what = `status changed from ${status.from} to ${status.to}${reason ? `: ${reason}` : ''}`
-  if (status.to === 'Fresh') return tell('INFO', what, true)
-  if (status.to === 'Rotten') return tell('ERROR', `${what}; the data shown for this host is stale`)
-  return tell('INFO', `${what}; no problem with the agent has been detected`)
+  const transition = `status changed from ${status.from} to ${status.to}${reason ? `: ${reason}` : ''}`
+  if (status.to === 'Fresh') return buildEvent('INFO', transition, true)
+  if (status.to === 'Rotten')
+    return buildEvent('ERROR', `${transition}; the data shown for this host is stale`)
+  return buildEvent('INFO', `${transition}; no problem with the agent has been detected`)
 }
 
 function toLimitEvent({ hostname, before, after }: KeyedChange): EventDraft | undefined {
-  const tell = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, 'limit')
-  const was = fieldText(before, 'state') === 'limited'
-  const is = fieldText(after, 'state') === 'limited'
-  if (was === is) return undefined
-  if (!is) return tell('INFO', 'is below its limits again; the agent is sending its spooled changes', true)
-  const why = fieldText(after, 'why')
-  return tell(
+  const buildEvent = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, 'limit')
+  const wasLimited = fieldText(before, 'state') === 'limited'
+  const isLimited = fieldText(after, 'state') === 'limited'
+  if (wasLimited === isLimited) return undefined
+  if (!isLimited)
+    return buildEvent('INFO', 'is below its limits again; the agent is sending its spooled changes', true)
+  const cause = fieldText(after, 'why')
+  return buildEvent(
     'ERROR',
-    `nothing more is taken of it${why ? `: ${why}` : ''}; updates are rejected and spooled on the agent`,
+    `nothing more is taken of it${cause ? `: ${cause}` : ''}; updates are rejected and spooled on the agent`,
   )
 }
 
 function toCollectionEvent({ hostname, key, before, after }: KeyedChange): EventDraft | undefined {
   const table = truncatePrintable(key.slice(UNREADABLE_KEY_PREFIX.length))
-  const tell = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, table)
-  const was = fieldText(before, 'state') === 'unreadable'
-  const is = fieldText(after, 'state') === 'unreadable'
-  if (was === is) return undefined
-  if (is) {
-    const why = fieldText(after, 'why')
-    return tell(
+  const buildEvent = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, table)
+  const wasUnreadable = fieldText(before, 'state') === 'unreadable'
+  const isUnreadable = fieldText(after, 'state') === 'unreadable'
+  if (wasUnreadable === isUnreadable) return undefined
+  if (isUnreadable) {
+    const cause = fieldText(after, 'why')
+    return buildEvent(
       'ERROR',
-      `${table} cannot be read${why ? `: ${why}` : ''}; the data shown for this table is stale`,
+      `${table} cannot be read${cause ? `: ${cause}` : ''}; the data shown for this table is stale`,
     )
   }
-  if (!after) return tell('INFO', `whether ${table} can be read is not watched any more`, true)
-  return tell('INFO', `${table} can be read again`, true)
+  if (!after) return buildEvent('INFO', `whether ${table} can be read is not watched any more`, true)
+  return buildEvent('INFO', `${table} can be read again`, true)
 }
 
 /**
- * A change of one of the cluster's rows.
+ * Returns the event for a change in the `cluster` table.
  *
  * | key | row |
  * |---|---|
- * | `master` | {master, why, gapMs: milliseconds without a write, or null, exact, stopped: as in
- * text/format/write-gap.ts} |
- * | `server <ip>` | {status: as `show server` has it, code: of that status (model/messages/server-status.ts), role} |
+ * | `master` | {master, why, gapMs (or null), exact, stopped}; see text/format/write-gap.ts |
+ * | `server <ip>` | {status, code, role}; see messages/server-status.ts |
  * | `writes` | {taken: boolean, reason, since: ms since the epoch} |
- * | `names`, `enrolment` | {state: 'asked' or 'quiet', detail: hosts}: agents ask for the names of known, of
- * new hosts |
+ * | `names`, `enrolment` | {state: 'asked' or 'quiet', detail}: pending agents with known and new hostnames |
  * | `memory <ip>`, `disk <ip>` | {state: 'ok' or 'low', detail} |
- * | `held <ip>` | {state: 'held' or 'quiet', detail: the addresses that this server slows down} |
+ * | `held <ip>` | {state: 'held' or 'quiet', detail: the throttled addresses} |
  * | `validation <name>` | ValidationResult (validation.ts) |
  */
 export function toClusterEvent(change: KeyedChange): EventDraft | undefined {
   if (change.key.startsWith(VALIDATION_KEY_PREFIX)) return toValidationEvent(change.key, change)
   const key = truncatePrintable(change.key)
   const [kind = '', ip = ''] = key.split(' ')
-  const tell = () => {
+  const describe = () => {
     switch (kind) {
       case 'master':
         return describeMasterChange(change)
@@ -177,9 +173,13 @@ export function toClusterEvent(change: KeyedChange): EventDraft | undefined {
         return undefined
     }
   }
-  const what = tell()
-  if (!what) return undefined
-  return createEventBuilder('Cluster', 'CLUSTER', key)(what.severity, what.text, what.recovers)
+  const description = describe()
+  if (!description) return undefined
+  return createEventBuilder('Cluster', 'CLUSTER', key)(
+    description.severity,
+    description.text,
+    description.recovers,
+  )
 }
 
 interface Description {
@@ -193,34 +193,34 @@ function describeMasterChange(change: TableChange): Description | undefined {
   const to = fieldText(after, 'master')
   if (to === undefined) return undefined
   const from = fieldText(before, 'master')
-  const why = fieldText(after, 'why')
-  // The gap is known a little after the change: that alone is no news.
-  if (from === to && (why === undefined || why === fieldText(before, 'why'))) return undefined
-  const lost = formatGapSuffix(after)
-  const because = why ? ` (${why})` : ''
-  if (from === undefined) return { severity: 'INFO', text: `${to} is the master${because}` }
-  if (parseMasterChangeCause(why) === 'switchover')
-    return { severity: 'INFO', text: `switchover: the master changed from ${from} to ${to}${lost}` }
-  const kept = 'agents resend unacknowledged changes'
-  const ask = parseMasterChangeCause(why) === 'failover' ? `; investigate why ${from} failed` : ''
-  if (from === to) return { severity: 'WARNING', text: `${to} is the master again${because}${lost}; ${kept}` }
+  const cause = fieldText(after, 'why')
+  // The write gap is added shortly after the change of master, which is not a new event.
+  if (from === to && (cause === undefined || cause === fieldText(before, 'why'))) return undefined
+  const gapSuffix = formatGapSuffix(after)
+  const causeSuffix = cause ? ` (${cause})` : ''
+  if (from === undefined) return { severity: 'INFO', text: `${to} is the master${causeSuffix}` }
+  if (parseMasterChangeCause(cause) === 'switchover')
+    return { severity: 'INFO', text: `switchover: the master changed from ${from} to ${to}${gapSuffix}` }
+  const resendNote = 'agents resend unacknowledged changes'
+  const advice = parseMasterChangeCause(cause) === 'failover' ? `; investigate why ${from} failed` : ''
+  if (from === to)
+    return { severity: 'WARNING', text: `${to} is the master again${causeSuffix}${gapSuffix}; ${resendNote}` }
   return {
     severity: 'WARNING',
-    text: `the master changed from ${from} to ${to}${because}${lost}; ${kept}${ask}`,
+    text: `the master changed from ${from} to ${to}${causeSuffix}${gapSuffix}; ${resendNote}${advice}`,
   }
 }
 
 function formatGapSuffix(after: Row | undefined): string {
   const gap = after?.gapMs
   if (typeof gap !== 'number' || gap < 0) return ''
-  // A row of before it was told apart is an upper bound.
+  // Older rows have no `exact` field, and their gap is an upper bound.
   const text = formatWriteGap({ gap, exact: after?.exact === true, stopped: false })
   return after?.stopped === true
     ? `; writes had already stopped, for ${text}`
     : `; writes were unavailable for ${text}`
 }
 
-/** How bad a row says that it is (model/messages/server-status.ts); undefined: nothing is known. */
 function rowStatusLevel(row: Row | undefined): ReturnType<typeof toStatusLevel> {
   const status = fieldText(row, 'status')
   return status === undefined ? undefined : toStatusLevel(decodeStatusCode({ status, code: row?.code }))
@@ -229,23 +229,26 @@ function rowStatusLevel(row: Row | undefined): ReturnType<typeof toStatusLevel> 
 function describeServerChange(ip: string, { before, after }: TableChange): Description | undefined {
   const from = fieldText(before, 'status')
   const to = fieldText(after, 'status')
-  const [was, is] = [rowStatusLevel(before), rowStatusLevel(after)]
-  if (was === undefined) return undefined
-  // What happens to a server happens to it in the role that it had; what it is after that is of interest once
-  // it is well.
-  const role = fieldText(is === 0 ? after : before, 'role') ?? 'unknown'
+  const [previousLevel, level] = [rowStatusLevel(before), rowStatusLevel(after)]
+  if (previousLevel === undefined) return undefined
+  // Name a failing server by the role that it had, and a recovered server by the role that it has now.
+  const role = fieldText(level === 0 ? after : before, 'role') ?? 'unknown'
   const server = `${role === 'unknown' ? 'server' : role} ${ip}`
   if (!after)
-    return { severity: 'INFO', text: `${server} left the cluster; it was ${from}`, recovers: was > 0 }
-  if (is === 0) {
-    return was === 0
+    return {
+      severity: 'INFO',
+      text: `${server} left the cluster; it was ${from}`,
+      recovers: previousLevel > 0,
+    }
+  if (level === 0) {
+    return previousLevel === 0
       ? undefined
       : { severity: 'INFO', text: `${server}: status changed from ${from} to ok`, recovers: true }
   }
-  // How it is in trouble may change many times, as a percentage does: told is what makes it worse.
-  if (is === undefined || is <= was) return undefined
+  // A bad status may change often, as a sync percentage does. Report it only when its level gets worse.
+  if (level === undefined || level <= previousLevel) return undefined
   const text = `${server}: status changed from ${from} to ${to}`
-  if (is === 1) return { severity: 'WARNING', text }
+  if (level === 1) return { severity: 'WARNING', text }
   if (to !== undefined && decodeStatusCode({ status: to, code: after.code }) === 'no-quorum')
     return {
       severity: 'CRITICAL',
@@ -260,11 +263,10 @@ function describeServerChange(ip: string, { before, after }: TableChange): Descr
 }
 
 /**
- * What the loss of a server means, by the role that it had and the one that it has now: no more than follows
- * from it.
+ * Describes the impact of losing a server, claiming only what follows from its previous and current roles.
  */
-function describeImpact(role: string, now: string | undefined): string {
-  if (role === 'master' && now === 'replica') return 'another server is the master now'
+function describeImpact(role: string, currentRole: string | undefined): string {
+  if (role === 'master' && currentRole === 'replica') return 'another server is the master now'
   if (role === 'master')
     return 'a replica is promoted if two servers remain, and agents spool their changes until then'
   return 'redundancy is degraded, and writes continue only while at least one replica is connected'
@@ -275,21 +277,21 @@ function describeWriteChange({ before, after }: TableChange): Description | unde
     return undefined
   const reason = fieldText(after, 'reason')
   if (!after.taken) {
-    const because = reason ? `: ${reason}` : ''
+    const causeSuffix = reason ? `: ${reason}` : ''
     return {
       severity: 'CRITICAL',
-      text: `writes have stopped${because}; agents spool their changes until writes resume`,
+      text: `writes have stopped${causeSuffix}; agents spool their changes until writes resume`,
     }
   }
-  const stopped = formatOutageLength(before, after)
+  const outage = formatOutageLength(before, after)
   return {
     severity: 'INFO',
-    text: `writes are taken again${stopped ? ` after an outage of ${stopped}` : ''}; agents are sending their spooled changes`,
+    text: `writes are taken again${outage ? ` after an outage of ${outage}` : ''}; agents are sending their spooled changes`,
     recovers: true,
   }
 }
 
-/** From the beginning of one state to that of the next, as `1m:5s`. */
+/** Formats the time between the starts of two states, such as `1m:5s`. */
 function formatOutageLength(before: Row, after: Row): string | undefined {
   const [begin, end] = [before.since, after.since]
   if (typeof begin !== 'number' || typeof end !== 'number' || begin <= 0 || end < begin) return undefined
@@ -299,31 +301,34 @@ function formatOutageLength(before: Row, after: Row): string | undefined {
 function describePendingAgents(kind: 'names' | 'enrolment', change: TableChange): Description | undefined {
   const state = fieldChange(change, 'state')
   if (!state) return undefined
-  const known = kind === 'names'
+  const isHostnameConflict = kind === 'names'
   if (state.to !== 'asked')
     return {
       severity: 'INFO',
-      text: known ? 'no agent asks for the name of another any more' : 'no new host waits any more',
+      text: isHostnameConflict
+        ? 'no agent asks for the name of another any more'
+        : 'no new host waits any more',
       recovers: true,
     }
   const detail = fieldText(change.after, 'detail') ?? 'some'
-  const see = 'for details: netq config ts show enrollment'
-  if (known)
+  const hint = 'for details: netq config ts show enrollment'
+  if (isHostnameConflict)
     return {
       severity: 'WARNING',
-      text: `other agents ask for the names of hosts that are known: ${detail}; their data is rejected; ${see}`,
+      text: `other agents ask for the names of hosts that are known: ${detail}; their data is rejected; ${hint}`,
     }
-  return { severity: 'INFO', text: `new hosts wait to be let in: ${detail}; ${see}` }
+  return { severity: 'INFO', text: `new hosts wait to be let in: ${detail}; ${hint}` }
 }
 
 function describeThrottling(ip: string, { before, after }: TableChange): Description | undefined {
-  const [was, is] = [before, after].map((row) => fieldText(row, 'state') === 'held')
-  if (was === is) return undefined
-  if (!is) return { severity: 'INFO', text: `server ${ip} holds no address back any more`, recovers: true }
-  const who = fieldText(after, 'detail') ?? 'some'
+  const [wasThrottling, isThrottling] = [before, after].map((row) => fieldText(row, 'state') === 'held')
+  if (wasThrottling === isThrottling) return undefined
+  if (!isThrottling)
+    return { severity: 'INFO', text: `server ${ip} holds no address back any more`, recovers: true }
+  const addresses = fieldText(after, 'detail') ?? 'some'
   return {
     severity: 'WARNING',
-    text: `server ${ip} holds back what sends too much: ${who}; these addresses are rate-limited, and other clients are not affected`,
+    text: `server ${ip} holds back what sends too much: ${addresses}; these addresses are rate-limited, and other clients are not affected`,
   }
 }
 

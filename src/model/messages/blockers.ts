@@ -2,12 +2,12 @@ import { type CatalogValue, defineCatalog, fixedText, safeName, safeText, templa
 import { controllerReasons } from './controller-reasons.ts'
 import { unreachableReasons } from './unreachable.ts'
 
-/** What a change that was asked for waits for, or what is done for it now; without a full stop. */
+/** The current step of a pending change. Messages have no final period. */
 export const waitReasons = defineCatalog({
   'change-before': fixedText('waiting for the previous change'),
   'no-master': fixedText('waiting for a master to be elected'),
   'not-looked': template({ server: safeName }, (f) => `${f.server} has not processed the change yet`),
-  /** What the master, which makes the changes, does or waits for. */
+  /** The latest decision of the master, which applies the changes. */
   doing: template(
     { server: safeName, reason: controllerReasons.schema },
     (f) => `${f.server}: ${controllerReasons.format(f.reason)}`,
@@ -17,11 +17,11 @@ export const waitReasons = defineCatalog({
 export type WaitReason = CatalogValue<typeof waitReasons>
 
 /**
- * What keeps a change of the servers from beginning now; a change that has begun only waits for the same.
- * Without a full stop.
+ * Conditions that prevent a cluster change from starting. A change that has started waits for them to clear
+ * instead. Messages have no final period.
  */
 export const changeBlockers = defineCatalog({
-  /** `change`: as the operator typed it. */
+  /** `change` is the command that the operator typed. */
   'change-before': template(
     { change: safeText, server: safeName, waitsFor: waitReasons.schema },
     (f) =>

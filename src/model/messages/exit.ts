@@ -1,21 +1,19 @@
 /**
- * The exit statuses of every command of netq: one rule for people, scripts and load balancers. It is
- * documented in docs/operations.md, in the manual page and in `netq help`.
+ * The exit statuses of all netq commands. They are documented in docs/operations.md, the man page and `netq
+ * help`.
  */
 export const EXIT = {
-  /** It was done, or answered. */
   success: 0,
-  /** The answer is no: refused, not found, not in order. Nothing was changed. */
+  /** The request was rejected, its subject was not found, or a check failed. Nothing was changed. */
   negative: 1,
-  /** It cannot be judged or taken now: no writes, or not known whether anything was changed. */
+  /** The result is unknown, or the cluster accepts no writes. A change may or may not have been applied. */
   indeterminate: 2,
-  /** It was not understood, or nobody answers. */
+  /** The command is invalid, or no daemon responded. */
   failed: 3,
 } as const
 
 /**
- * A command that was understood and is not carried out: the exit status is `EXIT.no`. The message is one
- * sentence for the operator: what is wrong, that nothing was changed, what to do. Other errors of a server
- * are faults, and say `EXIT.failed`.
+ * A valid command that is rejected, with exit status `EXIT.negative`. The message tells the operator what is
+ * wrong, that nothing was changed, and what to do. Any other error exits with `EXIT.failed`.
  */
 export class UserError extends Error {}

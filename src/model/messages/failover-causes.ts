@@ -1,20 +1,17 @@
 /**
- * Why a server became the master. The store keeps these words for ever, and the history shows them as they
- * are.
+ * The reasons that a server became the master. These strings are stored permanently and shown verbatim in the
+ * failover history, so they must not change.
  */
 export const MASTER_CHANGE_CAUSES = {
   failover: 'failover: the master was lost',
   switchover: 'switchover',
-  /**
-   * The store's library knows this one, too (ELECTED in cluster.lua): it is written down although the master
-   * is the same.
-   */
+  /** Duplicated as ELECTED in cluster.lua, which records an election even if the master stays the same. */
   election: 'election after a full stop',
   single: 'started as a single server',
   address: 'this server was given its address',
 } as const
 
-/** What a change of master that the store has came from; undefined: words of another version. */
+/** Maps a stored cause to its key. Returns undefined for text from another version. */
 export function parseMasterChangeCause(
   text: string | undefined,
 ): keyof typeof MASTER_CHANGE_CAUSES | undefined {

@@ -13,16 +13,13 @@ import { controllerReasons } from './controller-reasons.ts'
 import { serverStatuses } from './server-status.ts'
 
 const formatSeconds = (seconds: number) => formatAge(Math.round(seconds * 1000))
-/** A server by its address; without one it is that which says so. */
+/** An absent `server` means the local server. */
 const server = { server: optional(safeName) }
 const serverLabel = (f: { readonly server?: string | undefined }) => f.server ?? 'this server'
 
-/**
- * Why a health endpoint answers as it does, and what `netq config ts check` has seen. Words without a full
- * stop.
- */
+/** The reasons given by the health endpoints and `netq config ts check`. Messages have no final period. */
 export const healthReasons = defineCatalog({
-  // The control loop.
+  // Control loop.
   'first-round-open': template(
     { seconds: numberFact },
     (f) => `the control loop has not completed its first iteration ${formatSeconds(f.seconds)} after startup`,
@@ -37,7 +34,7 @@ export const healthReasons = defineCatalog({
       `the control loop has no recent status for this server${f.seconds === undefined ? '' : ` (last checked ${formatSeconds(f.seconds)} ago)`}`,
   ),
 
-  // The Redis of this server.
+  // Local Redis.
   'redis-silent': template({ problem: safeText }, (f) => f.problem),
   'redis-stopped': fixedText('Redis is not running'),
   'redis-loading': fixedText('Redis is loading its data'),
@@ -66,7 +63,7 @@ export const healthReasons = defineCatalog({
     (f) => `this server is a replica of ${f.master}; replication lag is at most ${f.seconds.toFixed(1)} s`,
   ),
 
-  // Whether writes are taken.
+  // Write availability.
   'takes-writes': template(server, (f) => `${serverLabel(f)} is the master and accepts writes`),
   'disk-full': template(
     server,
@@ -99,7 +96,7 @@ export const healthReasons = defineCatalog({
     'no reachable server is the master; an unreachable one may or may not be accepting writes',
   ),
 
-  // Of all servers.
+  // Whole cluster.
   'nobody-told': template(
     { server: safeName, seconds: numberFact },
     (f) =>

@@ -1,15 +1,13 @@
-/**
- * Why something was not answered, as RFC 9457 has it, and with a code for whoever does not read sentences.
- */
+/** An RFC 9457 problem document, extended with a machine-readable code. */
 export interface ProblemDetails {
   readonly type: 'about:blank'
-  /** The words of the status. */
+  /** The HTTP reason phrase. */
   readonly title: string
   readonly status: number
   readonly code: string
-  /** What the sentence is made from, where the code has that. */
+  /** The values that `detail` was rendered from, if the code has any. */
   readonly facts?: object
-  /** One clear sentence. */
+  /** The human-readable message. */
   readonly detail: string
 }
 

@@ -159,7 +159,7 @@ export const progressSteps = defineCatalog({
     (f) => `The change is not complete yet: ${controllerReasons.format(f.reason)}.`,
   ),
 
-  // decommission.
+  // Decommissioning hosts.
   'no-such-host': template(
     { hostname: safeText },
     (f) => `Unknown host ${f.hostname}. Nothing was changed. To list the hosts: netq show agents`,
@@ -184,7 +184,7 @@ export const progressSteps = defineCatalog({
     'Cannot decommission: the cluster has no master. Nothing was changed. To check the servers: netq config ts show server',
   ),
 
-  // accept agent.
+  // Approving agents.
   'nobody-asks': template(
     { hostname: safeText },
     (f) =>
@@ -213,7 +213,7 @@ export const progressSteps = defineCatalog({
     'Cannot approve agents: the cluster has no master. Nothing was changed. To check the servers: netq config ts show server',
   ),
 
-  // trust server.
+  // Trusting a new server certificate.
   'certificate-unseen': template(
     { server: safeName, why: unreachableReasons.schema },
     (f) =>
@@ -235,7 +235,7 @@ export const progressSteps = defineCatalog({
     (f) => `Could not update ${f.on}: ${stripPeriod(f.problem)}. Run the same command there.`,
   ),
 
-  // add server ... dry-run.
+  // add server: dry run.
   'dry-run': fixedText('This was a dry run: nothing was changed.'),
   obstacle: template(
     { why: changeBlockers.schema },
@@ -273,7 +273,7 @@ export const progressSteps = defineCatalog({
       `${f.server} is reachable and runs version ${f.version}, but does not have this server list: run ${addServerCommand(f.order)} there too.`,
   ),
 
-  // del server.
+  // Turning HA off (del server).
   'ha-off-before': template(
     { waited: booleanFact },
     (f) =>
@@ -294,7 +294,7 @@ export const progressSteps = defineCatalog({
   ),
   'ha-off': fixedText('HA mode is off.'),
 
-  // cancel.
+  // Canceling a change.
   'waiting-for-others': fixedText(
     'This server is waiting for the other servers to form a cluster, so there is no change to cancel. To stop waiting: netq config ts del server',
   ),
@@ -331,7 +331,7 @@ export const progressSteps = defineCatalog({
     'The change is canceled, but no master has confirmed this yet. It will not be applied, unless it already was.',
   ),
 
-  // step-down.
+  // Stepping down.
   'nobody-to-hand-over-to': fixedText('Cannot step down: HA is off on this server. Nothing was changed.'),
   'not-the-master': template(server, (f) => `${f.server} is not the master, so no switchover is needed.`),
   'none-in-step': fixedText('Cannot step down: no replica is in sync with this server. Nothing was changed.'),
@@ -354,7 +354,7 @@ export const progressSteps = defineCatalog({
     (f) => `${f.to} did not become the master within ${f.seconds} s (${controllerReasons.format(f.reason)}).`,
   ),
 
-  // reset-cluster.
+  // Resetting the Sentinels (reset-cluster).
   'no-cluster': fixedText('Cannot reset the cluster: HA is off on this server. Nothing was changed.'),
   'left-out': template(server, (f) => `${f.server}: unreachable, skipped`),
   'redis-ill': template({ server: safeName, problem: safeText }, (f) => `${f.server}: ${f.problem}`),
@@ -396,7 +396,7 @@ export const progressSteps = defineCatalog({
   ),
   reset: fixedText('The cluster has been reset.'),
 
-  // backup.
+  // Backup.
   'backing-up': template({ seconds }, (f) => `  creating and verifying the backup${elapsed(f)}`),
   'backed-up': template(
     { path: safeText, bytes: numberFact },
@@ -415,7 +415,7 @@ export const progressSteps = defineCatalog({
     (f) => `The history backup failed. For the reason, see ${f.log}`,
   ),
 
-  // restore.
+  // Restore.
   reading: template({ path: safeText }, (f) => `Reading ${f.path} ...`),
   whole: template(
     { ageSeconds: numberFact, agents: numberFact, batches: numberFact, of: optional(safeName) },

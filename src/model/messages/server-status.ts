@@ -12,8 +12,9 @@ import {
 import { unreachableReasons } from './unreachable.ts'
 
 /**
- * How a server is, as the column Status of `show server` has it. Facts that change by themselves may be
- * absent (steady).
+ * The values of the Status column of `show server`. Volatile facts are optional (see stripVolatileFacts).
+ * This text must not change. It is the JSON value `status`, it appears as the state in event messages, and it
+ * is the only form of a status in build f0105f5 and in the rows that build stored.
  */
 export const serverStatuses = defineCatalog({
   ok: fixedText('ok'),
@@ -50,9 +51,9 @@ export const serverStatuses = defineCatalog({
   tilt: fixedText('tilt'),
   'stale-sentinel': fixedText('stale sentinel'),
   'no-quorum': fixedText('no quorum'),
-  /** All connections of its Redis or its Sentinel are taken. */
+  /** Redis or Sentinel has reached its connection limit. */
   'refuses-connections': fixedText('refuses connections'),
-  /** The words of another version, that are not known here. */
+  /** Verbatim text from another version. */
   said: template({ sentence: safeText }, (f) => f.sentence),
 })
 
@@ -60,8 +61,7 @@ export type ServerStatus = CatalogValue<typeof serverStatuses>
 type StatusCode = ServerStatus['code']
 
 /**
- * A status without what changes by itself: why a server is unreachable, how much is copied, for how long it
- * is so.
+ * Removes the facts that change while the status stays the same: the cause, the percentage and the duration.
  */
 export function stripVolatileFacts(status: ServerStatus): ServerStatus {
   switch (status.code) {
@@ -82,26 +82,24 @@ const WRITE_OUTAGE_CODES: ReadonlySet<StatusCode> = new Set([
   'no-writes-replica',
 ])
 const UNRESPONSIVE_CODES: ReadonlySet<StatusCode> = new Set(['unreachable', 'redis-silent', 'redis-down'])
-/** Of a server that is on its way: it needs time, not a person. */
+/** Statuses that resolve without operator action. */
 const TRANSIENT_CODES: ReadonlySet<StatusCode> = new Set([
   ...(['loading', 'starting', 'waiting', 'syncing', 'tilt', 'stale', 'stale-sentinel'] as const),
   'not-configured',
 ])
 
-/** Whether it says of a master that it takes no writes. */
 export const isWriteOutage = ({ code }: ServerStatus) => WRITE_OUTAGE_CODES.has(code)
 
-/** Whether its Redis does not answer, as far as is seen. */
 export const isRedisUnresponsive = ({ code }: ServerStatus) => UNRESPONSIVE_CODES.has(code)
 
-/** 0: as it should be; 1: on its way; 2: a person is needed; undefined: nothing is known. */
+/** Returns 0 for healthy, 1 for transient, 2 if an operator must act, and undefined for unknown. */
 export function toStatusLevel(code: StatusCode): 0 | 1 | 2 | undefined {
   if (code === 'unknown') return undefined
   if (code === 'ok') return 0
   return TRANSIENT_CODES.has(code) ? 1 : 2
 }
 
-/** A status as it goes from one daemon to another: the words for former versions, the value beside them. */
+/** A status as sent between daemons: `status` is the text for older versions, and `state` is the value. */
 export interface EncodedStatus {
   readonly status: string
   readonly state?: unknown
@@ -112,15 +110,12 @@ export const encodeStatus = (status: ServerStatus) => ({
   state: status,
 })
 
-/** The status that another daemon sent. One of a former version, or a newer one, is known by its words. */
+/** Decodes a status, falling back to its text if the sender is older or uses an unknown code. */
 export function decodeStatus({ status, state }: EncodedStatus): ServerStatus {
   return serverStatuses.schema.safeParse(state).data ?? parseLegacyStatus(status)
 }
 
-/**
- * The code of a status that a row of the store has, beside its words; a row of a former version has those
- * alone.
- */
+/** Returns the status code of a stored row. Rows from build f0105f5 have only the text. */
 export function decodeStatusCode({
   status,
   code,
@@ -128,24 +123,24 @@ export function decodeStatusCode({
   readonly status: string
   readonly code?: unknown
 }): StatusCode {
-  return serverStatuses.codes.find((one) => one === code) ?? parseLegacyStatus(status).code
+  return serverStatuses.codes.find((candidate) => candidate === code) ?? parseLegacyStatus(status).code
 }
 
-/**
- * For one upgrade: rows in the store, and a cts-auth that still runs, of a version that had the words only.
- */
-function parseLegacyStatus(words: string): ServerStatus {
-  const [, why] = /^unreachable: (.*)$/s.exec(words) ?? []
-  if (why !== undefined)
-    return serverStatuses.create('unreachable', { why: unreachableReasons.create('said', { sentence: why }) })
-  const [, percent] = /^syncing (\d+)%$/.exec(words) ?? []
+/** Parses the text of a status from a version that had no status codes. */
+function parseLegacyStatus(text: string): ServerStatus {
+  const [, cause] = /^unreachable: (.*)$/s.exec(text) ?? []
+  if (cause !== undefined)
+    return serverStatuses.create('unreachable', {
+      why: unreachableReasons.create('said', { sentence: cause }),
+    })
+  const [, percent] = /^syncing (\d+)%$/.exec(text) ?? []
   if (percent !== undefined) return serverStatuses.create('syncing', { percent: Number(percent) })
-  const [, server] = /^follows (\S+), not the master$/.exec(words) ?? []
+  const [, server] = /^follows (\S+), not the master$/.exec(text) ?? []
   if (server !== undefined) return serverStatuses.create('follows-another', { server })
-  const [, by] = /^not heard by (\S+)/.exec(words) ?? []
+  const [, by] = /^not heard by (\S+)/.exec(text) ?? []
   if (by !== undefined) return serverStatuses.create('not-heard', { by })
   const match = serverStatuses.codes
     .map((code) => ({ code, facts: {} }) as ServerStatus)
-    .find((status) => serverStatuses.format(status) === words)
-  return match ?? serverStatuses.create('said', { sentence: words })
+    .find((status) => serverStatuses.format(status) === text)
+  return match ?? serverStatuses.create('said', { sentence: text })
 }

@@ -10,7 +10,7 @@ import {
   template,
 } from './catalog.ts'
 
-/** Why a server has no report of another one. */
+/** The reasons that a peer's report could not be fetched. */
 export const unreachableReasons = defineCatalog({
   'not-asked': fixedText('not contacted yet'),
   'no-answer': template(
@@ -43,9 +43,9 @@ export const unreachableReasons = defineCatalog({
     { server: safeName },
     (f) => `its server list does not include ${f.server} yet; run netq config ts add server there too`,
   ),
-  /** A fault that the operating system or the program has words for. */
+  /** A system or library error, verbatim. */
   failed: template({ problem: safeText }, (f) => f.problem),
-  /** The words of a server that sends no codes. */
+  /** Verbatim text from a peer that sends no codes. */
   said: template({ sentence: safeText }, (f) => f.sentence),
 })
 

@@ -256,11 +256,11 @@ export const queryWarnings = defineCatalog({
   /** `instead` lists the first few existing values. */
   'unknown-value': template({ what: safeText, value: safeText, instead: textList, more: numberFact }, (f) => {
     const more = f.more > 0 ? ` and ${f.more} more` : ''
-    const instead =
+    const alternatives =
       f.instead.length === 0
         ? ''
         : `; known values: ${f.instead.map((value) => truncatePrintable(value)).join(', ')}${more}`
-    return `UNKNOWN: ${f.what} ${truncatePrintable(f.value)} was not found on the selected hosts${instead}.`
+    return `UNKNOWN: ${f.what} ${truncatePrintable(f.value)} was not found on the selected hosts${alternatives}.`
   }),
 
   'no-validation': template(

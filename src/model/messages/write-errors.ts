@@ -1,6 +1,6 @@
 /**
- * Why Redis took no write, and so changed nothing, by the code of its refusal: a clause about the master.
- * Undefined: it is another error. Those of another server come here with its words.
+ * Explains a Redis error that means the master rejected a write and changed nothing. Returns undefined for
+ * any other error. It takes the message, because errors from a peer arrive as text.
  */
 export function explainWriteRejection(message: string): string | undefined {
   if (message.startsWith('NOREPLICAS')) return 'no replica is connected'

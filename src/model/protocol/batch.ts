@@ -1,68 +1,68 @@
 /**
- * The batch, its lines, and what the store keeps of it: written and read here only (docs/architecture.md,
- * "The batch"). The store's side of it is store/lua/batch.lua.
+ * The only TypeScript encoder and decoder of batches, log entries and stored rows (see docs/architecture.md).
+ * The store's side is store/lua/batch.lua.
  */
 
 import { parseEntryTime } from './entry-id.ts'
 
-/** A numbered batch. */
 export interface Batch {
-  /** The number it follows. */
+  /** The sequence number that this batch follows. */
   readonly prev: number
   readonly seq: number
-  /** When the agent made it, ms since the epoch by its clock. */
+  /** The creation time, in epoch milliseconds by the agent's clock. */
   readonly time: number
-  /** Its lines, joined by line feeds. */
+  /** The batch lines, joined by newlines. */
   readonly payload: string
 }
 
-/** What one line says. Rows are JSON texts; who needs one as a value has to bear that it is none. */
+/** A parsed batch line. `row` is unvalidated text and may not be valid JSON. */
 export type BatchLine =
   | PerOp<'P' | 'S' | 'A', { readonly table: string; readonly key: string; readonly row: string }>
   | PerOp<'D', { readonly table: string; readonly key: string }>
   | PerOp<'B' | 'E', { readonly table: string }>
-  /** By the servers: the host was decommissioned, and nothing of it is so any more. */
+  /** Written by the servers when a host is decommissioned; all of its rows are deleted. */
   | PerOp<'X', { readonly reason: string }>
   | PerOp<'G', { readonly from: number; readonly to: number; readonly reason: string }>
 
-/** One type an operation, so that asking for one of them tells what it has. */
+/** Distributes over the operations, so that checking `op` narrows the type. */
 type PerOp<Op, Rest> = Op extends string ? { readonly op: Op } & Rest : never
 
-/** Bytes of a key that the store takes. */
+/** The longest row key that the store accepts. */
 export const MAX_KEY_BYTES = 1024
 /**
- * Bounds of a batch that an agent makes; the store takes twice as many lines, and 1 MiB. A longer line goes
- * alone.
+ * Limits of a batch that an agent builds. The store accepts twice as many lines, and 1 MiB. A longer line
+ * gets its own batch.
  */
 const MAX_LINES = 500
 const MAX_BYTES = 256 * 1024
 
 const SAMPLES_TABLE = 'interface-stats'
 
-/** The line of each kind of change. Tables, keys, rows and reasons have neither tabs nor line ends. */
+/** Encodes each type of batch line. Arguments must not contain tabs or newlines. */
 export const batchLines = {
-  /** This row is now so. */
+  /** Inserts or replaces a row. */
   put: (table: string, key: string, row: string) => `P\t${table}\t${key}\t${row}`,
-  /** This row is gone. */
   delete: (table: string, key: string) => `D\t${table}\t${key}`,
-  /** A full reading of the table begins. */
+  /** Starts a full sync of a table. */
   beginSync: (table: string) => `B\t${table}`,
-  /** A row of the full reading. */
+  /** Sends one row of a full sync. */
   syncRow: (table: string, key: string, row: string) => `S\t${table}\t${key}\t${row}`,
-  /** The full reading ends. */
+  /** Ends a full sync. The store deletes the rows that it did not include. */
   endSync: (table: string) => `E\t${table}`,
-  /** The counters of an interface that are not 0, as JSON. */
+  /** Sends the nonzero counters of an interface, as JSON. */
   sample: (name: string, counters: string) => `A\t${SAMPLES_TABLE}\t${name}\t${counters}`,
-  /** Batches from..to are lost. */
+  /** Declares that batches `from` through `to` were lost. */
   gap: (from: number, to: number, reason: string) => `G\t${from}\t${to}\t${reason}`,
 }
 
-/** The batch that stands for the lost batches from..to; `time` is when they were lost, ms since the epoch. */
+/**
+ * Creates the batch that stands in for lost batches. `time` is when they were lost, in epoch milliseconds.
+ */
 export function createGapBatch(from: number, to: number, time: number, reason: string): Batch {
   return { prev: from - 1, seq: to, time, payload: batchLines.gap(from, to, reason) }
 }
 
-/** What a line says; undefined if it is none. */
+/** Returns undefined for a malformed line. */
 export function parseBatchLine(text: string): BatchLine | undefined {
   const [op, first, second, third] = text.split('\t')
   switch (op) {
@@ -85,25 +85,22 @@ export function parseBatchLine(text: string): BatchLine | undefined {
   }
 }
 
-/** The lines of a payload or of a log entry, one a change. */
+/** Splits a payload or a log entry into lines. */
 export function splitPayload(payload: string): string[] {
   return payload.split('\n')
 }
 
-/** What a payload says, in its order; lines that are none are left out. */
+/** Parses a payload in order, skipping malformed lines. */
 export function parsePayload(payload: string): BatchLine[] {
   return splitPayload(payload).flatMap((text) => parseBatchLine(text) ?? [])
 }
 
-/**
- * Whether the line is of a row: beginnings and ends of readings change nothing by themselves, nor do gaps and
- * samples.
- */
+/** True for lines that carry a row, unlike sync boundaries, gaps and samples. */
 export function isRowChange(change: BatchLine): change is Extract<BatchLine, { key: string }> {
   return change.op === 'P' || change.op === 'D' || change.op === 'S'
 }
 
-/** Gathers lines into payloads within the bounds of a batch. */
+/** Splits a sequence of lines into payloads that fit the batch limits. */
 export class PayloadBuilder {
   private readonly payloads: string[] = []
   private lines: string[] = []
@@ -117,7 +114,7 @@ export class PayloadBuilder {
     this.bytes += bytes
   }
 
-  /** The payloads in their order; none if there were no lines. */
+  /** Returns the payloads in order, or none if no lines were added. */
   finish(): string[] {
     this.flush()
     return this.payloads
@@ -130,28 +127,25 @@ export class PayloadBuilder {
   }
 }
 
-/** One entry of the log: what one batch of one host changed, or what the servers saw themselves. */
+/** A change log entry: the changes from one batch, or an observation by the servers. */
 export interface LogEntry {
   /** "<milliseconds>-<n>" */
   readonly id: string
   readonly host: string
   readonly prev: number
-  /**
-   * 0: no batch of an agent, but what the servers saw themselves; anybody on the network can send what agents
-   * send.
-   */
+  /** 0 for an entry that the servers wrote. Only those are trusted, since any client can send a batch. */
   readonly seq: number
-  /** When the agent saw these changes, by the master's clock; ms since the epoch. */
+  /** The time when the agent saw the changes, in epoch milliseconds by the master's clock. */
   readonly changed: number
-  /** The lines of its changes, as one text. */
+  /** The batch lines, joined by newlines. */
   readonly text: string
-  /** Whether the agent had sent the batch before, and seen no answer. */
+  /** True if the agent had sent the batch before without getting a reply. */
   readonly resent: boolean
-  /** For each line the row before as JSON, '' for none; empty if no line has one. */
+  /** The previous row for each line as JSON, or '' for none. Empty if no line has a previous row. */
   readonly before: readonly string[]
 }
 
-/** An entry of the log as Redis answers it: names and values in turns. */
+/** A stream entry as Redis returns it, with alternating field names and values. */
 export type RawStreamEntry = readonly [id: string, fields: readonly string[]]
 
 export function parseLogEntry([id, fields]: RawStreamEntry): LogEntry {
@@ -162,7 +156,7 @@ export function parseLogEntry([id, fields]: RawStreamEntry): LogEntry {
     host: values.get('h') ?? '',
     prev: Number(values.get('p') ?? 0),
     seq: Number(values.get('q') ?? 0),
-    // Masters of before have not written down the corrected time.
+    // Older masters did not record the skew-corrected time `c`.
     changed: Math.min(
       Number(values.get('c') ?? values.get('t') ?? Number.POSITIVE_INFINITY),
       parseEntryTime(id),
@@ -173,17 +167,17 @@ export function parseLogEntry([id, fields]: RawStreamEntry): LogEntry {
   }
 }
 
-/** A row as it is stored. Times are ms since the epoch, by the master's clock. */
+/** A stored row with its timestamps, in epoch milliseconds by the master's clock. */
 export interface StoredRowText {
-  /** When the master took it. */
+  /** The time when the master accepted the row. */
   readonly taken: number
-  /** When the agent saw the change. */
+  /** The time when the agent saw the change. */
   readonly changed: number
-  /** As the agent sent it; what it is, nobody has looked at. */
+  /** The unvalidated text that the agent sent. */
   readonly row: string
 }
 
-/** A stored row from "<taken> <changed> <row>". */
+/** Parses "<taken> <changed> <row>". */
 export function parseStoredRowText(text: string): StoredRowText {
   const first = text.indexOf(' ')
   const second = text.indexOf(' ', first + 1)

@@ -1,55 +1,55 @@
 /**
- * What the console's pages are told besides the answers of the REST API. The pages take these types, so that
- * nothing is imported here. Points in time are seconds since the epoch; null: not known.
+ * The web console's own API, in addition to the REST API. The browser bundle imports this file, so it must
+ * have no imports. Times are in epoch seconds, and null means unknown.
  */
 
-/** The console is HTTPS on this port; the page's, where plain HTTP is led there. */
+/** The console serves HTTPS. The plain port, which NetQ uses, only redirects to it. */
 export const CONSOLE_PORT = 9443
 export const CONSOLE_PLAIN_PORT = 9000
 
-/** How the REST API describes a field that is a point in time: the pages show its age. */
+/** The OpenAPI description that marks a timestamp field. The console shows such fields as ages. */
 export const EPOCH_SECONDS_DESCRIPTION = 'seconds since the epoch'
 
-/** GET /console/session: who is logged in, and to what. */
+/** Response of GET /console/session. */
 export interface ConsoleSession {
   readonly user: string
-  /** Whether the user may change anything by this server. */
+  /** True if the user may make changes through this server. */
   readonly administers: boolean
   readonly server: string
   readonly version: string
 }
 
 /**
- * POST /console/command: what was typed after `netq`. The answer comes as a ConsoleSaid a line, as it is
- * made; the last has the exit status.
+ * Request of POST /console/command: the arguments after `netq`. The response streams one ConsoleOutput per
+ * line and ends with the exit status.
  */
 export interface ConsoleCommand {
   readonly words: readonly string[]
 }
 
-/** What a command has written on its standard output or its standard error, or how it has ended. */
+/** A chunk of a command's stdout or stderr, or its exit status. */
 export type ConsoleOutput = { readonly out: string } | { readonly err: string } | { readonly exit: number }
 
-/** GET /console/completion?word=...&word=...: what the last of the words may become. */
+/** Response of GET /console/completion?word=...&word=...: completions for the last word. */
 export interface ConsoleCompletion {
   readonly candidates: readonly string[]
 }
 
-/** GET /console/cluster: how the servers are now, as the one that is asked sees them. */
+/** Response of GET /console/cluster: the cluster state as this server sees it. */
 export interface ConsoleCluster {
-  /** Who says so, and when. */
+  /** The reporting server, and the time of the report. */
   readonly self: string
   readonly at: number
-  /** Whether HA is on. */
+  /** True if HA is on. */
   readonly formed: boolean
-  /** `netq config ts check`. */
+  /** The result of `netq config ts check`. */
   readonly state: 'in order' | 'degraded' | 'no writes' | 'not known'
   readonly writesTaken: boolean | null
   readonly reasons: readonly string[]
   readonly servers: readonly ConsoleServer[]
-  /** In a few words; null: the store here does not answer. */
+  /** A short summary of the agents; null if the local store is unavailable. */
   readonly agents: string | null
-  /** How many Sentinels name the same master, of how many, and how many have to; null: HA is off. */
+  /** The Sentinels that agree on the master, the total, and the quorum. Null if HA is off. */
   readonly sentinels: { readonly agree: number; readonly all: number; readonly needed: number } | null
 }
 
@@ -57,20 +57,20 @@ export interface ConsoleServer {
   readonly server: string
   readonly role: string
   readonly status: string
-  /** 0: as it should be; 1: on its way; 2: a person is needed; null: nothing is known. */
+  /** 0 for healthy, 1 for transient, 2 if an operator must act. */
   readonly grade: 0 | 1 | 2 | null
   readonly since: number | null
-  /** Whether its Redis and its Sentinel answer. */
+  /** True if the process responds. */
   readonly redis: boolean | null
   readonly sentinel: boolean | null
-  /** Fresh agents that it has heard since it is the master; all report to that one. */
+  /** The number of Fresh agents that have reported to this server since it became the master. */
   readonly agents: number | null
-  /** Of a replica: how long ago the master heard it, in seconds. */
+  /** For a replica, the time since the master last heard from it. */
   readonly lagSeconds: number | null
-  /** Batches of changes that its store has taken so far: of two answers follows how many a second. */
+  /** The total number of batches applied. The console derives a rate from successive values. */
   readonly applied: number | null
   readonly version: string | null
-  /** In bytes. */
+  /** Memory and disk usage in bytes. */
   readonly room: {
     readonly memoryUsed: number
     readonly memoryMax: number
@@ -79,17 +79,17 @@ export interface ConsoleServer {
   } | null
 }
 
-/** GET /console/changes: the last changes of master, the newest first. */
+/** Response of GET /console/changes: recent changes of master, newest first. */
 export interface ConsoleMasterChanges {
   readonly changes: readonly {
     readonly time: number
-    /** Empty: there was none. */
+    /** Empty if there was no previous master. */
     readonly from: string
     readonly to: string
     readonly why: string
-    /** How long no write was taken, where that is known. */
+    /** The duration of the write outage, if known. */
     readonly gapSeconds: number | null
-    /** Batches of changes that agents sent again, as they had seen no answer: each was applied once. */
+    /** Batches that agents resent because they got no reply. Each was applied only once. */
     readonly resent: number
   }[]
 }

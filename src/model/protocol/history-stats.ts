@@ -1,15 +1,15 @@
 import { z } from 'zod'
 
-/** Where netq-history is asked for its figures. */
+/** The netq-history endpoint that returns HistoryStats. */
 export const HISTORY_STATS_PATH = '/v1/past/figures'
 
-/** Where it is told of a piece that cannot be read, by its number; it answers once that is left out. */
+/** The netq-history endpoint for reporting a corrupt chunk by ID. It responds once the chunk is excluded. */
 export const CORRUPT_CHUNK_PATH = '/v1/past/damaged'
 export const corruptChunkSchema = z.object({ id: z.int() })
 
-/** What netq-history says of the past that it keeps. Times in ms since the epoch. */
+/** Statistics of a server's history. Times are in epoch milliseconds. */
 export const historyStatsSchema = z.object({
-  /** The id of the history database, as in the names of its backups. */
+  /** The ID of the history database, as in the names of its backups. */
   id: z.string().optional(),
   /** The end of the newest history that was imported from a backup. */
   restoredUntil: z.number().optional(),
@@ -18,12 +18,12 @@ export const historyStatsSchema = z.object({
   /** Whether a chunk was found corrupt and has not been replaced. */
   hasCorruption: z.boolean().optional(),
   begin: z.number(),
-  /** Up to this moment it has all that this server's copy has. */
+  /** The history is up to date with the local store until this time. */
   until: z.number(),
-  /** For so long, between these two, nobody here knows what happened; milliseconds. */
+  /** The total duration of the gaps between `begin` and `until`. */
   unknownMs: z.number(),
   bytes: z.number(),
-  /** How many bytes it may take. */
+  /** The size limit in bytes. */
   most: z.number(),
 })
 export type HistoryStats = z.infer<typeof historyStatsSchema>

@@ -1,12 +1,11 @@
 import type { ShowRequest } from './local-api.ts'
 
 /*
- * Build f0105f5 asks for a table and for the place of a show in the table's list of then. Nodes may be
- * upgraded before the servers and after them, so for one upgrade both forms go both ways. This file is all
- * that knows of the former one.
+ * Build f0105f5 identifies a query by its table and an index into that table's queries. Nodes may be upgraded
+ * before or after the servers, so requests are converted in both directions. No other file knows this format.
  */
 
-/** By the names of the tables of f0105f5: their shows, in the order of then. */
+/** The queries of each table in build f0105f5, in index order. */
 const LEGACY_TABLE_QUERIES: Readonly<Record<string, readonly string[]>> = {
   agents: ['agents'],
   link: ['interfaces', 'interfaces-type'],
@@ -25,14 +24,13 @@ const LEGACY_TABLE_QUERIES: Readonly<Record<string, readonly string[]>> = {
   names: ['names'],
 }
 
-/** How f0105f5 asks a question. */
 export interface LegacyShowRequest {
   readonly table: string
   readonly show: number
 }
 
 /**
- * Converts a request of build f0105f5. A query that it did not have keeps its table's name and is unknown.
+ * Converts a request from build f0105f5. An unrecognized query gets its table's name and fails as unknown.
  */
 export function fromLegacyRequest<T extends Pick<ShowRequest, 'args'>>(
   { table, show }: LegacyShowRequest,
@@ -40,12 +38,12 @@ export function fromLegacyRequest<T extends Pick<ShowRequest, 'args'>>(
 ): T & Pick<ShowRequest, 'question'> {
   const question = legacyQueries(table)?.[show] ?? table
   const { of } = request.args
-  // Of whose rows the names are was said by the table, too.
+  // Completion requests also named a table instead of a query.
   const args = typeof of === 'string' ? { ...request.args, of: legacyQueries(of)?.[0] ?? of } : request.args
   return { ...request, question, args }
 }
 
-/** The same question in both forms: whichever of them the server reads, it is asked for the same. */
+/** Adds the legacy fields, so that a server of either version understands the request. */
 export function addLegacyFields(request: ShowRequest): ShowRequest & Partial<LegacyShowRequest> {
   for (const [table, queries] of Object.entries(LEGACY_TABLE_QUERIES)) {
     const show = queries.indexOf(request.question)

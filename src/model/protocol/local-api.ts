@@ -1,80 +1,77 @@
 /**
- * What the daemons and their clients say to each other: HTTP, on a unix socket below the server's root.
- * netqd answers `show` from the local Redis; cts-auth answers and changes the configuration of its server.
- *
- * Every answer is either `text/plain` (shown as it is) or `application/json`; a refusal is a status >= 400
- * whose body is a problem document with one clear sentence and a code (model/messages/problem.ts, errors.ts). Long
- * operations stream their text, a line a step, and end with a line `\u0000exit N` (never shown) that carries
- * the exit status of the command.
+ * The HTTP API between the local daemons and their clients, on unix sockets. netqd serves queries from the
+ * local Redis; cts-auth shows and changes the server's configuration.
+ * A response is `text/plain` (displayed verbatim) or `application/json`. An error has a status of 400 or
+ * above and a problem document (messages/problem.ts, errors.ts). Long operations stream one line per step and
+ * end with a hidden line, `\u0000exit N`, that carries the exit status.
  */
 
 import type { WriteGap } from '../../text/format/write-gap.ts'
 import type { BackupStatus } from '../cluster/report.ts'
 import type { ServerStatus } from '../messages/server-status.ts'
 
-/** Where a telemetry server's netqd answers the nodes: HTTPS, the same questions as on its socket. */
+/** The HTTPS port on which a server's netqd accepts the same queries from nodes as on its socket. */
 export const SHOW_PORT = 9002
-/** Where load balancers, probes and Prometheus ask, on every telemetry server. */
+/** The port for load balancers, health probes and Prometheus, on every telemetry server. */
 export const HEALTH_PORT = 9003
 
-/** The longest word of a question, in letters: names, patterns, addresses and times are shorter. */
+/** The length limit of a query argument. Real names, patterns, addresses and times are shorter. */
 export const MAX_ARGUMENT_CHARS = 1000
 
-/** POST /v1/show on netqd: one question, as `netq [<hostname>] show ...` asks it. */
+/** POST /v1/show on netqd: one query, such as `netq [<hostname>] show ...`. */
 export interface ShowRequest {
-  /** Its name (specs.ts). */
+  /** The query name (see queries/specs.ts). */
   readonly question: string
-  /** A host name or a glob over host names; absent: every host. */
+  /** A hostname or glob. Absent means all hosts. */
   readonly hostname?: string
   readonly args: Readonly<Record<string, string | true>>
-  /** A program reads the answer, and nobody has typed the question: its JSON is in one line. */
+  /** Requests compact JSON on one line, for clients that are programs. */
   readonly inOneLine?: true
 }
 
 /**
- * POST /v1/names and /v1/notifier/names on cts-auth, with `{}`: the names that it knows, by what they are of:
- * servers and backups; integrations, those of each type, filter and silence.
+ * Response of POST /v1/names and /v1/notifier/names on cts-auth: names for completion, grouped by type. The
+ * types are servers and backups; and integrations (all, and per type), filters and silences.
  */
 export type CompletionNames = Readonly<Record<string, readonly string[]>>
 
 /** POST /v1/servers on cts-auth: `netq config ts add server`. Streams. */
 export interface AddServersRequest extends JsonRequest {
-  /** As typed; cts-auth validates. */
+  /** The addresses as typed. cts-auth validates them. */
   readonly addresses: readonly string[]
-  /** Only say what would be done. */
   readonly dryRun?: boolean
 }
 
 /** POST /v1/servers/trust on cts-auth: `netq config ts trust server <ip> fingerprint <text>`. Streams. */
 export interface TrustRequest extends JsonRequest {
   readonly server: string
-  /** The first pairs of it at least (fingerprint.ts). */
+  /** The fingerprint or a prefix of it (see text/net/fingerprint.ts). */
   readonly fingerprint: string
 }
 
 /**
- * POST /v1/decommission on cts-auth: `netq decommission <hostname> [yes]`. Streams; without `yes` it only
- * says what it would do.
+ * POST /v1/decommission on cts-auth: `netq decommission <hostname> [yes]`. Streams. Without `yes` it only
+ * prints the plan.
  */
 export interface DecommissionRequest extends ConfirmRequest {
-  /** A name, or a glob over names. */
+  /** A hostname or glob. */
   readonly hostname: string
 }
 
 /**
- * POST /v1/enrolment/accept on cts-auth: `netq config ts accept agent <hostname> [fingerprint <f>]
- * [yes]`. Streams; without `yes` it only says what it would do.
+ * POST /v1/enrolment/accept on cts-auth: `netq config ts accept agent <hostname> [fingerprint <f>] [yes]`.
+ * Streams. Without `yes` it only prints the plan.
  */
 export interface AcceptAgentRequest extends ConfirmRequest {
-  /** A name, or a glob over names. */
+  /** A hostname or glob. */
   readonly hostname?: string
-  /** Of the agent's secret (text/net/agent-fingerprint.ts). */
+  /** The fingerprint of the agent's secret. */
   readonly fingerprint?: string
 }
 
 /**
  * POST /v1/servers/delete (`netq config ts del server`) and /v1/reset (`netq config ts reset-cluster`) on
- * cts-auth. Without `yes` they only say what they would do. They stream.
+ * cts-auth. Both stream. Without `yes` they only print the plan.
  */
 export interface ConfirmRequest extends JsonRequest {
   readonly yes?: boolean
@@ -82,8 +79,8 @@ export interface ConfirmRequest extends JsonRequest {
 
 /**
  * POST /v1/history (`netq config ts show history`), /v1/check (`netq config ts check`), /v1/servers/config
- * (`... show server config`), /v1/cancel and /v1/step-down on cts-auth. What streams answers, asked for JSON,
- * with a line `{code, facts, sentence}` for each step (model/messages/progress.ts), and `{exit}` as the last.
+ * (`... show server config`), /v1/cancel and /v1/step-down on cts-auth. With `json`, a streaming response has
+ * one `{code, facts, sentence}` line per step (messages/progress.ts) and ends with `{exit}`.
  */
 export interface JsonRequest {
   readonly json?: boolean
@@ -96,13 +93,13 @@ export interface SuppressionRequest extends JsonRequest {
   readonly tests?: string
   readonly hostname?: string
   readonly about?: string
-  /** For how long from now, in ms; absent: until what fails has changed. */
+  /** The duration. If absent, the suppression lasts until the failure changes. */
   readonly forMs?: number
 }
 
 /** POST /v1/blueprint/add on cts-auth: `netq config ts add blueprint`. cts-auth validates. */
 export interface BlueprintRequest extends JsonRequest {
-  /** Where it was read, for its mistakes. */
+  /** The file name, for error messages. */
   readonly file?: string
   readonly text: string
 }
@@ -111,15 +108,15 @@ export interface BlueprintRequest extends JsonRequest {
 export interface ValidationRequest extends JsonRequest {
   readonly name: string
   readonly check: string
-  /** In ms. */
+  /** The interval in milliseconds. */
   readonly every: number
-  /** What else the check is asked. */
+  /** Additional arguments for the check. */
   readonly args?: Readonly<Record<string, string | true>>
 }
 
 /**
- * POST /v1/restore on cts-auth: `netq config ts restore <file> [yes]`. Streams; without `yes` it only says
- * what it would do.
+ * POST /v1/restore on cts-auth: `netq config ts restore <file> [yes]`. Streams. Without `yes` it only prints
+ * the plan.
  */
 export interface RestoreRequest extends JsonRequest {
   /** A path, or the name of a backup that `show backups` lists. */
@@ -133,63 +130,59 @@ export interface ShowServersRequest {
   readonly json?: boolean
 }
 
-/**
- * What the running agent says of itself in `run/netq/netq-agent.json`. Times are milliseconds since the
- * epoch.
- */
+/** The contents of the agent's status file, `run/netq/netq-agent.json`. Times are in epoch milliseconds. */
 export interface AgentStatus {
   readonly pid: number
   readonly updated: number
-  /** `refused`: the master answered, and did not take what it was sent. */
+  /** `refused`: the master responded but rejected the agent's data. */
   readonly state: 'connected' | 'searching' | 'refused'
   readonly master?: string
-  /** Whether it speaks with the master over TLS, and knows it by its certificate. */
+  /** True if the connection to the master uses TLS with a pinned certificate. */
   readonly secure?: boolean
-  /** Since when it has been in this state. */
+  /** The time when the agent entered this state. */
   readonly since: number
-  /** What it is doing, and why, for an operator. */
+  /** A description of the state for operators. */
   readonly sentence: string
-  /** The servers that it uses: those that the cluster named, or else those that it was started with. */
+  /** The servers in use: the list from the cluster, or else the configured one. */
   readonly servers: readonly string[]
-  /** Those that it was started with; absent: it was started before an upgrade. */
+  /** The servers configured at startup. Absent if an older agent is still running. */
   readonly configured?: readonly string[]
-  /** When the master answered last; absent if there is none. */
+  /** The time of the master's last reply. Absent if there is no master. */
   readonly heard?: number
-  /** What was learned of the other servers, by address: one sentence, and when they were asked. */
+  /** The result and time of the latest probe of each other server, by address. */
   readonly tried: Readonly<Record<string, { readonly why: string; readonly at: number }>>
-  /** Whether it is refused until an operator lets it in, and by what the operator knows it. */
+  /** True while the agent waits for approval. Operators identify it by `fingerprint`. */
   readonly asks?: boolean
   readonly fingerprint?: string
-  /** Whether it reports to a cluster of several servers, and not to a single one. */
+  /** True if the agent reports to a cluster, not a standalone server. */
   readonly inCluster: boolean
-  /** Batches in the spool that no master has acknowledged; the others are kept for a while. */
+  /**
+   * Spooled batches that no master has acknowledged. Acknowledged ones also stay in the spool for a while.
+   */
   readonly waitingBatches: number
   readonly spooledBatches: number
   readonly spooledBytes: number
-  /** Whether it samples the counters of the interfaces. */
+  /** True if the agent collects interface statistics. */
   readonly stats?: boolean
-  /** Why the spool does not keep them on its disk. */
+  /** The error that prevents the spool from writing to disk. */
   readonly spoolProblem?: string
 }
 
-/** Instead of an exit status (exit.ts), at the end of a plan that an operator has to confirm with `yes`. */
+/** Sent in place of an exit status at the end of a plan that the operator must confirm with `yes`. */
 export const EXIT_NEEDS_CONFIRMATION = 10
 
-/**
- * Headers of an answer: what the operator should know besides (URI-encoded), and an exit status (exit.ts)
- * other than 0.
- */
+/** Response headers for warnings (URI-encoded) and for a nonzero exit status. */
 export const WARNING_HEADER = 'x-netq-note'
 export const EXIT_HEADER = 'x-netq-exit'
 
-/** The line that ends a streamed answer; the CLI takes its exit status from it and does not show it. */
+/** Starts the last line of a streamed response. The CLI reads the exit status from it and hides it. */
 export const EXIT_LINE_PREFIX = '\u0000exit '
 
-/** What cts-auth knows of the cluster, for the other daemons of its server. */
+/** The cluster state that cts-auth provides to the other local daemons. */
 export interface ClusterView {
   /** This server's address. */
   readonly self: string
-  /** Whether this server belongs to a cluster of several. */
+  /** True if this server is a cluster member. */
   readonly formed: boolean
   readonly servers: readonly {
     readonly server: string
@@ -197,25 +190,22 @@ export interface ClusterView {
     readonly status: ServerStatus
     /** See ServerReport. */
     readonly notifierSilentSeconds?: number
-    /** Bytes; absent while the server does not answer. */
+    /** Memory and disk usage in bytes. Absent while the server is unreachable. */
     readonly room?: {
       readonly memoryUsed: number
       readonly memoryMax: number
       readonly diskFree: number
       readonly diskTotal: number
     }
-    /** What its clock said, ms since the epoch; all were asked at the same time. */
+    /** The server's clock in epoch milliseconds. All servers are polled at the same time. */
     readonly clock?: number
-    /** Until when its certificate is valid, ms since the epoch. */
+    /** The expiry of its certificate, in epoch milliseconds. */
     readonly certificateEnd?: number
     readonly backups?: BackupStatus
-    /** The addresses that it holds back, as they send too much. */
+    /** The addresses that it is throttling. */
     readonly held?: readonly string[]
   }[]
-  /**
-   * The newest change of master, its time in milliseconds since the epoch, and its write gap, if that is
-   * known.
-   */
+  /** The latest change of master, with its time in epoch milliseconds and its write gap if known. */
   readonly lastChange?: Partial<WriteGap> & {
     readonly time: number
     readonly to: string
@@ -242,23 +232,23 @@ export type NotifierEdit =
   | {
       readonly do: 'add-silence'
       readonly rule: readonly [key: string, value: string]
-      /** Until when, ms since the epoch; or for how long from now, in ms. */
+      /** The end time in epoch milliseconds, or else the duration. */
       readonly until?: number
       readonly forMs?: number
     }
-  /** Another machine's syslog, as netq.yml has it: `udp://10.0.0.9:514`. */
+  /** A remote syslog server, as in netq.yml: `udp://10.0.0.9:514`. */
   | { readonly do: 'set-syslog'; readonly server: string }
   | { readonly do: 'del-syslog' }
   | { readonly do: 'set-loglevel'; readonly level: string }
   | { readonly do: 'del-loglevel' }
   | { readonly do: 'del'; readonly what: string; readonly name: string }
 
-/** POST /v1/notifier/test on cts-auth: one notification to this integration. */
+/** POST /v1/notifier/test on cts-auth: sends a test notification to an integration. */
 export interface NotifierTestRequest {
   readonly integration: string
 }
 
-/** POST /v1/notifier/explain on cts-auth: what would become of such an event. */
+/** POST /v1/notifier/explain on cts-auth: shows how an event would be routed. */
 export interface NotifierExplainRequest {
   readonly event: Readonly<Partial<Record<'hostname' | 'type' | 'severity' | 'message', string>>>
 }

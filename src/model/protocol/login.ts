@@ -1,8 +1,8 @@
-/* What the console asks of cts-auth of those who log in, and cts-auth of netq-pam. */
+/* The login messages from the console to cts-auth, and from cts-auth to netq-pam. */
 
 /**
- * POST /v1/log-in on cts-auth: a log-in to the console with an account of this server. For the console, and
- * for administrators.
+ * POST /v1/log-in on cts-auth: authenticates a local account. Only the console and administrators may call
+ * it.
  */
 export interface LoginRequest {
   readonly user: string
@@ -13,39 +13,36 @@ export type LoginResponse =
   | {
       readonly ok: true
       readonly user: string
-      /** Whether the user may change anything, as root and the group `netq` may. */
+      /** True if the user may make changes, as root and the group `netq` may. */
       readonly administers: boolean
     }
   | { readonly ok: false; readonly why: string }
 
-/** The same with the session that the log-in began: what the browser keeps, and shows each time. */
+/** A LoginResponse with the session token, which the browser sends with every request. */
 export type LoginSessionResponse =
   | (Extract<LoginResponse, { ok: true }> & { readonly session: string })
   | Extract<LoginResponse, { ok: false }>
 
-/** What cts-auth asks netq-pam of who is logged in already: what the account may do now. */
+/** Asks netq-pam for the current permissions of an account that is already logged in. */
 export interface AccountRequest {
   readonly account: string
 }
 
 export interface AccountResponse {
-  /** As in LogInAnswer. */
+  /** See LoginResponse. */
   readonly administers: boolean
 }
 
-/**
- * POST on cts-auth: /v1/log-in/session, whose session this is; /v1/log-in/end, after a log-out: it is
- * nobody's any more, on all servers of the cluster.
- */
+/** POST /v1/log-in/session on cts-auth looks up a session. POST /v1/log-in/end revokes it on all servers. */
 export interface SessionRequest {
   readonly session: string
 }
 
-/** Empty: nobody's, or not any more. */
+/** Empty if the session is unknown, expired or revoked. */
 export type SessionLookupResponse =
   | { readonly user?: undefined }
   | {
       readonly user: string
-      /** Whether the log-in was on this server, with an account that may change things. */
+      /** True if an administrator logged in on this very server. */
       readonly administers: boolean
     }

@@ -24,15 +24,12 @@ import {
 import { formatLegacyReason, parseLegacyReason } from './legacy-reasons.ts'
 import { PROTOCOL, resolveProtocol } from './version.ts'
 
-/** The report of a server (report.ts) as it goes over the wire, also to and from other versions. */
+/** The wire format of a server report (cluster/report.ts), compatible with other versions. */
 
-/**
- * What a server of another version says in a sentence only, or with a code that is not known here, is known
- * by it, or stays it.
- */
+/** Decodes a reason, falling back to its text if the peer sent no code or an unknown one. */
 function decodeReason({ sentence, reason }: { sentence: string; reason?: unknown }): ControllerReason {
-  const known = controllerReasons.schema.safeParse(reason)
-  return known.data ?? parseLegacyReason(sentence)
+  const parsed = controllerReasons.schema.safeParse(reason)
+  return parsed.data ?? parseLegacyReason(sentence)
 }
 
 const proposal = z.object({
@@ -50,7 +47,7 @@ const membership = z.object({
   order: serverOrderSchema,
 }) satisfies z.ZodType<ClusterMembership>
 
-/** A server tells one list of the cluster that it is in, and one of the cluster that ended there. */
+/** A server sends at most the list of its current cluster and that of a cluster dissolved on it. */
 export const membershipListSchema = z.array(membership).max(8)
 
 const load = z.object({
@@ -157,7 +154,7 @@ const fields = z.object({
     z
       .array(lenientEnum('redis', 'sentinel'))
       .max(10)
-      .transform((all) => all.filter((one) => one !== undefined)),
+      .transform((processes) => processes.filter((process) => process !== undefined)),
   ),
   notifierSilentSeconds: z.exactOptional(z.number()),
   refuses: z.exactOptional(lenientEnum('redis', 'sentinel')),
@@ -168,7 +165,7 @@ const fields = z.object({
   ),
 } satisfies SchemaShape<ServerReport>)
 
-/** `doing` is a sentence on the wire, for former versions; `reason` beside it is the same as a value. */
+/** On the wire `doing` is text, for older versions, and `reason` has the same information as a value. */
 export const serverReportSchema = fields
   .extend({ reason: uncheckedField, ownAdmin: z.exactOptional(z.boolean()) })
   .transform(({ doing, reason, protocol, ownAdmin, ...rest }) => ({
@@ -177,7 +174,7 @@ export const serverReportSchema = fields
     doing: decodeReason({ sentence: doing, reason }),
   })) satisfies z.ZodType<ServerReport>
 
-/** A report as it goes over the wire, and as it is shown in JSON. */
+/** Encodes a report for peers and for JSON output. */
 export function encodeServerReport({ doing, refusal, ...rest }: ServerReport): object {
   return {
     ...rest,

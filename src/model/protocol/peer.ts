@@ -11,22 +11,20 @@ import { serverReportSchema } from './peer-report.ts'
 import { STAGE_STEPS, STAGE_WRITE_COMMANDS } from './restore-stage.ts'
 
 /**
- * What servers say to each other on port 9001, and how much of it. A server of another version may say more
- * than this one knows: it leaves that out. An answer that lacks something, has it of another kind, or is too
- * large does not count.
+ * The schemas and size limits of the messages between servers. Unknown fields from other versions are
+ * dropped. A response that is too large, or has missing or mistyped fields, is rejected.
  */
 
-/** Where the cts-auths of a cluster speak to each other: mutual TLS. */
+/** The port on which cts-auth serves its peers, over mutual TLS. */
 export const PEER_PORT = 9001
 
 /**
- * The header of every answer with which a server tells another, whose certificate is the pinned one, the
- * lists of clusters that this one is in no more (JSON): for a member that was away when it was replaced, or
- * when HA was turned off.
+ * The response header that tells a peer with a pinned certificate about the server lists that exclude it, as
+ * JSON. This is how a server learns that it was replaced, or that HA was turned off, while it was down.
  */
 export const MEMBERSHIPS_HEADER = 'x-netq-lists'
 
-/** What an event says: a line that is shown, written to a file and sent on. */
+/** Single-line text from an event, which is displayed, logged and forwarded. */
 const line = z.string().max(8000)
 
 const event = z.object({
@@ -50,36 +48,29 @@ const deliveryRecord = z.object({
   event,
 } satisfies SchemaShape<DeliveryRecord>) satisfies z.ZodType<DeliveryRecord>
 
-/** Hosts that a master is asked to remove at a time, at most. */
 export const MAX_HOSTS_PER_REQUEST = 200
-/** Records of what was sent that are told at once, at most. */
+/** The maximum number of delivery records in one request. */
 export const MAX_RECORDS_PER_REQUEST = 50
-/**
- * The settings of the notifier, in characters, at most: a hundred receivers with all their filters have some
- * 50,000.
- */
+/** For scale: a hundred receivers with their filters take about 50,000 characters. */
 const MAX_NOTIFIER_SETTINGS_CHARS = 1_000_000
-/** The most that a question or an answer about the notifier may have: JSON in JSON doubles some of it. */
+/** Leaves room for the escaping of JSON nested in JSON, which can double its size. */
 export const MAX_NOTIFIER_BODY_BYTES = 4_000_000
 
-/** The most that a report, or any answer but those with samples, may have; a report has 3 kB. */
+/** The default response limit. A report is about 3 kB. */
 export const MAX_PEER_RESPONSE_BYTES = 256_000
-/** The same for samples: a minute of 1,000 agents with 48 interfaces has 40 MB. */
+/** One minute of samples from 1,000 agents with 48 interfaces each is 40 MB. */
 export const MAX_SAMPLES_BODY_BYTES = 128_000_000
 
-/** What checks judge by: a blueprint, or the checks of a server, in characters at most. */
+/** The size limit of a blueprint, or of one server's custom checks. */
 export const MAX_CHECK_INPUT_CHARS = 1_000_000
 
-/**
- * The same for the past: a portion has some 1.5 MB, and more only where one host has very many rows.
- */
+/** A page of history is about 1.5 MB, and larger only if a host has very many rows. */
 export const MAX_HISTORY_BODY_BYTES = 64_000_000
-/** Parts of the past in one answer, at most. */
 const MAX_CHUNKS_PER_RESPONSE = 20_000
 
-/** A moment, in ms since the epoch, as is usual in the past. */
+/** In epoch milliseconds. */
 const timestamp = z.int().min(0)
-/** Where a portion of the past ends; without `ms` at the end of the table. */
+/** Identifies one host's table. In a cursor, an absent `ms` means the end of that table. */
 const hostTable = z.object({ host: z.string().max(253), table: z.string().max(100) })
 const corruptRanges = z
   .array(hostTable.extend({ from: timestamp, until: timestamp }))
@@ -87,32 +78,27 @@ const corruptRanges = z
   .readonly()
 const historyCursor = hostTable.extend({ ms: z.exactOptional(timestamp) })
 
-/** Host names that servers speak of at a time. */
 const hostNames = z.array(z.string().max(253)).max(MAX_HOSTS_PER_REQUEST)
 
-/** What is kept of a token. */
+/** The metadata stored with a token or another named setting. */
 const storedToken = z.object({
   name: z.string().regex(TOKEN_NAME_PATTERN),
   created: z.number(),
   by: sentence,
 })
 
-/** Each answer by its question. */
 export const peerResponseSchemas = {
   report: serverReportSchema,
   join: z.object({ key: z.string().regex(/^[0-9a-f]{64}$/) }),
   vote: z.object({ granted: z.boolean() }),
   done: z.object({}),
-  /**
-   * The settings as they are now; or that they are others than those that were to be changed; or that it is
-   * done.
-   */
+  /** The current settings, a version conflict, or an acknowledgment. */
   notifier: z.union([
     z.object({ version: counterSchema, text: z.string().max(MAX_NOTIFIER_SETTINGS_CHARS) }),
     z.object({ stale: sentence }),
     z.object({ recorded: z.literal(true) }),
   ]),
-  /** Those that were removed, and those whose agents were heard meanwhile. */
+  /** `gone` were removed; `heard` were kept because their agents reported in the meantime. */
   decommission: z.object({ gone: hostNames, heard: hostNames }),
   token: z.object({ outcome: z.enum(TOKEN_OUTCOMES) }),
   enrolment: z.object({
@@ -132,7 +118,7 @@ export const peerResponseSchemas = {
     }),
     z.object({ counts: z.array(z.tuple([z.int(), z.int()])).max(100_000), upTo: z.number() }),
   ]),
-  /** Of which time a server knows the past; or a portion of it, in pieces as they are kept (base64). */
+  /** The time range that a server has history for, or a page of stored chunks in base64. */
   past: z.union([
     z.object({
       begin: timestamp,
@@ -169,7 +155,7 @@ export const peerResponseSchemas = {
   ]),
 }
 
-/** Each question that says anything. */
+/** The schemas of the peer requests that have a body. */
 export const peerRequestSchemas = {
   vote: z.object({ epoch: counterSchema }),
   /** Build f0105f5 sends no epoch. */
@@ -178,14 +164,14 @@ export const peerRequestSchemas = {
   trust: z.object({ server: ipv4Schema, fingerprint: z.string().regex(FINGERPRINT_PATTERN) }),
   takeOver: z.object({ offset: z.int().min(0) }),
   renewSentinel: z.object({ master: ipv4Schema, epoch: counterSchema }),
-  /** Bytes of what is staged are written as the characters of the same numbers. */
+  /** Staged binary data is encoded as latin1, one character per byte. */
   stage: z.union([
     z.object({ step: z.enum(STAGE_STEPS), id: idSchema }),
     z.object({
       writes: z.array(z.tuple([z.enum(STAGE_WRITE_COMMANDS), z.string()], z.string())).max(100_000),
     }),
   ]),
-  /** What is read and written in the store of the master for the notifiers of all servers. */
+  /** Notifier reads and writes that a replica forwards to the master's store. */
   notifier: z.discriminatedUnion('do', [
     z.object({ do: z.literal('settings') }),
     z.object({
@@ -261,9 +247,9 @@ export const peerRequestSchemas = {
   ]),
 }
 
-/** Hosts that are to be removed, and whether also those that are heard. */
+/** The hosts to remove. `thoughHeard` also removes hosts whose agents are still reporting. */
 export type DecommissionPeerRequest = z.infer<typeof peerRequestSchemas.decommission>
-/** What became of hosts that were to be removed; one that is not known is in neither. */
+/** An unknown host appears in neither list. */
 export type DecommissionPeerResponse = z.infer<typeof peerResponseSchemas.decommission>
 export type NotifierPeerRequest = z.infer<typeof peerRequestSchemas.notifier>
 export type NotifierPeerResponse = z.infer<typeof peerResponseSchemas.notifier>
@@ -271,7 +257,6 @@ export type HistoryPeerRequest = z.infer<typeof peerRequestSchemas.past>
 export type HistoryPeerResponse = z.infer<typeof peerResponseSchemas.past>
 export type StagePeerRequest = z.infer<typeof peerRequestSchemas.stage>
 /**
- * The most of a backup that is staged at once: an entry of the log is 1 MiB with the rows before it, and more
- * as JSON.
+ * The size limit of one staging request. A log entry can be 1 MiB plus its previous rows, and larger as JSON.
  */
 export const MAX_STAGE_BODY_BYTES = 64_000_000

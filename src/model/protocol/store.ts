@@ -4,18 +4,18 @@ import { ipv4Schema, serverListSchema } from '../schemas.ts'
 import { resolveProtocol } from './version.ts'
 
 /**
- * What a Redis, its functions and a Sentinel answer an agent. In clear text anybody may be in their place, so
- * their answers are checked like those of the other servers (peer.ts).
+ * The schemas of the replies that an agent gets from Redis, its functions and Sentinel. A clear-text
+ * connection can be spoofed, so these replies are validated like those of peers.
  */
 
-/** A number of a batch, as the functions write it. */
+/** A batch sequence number, which the Lua functions return as a string. */
 const sequenceNumber = z
   .string()
   .regex(/^\d{1,16}$/)
   .transform(Number)
   .pipe(z.int())
 
-/** Addresses with spaces between; '' is none. */
+/** Space-separated addresses, or '' for none. */
 const addressList = z
   .string()
   .max(100)
@@ -23,8 +23,8 @@ const addressList = z
   .pipe(serverListSchema)
 
 /**
- * What the functions of store/lua/agents.lua and batch.lua answer: the status, the agent's mark, the servers
- * and the id of the cluster, and what else each says. Build f0105f5 says no more than these four.
+ * The reply of the functions in store/lua/agents.lua and batch.lua: the status, the last applied sequence
+ * number, the servers and the cluster ID. Further fields depend on the function; build f0105f5 sends none.
  */
 export const functionReplySchema = z.tuple(
   [z.string().max(20), sequenceNumber, addressList, z.string().regex(/^[!-~]{0,100}$/)],
@@ -37,12 +37,12 @@ export function parseStoreProtocol([, , , , feature, , , declared]: FunctionRepl
   return resolveProtocol(Number(declared), feature === 'push')
 }
 
-/** ROLE: of a master its replicas are counted, of a replica it is known whom it follows. */
+/** The reply to ROLE: the replica count of a master, or the master of a replica. */
 export const roleReplySchema = z.tuple([safeName], z.unknown()).transform(([role, follows, attached]) => ({
   role,
   follows: typeof follows === 'string' ? follows : undefined,
   replicas: Array.isArray(attached) ? attached.length : 0,
 }))
 
-/** SENTINEL GET-MASTER-ADDR-BY-NAME: the address, and the port. */
+/** The reply to SENTINEL GET-MASTER-ADDR-BY-NAME: the address and the port. */
 export const masterAddressReplySchema = z.tuple([ipv4Schema], z.unknown())

@@ -1,8 +1,8 @@
 import type { QuerySpec } from '../../tables/core/table.ts'
 
 /**
- * How the checks of the network are asked for. What each judges is in answers/checks; the command line, which
- * may not know of a store, has their grammar from here.
+ * The syntax and help text of each check. The checks themselves are in query/checks, which the CLI must not
+ * import.
  */
 export const checkSpecs = {
   agents: defineCheckSpec('agents', 'Check that every agent is sending heartbeats'),
@@ -55,15 +55,15 @@ export const checkSpecs = {
   all: defineCheckSpec('all', 'Run all checks and print one line per check'),
 } as const satisfies Readonly<Record<string, QuerySpec>>
 
-/** What operators call a check: `bgp`. */
+/** Returns the name that operators use for a check, such as `bgp`. */
 export const toCheckName = ({ name }: QuerySpec) => name.replace('check-', '')
 
-/** What can be suppressed: all but the one that has all. */
+/** The individual checks, which can be suppressed and scheduled. Excludes `all`. */
 export const checkNames = Object.keys(checkSpecs).filter((name) => name !== 'all')
 
 function defineCheckSpec(name: string, summary: string, options = ''): QuerySpec {
   const tests = 'include <tests>|exclude <tests>'
-  // Numbered is the form of NetQ 2.4 and later, text and JSON.
+  // `numbered` selects the output format of NetQ 2.4 and later, as text or JSON.
   const form = name === 'all' ? '[json]' : '[json|numbered [json]]'
   const scope = `${name === 'all' ? '[against <text-endtime>]' : `[explain|against <text-endtime>] [${tests}]`} [hostnames <hostnames>]`
   return {

@@ -4,14 +4,13 @@ import { SEVERITIES } from '../events/notifications.ts'
 import type { ShowRequest } from '../protocol/local-api.ts'
 import { checkSpecs } from './check-specs.ts'
 
-/** As they are typed. */
+/** Severities and event types are typed in lowercase. */
 const levels = SEVERITIES.map((severity) => severity.toLowerCase())
 const eventTypes = EVENT_TYPES.map((type) => type.toLowerCase())
 
 /**
- * The questions that are not about the rows of one table. Those that are stand in their tables' `shows`; what
- * answers each is in query/service/registry.ts. The command line, which may not know of a store, has its grammar
- * from here.
+ * The syntax and help text of the queries that do not belong to one table. Their handlers are in
+ * query/service/registry.ts, which the CLI must not import.
  */
 export const builtinQueries = {
   agents: {
@@ -112,7 +111,7 @@ export const builtinQueries = {
   },
 } as const satisfies Readonly<Record<string, QuerySpec>>
 
-/** The lines of all questions that can be typed, in the order of the help. */
+/** Lists all queries that can be typed, in help order. */
 export function listQuerySpecs(tables: readonly Table[]): readonly QuerySpec[] {
   const { agents, diff, trace, resolve, ...others } = builtinQueries
   return [
@@ -133,17 +132,17 @@ const queryClasses = new Map(
   ]),
 )
 
-/** In which lane a question waits. */
+/** Returns the class of a query, which selects its queue. */
 export function classifyQuery({ question, args }: ShowRequest): QueryClass {
-  const lane = queryClasses.get(question) ?? 'now'
+  const queryClass = queryClasses.get(question) ?? 'now'
   const readsHistory = [args.around, args.changes, args.explain, args.against].includes(true)
-  return readsHistory && lane !== 'queried' ? 'past' : lane
+  return readsHistory && queryClass !== 'queried' ? 'past' : queryClass
 }
 
 /**
- * The question, which no line asks, of the completion at a prompt: for the names that begin with `prefix`, of
- * hosts, or of what `argument` of the question `of` names. The answer is a JSON list of at most 200.
+ * The internal query behind tab completion. It returns a JSON list of at most 200 names that start with
+ * `prefix`: hostnames, or the values of `argument` in the query `of`.
  */
 export const COMPLETION_QUERY = 'names'
-/** The `argument` that asks for the moments that have a name. */
+/** The `argument` of a completion query for snapshot names. */
 export const SNAPSHOT_ARGUMENT = 'moment'

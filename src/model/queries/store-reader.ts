@@ -4,117 +4,107 @@ import type { DeferredHellos, QuotaViolation } from '../messages/quota-reasons.t
 import type { PendingAgent } from '../settings/enrollment.ts'
 import type { ValidationStatus } from '../settings/validation.ts'
 
-/** What the store knows of one agent. Times are milliseconds since the epoch. */
+/** The stored state of one agent. Times are in epoch milliseconds. */
 export interface AgentRecord {
   readonly hostname: string
-  /** The mark: number of the last batch applied. */
+  /** The sequence number of the last applied batch. */
   readonly mark: number
-  /** When the master last heard of this agent, by the master's clock. */
+  /** The time of the agent's last contact, by the master's clock. */
   readonly seen: number
-  /** How many marks the master had made by then. */
+  /** The master's heartbeat count at that time. */
   readonly heardAt?: number
-  /** The master's clock less the agent's, at the last heartbeat, in milliseconds. */
+  /** The master's clock minus the agent's at the last heartbeat, in milliseconds. */
   readonly skew: number
-  /** When this agent's last full reading began, by the master's clock ("Reinitialize Time"). */
+  /** The start of the agent's last full sync, by the master's clock ("Reinitialize Time"). */
   readonly initialized: number
-  /** What the agent said of itself with its last heartbeat. */
+  /** The contents of the agent's last heartbeat. */
   readonly info: AgentInfo
-  /** What its rows took in the memory of Redis when they were measured last, in bytes. */
+  /** The Redis memory used by the host's rows, as last measured. */
   readonly bytes?: number
-  /** The limit that it reached last. */
+  /** The limit that the host reached most recently. */
   readonly limited?: QuotaViolation
 }
 
 export interface AgentInfo {
   readonly version: string
-  /** See model/protocol/version.ts. Undefined before the first heartbeat, and in history recorded before release 0.2.0. */
+  /**
+   * See protocol/version.ts. Undefined before the first heartbeat, and in history from before release 0.2.0.
+   */
   readonly protocol?: number
-  /** When the node was booted and when the agent was started, by the agent's clock, ms since the epoch. */
+  /** The node's boot time and the agent's start time, in epoch milliseconds by the agent's clock. */
   readonly systemStart: number
   readonly agentStart: number
-  /** Whether the kernel says that the node's clock is synchronised; undefined if it cannot tell. */
+  /** True if the kernel reports the clock as synchronized; undefined if it cannot tell. */
   readonly ntpSync?: boolean
-  /** Batches and bytes in the spool that no two servers have yet. */
+  /** Spooled data that has not reached two servers yet. */
   readonly spooledBatches: number
   readonly spooledBytes: number
-  /** Whether it samples the counters of its interfaces; undefined if it is of a version that does not say. */
+  /** True if the agent collects interface statistics. Older agents do not report this. */
   readonly stats?: boolean
-  /**
-   * How often it says this, in milliseconds, as the store has bounded it; 30 s if it is of a version that
-   * does not say.
-   */
+  /** The heartbeat interval, clamped by the store. It defaults to 30 s for older agents. */
   readonly heartbeatMs: number
-  /** The tables that it cannot read, by name; undefined if it is of a version that does not say. */
+  /** The tables that the agent cannot collect, by name. Older agents do not report this. */
   readonly unreadable?: Readonly<Record<string, CollectionFailure>>
-  /** How many rows of a table it does not collect, by name, where there are more than it takes. */
+  /** The number of rows omitted from each table that exceeds the agent's row limit. */
   readonly leftOut?: Readonly<Record<string, number>>
 }
 
 /**
- * A table that an agent cannot read: its rows in the store are from before. Times are by the agent's clock,
- * ms since the epoch.
+ * A table that an agent cannot collect, so that its stored rows are stale. Times are in epoch milliseconds by
+ * the agent's clock.
  */
 export interface CollectionFailure {
-  /**
-   * When the first of the readings in a row that failed began; of a table that was never read, when the agent
-   * started.
-   */
+  /** The start of the first consecutive failed poll, or the agent's start if no poll has succeeded. */
   readonly since: number
-  /** When the last reading that succeeded began; undefined: none has since the agent was started. */
+  /** The start of the last successful poll. Undefined if there has been none since the agent started. */
   readonly read?: number
-  /** In one sentence without a full stop. It may come from anybody: not yet fit for a terminal. */
+  /** The error message, without a final period. It is untrusted and must be sanitized before display. */
   readonly why: string
-  /** Of a moment of the past: the agent may have read it, and no row of it is kept. */
+  /** In a history query: the agent may have collected the table, but its rows have been pruned. */
   readonly forgotten?: true
 }
 
-/** How much the local store is to be believed, as of now. */
+/** Indicates how current the local store is. */
 export interface StoreHealth {
-  /**
-   * The master's last sign of life that reached this server: it wrote this at `markerTime` (its clock, ms).
-   */
+  /** The time of the latest master heartbeat replicated here, in epoch milliseconds by the master's clock. */
   readonly markerTime: number
   /**
-   * Since when, without interruption, the cluster has been able to take writes (ms); rotten is judged from
-   * here.
+   * The start of the current period of write availability, in epoch milliseconds. Agent silence before this
+   * time does not count toward Rotten.
    */
   readonly writableSince: number
-  /** How many marks the master has made, one a second. */
+  /** The number of master heartbeats so far, one per second. */
   readonly marks?: number
-  /** Whether this server's Redis says that it is the master: then no sign of life comes from another one. */
+  /** True if the local Redis is the master, and therefore writes the heartbeats itself. */
   readonly isMaster?: boolean
-  /** Hosts that were told to come later. */
   readonly late?: DeferredHellos
-  /**
-   * Of a moment of the past: of which, ms since the epoch, and the while in which it lies, if that is unknown
-   * here.
-   */
+  /** In a history query: the requested time in epoch milliseconds, and the gap that contains it, if any. */
   readonly past?: { readonly at: number; readonly server: string; readonly gap?: HistoryGap }
 }
 
-/** A while of which a server knows nothing. Milliseconds since the epoch. */
+/** A time range for which a server has no history, in epoch milliseconds. */
 export interface HistoryGap {
   readonly from: number
   readonly until: number
-  /** Completes `..., as ...`. */
+  /** The cause, as a lowercase clause. */
   readonly why: string
 }
 
 /**
- * Told of what an answer lacks: of each text that a host sent as a row and that is none, and of hosts that
- * have more rows than there is room for.
+ * Called for data omitted from a result: `no-row` for each invalid row, and `no-room` for a host whose rows
+ * exceed the size limit.
  */
 export type MissingRowsCallback = (hostname: string, reason: 'no-row' | 'no-room') => void
 
-/** Reading from the local Redis, as netqd does it. Rejects with one clear sentence if it does not answer. */
+/** Read access to the network state, for queries. Methods reject if the store is unavailable. */
 export interface StoreReader {
-  /** Those whose names fit; all without `fits`. */
+  /** Returns the agents whose hostnames match, or all agents. */
   agents(matches?: (hostname: string) => boolean): Promise<AgentRecord[]>
-  /** The agents that ask for names which they may not have, by name. */
+  /** Returns the agents that are waiting for approval, sorted by hostname. */
   asking(matches?: (hostname: string) => boolean): Promise<readonly PendingAgent[]>
   /**
-   * The rows of each of these tables: what there is room for is shared by all.
-   * @param isWanted only rows with such keys (`keyOf`): the others are not looked at, and take no room
+   * Returns the rows of each table. All tables share one size limit.
+   * @param isWanted filters by row key; other rows are not parsed and do not count toward the limit
    */
   rows(
     tables: readonly string[],
@@ -123,13 +113,10 @@ export interface StoreReader {
     isWanted?: (key: string) => boolean,
   ): Promise<StoredRow[][]>
   health(): Promise<StoreHealth>
-  /** What the notifier sent, the newest first; 1000 records at most. */
+  /** Returns up to 1,000 delivery records, newest first. */
   notifications(): Promise<DeliveryRecord[]>
-  /**
-   * When the newest entry of the stream of statistics was written, ms since the epoch; undefined if there is
-   * none.
-   */
+  /** Returns the time of the newest statistics entry in epoch milliseconds, or undefined if there is none. */
   statsEnd(): Promise<number | undefined>
-  /** The scheduled checks, with what came of them last. */
+  /** Returns the scheduled checks with their latest results. */
   validations(): Promise<readonly ValidationStatus[]>
 }

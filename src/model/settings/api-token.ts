@@ -2,16 +2,16 @@ import type { NamedSnapshot } from './named-snapshot.ts'
 import type { Suppression } from './suppression.ts'
 import type { Validation } from './validation.ts'
 
-/** A token with which programs ask over the REST API, as the store keeps it; its text is kept nowhere. */
+/** The stored metadata of a REST API token. The token itself is never stored. */
 export interface ApiToken {
   readonly name: string
-  /** Milliseconds since the epoch, by the clock of the server where it was made. */
+  /** In epoch milliseconds, by the clock of the server that created it. */
   readonly created: number
-  /** By whom, and on which server: `alice on 10.0.0.5`. */
+  /** The user and server that created it: `alice on 10.0.0.5`. */
   readonly by: string
 }
 
-/** What the master is asked to keep under a name; `digest` is the SHA-256 of the token, in hex. */
+/** An edit to a named setting, sent to the master. `digest` is the SHA-256 of the token, in hex. */
 export type TokenEdit =
   | { readonly do: 'add'; readonly digest: string; readonly token: ApiToken }
   | { readonly do: 'del'; readonly name: string }
@@ -21,10 +21,10 @@ export type TokenEdit =
   | { readonly do: 'del-suppression'; readonly name: string }
   | { readonly do: 'add-validation'; readonly validation: Validation }
   | { readonly do: 'del-validation'; readonly name: string }
-  /** What checks judge by (store/settings/checks.ts); '' for nothing. */
+  /** Sets an input of the checks (store/settings/checks.ts). An empty text deletes it. */
   | { readonly do: 'set-basis'; readonly name: string; readonly text: string }
 
-/** TAKEN: there is one of this name; UNKNOWN: there is none; FULL: there are too many. */
+/** TAKEN: the name already exists. UNKNOWN: the name does not exist. FULL: the limit is reached. */
 export const TOKEN_OUTCOMES = ['OK', 'TAKEN', 'UNKNOWN', 'FULL'] as const
 export type TokenOutcome = (typeof TOKEN_OUTCOMES)[number]
 

@@ -1,26 +1,29 @@
-/** A check that operators have written: a file in checks.d, as the store keeps it. */
+/** The stored form of a user-defined check from checks.d. */
 export type CustomCheck = CustomTableCheck | CustomSqlCheck
 
 interface CustomCheckBase {
-  /** That of its file. */
+  /** The name of the file that defines the check. */
   readonly name: string
-  /** What an operator is told of a failure. */
+  /** The message shown for a failure. */
   readonly message: string
 }
 
 export interface CustomSqlCheck extends CustomCheckBase {
-  /** SQL that selects what is wrong, with a column `hostname`. */
+  /** SQL that selects the failures. It must return a `hostname` column. */
   readonly query: string
 }
 
 export interface CustomTableCheck extends CustomCheckBase {
-  /** The table in the store. */
+  /** The table's name in the store. */
   readonly table: string
-  /** A host, or a pattern. */
+  /** A hostname or glob. */
   readonly hosts: string
-  /** Which rows it judges, and what must be so: conditions by field (text/parse/condition.ts). One has to fit. */
+  /**
+   * Conditions by field (text/parse/condition.ts), of which any one must match. `where` selects rows, and
+   * `must` tests them.
+   */
   readonly where: Readonly<Record<string, readonly string[]>>
   readonly must: Readonly<Record<string, readonly string[]>>
-  /** Each of the hosts must have so many of these rows. */
+  /** The minimum number of selected rows on each host. */
   readonly atLeast: number
 }

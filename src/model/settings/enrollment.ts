@@ -1,8 +1,6 @@
 import type { ApiToken, TokenOutcome } from './api-token.ts'
 
-/**
- * How hosts that the servers do not know yet are let in: all, those with a token, or by an operator's word.
- */
+/** New hosts are admitted automatically, with a token, or only after operator approval. */
 export const ENROLLMENT_MODES = ['open', 'token', 'approve'] as const
 export type EnrollmentMode = (typeof ENROLLMENT_MODES)[number]
 
@@ -12,37 +10,37 @@ export const ENROLLMENT_MODE_DESCRIPTIONS: Readonly<Record<EnrollmentMode, strin
   approve: 'New hosts need operator approval.',
 }
 
-/** An agent that asks for a host name which it may not have; times are by the master's clock, ms. */
+/**
+ * An agent that is waiting for approval to use a hostname. Times are in epoch milliseconds by the master's
+ * clock.
+ */
 export interface PendingAgent {
   readonly hostname: string
   readonly since: number
-  /** When it asked last; it does so every 10 s. */
+  /** The time of its last attempt. It retries every 10 s. */
   readonly asked: number
-  /** SHA-1 of its secret; undefined: it has none, as of build f0105f5. */
+  /** The SHA-1 of its secret. Agents of build f0105f5 have none. */
   readonly digest?: string
-  /** Where it is, as it says itself; undefined: it does not say. */
+  /** Its self-reported address, if it sent one. */
   readonly address?: string
 }
 
-/**
- * What has not asked for so long is no more shown, and forgotten when there is need (lua/admission.lua); ms.
- */
+/** A pending agent is hidden after this long without an attempt, and may be evicted (lua/admission.lua). */
 export const PENDING_AGENT_TTL_MS = 600_000
-/** So many are listed. */
 export const MAX_PENDING_AGENTS = 1000
-/** What has not asked for so long is not there now; ms. */
+/** A pending agent counts as active for this long after its last attempt. */
 export const PENDING_AGENT_ACTIVE_MS = 60_000
 
-/** What the master is asked for. */
+/** An enrollment change, sent to the master. */
 export type EnrollmentEdit =
   | { readonly do: 'choose'; readonly choice: EnrollmentMode }
-  /** Of each the digest of its secret, whole or the beginning; `-`: it has none. */
+  /** `digest` is the digest of the agent's secret, a prefix of it, or `-` for an agent without a secret. */
   | { readonly do: 'accept'; readonly agents: readonly { readonly host: string; readonly digest: string }[] }
   /** `digest` is the SHA-1 of the token, in hex. */
   | { readonly do: 'add'; readonly digest: string; readonly token: ApiToken }
   | { readonly do: 'del'; readonly name: string }
 
-/** What became of it; `changed` are the hosts for which another agent asked, or none any more. */
+/** `changed` lists the hosts whose pending agent was replaced or has gone away in the meantime. */
 export interface EnrollmentOutcome {
   readonly outcome: TokenOutcome
   readonly changed: readonly string[]

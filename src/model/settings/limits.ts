@@ -1,27 +1,27 @@
 import { visibleTableTitles } from '../../tables/index.ts'
 
 /**
- * What one host may have, and all together: netq config ts set limit <name> <amount>. Generous: they are
- * there for what is broken, or made to harm.
+ * The per-host and cluster-wide limits of `netq config ts set limit <name> <amount>`. The defaults are
+ * generous, since they only guard against broken or malicious agents. `of` and `unit` appear in JSON output.
  */
 export const LIMITS = {
-  /**
-   * To delete a table at once, as an empty reading does, takes the master 4 us a row, in which it does
-   * nothing else.
-   */
+  /** Deleting a whole table, as an empty full sync does, blocks the master for 4 µs per row. */
   rows: { amount: 250_000, of: 'a host', unit: '' },
   tables: { amount: 64, of: 'a host', unit: '' },
-  /** What its rows take in the memory of Redis. */
+  /** Redis memory used by the host's rows. */
   mebibytes: { amount: 256, of: 'a host', unit: '' },
-  /** A minute of them at once; a row longer than 1 KiB counts as one for each. */
+  /** Allows a burst of one minute's worth. A row counts once per KiB. */
   changes: { amount: 10_000, of: 'a host', unit: 'a second' },
   hosts: { amount: 5000, of: 'all', unit: '' },
   'new-hosts': { amount: 200, of: 'all', unit: 'a minute' },
-  /** So far back the log reaches, as long as there is any room. */
+  /** The retention of the change log, if memory allows. */
   'log-minutes': { amount: 30, of: 'all', unit: '' },
-  /** For so long the past is kept on each server, as far as its disk has room. */
+  /** The retention of the history on each server, if disk space allows. */
   'past-days': { amount: 30, of: 'all', unit: '' },
-  /** So much of its disk it takes; a third of that is the most, and less than this on nearly every server. */
+  /**
+   * The size of the history. It is also capped at a third of the disk, which is usually lower than this
+   * default.
+   */
   'past-gigabytes': { amount: 3000, of: 'all', unit: '' },
 } as const
 
@@ -35,57 +35,55 @@ export const formatLimitScope = (name: LimitName) => SCOPE_LABELS[LIMITS[name].o
 /** The CLI spelling of a limit: `past-days` is stored and sent under that name, and typed as `history-days`. */
 export const toLimitLabel = (name: string) => name.replace(/^past-/, 'history-')
 
-/** What stands behind its amount. */
+/** Returns the unit with a leading space, or '' if the limit has none. */
 export const formatLimitUnit = (name: LimitName) => (LIMITS[name].unit === '' ? '' : ` ${LIMITS[name].unit}`)
 
-/** Of whom each is, for the help. */
+/** Lists the limits by scope, for the CLI help. */
 export const LIMITS_HELP_TEXT = (['a host', 'all'] as const)
-  .map((of) => {
-    const names = limitNames.filter((name) => LIMITS[name].of === of)
-    return `${SCOPE_LABELS[of]}: ${names.map((name) => toLimitLabel(name) + formatLimitUnit(name)).join(', ')}`
+  .map((scope) => {
+    const names = limitNames.filter((name) => LIMITS[name].of === scope)
+    return `${SCOPE_LABELS[scope]}: ${names.map((name) => toLimitLabel(name) + formatLimitUnit(name)).join(', ')}`
   })
   .join('; ')
 
-/** The tables, as operators call them. */
+/** The user-facing names of the tables that have history. */
 export const historyTableNames = visibleTableTitles
 
-/** Those that a table can have for itself. */
 export const PER_TABLE_LIMITS = ['past-days', 'past-gigabytes'] as const satisfies readonly LimitName[]
 
 /**
- * What the master is asked for; without an amount the limit is that of the software again, or of a table that
- * of all.
+ * A limit change, sent to the master. Without `amount` it restores the default, or for a table the global
+ * value.
  */
 export interface LimitEdit {
   readonly name: LimitName
   readonly amount?: number
-  /** As operators call it. */
+  /** The user-facing table name. */
   readonly table?: string
 }
 
-/** Under which name the store has a limit. */
+/** Returns the hash field in which the store keeps a limit. */
 export const toLimitField = ({ name, table }: Pick<LimitEdit, 'name' | 'table'>) =>
   table === undefined ? name : `${name}:${table}`
 
-/** The limits of single tables that are set. */
 export function parseTableLimits(
   overrides: LimitOverrides,
 ): { name: LimitName; table: string; amount: number }[] {
   return Object.entries(overrides).flatMap(([field, amount]) => {
     const [, name, table] = /^([\w-]+):(.+)$/.exec(field) ?? []
-    const known = limitNames.find((candidate) => candidate === name)
-    return known && table !== undefined ? [{ name: known, table, amount: Number(amount) }] : []
+    const limit = limitNames.find((candidate) => candidate === name)
+    return limit && table !== undefined ? [{ name: limit, table, amount: Number(amount) }] : []
   })
 }
 
-/** The limits that are set, by their names in the store. */
+/** The limits that operators have set, by hash field. */
 export type LimitOverrides = Readonly<Record<string, string>>
 
-/** For so long the past of a table is kept, in days. */
+/** Returns a table's history retention in days. */
 export const resolveHistoryDays = (overrides: LimitOverrides, table: string) =>
   Number(overrides[toLimitField({ name: 'past-days', table })] ?? resolveLimits(overrides)['past-days'])
 
-/** So much of it is kept, in bytes; undefined: as much as there is room. */
+/** Returns a table's history size limit, or undefined if it has none of its own. */
 export function resolveHistoryBytes(overrides: LimitOverrides, table: string): number | undefined {
   const gigabytes = overrides[toLimitField({ name: 'past-gigabytes', table })]
   return gigabytes === undefined ? undefined : Number(gigabytes) * BYTES_PER_GB
@@ -93,8 +91,8 @@ export function resolveHistoryBytes(overrides: LimitOverrides, table: string): n
 
 export const BYTES_PER_GB = 1e9
 
-/** The limits as they are, each by its name. @param overrides as the store has it: what an operator has set */
+/** Returns the effective limits: the overrides, or else the defaults. */
 export function resolveLimits(overrides: LimitOverrides): Readonly<Record<LimitName, number>> {
-  const of = (name: LimitName) => Number(overrides[name] ?? LIMITS[name].amount)
-  return Object.fromEntries(limitNames.map((name) => [name, of(name)])) as Record<LimitName, number>
+  const resolve = (name: LimitName) => Number(overrides[name] ?? LIMITS[name].amount)
+  return Object.fromEntries(limitNames.map((name) => [name, resolve(name)])) as Record<LimitName, number>
 }

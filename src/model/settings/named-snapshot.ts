@@ -1,9 +1,9 @@
-/** A time that an operator has named, as the store keeps it. Times are in milliseconds since the epoch. */
+/** A point in time that an operator has named. Times are in epoch milliseconds. */
 export interface NamedSnapshot {
   readonly name: string
   readonly time: number
-  /** When it got its name, by the clock of the server where that was. */
+  /** By the clock of the server that created it. */
   readonly created: number
-  /** By whom, and on which server: `alice on 10.0.0.5`. */
+  /** The user and server that created it: `alice on 10.0.0.5`. */
   readonly by: string
 }

@@ -1,28 +1,30 @@
 import { compileGlob } from '../../text/parse/glob.ts'
 import { isFullMatch, validateRegex } from '../../text/parse/regex.ts'
 
-/** Failures that checks are not to count for a while, as the store keeps it. */
+/** A rule that makes a check ignore matching failures. */
 export interface Suppression {
   readonly name: string
-  /** Milliseconds since the epoch, by the clock of the server where it was made. */
+  /** In epoch milliseconds, by the clock of the server that created it. */
   readonly created: number
-  /** By whom, and on which server: `alice on 10.0.0.5`. */
+  /** The user and server that created it: `alice on 10.0.0.5`. */
   readonly by: string
   /** The name of the check, such as `bgp`. */
   readonly check: string
-  /** Numbers of its tests, `0,2-4`; absent: all. */
+  /** Test numbers, such as `0,2-4`. Absent means all tests. */
   readonly tests?: string
-  /** A host, or a glob over hosts; absent: all. */
+  /** A hostname or glob. Absent means all hosts. */
   readonly hostname?: string
-  /** What fails there (a peer, an interface), or the reason: see `aboutMatcher`; absent: everything. */
+  /**
+   * A pattern for the failing object or the reason (see compileFailureMatcher). Absent means all failures.
+   */
   readonly about?: string
-  /** Until when, ms since the epoch; absent: until what failed has changed. */
+  /** The expiry in epoch milliseconds. If absent, the suppression lasts until the failure changes. */
   readonly until?: number
 }
 
 /**
- * Whether a failure has it in one of its columns: a glob, `swp5*`, or a regular expression, `/swp5[12]/`;
- * with `peerName=` before either, in that column. Throws a sentence where the expression is none.
+ * Compiles a glob (`swp5*`) or a regular expression (`/swp5[12]/`) that matches any column of a failure. A
+ * prefix such as `peerName=` restricts it to one column. Throws if the expression is invalid.
  */
 export function compileFailureMatcher(about: string): (columns: Readonly<Record<string, string>>) => boolean {
   const [, column, pattern = about] = /^(\w+)=(.*)$/s.exec(about) ?? []

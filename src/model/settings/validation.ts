@@ -1,48 +1,48 @@
 import { checkNames } from '../queries/check-specs.ts'
 
-/** A check that the servers make again and again, as the store keeps it. */
+/** A check that the master runs on a schedule. */
 export interface Validation {
   readonly name: string
-  /** When it was scheduled, ms since the epoch by the clock of the server where that was. */
+  /** In epoch milliseconds, by the clock of the server that created it. */
   readonly created: number
-  /** By whom, and on which server: `alice on 10.0.0.5`. */
+  /** The user and server that created it: `alice on 10.0.0.5`. */
   readonly by: string
   /** The name of the check, such as `bgp`. */
   readonly check: string
-  /** So many milliseconds pass from one time to the next. */
+  /** The interval in milliseconds. */
   readonly every: number
-  /** What else the check is asked, such as `include` and `tests`. */
+  /** Additional arguments for the check, such as `include` and `tests`. */
   readonly args: Readonly<Record<string, string | true>>
 }
 
-/** What came of it the last time. */
+/** The result of one run of a validation. */
 export interface ValidationResult extends Pick<Validation, 'check' | 'every'> {
   readonly verdict: 'passed' | 'failed' | 'unknown'
-  /** When it was made, ms since the epoch by the clock of the master of then. */
+  /** The time of the run, in epoch milliseconds by the master's clock. */
   readonly at: number
-  /** How many things it judged, such as sessions, and of how many of them it failed or could not say. */
+  /** The number of items checked, such as sessions, and how many of them failed or were unknown. */
   readonly judged: number
   readonly failed: number
   readonly unknown: number
-  /** The first of what failed, or of what could not be judged. */
+  /** A description of the first failed or unknown item. */
   readonly what?: string
-  /** When it failed first, ms since the epoch, unless it has passed since. */
+  /** The start of the current failure, in epoch milliseconds. */
   readonly since?: number
-  /** Nobody is told of it. */
+  /** True if the result produces no events. */
   readonly quiet?: true
 }
 
-/** What is to be made, and what came of it the last time; absent: it was not made yet. */
+/** A scheduled validation with its latest result, which is absent until it has run. */
 export interface ValidationStatus extends Pick<Validation, 'name' | 'check' | 'every'> {
   readonly result?: ValidationResult
 }
 
-/** No check is made more often, in milliseconds: one of 1,000 nodes takes seconds of a core. */
+/** A check of 1,000 nodes takes seconds of CPU time, so it must not run more often than this. */
 export const MIN_VALIDATION_INTERVAL_MS = 60_000
 
 const BUILTIN_DEFAULTS = { created: 0, by: 'netq', every: 3_600_000 } as const
 
-/** What is told by no event as it happens, by the numbers of the tests: certificates, backups, clocks. */
+/** Covers the cluster tests that have no events of their own: certificates, backups and clocks. */
 const upkeep: Validation = {
   ...BUILTIN_DEFAULTS,
   name: 'upkeep',
@@ -50,13 +50,13 @@ const upkeep: Validation = {
   args: { include: true, tests: '2-4' },
 }
 
-/** Whether it is one of those that nobody asked for, and of which nobody is told. */
+/** True for the built-in validations that produce no events, which is all of them but `upkeep`. */
 export const isQuietValidation = ({ by, name }: Pick<Validation, 'by' | 'name'>) =>
   by === BUILTIN_DEFAULTS.by && name !== upkeep.name
 
 /**
- * All that are to be made: those of the operators, and those that nobody asked for. Of the same name that of
- * an operator counts.
+ * Adds the built-in validations to the user-defined ones. A user-defined validation overrides a built-in one
+ * of the same name.
  */
 export function withBuiltinValidations(custom: readonly Validation[]): Validation[] {
   const builtIn = [
@@ -67,9 +67,9 @@ export function withBuiltinValidations(custom: readonly Validation[]): Validatio
 }
 
 /**
- * Whether it is to be made now. Its times are fixed ones from its beginning on: whoever is the master, and
- * whenever it became that, none comes twice.
- * @param last when it was made last, ms since the epoch; undefined: never
+ * Checks whether a validation should run now. Its time slots are fixed from its creation, so that no slot
+ * runs twice across a failover.
+ * @param last the time of the last run in epoch milliseconds, if any
  */
 export function isValidationDue(
   { created, every }: Validation,
@@ -77,6 +77,6 @@ export function isValidationDue(
   now: number,
 ): boolean {
   const slot = (time: number) => Math.floor((time - created) / every)
-  // One that is to come was made while the clock was ahead: it would be the last one for as long.
+  // A last run in the future means that the clock was ahead. Do not wait for it.
   return last === undefined || slot(now) > slot(last) || last - now > every
 }

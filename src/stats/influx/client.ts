@@ -2,13 +2,13 @@ import { type OutgoingHttpHeaders, request } from 'node:http'
 import { INFLUX_ADMIN_USER } from './constants.ts'
 import { type InfluxEndpoint, readInfluxPassword } from './credentials.ts'
 
-/** How long InfluxDB may take, in milliseconds: on a slow disk a write waits for its fsync. */
+/** Generous, because a write waits for fsync, which can be slow. */
 const REQUEST_TIMEOUT_MS = 20_000
 
-/** InfluxDB took the request and refuses it for what is in it: the same again would be refused again. */
+/** InfluxDB rejected the contents of a request, so retrying will not help. */
 export class InfluxBadRequestError extends Error {}
 
-/** One series of an answer; the values are in the order of the columns, times in ms since the epoch. */
+/** One series of a query result. Values are in column order, and times are in epoch milliseconds. */
 export interface InfluxSeries {
   readonly tags?: Readonly<Record<string, string>>
   readonly columns: readonly string[]
@@ -16,8 +16,8 @@ export interface InfluxSeries {
 }
 
 /**
- * The HTTP interface of InfluxDB 1.x: `/write` takes line protocol, `/query` InfluxQL. Everything rejects
- * with one sentence that names the InfluxDB; Refused is the only error that trying again does not help.
+ * A client for the InfluxDB 1.x HTTP API: line protocol on `/write`, InfluxQL on `/query`. Every error names
+ * the socket, and all but InfluxBadRequestError can be retried.
  */
 export class InfluxClient {
   private readonly endpoint: InfluxEndpoint
@@ -26,13 +26,13 @@ export class InfluxClient {
     this.endpoint = endpoint
   }
 
-  /** Writes lines with times in ms. It is on the disk when this resolves. */
+  /** Writes lines with millisecond timestamps. They are on disk when this resolves. */
   async write(database: string, policy: string, lines: readonly string[]): Promise<void> {
     const query = new URLSearchParams({ db: database, rp: policy, precision: 'ms' })
     await this.post(`/write?${query}`, lines.join('\n'))
   }
 
-  /** The series of the answer to each statement. */
+  /** Returns the series of each statement. */
   async query(statements: string): Promise<InfluxSeries[][]> {
     const { results } = JSON.parse(await this.postQuery(statements, 'application/json')) as {
       results: { error?: string; series?: InfluxSeries[] }[]
@@ -44,13 +44,13 @@ export class InfluxClient {
     })
   }
 
-  /** The answer to one statement as CSV: JSON would round what is above 2^53. */
+  /** Returns the result of one statement as CSV, because parsing JSON would round integers above 2^53. */
   queryCsv(statement: string): Promise<string> {
     return this.postQuery(statement, 'application/csv')
   }
 
   private postQuery(statements: string, accept: string): Promise<string> {
-    // Statements that change something have to be POSTed, and the others may be.
+    // POST works for all statements and is required for those that write.
     const body = new URLSearchParams({ q: statements, epoch: 'ms' }).toString()
     return this.post('/query', body, { accept, 'content-type': 'application/x-www-form-urlencoded' })
   }
@@ -86,7 +86,7 @@ interface InfluxResponse {
   readonly text: string
 }
 
-/** POSTs to the InfluxDB of this socket. Rejects with what the system says. */
+/** Sends a POST request to InfluxDB's unix socket. Rejects with the raw system error. */
 export function postToInflux(
   socketPath: string,
   path: string,
@@ -117,7 +117,6 @@ function parseErrorBody(text: string): string | undefined {
   }
 }
 
-/** What went wrong with a connection, in an operator's words. */
 function describeConnectionError(error: unknown): string {
   const { name, message, code } = error as NodeJS.ErrnoException
   if (name === 'AbortError' || name === 'TimeoutError')

@@ -1,17 +1,11 @@
-/**
- * Where the statistics are in InfluxDB: database, its default retention policy, and the measurement of the
- * samples.
- */
+/** The database, default retention policy and measurement that hold the samples. */
 export const INFLUX_DATABASE = 'netq'
 export const SAMPLES_POLICY = 'netq'
 export const SAMPLES_MEASUREMENT = 'interface_stats'
-/** The retention policy of what netq-stats-pushd remembers: nothing of it is forgotten. */
+/** The retention policy for the state of netq-stats-pushd, which never expires. */
 export const STATE_POLICY = 'state'
 
-/**
- * The fields of a sample: counters since the interface came up, as the kernel has them. The tags are
- * hostname, interface.
- */
+/** The fields of a sample: the kernel's cumulative counters. The tags are `hostname` and `interface`. */
 export const INTERFACE_COUNTERS = [
   'rx_bytes',
   'rx_packets',
@@ -29,26 +23,23 @@ export const INTERFACE_COUNTERS = [
 
 export type InterfaceCounter = (typeof INTERFACE_COUNTERS)[number]
 
-/** Where netq-stats-pushd lets Grafana and other programs ask for the statistics (read-proxy.ts). */
+/** The port on which netq-stats-pushd serves Grafana and other clients (read-proxy.ts). */
 export const INFLUX_PROXY_PORT = 8086
 /**
- * Where InfluxDB itself listens for HTTP, and for its own backup tool, which asks for no log-in. It cannot be
- * without either; on an installed machine both are in a network of its own (netq-influxdb.service).
+ * InfluxDB's own HTTP port and its unauthenticated backup port. Neither can be disabled, so on an installed
+ * server both are in a private network namespace (netq-influxdb.service).
  */
 export const INFLUX_HTTP_PORT = 8087
 export const INFLUX_BACKUP_PORT = 8088
 
-/** Its administrator, and who may read the statistics and nothing else. */
+/** The administrator, and the user that may only read the statistics. */
 export const INFLUX_ADMIN_USER = 'netq'
 export const INFLUX_READER_USER = 'grafana'
 
-/**
- * Where this server's InfluxDB is asked for by others: on its loopback; on a machine with several servers, on
- * that server's part of it.
- */
+/** Returns the loopback address to listen on. Servers that share a machine each have their own. */
 export function resolveInfluxHost(address: string | undefined): string {
   return address?.startsWith('127.') ? address : '127.0.0.1'
 }
 
-/** The samples in a FROM clause. */
+/** The fully qualified measurement, for a FROM clause. */
 export const SAMPLES_SOURCE = `"${INFLUX_DATABASE}"."${SAMPLES_POLICY}"."${SAMPLES_MEASUREMENT}"`

@@ -3,7 +3,7 @@ import { replaceFile } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { readVersionedFile } from '../../platform/versioned-files.ts'
 
-/** Where an InfluxDB is asked, and with which password as its administrator. */
+/** The socket of an InfluxDB and the file with its administrator's password. */
 export interface InfluxEndpoint {
   readonly socket: string
   readonly passwordFile: string
@@ -14,12 +14,12 @@ export const toInfluxEndpoint = (paths: Paths): InfluxEndpoint => ({
   passwordFile: paths.influxPassword,
 })
 
-/** A password that was made by chance; undefined as long as there is none. */
+/** Reads a generated password. Returns undefined if there is none yet. */
 export function readInfluxPassword(file: string): string | undefined {
   return /^([0-9a-f]{40})\n$/.exec(readVersionedFile('influx-password', file) ?? '')?.[1]
 }
 
-/** The same; it is made now if there is none. Whoever may read the file may use it. */
+/** Reads the password, generating it first if necessary. Only the file's permissions protect it. */
 export function ensureInfluxPassword(file: string): string {
   const existing = readInfluxPassword(file)
   if (existing !== undefined) return existing

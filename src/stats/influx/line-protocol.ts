@@ -1,22 +1,22 @@
 import { INTERFACE_COUNTERS, SAMPLES_MEASUREMENT } from './constants.ts'
 
-/** One entry of the stream of statistics (store/lua/batch.lua): the samples of one host at one time. */
+/** An entry of the statistics stream (store/lua/batch.lua): one host's samples at one time. */
 export interface StatsEntry {
-  /** `<ms>-<n>` by the master's clock; grows along the stream. */
+  /** The stream entry ID, `<ms>-<n>` by the master's clock. */
   readonly id: string
   readonly host: string
-  /** When the counters were read, by the servers' clock, ms since the epoch. */
+  /** The time when the counters were read, in epoch milliseconds by the servers' clock. */
   readonly time: string
-  /** A line an interface: its name, a tab, its counters as JSON without those that are 0. */
+  /** One line per interface: its name, a tab, and its nonzero counters as JSON. */
   readonly lines: string
 }
 
-/** The largest integer that InfluxDB has; the kernel's counters are unsigned, and never get that far. */
+/** InfluxDB integers are signed. The kernel's counters are unsigned, but never get this high in practice. */
 const MAX_INT64 = 2n ** 63n - 1n
 
 /**
- * The samples of an entry in line protocol. The store lets nothing through that would need an escape, and
- * digits stay digits: a JavaScript number would lose the end of a counter above 2^53.
+ * Converts an entry to line protocol. The store rejects anything that would need escaping. Counters stay
+ * strings, because a JavaScript number loses precision above 2^53.
  */
 export function entryToPoints({ host, time, lines }: StatsEntry): string[] {
   if (lines === '') return []
@@ -33,8 +33,8 @@ export function entryToPoints({ host, time, lines }: StatsEntry): string[] {
 }
 
 /**
- * The points of a CSV answer of InfluxDB whose columns are name, tags, time, hostname, interface and the
- * counters.
+ * Converts a CSV query result to line protocol. Its columns must be name, tags, time, hostname, interface and
+ * the counters.
  */
 export function csvToPoints(csv: string): string[] {
   const [, ...rows] = csv.split('\n').filter((row) => row !== '')

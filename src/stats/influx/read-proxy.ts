@@ -3,17 +3,15 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { postToInflux } from './client.ts'
 import type { InfluxEndpoint } from './credentials.ts'
 
-/** The longest question, in bytes. */
 const MAX_BODY_BYTES = 1 << 20
 const MAX_CONNECTIONS = 64
-/** What else of a question InfluxDB is told. */
+/** The parameters that are forwarded in addition to `q`. */
 const FORWARDED_PARAMS = ['db', 'rp', 'epoch', 'pretty', 'chunked', 'params', 'u', 'p'] as const
 
 /**
- * The one way for other programs of this machine (Grafana) to the statistics: questions with a log-in, as
- * InfluxDB takes them. Its other addresses ask for none: `/debug` tells of its memory, and its backup port
- * gives the whole database away. Only what reads may be asked, also because an InfluxDB that has no
- * administrator yet lets whoever comes first be it.
+ * Gives local clients such as Grafana authenticated, read-only access to the statistics. InfluxDB cannot be
+ * exposed directly: `/debug` and the backup port need no credentials, and until an administrator exists any
+ * client may create one.
  */
 export class InfluxReadProxy {
   private readonly endpoint: InfluxEndpoint

@@ -12,34 +12,28 @@ import {
 import type { InfluxEndpoint } from './credentials.ts'
 import { csvToPoints } from './line-protocol.ts'
 
-/**
- * Points in one request: InfluxDB refuses one of more than 25 MB, and a point of long names and numbers has
- * 700 bytes.
- */
+/** InfluxDB rejects requests over 25 MB, and a point with long names and numbers takes 700 bytes. */
 const MAX_POINTS_PER_WRITE = 5000
 
-/** How far netq-stats-pushd has written the stream. */
+/** The position up to which netq-stats-pushd has written the stream. */
 export interface StatsCheckpoint {
-  /** The last entry that was written. */
+  /** The ID of the last entry written. */
   readonly id: string
-  /** The replication id of the Redis in which it had that number. */
+  /** The replication ID of the Redis that the entry was read from. */
   readonly replid: string
 }
 
-/** A time in the samples, from..to (ms since the epoch), to not included. */
+/** A time range in epoch milliseconds. `to` is exclusive. */
 export interface SampleRange {
   readonly from: number
   readonly to: number
 }
 
 /**
- * The database of the statistics in this server's InfluxDB: the samples and, beside them, what
- * netq-stats-pushd has to remember of them, so that it is as old as they are, whatever happens to this
- * InfluxDB.
- *
- * In the retention policy `state`: `progress` is one point, at time 0; `gap` has a point for each time before
- * which the stream did not reach back (its time is that time), open until the gap was filled from the other
- * servers.
+ * Stores the samples in the local InfluxDB, together with the writer's state, so that the two stay consistent
+ * if the database is lost or restored.
+ * In the retention policy `state`, `progress` is a single point at time 0. `gap` has a point at each time
+ * before which the stream was already trimmed; it stays open until the gap has been backfilled.
  */
 export class InfluxStore {
   private readonly influx: InfluxClient
@@ -49,32 +43,27 @@ export class InfluxStore {
   }
 
   /**
-   * Makes its users unless they are there: the administrator with the password of the one who asks, and one
-   * who may read the statistics. An InfluxDB without an administrator lets whoever comes first make one, so
-   * nobody else may reach it before (read-proxy.ts).
+   * Creates the administrator and the read-only user if they do not exist. Until the administrator exists any
+   * client may create one, so InfluxDB must not be reachable by others (see read-proxy.ts).
    */
   async ensureUsers(admin: string, reader: string): Promise<void> {
     await this.influx.query(`CREATE USER "${INFLUX_ADMIN_USER}" WITH PASSWORD '${admin}' WITH ALL PRIVILEGES`)
-    // There, with another password, it is an operator's.
+    // If the user exists with another password, an operator has set that password.
     await this.influx.query(`CREATE USER "${INFLUX_READER_USER}" WITH PASSWORD '${reader}'`).catch(() => {})
   }
 
-  /**
-   * Makes the database unless it is there, lets its reader read it, and sets for how many days it keeps
-   * samples.
-   */
+  /** Creates the database if necessary, grants the reader access, and sets the retention in days. */
   async ensureDatabase(days: number): Promise<void> {
     // Changing the retention deletes samples, so the format is checked first. The database may not exist yet.
     await this.readCheckpoint().catch((error: unknown) => {
       if (error instanceof NewerFormatError) throw error
     })
-    // InfluxDB deletes by the shard. Its own choice of their length, which it does not make again when it is
-    // altered.
+    // InfluxDB expires whole shards. These are its default shard durations, which ALTER does not recompute.
     const shard = days < 2 ? '1h' : days <= 180 ? '1d' : '7d'
     const retention = `DURATION ${days}d REPLICATION 1 SHARD DURATION ${shard}`
     await this.influx
       .query(`CREATE DATABASE "${INFLUX_DATABASE}" WITH ${retention} NAME "${SAMPLES_POLICY}"`)
-      // It is there, with another duration.
+      // The database exists with a different retention.
       .catch(() =>
         this.influx.query(
           `ALTER RETENTION POLICY "${SAMPLES_POLICY}" ON "${INFLUX_DATABASE}" ${retention} DEFAULT`,
@@ -87,8 +76,8 @@ export class InfluxStore {
   }
 
   /**
-   * Writes samples. @returns why InfluxDB did not take some of them and never will, e.g. because they are
-   * older than what it keeps; it has taken the others
+   * @returns the error if some samples were rejected permanently, for example for being older than the
+   *   retention; the others were written
    */
   async write(points: readonly string[]): Promise<string | undefined> {
     let rejection: string | undefined
@@ -103,7 +92,9 @@ export class InfluxStore {
     return rejection
   }
 
-  /** Undefined if nothing was ever written. Rejects if there is no database, or it has a newer format. */
+  /**
+   * Returns undefined if nothing has been written. Rejects if the database is missing or has a newer format.
+   */
   async readCheckpoint(): Promise<StatsCheckpoint | undefined> {
     const [[series] = []] = await this.influx.query(
       `SELECT id, replid, formatVersion FROM ${stateSource('progress')}`,
@@ -113,14 +104,14 @@ export class InfluxStore {
     return typeof id === 'string' && typeof replid === 'string' ? { id, replid } : undefined
   }
 
-  /** Notes how far the stream is written and, in the same write, a gap before that time (ms). */
+  /** Saves the checkpoint and, in the same write, records a gap before the given time. */
   async saveCheckpoint({ id, replid }: StatsCheckpoint, gapBefore?: number): Promise<void> {
     const lines = [`progress id="${id}",replid="${replid}" 0`]
     if (gapBefore !== undefined) lines.push(`gap open=true ${gapBefore}`)
     await this.influx.write(INFLUX_DATABASE, STATE_POLICY, lines)
   }
 
-  /** The times before which samples may be missing, ms since the epoch. */
+  /** Returns the times before which samples may be missing, in epoch milliseconds. */
   async listGaps(): Promise<number[]> {
     // Rejects for a newer format, whose gaps must not be filled.
     await this.readCheckpoint()
@@ -134,7 +125,7 @@ export class InfluxStore {
     await this.influx.write(INFLUX_DATABASE, STATE_POLICY, [`gap open=false ${gap}`])
   }
 
-  /** How many samples there are in each minute of the range that has any, by the minute's begin (ms). */
+  /** Counts the samples in each minute of the range, omitting empty minutes. */
   async countByMinute(range: SampleRange): Promise<[minute: number, count: number][]> {
     const [[series] = []] = await this.influx.query(
       `SELECT count(rx_bytes) FROM ${SAMPLES_SOURCE} WHERE ${formatTimeCondition(range)} GROUP BY time(1m) fill(none)`,
@@ -142,7 +133,7 @@ export class InfluxStore {
     return (series?.values ?? []).map(([time, count]) => [Number(time), Number(count)])
   }
 
-  /** The samples of the range as line protocol. */
+  /** Returns the samples of the range in line protocol. */
   async readPoints(range: SampleRange): Promise<string[]> {
     const columns = ['hostname::tag', 'interface::tag', ...INTERFACE_COUNTERS]
     return csvToPoints(
@@ -152,7 +143,7 @@ export class InfluxStore {
     )
   }
 
-  /** The answers to statements of InfluxQL about the samples. */
+  /** Runs InfluxQL statements. */
   query(statements: string): Promise<InfluxSeries[][]> {
     return this.influx.query(statements)
   }
