@@ -48,24 +48,24 @@ const PAGES = [
 function Console() {
   // Undefined: not known yet; null: nobody.
   const [session, setSession] = useState<ConsoleSession | null>()
-  const [problem, setProblem] = useState<string>()
+  const [errorMessage, setErrorMessage] = useState<string>()
   useEffect(() => {
     setLogoutHandler(() => setSession(null))
-    fetchConsoleJson<ConsoleSession>('/console/session').then(setSession, (refusal: FetchError) => {
-      if (refusal.status !== 401) setProblem(refusal.message)
+    fetchConsoleJson<ConsoleSession>('/console/session').then(setSession, (error: FetchError) => {
+      if (error.status !== 401) setErrorMessage(error.message)
     })
   }, [])
   if (session === null) return <LoginPage onLogin={setSession} />
   if (session) return <Shell session={session} />
-  return <main>{problem !== undefined && <OfflineBanner reason={problem} />}</main>
+  return <main>{errorMessage !== undefined && <OfflineBanner reason={errorMessage} />}</main>
 }
 
 function Shell({ session }: { readonly session: ConsoleSession }) {
   const { path } = useLocation()
-  const shown = PAGES.find((page) => path.startsWith(page.path)) ?? PAGES[0]!
+  const activePage = PAGES.find((page) => path.startsWith(page.path)) ?? PAGES[0]!
   useEffect(() => {
-    document.title = `${shown.title} - netq ${session.server}`
-  }, [shown, session])
+    document.title = `${activePage.title} - netq ${session.server}`
+  }, [activePage, session])
   const logOut = () =>
     fetchConsoleJson('/console/session', { method: 'DELETE' }).finally(() => location.assign('/'))
   return (
@@ -77,7 +77,7 @@ function Shell({ session }: { readonly session: ConsoleSession }) {
         </PageLink>
         <nav aria-label="Pages">
           {PAGES.filter(({ isHidden }) => !isHidden).map((page) => (
-            <PageLink key={page.path} to={page.path} current={page === shown}>
+            <PageLink key={page.path} to={page.path} current={page === activePage}>
               {page.title}
             </PageLink>
           ))}
@@ -88,8 +88,8 @@ function Shell({ session }: { readonly session: ConsoleSession }) {
         </button>
       </header>
       <main>
-        <PageBoundary key={shown.path} page={shown} />
-        {!shown.isLive && <RefreshButton />}
+        <PageBoundary key={activePage.path} page={activePage} />
+        {!activePage.isLive && <RefreshButton />}
       </main>
     </SessionContext.Provider>
   )
@@ -101,30 +101,30 @@ const STALE_AFTER_MS = 15_000
 /** How old is what the page shows, where that is so; press it, and all is asked for again. */
 function RefreshButton() {
   const { around } = useLocation()
-  const [age, setAge] = useState(0)
+  const [ageMs, setAgeMs] = useState(0)
   useEffect(() => {
-    const clock = setInterval(() => setAge(getOldestDataAgeMs() ?? 0), 1000)
-    return () => clearInterval(clock)
+    const timer = setInterval(() => setAgeMs(getOldestDataAgeMs() ?? 0), 1000)
+    return () => clearInterval(timer)
   }, [])
   // What was does not change.
-  if (around !== undefined || age < STALE_AFTER_MS) return null
-  const again = () => {
-    setAge(0)
+  if (around !== undefined || ageMs < STALE_AFTER_MS) return null
+  const refresh = () => {
+    setAgeMs(0)
     navigate(location.pathname + location.search)
   }
   return (
-    <button type="button" class="age" onClick={again}>
-      Updated {formatAge(age)} ago: Refresh
+    <button type="button" class="age" onClick={refresh}>
+      Updated {formatAge(ageMs)} ago: Refresh
     </button>
   )
 }
 
 /** A page, or that it has a fault: it would say for ever that it waits. */
 function PageBoundary({ page }: { readonly page: (typeof PAGES)[number] }) {
-  const [fault] = useErrorBoundary((error) => reportError(error))
-  if (fault === undefined) return <page.Page />
-  const what = `This page failed to render (${fault}). The same data is available from the CLI; see: netq help`
-  return <WarningBanner messages={[what]} level="bad" />
+  const [renderError] = useErrorBoundary((error) => reportError(error))
+  if (renderError === undefined) return <page.Page />
+  const message = `This page failed to render (${renderError}). The same data is available from the CLI; see: netq help`
+  return <WarningBanner messages={[message]} level="bad" />
 }
 
 render(<Console />, document.body)

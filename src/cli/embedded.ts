@@ -27,10 +27,10 @@ const commands = buildEmbeddedCommands(tables)
  */
 export async function runEmbeddedCli(
   words: readonly string[],
-  visitor: ConsoleCaller,
+  caller: ConsoleCaller,
   io: CommandIo,
 ): Promise<number> {
-  let asked: QueryArguments = detectJsonFlag(words)
+  let parsedArgs: QueryArguments = detectJsonFlag(words)
   try {
     const { rest, on, help, version, watch } = parseGlobalOptions(words)
     if (help) return await printContextHelp(rest, { io, commands })
@@ -40,19 +40,19 @@ export async function runEmbeddedCli(
     }
     if (on !== undefined || watch !== undefined)
       throw new Error('`--on` and `--watch` are not available in the console.')
-    const places = toTargets(visitor)
-    const understood = await parseCommandOrReport(commands, rest, () => places, io)
-    if (!understood) return EXIT.failed
-    const { command, args } = understood
-    asked = args
-    const context = { io, targets: places, commands, session: visitor.session }
+    const targets = toTargets(caller)
+    const parsed = await parseCommandOrReport(commands, rest, () => targets, io)
+    if (!parsed) return EXIT.failed
+    const { command, args } = parsed
+    parsedArgs = args
+    const context = { io, targets: targets, commands, session: caller.session }
     return await ('run' in command ? command.run(args, context) : runRemoteCommand(command, args, context))
   } catch (error) {
-    const refused = { code: 'said', facts: {}, sentence: ensurePeriod(errorMessage(error)) }
+    const failure = { code: 'said', facts: {}, sentence: ensurePeriod(errorMessage(error)) }
     return printCommandError(
       io,
-      asked,
-      refused,
+      parsedArgs,
+      failure,
       error instanceof UserError ? EXIT.negative : EXIT.failed,
       'netq: ',
     )
@@ -62,13 +62,13 @@ export async function runEmbeddedCli(
 /** What the last of the words may become, as at a prompt. */
 export async function completeEmbeddedCli(
   words: readonly string[],
-  visitor: ConsoleCaller,
+  caller: ConsoleCaller,
 ): Promise<string[]> {
-  const candidates = await completeCommandLine(commands, words, toTargets(visitor))
+  const candidates = await completeCommandLine(commands, words, toTargets(caller))
   return candidates.filter((candidate) => candidate !== '--watch')
 }
 
 function toTargets({ root }: ConsoleCaller): CliTargets {
-  const here = { root }
-  return { servers: [here], node: here, isDemo: false }
+  const local = { root }
+  return { servers: [local], node: local, isDemo: false }
 }

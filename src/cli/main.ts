@@ -26,7 +26,7 @@ export async function runCommandLine(
   io: CommandIo,
 ): Promise<number> {
   const commands = buildCommands(tables)
-  let asked: QueryArguments = detectJsonFlag(words)
+  let parsedArgs: QueryArguments = detectJsonFlag(words)
   try {
     if (words[0] === COMPLETE_SUBCOMMAND) {
       const candidates = await completeCommandLine(commands, words.slice(1), readCliTargets(env))
@@ -35,23 +35,23 @@ export async function runCommandLine(
     }
     const { rest, on, help, version, watch: seconds } = parseGlobalOptions(words)
     if (help && !isDemoCommand(rest))
-      return await runWithPager((to) => printContextHelp(rest, { io: to, commands }), io, env)
+      return await runWithPager((output) => printContextHelp(rest, { io: output, commands }), io, env)
     if (version) {
       await io.out(`netq ${VERSION}\n`)
       return EXIT.success
     }
-    const understood = isDemoCommand(rest)
+    const parsed = isDemoCommand(rest)
       ? { command: demoCommand, args: {} }
       : await parseCommandOrReport(commands, rest, () => readCliTargets(env), io)
-    if (!understood) return EXIT.failed
-    const { command, args } = understood
-    asked = args
-    const places = readCliTargets(env)
-    if (on !== undefined) getTargetByName(places, on)
-    const once = async (to: CommandIo) => {
+    if (!parsed) return EXIT.failed
+    const { command, args } = parsed
+    parsedArgs = args
+    const targets = readCliTargets(env)
+    if (on !== undefined) getTargetByName(targets, on)
+    const runOnce = async (output: CommandIo) => {
       const context: CommandContext = {
-        io: to,
-        targets: places,
+        io: output,
+        targets: targets,
         commands,
         ...(on === undefined ? {} : { on }),
       }
@@ -59,18 +59,24 @@ export async function runCommandLine(
       const remote = await import('./core/request.ts')
       return await remote.runRemoteCommand(command, args, context)
     }
-    if (seconds === undefined) return await (isReadOnly(command) ? runWithPager(once, io, env) : once(io))
+    if (seconds === undefined)
+      return await (isReadOnly(command) ? runWithPager(runOnce, io, env) : runOnce(io))
     if (!isReadOnly(command)) throw new Error('`--watch` works only with read-only commands.')
     const watcher = await import('./core/watch.ts')
-    return await watcher.watchCommand(`Every ${seconds} s: netq ${rest.join(' ')}`, seconds * 1000, once, io)
+    return await watcher.watchCommand(
+      `Every ${seconds} s: netq ${rest.join(' ')}`,
+      seconds * 1000,
+      runOnce,
+      io,
+    )
   } catch (error) {
     const status = error instanceof RootRequiredError ? await rerunWithSudo(words) : undefined
     if (status !== undefined) return status
-    const refused = { code: 'said', facts: {}, sentence: ensurePeriod(errorMessage(error)) }
+    const failure = { code: 'said', facts: {}, sentence: ensurePeriod(errorMessage(error)) }
     return printCommandError(
       io,
-      asked,
-      refused,
+      parsedArgs,
+      failure,
       error instanceof UserError ? EXIT.negative : EXIT.failed,
       'netq: ',
     )

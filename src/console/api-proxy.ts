@@ -16,28 +16,30 @@ const FORWARDED_HEADERS = ['content-type', 'cache-control', 'retry-after', EXIT_
 export async function proxyToNetqd(
   paths: Paths,
   user: string,
-  call: IncomingMessage,
+  incoming: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   const headers = { authorization: `Bearer ${encodeURIComponent(user)}` }
-  const answer = await new Promise<IncomingMessage>((resolve, reject) => {
-    const to = {
+  const upstream = await new Promise<IncomingMessage>((resolve, reject) => {
+    const options = {
       socketPath: paths.netqdSocket,
-      path: call.url ?? '/',
+      path: incoming.url ?? '/',
       agent: false,
       timeout: QUERY_TIMEOUT_MS,
     }
-    const asked = request({ ...to, headers }, resolve)
-    asked.on('timeout', () => asked.destroy())
-    asked.on('error', () => reject(new Error('netqd is not responding on this server; try another server')))
+    const outgoing = request({ ...options, headers }, resolve)
+    outgoing.on('timeout', () => outgoing.destroy())
+    outgoing.on('error', () =>
+      reject(new Error('netqd is not responding on this server; try another server')),
+    )
     // Who asked has hung up: nobody works on it for nothing.
-    response.once('close', () => asked.destroy())
-    asked.end()
+    response.once('close', () => outgoing.destroy())
+    outgoing.end()
   })
   for (const name of FORWARDED_HEADERS) {
-    const value = answer.headers[name]
+    const value = upstream.headers[name]
     if (value !== undefined) response.setHeader(name, value)
   }
-  response.statusCode = answer.statusCode ?? 502
-  await pipeline(answer, response)
+  response.statusCode = upstream.statusCode ?? 502
+  await pipeline(upstream, response)
 }

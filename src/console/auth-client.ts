@@ -3,11 +3,16 @@ import type { Paths } from '../platform/paths.ts'
 
 /**
  * What this server's cts-auth answers, by its socket for everybody. Rejects with a sentence.
- * @param ms how long it may take
+ * @param timeoutMs how long it may take
  */
-export async function callCtsAuth<T>(paths: Paths, path: string, body: object, ms?: number): Promise<T> {
+export async function callCtsAuth<T>(
+  paths: Paths,
+  path: string,
+  body: object,
+  timeoutMs?: number,
+): Promise<T> {
   try {
-    return await callDaemon<T>(paths.ctsAuthSocket, path, body, ms)
+    return await callDaemon<T>(paths.ctsAuthSocket, path, body, timeoutMs)
   } catch (error) {
     // The system's own words name a file, which helps nobody in a browser.
     const { syscall } = ((error as Error).cause ?? error) as NodeJS.ErrnoException

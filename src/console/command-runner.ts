@@ -25,31 +25,32 @@ export class ConsoleCommandRunner {
    * @returns why it is not carried out, in a sentence
    */
   async run(
-    visitor: ConsoleCaller,
+    caller: ConsoleCaller,
     user: string,
-    call: IncomingMessage,
+    request: IncomingMessage,
     response: ServerResponse,
   ): Promise<string | undefined> {
-    const words = parseWords(await readBodyText(call, MAX_BODY_BYTES))
+    const words = parseWords(await readBodyText(request, MAX_BODY_BYTES))
     if (!words) return 'Invalid request: the command is malformed or too long.'
-    const own = this.runningUsers.filter((one) => one === user).length
-    if (own >= MAX_CONCURRENT.perUser) return 'You have too many commands running. Wait for one to finish.'
+    const userCount = this.runningUsers.filter((name) => name === user).length
+    if (userCount >= MAX_CONCURRENT.perUser)
+      return 'You have too many commands running. Wait for one to finish.'
     if (this.runningUsers.length >= MAX_CONCURRENT.total)
       return 'Too many commands are running on this server. Try again shortly.'
     this.runningUsers.push(user)
     try {
       response.writeHead(200, { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' })
-      const say = (said: ConsoleOutput) => writeChunk(response, `${toSafeJson(said)}\n`)
+      const send = (message: ConsoleOutput) => writeChunk(response, `${toSafeJson(message)}\n`)
       const decoder = new TextDecoder()
       const cli = await loadCli()
-      const exit = await cli.runEmbeddedCli(words, visitor, {
-        out: (text, goesOn = false) =>
-          say({ out: typeof text === 'string' ? text : decoder.decode(text, { stream: goesOn }) }),
-        err: (text) => say({ err: text }),
+      const exit = await cli.runEmbeddedCli(words, caller, {
+        out: (text, isPartial = false) =>
+          send({ out: typeof text === 'string' ? text : decoder.decode(text, { stream: isPartial }) }),
+        err: (text) => send({ err: text }),
         // The page asks itself, with what was said in sight.
         confirm: async () => undefined,
       })
-      await say({ exit })
+      await send({ exit })
       response.end()
       return undefined
     } finally {
@@ -57,10 +58,10 @@ export class ConsoleCommandRunner {
     }
   }
 
-  async complete(words: readonly string[], visitor: ConsoleCaller): Promise<string[]> {
+  async complete(words: readonly string[], caller: ConsoleCaller): Promise<string[]> {
     if (!isWordList(words)) return []
     const cli = await loadCli()
-    return cli.completeEmbeddedCli(words, visitor)
+    return cli.completeEmbeddedCli(words, caller)
   }
 }
 

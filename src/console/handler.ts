@@ -48,16 +48,16 @@ export interface ConsoleHandlerDeps {
  * which the session is the token. It can do nothing that netqd and cts-auth do not let everybody do; what an
  * administrator asks for cts-auth does by the session, which it has made.
  */
-export function createConsoleListener(parts: ConsoleHandlerDeps): RequestListener {
-  const door = new ConsoleHandler(parts)
-  return (call, response) => {
+export function createConsoleListener(deps: ConsoleHandlerDeps): RequestListener {
+  const handler = new ConsoleHandler(deps)
+  return (request, response) => {
     for (const [name, value] of Object.entries(SECURITY_HEADERS)) response.setHeader(name, value)
-    door.handle(call, response).catch((error: unknown) => {
+    handler.handle(request, response).catch((error: unknown) => {
       // A browser that has hung up is no trouble.
       if (response.destroyed) return
       if (!response.headersSent)
-        return void sendReply(response, toErrorReply(error, parts.log)).catch(() => {})
-      parts.log.warning(errorMessage(error))
+        return void sendReply(response, toErrorReply(error, deps.log)).catch(() => {})
+      deps.log.warning(errorMessage(error))
       response.destroy()
     })
   }
@@ -67,7 +67,7 @@ export function createConsoleListener(parts: ConsoleHandlerDeps): RequestListene
 const STATUS_CACHE_TTL_MS = 900
 
 type RouteHandler = (
-  call: IncomingMessage,
+  request: IncomingMessage,
   response: ServerResponse,
   session: string | undefined,
 ) => Promise<void>
@@ -76,39 +76,42 @@ const NO_SESSION = [401, 'no-session', 'You are not logged in.'] as const
 
 class ConsoleHandler {
   private readonly deps: ConsoleHandlerDeps
-  private readonly statusCache = new Map<string, { readonly at: number; readonly handle: Promise<object> }>()
+  private readonly statusCache = new Map<
+    string,
+    { readonly fetchedAt: number; readonly handle: Promise<object> }
+  >()
   private readonly loginRate = new TokenBucket(LOGIN_RATE.burst, LOGIN_RATE.perSecond)
   private readonly commands = new ConsoleCommandRunner()
 
-  constructor(parts: ConsoleHandlerDeps) {
-    this.deps = parts
+  constructor(deps: ConsoleHandlerDeps) {
+    this.deps = deps
   }
 
-  async handle(call: IncomingMessage, response: ServerResponse): Promise<void> {
+  async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { paths, sessions, staticFiles } = this.deps
-    const session = getSessionCookie(call)
-    const [path = '', query = ''] = (call.url ?? '').split('?')
-    if (call.method !== 'GET' && call.method !== 'HEAD') {
-      const act = this.mutatingRoutes[`${call.method} ${path}`]
-      if (!act) return sendError(response, 405, 'only-get', 'This resource is read-only.')
-      if (!isSameOrigin(call))
+    const session = getSessionCookie(request)
+    const [path = '', query = ''] = (request.url ?? '').split('?')
+    if (request.method !== 'GET' && request.method !== 'HEAD') {
+      const route = this.mutatingRoutes[`${request.method} ${path}`]
+      if (!route) return sendError(response, 405, 'only-get', 'This resource is read-only.')
+      if (!isSameOrigin(request))
         return sendError(response, 403, 'other-page', 'Cross-origin requests are not allowed.')
-      return act(call, response, session)
+      return route(request, response, session)
     }
     const isRest = path.startsWith('/api/')
     if (!isRest && !path.startsWith('/console/')) {
-      const file = staticFiles.respondTo(path, call.headers)
+      const file = staticFiles.respondTo(path, request.headers)
       if (!file) return sendError(response, 404, 'no-page', 'Page not found.')
       response.writeHead(file.status, file.headers).end(file.body)
       return
     }
-    const person =
-      session === undefined ? undefined : await sessions.fetchAccount(session, getClientAddress(call))
-    if (!person || session === undefined) return sendError(response, ...NO_SESSION)
-    if (isRest) return proxyToNetqd(paths, person.user, call, response)
+    const account =
+      session === undefined ? undefined : await sessions.fetchAccount(session, getClientAddress(request))
+    if (!account || session === undefined) return sendError(response, ...NO_SESSION)
+    if (isRest) return proxyToNetqd(paths, account.user, request, response)
     switch (path) {
       case '/console/session':
-        return sendJson(response, toSessionInfo(person, call))
+        return sendJson(response, toSessionInfo(account, request))
       case '/console/completion': {
         const words = new URLSearchParams(query).getAll('word')
         const candidates = await this.commands.complete(words, { root: paths.root, session })
@@ -125,60 +128,66 @@ class ConsoleHandler {
 
   /** What is more than to look. */
   private readonly mutatingRoutes: Readonly<Record<string, RouteHandler>> = {
-    'POST /console/session': (call, response) => this.logIn(call, response),
-    'DELETE /console/session': (call, response, session) => this.logOut(call, response, session),
-    'POST /console/command': async (call, response, session) => {
+    'POST /console/session': (request, response) => this.logIn(request, response),
+    'DELETE /console/session': (request, response, session) => this.logOut(request, response, session),
+    'POST /console/command': async (request, response, session) => {
       const { sessions, paths } = this.deps
-      const person = session !== undefined && (await sessions.fetchAccount(session, getClientAddress(call)))
-      if (!person) return sendError(response, ...NO_SESSION)
-      const why = await this.commands.run({ root: paths.root, session }, person.user, call, response)
-      if (why !== undefined) sendError(response, 400, 'no-command', why)
+      const account =
+        session !== undefined && (await sessions.fetchAccount(session, getClientAddress(request)))
+      if (!account) return sendError(response, ...NO_SESSION)
+      const rejection = await this.commands.run(
+        { root: paths.root, session },
+        account.user,
+        request,
+        response,
+      )
+      if (rejection !== undefined) sendError(response, 400, 'no-command', rejection)
     },
   }
 
   /** What cts-auth says to everybody. Rejects with a sentence if it does not answer. */
   private fetchStatus(path: string): Promise<object> {
     const now = performance.now()
-    const before = this.statusCache.get(path)
-    if (before && now - before.at < STATUS_CACHE_TTL_MS) return before.handle
-    const answer = callCtsAuth<object>(this.deps.paths, path, { json: true })
-    this.statusCache.set(path, { at: now, handle: answer })
-    return answer
+    const cached = this.statusCache.get(path)
+    if (cached && now - cached.fetchedAt < STATUS_CACHE_TTL_MS) return cached.handle
+    const result = callCtsAuth<object>(this.deps.paths, path, { json: true })
+    this.statusCache.set(path, { fetchedAt: now, handle: result })
+    return result
   }
 
-  private async logIn(call: IncomingMessage, response: ServerResponse): Promise<void> {
+  private async logIn(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { sessions, log } = this.deps
-    const from = getClientAddress(call)
-    if (!this.loginRate.tryTake(from, performance.now())) {
-      const wait = String(1 / LOGIN_RATE.perSecond)
-      response.setHeader('retry-after', wait)
+    const address = getClientAddress(request)
+    if (!this.loginRate.tryTake(address, performance.now())) {
+      const retryAfterS = String(1 / LOGIN_RATE.perSecond)
+      response.setHeader('retry-after', retryAfterS)
       return sendError(
         response,
         429,
         'too-many',
-        `Too many login attempts from this address. Try again in ${wait} s.`,
+        `Too many login attempts from this address. Try again in ${retryAfterS} s.`,
       )
     }
-    const { user, password } = parseCredentials(await readBodyText(call, MAX_LOGIN_BYTES))
-    const answer = await sessions.logIn(user, password)
-    if (!answer.ok) {
+    const { user, password } = parseCredentials(await readBodyText(request, MAX_LOGIN_BYTES))
+    const result = await sessions.logIn(user, password)
+    if (!result.ok) {
       // Without the name: people type their passwords there.
-      log.warning(`login failed from ${from}: ${answer.why}`)
-      return sendError(response, 403, 'wrong', ensurePeriod(answer.why))
+      log.warning(`login failed from ${address}: ${result.why}`)
+      return sendError(response, 403, 'wrong', ensurePeriod(result.why))
     }
-    log.info(`${user} logged in from ${from}`)
-    response.setHeader('set-cookie', `${SESSION_COOKIE}=${answer.session}; ${COOKIE_ATTRIBUTES}`)
-    sendJson(response, toSessionInfo(answer, call))
+    log.info(`${user} logged in from ${address}`)
+    response.setHeader('set-cookie', `${SESSION_COOKIE}=${result.session}; ${COOKIE_ATTRIBUTES}`)
+    sendJson(response, toSessionInfo(result, request))
   }
 
   private async logOut(
-    call: IncomingMessage,
+    request: IncomingMessage,
     response: ServerResponse,
     session: string | undefined,
   ): Promise<void> {
     // The browser forgets it in any case.
     response.setHeader('set-cookie', `${SESSION_COOKIE}=; Max-Age=0; ${COOKIE_ATTRIBUTES}`)
-    if (session !== undefined) await this.deps.sessions.logOut(session, getClientAddress(call))
+    if (session !== undefined) await this.deps.sessions.logOut(session, getClientAddress(request))
     sendJson(response, {})
   }
 }

@@ -20,10 +20,10 @@ export async function startConsoleRedirect(address: string | undefined): Promise
     requestTimeout: REQUEST_TIMEOUT_MS,
     connectionsCheckingInterval: SLOW_REQUEST_CHECK_INTERVAL_MS,
   }
-  const server = createServer(limits, (call, response) => {
-    const [, host = call.socket.localAddress ?? ''] = HOST_HEADER.exec(call.headers.host ?? '') ?? []
+  const server = createServer(limits, (request, response) => {
+    const [, host = request.socket.localAddress ?? ''] = HOST_HEADER.exec(request.headers.host ?? '') ?? []
     // A path alone: what looks like another address is none.
-    const path = (call.url ?? '').replace(/^[^/].*|^\/{2,}/, '/')
+    const path = (request.url ?? '').replace(/^[^/].*|^\/{2,}/, '/')
     response.writeHead(308, {
       location: `https://${host}:${CONSOLE_PORT}${path}`,
       'cache-control': 'no-store',

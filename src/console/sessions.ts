@@ -37,29 +37,34 @@ export class ConsoleSessionCache {
 
   /** Rejects with a sentence if cts-auth cannot find out. */
   async logIn(user: string, password: string): Promise<LoginSessionResponse> {
-    const asked = { user, password }
-    const answer = await callCtsAuth<LoginSessionResponse>(this.paths, '/v1/log-in', asked, LOGIN_TIMEOUT_MS)
-    if (answer.ok) this.remember(answer.session, answer)
-    return answer
+    const credentials = { user, password }
+    const result = await callCtsAuth<LoginSessionResponse>(
+      this.paths,
+      '/v1/log-in',
+      credentials,
+      LOGIN_TIMEOUT_MS,
+    )
+    if (result.ok) this.remember(result.session, result)
+    return result
   }
 
   /**
    * Who has this session; undefined: nobody, or not any more. Rejects as `logIn` does, and with TooMany.
-   * @param from the address that shows it
+   * @param address the address that shows it
    */
-  async fetchAccount(session: string, from: string): Promise<ConsoleAccount | undefined> {
+  async fetchAccount(session: string, address: string): Promise<ConsoleAccount | undefined> {
     const now = performance.now()
-    const known = this.cache.get(session)
-    if (known && now < known.expiresAt) return known.account
-    if (!known && !(this.lookupRatePerAddress.tryTake(from, now) && this.lookupRate.tryTake('', now)))
+    const cached = this.cache.get(session)
+    if (cached && now < cached.expiresAt) return cached.account
+    if (!cached && !(this.lookupRatePerAddress.tryTake(address, now) && this.lookupRate.tryTake('', now)))
       throw new OverloadedError('Too many requests with unknown sessions. Try again shortly.', 1)
-    const person = await callCtsAuth<SessionLookupResponse>(this.paths, '/v1/log-in/session', { session })
-    if (person.user === undefined) {
+    const account = await callCtsAuth<SessionLookupResponse>(this.paths, '/v1/log-in/session', { session })
+    if (account.user === undefined) {
       this.cache.delete(session)
       return undefined
     }
-    this.remember(session, person)
-    return person
+    this.remember(session, account)
+    return account
   }
 
   private remember(session: string, { user, administers }: ConsoleAccount): void {
@@ -68,8 +73,8 @@ export class ConsoleSessionCache {
   }
 
   /** Nobody has this session any more: at once here, and in a few seconds on the other servers. */
-  async logOut(session: string, from: string): Promise<void> {
-    if (!(await this.fetchAccount(session, from))) return
+  async logOut(session: string, address: string): Promise<void> {
+    if (!(await this.fetchAccount(session, address))) return
     await callCtsAuth(this.paths, '/v1/log-in/end', { session })
     this.cache.delete(session)
   }

@@ -23,8 +23,8 @@ export class StaticFiles {
   private readonly files: ReadonlyMap<string, StaticFile>
 
   /** Throws what the system says if they are not there. */
-  constructor(folder: string) {
-    this.files = new Map(readdirSync(folder).map((name) => [name, loadFile(join(folder, name))]))
+  constructor(directory: string) {
+    this.files = new Map(readdirSync(directory).map((name) => [name, loadFile(join(directory, name))]))
   }
 
   /**
@@ -37,8 +37,8 @@ export class StaticFiles {
     if (!file) return undefined
     if (headers['if-none-match'] === file.headers.etag)
       return { status: 304, headers: file.headers, body: '' }
-    const zips = /\bgzip\b/.test(String(headers['accept-encoding']))
-    return zips
+    const acceptsGzip = /\bgzip\b/.test(String(headers['accept-encoding']))
+    return acceptsGzip
       ? { status: 200, headers: { ...file.headers, 'content-encoding': 'gzip' }, body: file.gzipped }
       : { status: 200, headers: file.headers, body: file.plain }
   }

@@ -62,18 +62,18 @@ function isHostname(node: GrammarNode | undefined): boolean {
 
 function parseUsage(usage: string): GrammarNode {
   const tokens = usage.match(/<[^>]*>(?:\.\.\.)?|[[\]()|]|[^\s[\]()|<>]+/g) ?? []
-  let at = 0
-  const fault = () => new Error(`malformed usage line \`${usage}\``)
+  let position = 0
+  const malformed = () => new Error(`malformed usage line \`${usage}\``)
 
-  function parseItem(chosen: boolean): GrammarNode {
-    const token = tokens[at++]
-    if (token === undefined || token === ')' || token === ']' || token === '|') throw fault()
+  function parseItem(setsFlag: boolean): GrammarNode {
+    const token = tokens[position++]
+    if (token === undefined || token === ')' || token === ']' || token === '|') throw malformed()
     if (token === '(' || token === '[') {
       const inner = parseAlternatives()
-      if (tokens[at++] !== (token === '(' ? ')' : ']')) throw fault()
+      if (tokens[position++] !== (token === '(' ? ')' : ']')) throw malformed()
       return token === '(' ? inner : { kind: 'any', nodes: [inner] }
     }
-    if (!token.startsWith('<')) return { kind: 'word', word: token, setsFlag: chosen }
+    if (!token.startsWith('<')) return { kind: 'word', word: token, setsFlag: setsFlag }
     const name = token.slice(1, token.indexOf('>'))
     return { kind: 'value', name, variadic: token.endsWith('...') }
   }
@@ -83,23 +83,23 @@ function parseUsage(usage: string): GrammarNode {
     const found: GrammarNode[] = []
     do {
       const nodes: GrammarNode[] = []
-      while (at < tokens.length && !')]|'.includes(tokens[at]!)) nodes.push(parseItem(true))
-      if (nodes.length === 0) throw fault()
+      while (position < tokens.length && !')]|'.includes(tokens[position]!)) nodes.push(parseItem(true))
+      if (nodes.length === 0) throw malformed()
       found.push(toSequence(nodes))
-    } while (tokens[at] === '|' && at++ >= 0)
+    } while (tokens[position] === '|' && position++ >= 0)
     return found.length === 1 ? found[0]! : { kind: 'one', nodes: found }
   }
 
   const nodes: GrammarNode[] = []
-  while (at < tokens.length) {
-    const single = [parseItem(tokens[at + 1] === '|')]
-    while (tokens[at] === '|') {
-      at++
-      single.push(parseItem(true))
+  while (position < tokens.length) {
+    const choices = [parseItem(tokens[position + 1] === '|')]
+    while (tokens[position] === '|') {
+      position++
+      choices.push(parseItem(true))
     }
-    nodes.push(single.length === 1 ? single[0]! : { kind: 'one', nodes: single })
+    nodes.push(choices.length === 1 ? choices[0]! : { kind: 'one', nodes: choices })
   }
-  if (nodes.length === 0) throw fault()
+  if (nodes.length === 0) throw malformed()
   return toSequence(nodes)
 }
 
@@ -107,10 +107,10 @@ function parseUsage(usage: string): GrammarNode {
 function toSequence(nodes: readonly GrammarNode[]): GrammarNode {
   const joined: GrammarNode[] = []
   nodes.forEach((node, index) => {
-    const before = joined.at(-1)
+    const previous = joined.at(-1)
     // The host name stays in front: it is not one of the command's own options.
-    if (node.kind === 'any' && before?.kind === 'any' && !(index === 1 && isHostname(before)))
-      joined[joined.length - 1] = { kind: 'any', nodes: [...before.nodes, ...node.nodes] }
+    if (node.kind === 'any' && previous?.kind === 'any' && !(index === 1 && isHostname(previous)))
+      joined[joined.length - 1] = { kind: 'any', nodes: [...previous.nodes, ...node.nodes] }
     else joined.push(node)
   })
   return joined.length === 1 ? joined[0]! : { kind: 'all', nodes: joined }
@@ -128,12 +128,12 @@ function collectValueNames(node: GrammarNode): string[] {
 
 function collectPrefixes(nodes: readonly GrammarNode[]): string[] {
   const found: string[] = []
-  let ends = ['']
+  let paths = ['']
   for (const node of nodes) {
-    const single = node.kind === 'one' ? node.nodes : [node]
-    if (!single.every((choice) => choice.kind === 'word')) break
-    ends = ends.flatMap((end) => single.map((choice) => `${end} ${choice.word}`.trim()))
-    found.push(...ends)
+    const choices = node.kind === 'one' ? node.nodes : [node]
+    if (!choices.every((choice) => choice.kind === 'word')) break
+    paths = paths.flatMap((path) => choices.map((choice) => `${path} ${choice.word}`.trim()))
+    found.push(...paths)
   }
   return found
 }

@@ -33,30 +33,30 @@ type Continuation = (state: MatchState) => void
 
 /**
  * Reads words (without `netq`) as a usage line, in every way that is possible.
- * @param isTaken whether words are the beginning of some command: no value is read where another command's
+ * @param isCommandPrefix whether words are the beginning of some command: no value is read where another command's
  * word stands
  * @param abbreviate whether keywords may be cut short
  */
 export function matchUsage(
   grammar: UsageGrammar,
   words: readonly string[],
-  isTaken: (words: readonly string[]) => boolean,
+  isCommandPrefix: (words: readonly string[]) => boolean,
   abbreviate = false,
 ): UsageMatch {
-  const readings = new Map<string, UsageParse>()
-  let understood = 0
+  const parses = new Map<string, UsageParse>()
+  let consumed = 0
   let expected = new Set<string>()
   let values = new Set<string>()
-  let faults = new Set<string>()
+  let typeErrors = new Set<string>()
 
-  function reach(at: number): boolean {
-    if (at > understood) {
-      understood = at
+  function recordProgress(position: number): boolean {
+    if (position > consumed) {
+      consumed = position
       expected = new Set()
       values = new Set()
-      faults = new Set()
+      typeErrors = new Set()
     }
-    return at === understood
+    return position === consumed
   }
 
   function walk(node: GrammarNode, state: MatchState, next: Continuation): void {
@@ -92,35 +92,38 @@ export function matchUsage(
     next(state)
   }
 
-  function walkWord(word: string, chosen: boolean, state: MatchState, next: Continuation): void {
+  function walkWord(word: string, setsFlag: boolean, state: MatchState, next: Continuation): void {
     const typed = words[state.position]
     if (typed === word || (abbreviate && typed !== undefined && typed !== '' && word.startsWith(typed))) {
       next({
         position: state.position + 1,
-        args: chosen ? { ...state.args, [word]: true } : state.args,
+        args: setsFlag ? { ...state.args, [word]: true } : state.args,
         words: [...state.words, word],
         abbreviated: state.abbreviated + (typed === word ? 0 : 1),
       })
-    } else if (reach(state.position)) expected.add(word)
+    } else if (recordProgress(state.position)) expected.add(word)
   }
 
-  function walkValue(name: string, many: boolean, state: MatchState, next: Continuation): void {
+  function walkValue(name: string, variadic: boolean, state: MatchState, next: Continuation): void {
     const typed = words[state.position]
-    const fault = typed === undefined ? '' : validateValue(name, typed, state)
-    if (typed === undefined || fault !== undefined) {
-      if (!reach(state.position)) return
+    const typeError = typed === undefined ? '' : validateValue(name, typed, state)
+    if (typed === undefined || typeError !== undefined) {
+      if (!recordProgress(state.position)) return
       values.add(`<${name}>`)
-      if (fault) faults.add(fault)
+      if (typeError) typeErrors.add(typeError)
       return
     }
-    const before = state.args[name]
+    const previous = state.args[name]
     const after: MatchState = {
       position: state.position + 1,
-      args: { ...state.args, [name]: many && typeof before === 'string' ? `${before} ${typed}` : typed },
+      args: {
+        ...state.args,
+        [name]: variadic && typeof previous === 'string' ? `${previous} ${typed}` : typed,
+      },
       words: [...state.words, typed],
       abbreviated: state.abbreviated,
     }
-    if (many) walkValue(name, many, after, next)
+    if (variadic) walkValue(name, variadic, after, next)
     next(after)
   }
 
@@ -128,24 +131,24 @@ export function matchUsage(
    * Undefined if the word can be this value; else why not, or '' where there is nothing to say but the usage.
    */
   function validateValue(name: string, typed: string, state: MatchState): string | undefined {
-    const own = state.words.slice(grammar.takesHostname && state.args.hostname !== undefined ? 1 : 0)
-    if (isTaken([...own, typed]) || grammar.keywords.has(typed)) return ''
-    const kind = findValueType(name)
-    if (kind) return kind.accepts(typed) ? undefined : kind.expected
+    const commandWords = state.words.slice(grammar.takesHostname && state.args.hostname !== undefined ? 1 : 0)
+    if (isCommandPrefix([...commandWords, typed]) || grammar.keywords.has(typed)) return ''
+    const type = findValueType(name)
+    if (type) return type.accepts(typed) ? undefined : type.expected
     if (!isPlainWord(typed)) return ''
-    return grammar.typedValues.some((form) => findValueType(form)?.resembles?.test(typed)) ? '' : undefined
+    return grammar.typedValues.some((name) => findValueType(name)?.resembles?.test(typed)) ? '' : undefined
   }
 
   walk(grammar.root, { position: 0, args: {}, words: [], abbreviated: 0 }, (state) => {
-    reach(state.position)
+    recordProgress(state.position)
     if (state.position === words.length)
-      readings.set(JSON.stringify([state.words, Object.entries(state.args).sort()]), state)
+      parses.set(JSON.stringify([state.words, Object.entries(state.args).sort()]), state)
   })
   return {
-    parses: [...readings.values()],
-    consumed: understood,
+    parses: [...parses.values()],
+    consumed: consumed,
     expectedKeywords: [...expected],
     expectedValues: [...values],
-    typeErrors: [...faults],
+    typeErrors: [...typeErrors],
   }
 }

@@ -26,12 +26,12 @@ export interface UsageParameter {
 
 export interface UsageParameters {
   /** In the order of the line. */
-  readonly all: readonly UsageParameter[]
+  readonly list: readonly UsageParameter[]
   /**
    * The arguments that the command would have. Throws BadParameters if the line cannot be read so.
-   * @param given texts by the names of parameters
+   * @param input texts by the names of parameters
    */
-  toArguments(given: ReadonlyMap<string, string>): Record<string, string | true>
+  toArguments(input: ReadonlyMap<string, string>): Record<string, string | true>
 }
 
 /** What was asked makes no sense; the message is one sentence. */
@@ -47,33 +47,35 @@ interface Slot {
   readonly choices?: readonly string[]
 }
 
-/** @param said words at the end of the line that are said in any case, and are no parameters */
-export function deriveParameters(usage: string, said: readonly string[] = []): UsageParameters {
+/** @param fixedWords words at the end of the line that are said in any case, and are no parameters */
+export function deriveParameters(usage: string, fixedWords: readonly string[] = []): UsageParameters {
   const grammar = compileUsage(usage)
-  const places = collectSlots(withFixedWords(grammar.root, said), true).filter(
-    ({ parameter = '' }) => !said.includes(parameter),
+  const slots = collectSlots(withFixedWords(grammar.root, fixedWords), true).filter(
+    ({ parameter = '' }) => !fixedWords.includes(parameter),
   )
-  const byName = Map.groupBy(places, ({ parameter }) => parameter)
-  const all = [...byName].flatMap(([name, same]) => (name === undefined ? [] : [toParameter(name, same)]))
+  const byName = Map.groupBy(slots, ({ parameter }) => parameter)
+  const parameters = [...byName].flatMap(([name, sameName]) =>
+    name === undefined ? [] : [toParameter(name, sameName)],
+  )
   return {
-    all,
-    toArguments(given) {
-      validateParameters(all, given)
-      const { words, args } = toCommandLine(places, given)
-      for (const word of said) args[word] = true
-      const { parses } = matchUsage(grammar, [...words, ...said], () => false)
-      if (parses.some((reading) => haveSameEntries(reading.args, args))) return args
+    list: parameters,
+    toArguments(input) {
+      validateParameters(parameters, input)
+      const { words, args } = toCommandLine(slots, input)
+      for (const word of fixedWords) args[word] = true
+      const { parses } = matchUsage(grammar, [...words, ...fixedWords], () => false)
+      if (parses.some((parse) => haveSameEntries(parse.args, args))) return args
       throw new InvalidParametersError(`Invalid combination of parameters. Usage: \`${usage}\`.`)
     },
   }
 }
 
 /** The line without what can only be said in the place of these words. */
-function withFixedWords(node: GrammarNode, said: readonly string[]): GrammarNode {
+function withFixedWords(node: GrammarNode, fixedWords: readonly string[]): GrammarNode {
   if (!('nodes' in node)) return node
-  const isSaid = (one: GrammarNode) => one.kind === 'word' && said.includes(one.word)
-  const word = node.kind === 'one' ? node.nodes.find(isSaid) : undefined
-  return word ?? { ...node, nodes: node.nodes.map((one) => withFixedWords(one, said)) }
+  const isFixed = (item: GrammarNode) => item.kind === 'word' && fixedWords.includes(item.word)
+  const word = node.kind === 'one' ? node.nodes.find(isFixed) : undefined
+  return word ?? { ...node, nodes: node.nodes.map((item) => withFixedWords(item, fixedWords)) }
 }
 
 function collectSlots(node: GrammarNode, required: boolean): Slot[] {
@@ -81,31 +83,31 @@ function collectSlots(node: GrammarNode, required: boolean): Slot[] {
   if (node.kind === 'value')
     return [{ parameter: toParameterName(node.name), required, words: [], value: node.name }]
   if (node.kind !== 'all') return node.nodes.flatMap((inner) => collectSlots(inner, false))
-  const places: Slot[] = []
+  const slots: Slot[] = []
   let words = 0
   for (let i = 0; i < node.nodes.length; i++) {
     const [inner, next] = [node.nodes[i]!, node.nodes[i + 1]]
     const choice = toChoice(next)
     words += inner.kind === 'word' ? 1 : 0
-    if (inner.kind !== 'word') places.push(...collectSlots(inner, required))
+    if (inner.kind !== 'word') slots.push(...collectSlots(inner, required))
     else if (
       next?.kind === 'value' &&
       !(required && isCommandPrefix(node.nodes, i) && !parseRangeName(next.name))
     ) {
-      places.push({ parameter: inner.word, required, words: [inner], value: next.name })
+      slots.push({ parameter: inner.word, required, words: [inner], value: next.name })
       i++
     } else if (choice) {
       // Of `show sensors all|temp` the second word is what is shown.
-      places.push({
+      slots.push({
         parameter: words === 2 && required ? 'kind' : inner.word,
         required,
         words: [inner],
         ...choice,
       })
       i++
-    } else places.push({ ...(inner.setsFlag ? toFlag(inner) : { words: [inner] }), required: false })
+    } else slots.push({ ...(inner.setsFlag ? toFlag(inner) : { words: [inner] }), required: false })
   }
-  return places
+  return slots
 }
 
 /**
@@ -123,34 +125,34 @@ function toChoice(node: GrammarNode | undefined): Pick<Slot, 'choices' | 'value'
   if (node?.kind !== 'one') return undefined
   const choices = node.nodes.flatMap((choice) => (choice.kind === 'word' ? [choice.word] : []))
   const [value, ...others] = node.nodes.flatMap((choice) => (choice.kind === 'value' ? [choice.name] : []))
-  const all = choices.length + (value === undefined ? 0 : 1)
-  if (choices.length === 0 || others.length > 0 || all < node.nodes.length) return undefined
+  const count = choices.length + (value === undefined ? 0 : 1)
+  if (choices.length === 0 || others.length > 0 || count < node.nodes.length) return undefined
   return { choices, ...(value === undefined ? {} : { value }) }
 }
 
-function toParameter(name: string, places: readonly Slot[]): UsageParameter {
-  const values = places.flatMap(({ value }) => (value === undefined ? [] : [value]))
-  const choices = places.flatMap((place) => place.choices ?? [])
-  const abouts = values.flatMap((value) => findValueHelp(value)?.description ?? [])
+function toParameter(name: string, slots: readonly Slot[]): UsageParameter {
+  const values = slots.flatMap(({ value }) => (value === undefined ? [] : [value]))
+  const choices = slots.flatMap((slot) => slot.choices ?? [])
+  const descriptions = values.flatMap((value) => findValueHelp(value)?.description ?? [])
   const words = choices.length > 0 ? choices.join(', ') : `same as \`${name}\` on the command line`
-  const about = [...(choices.length > 0 ? [words] : []), ...abouts].join('; or ') || words
-  return { name, required: places.some(({ required }) => required), values, choices, description: about }
+  const description = [...(choices.length > 0 ? [words] : []), ...descriptions].join('; or ') || words
+  return { name, required: slots.some(({ required }) => required), values, choices, description: description }
 }
 
 /** Throws unless each parameter that is given is one, and has what it can be; and if one is missing. */
-function validateParameters(all: readonly UsageParameter[], given: ReadonlyMap<string, string>): void {
-  for (const [name, text] of given) {
-    const parameter = all.find((one) => one.name === name)
+function validateParameters(parameters: readonly UsageParameter[], input: ReadonlyMap<string, string>): void {
+  for (const [name, text] of input) {
+    const parameter = parameters.find((item) => item.name === name)
     if (!parameter) {
-      const names = all.map((one) => one.name).join(', ')
+      const names = parameters.map((item) => item.name).join(', ')
       throw new InvalidParametersError(
         `Unknown parameter ${JSON.stringify(name)}. Valid parameters: ${names}.`,
       )
     }
-    const wrong = findValueError(parameter, text)
-    if (wrong !== undefined) throw new InvalidParametersError(`Parameter ${name} must ${wrong}.`)
+    const error = findValueError(parameter, text)
+    if (error !== undefined) throw new InvalidParametersError(`Parameter ${name} must ${error}.`)
   }
-  const missing = all.find(({ name, required }) => required && !given.has(name))
+  const missing = parameters.find(({ name, required }) => required && !input.has(name))
   if (missing)
     throw new InvalidParametersError(`Missing required parameter ${missing.name}: ${missing.description}.`)
 }
@@ -161,17 +163,17 @@ function findValueError({ values, choices }: UsageParameter, text: string): stri
   if (choices.length > 0 && values.length === 0) return `be one of: ${choices.join(', ')}`
   if (values.length === 0) return ['true', 'false'].includes(text) ? undefined : 'be true or false'
   if (values.some((value) => findValueType(value)?.accepts(text) ?? isPlainWord(text))) return undefined
-  const kinds = values.flatMap((value) => findValueType(value)?.expected ?? [])
-  return kinds.length > 0 ? `be ${kinds.join(' or ')}` : 'not be empty or start with a dash'
+  const expected = values.flatMap((value) => findValueType(value)?.expected ?? [])
+  return expected.length > 0 ? `be ${expected.join(' or ')}` : 'not be empty or start with a dash'
 }
 
 /** The words that the parameters are in the line, and the arguments that they are to be read as. */
-function toCommandLine(places: readonly Slot[], given: ReadonlyMap<string, string>) {
+function toCommandLine(slots: readonly Slot[], input: ReadonlyMap<string, string>) {
   const words: string[] = []
   const args: Record<string, string | true> = {}
   const used = new Set<string>()
-  for (const { parameter, words: own, value, choices } of places) {
-    const text = parameter === undefined ? undefined : given.get(parameter)
+  for (const { parameter, words: slotWords, value, choices } of slots) {
+    const text = parameter === undefined ? undefined : input.get(parameter)
     if (parameter !== undefined) {
       if (text === undefined || used.has(parameter)) continue
       if (value === undefined && !choices && text === 'false') continue
@@ -180,7 +182,7 @@ function toCommandLine(places: readonly Slot[], given: ReadonlyMap<string, strin
         continue
       used.add(parameter)
     }
-    for (const { word, setsFlag } of own) {
+    for (const { word, setsFlag } of slotWords) {
       words.push(word)
       if (setsFlag) args[word] = true
     }
@@ -193,9 +195,9 @@ function toCommandLine(places: readonly Slot[], given: ReadonlyMap<string, strin
 }
 
 function haveSameEntries(
-  one: Readonly<Record<string, unknown>>,
+  item: Readonly<Record<string, unknown>>,
   other: Readonly<Record<string, unknown>>,
 ): boolean {
-  const names = Object.keys(one)
-  return names.length === Object.keys(other).length && names.every((name) => one[name] === other[name])
+  const names = Object.keys(item)
+  return names.length === Object.keys(other).length && names.every((name) => item[name] === other[name])
 }

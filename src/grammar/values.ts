@@ -97,7 +97,7 @@ const VALUE_TYPES: Readonly<Record<string, ValueType>> = {
   },
   hostname: hostType,
   hostnames: {
-    accepts: (word) => word.split(',').every((one) => hostType.accepts(one)),
+    accepts: (word) => word.split(',').every((item) => hostType.accepts(item)),
     expected: 'a comma-separated list of hostnames',
   },
   sql: {
@@ -105,7 +105,7 @@ const VALUE_TYPES: Readonly<Record<string, ValueType>> = {
     expected: 'a quoted SQL statement such as "select * from bgp"',
   },
   addresses: {
-    accepts: (word) => word.split(',').every((one) => isIP(one) !== 0 || macType.accepts(one)),
+    accepts: (word) => word.split(',').every((item) => isIP(item) !== 0 || macType.accepts(item)),
     expected: 'a comma-separated list of IP or MAC addresses',
     resembles: ADDRESS_LIKE,
   },
@@ -171,8 +171,8 @@ const VALUE_HELP: Readonly<Record<string, ValueHelp>> = {
 /** What is known of a value by its name alone; undefined where its command has to say it. */
 export function findValueHelp(name: string): ValueHelp | undefined {
   const known = Object.hasOwn(VALUE_HELP, name) ? VALUE_HELP[name] : undefined
-  const kind = known ? undefined : findValueType(name)
-  return kind ? { description: kind.expected } : known
+  const type = known ? undefined : findValueType(name)
+  return type ? { description: type.expected } : known
 }
 
 /** The range that a value's name is: `1-4096`; undefined: it is none. */

@@ -81,19 +81,19 @@ export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
   )
   const [run, setRun] = useState<ActionRun>()
   const words = action.toWords(values)
-  const start = async (isPlan: boolean) => {
-    setRun({ isPreview: isPlan, steps: [] })
-    const more = preview && isPlan === (preview === 'dry-run') ? [preview] : []
-    const take = (step: Step) =>
-      setRun((before) => before && { ...before, steps: appendStep(before.steps, step) })
-    const exit = await runConsoleCommand([...words, ...more, 'json'], stepsInto(take)).catch(
-      (refusal: Error) => {
-        take({ code: 'unanswered', sentence: refusal.message })
+  const start = async (isPreview: boolean) => {
+    setRun({ isPreview: isPreview, steps: [] })
+    const extraWords = preview && isPreview === (preview === 'dry-run') ? [preview] : []
+    const addStep = (step: Step) =>
+      setRun((previous) => previous && { ...previous, steps: appendStep(previous.steps, step) })
+    const exit = await runConsoleCommand([...words, ...extraWords, 'json'], stepsInto(addStep)).catch(
+      (error: Error) => {
+        addStep({ code: 'unanswered', sentence: error.message })
         return EXIT.indeterminate
       },
     )
-    setRun((before) => before && { ...before, exit })
-    if (exit === EXIT.success && !isPlan) onDone?.()
+    setRun((previous) => previous && { ...previous, exit })
+    if (exit === EXIT.success && !isPreview) onDone?.()
   }
   useEffect(() => {
     heading.current?.focus()
@@ -101,10 +101,10 @@ export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
     if (preview && Object.keys(fields).length === 0) start(true)
   }, [])
   const isBusy = run !== undefined && run.exit === undefined
-  const isPlanned = run?.isPreview === true && isConfirmable(run)
-  const isOver = run !== undefined && !run.isPreview && !isBusy
-  const next = preview && !isPlanned ? 'Preview' : title
-  const end = run?.exit === undefined || isPlanned ? undefined : OUTCOME_LABELS[run.exit]
+  const isPreviewed = run?.isPreview === true && isConfirmable(run)
+  const isFinished = run !== undefined && !run.isPreview && !isBusy
+  const submitLabel = preview && !isPreviewed ? 'Preview' : title
+  const outcome = run?.exit === undefined || isPreviewed ? undefined : OUTCOME_LABELS[run.exit]
   return (
     <section class="act" aria-label={title}>
       <div class="title">
@@ -119,7 +119,7 @@ export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
       <form
         onSubmit={(event) => {
           event.preventDefault()
-          start(preview !== undefined && !isPlanned)
+          start(preview !== undefined && !isPreviewed)
         }}
       >
         {Object.entries(fields).map(([name, field]) => (
@@ -145,10 +145,10 @@ export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
           </ol>
         )}
         {isBusy && <p class="quiet busy">{run.isPreview ? 'Preparing the preview' : 'Running'}</p>}
-        {end && <StatusBadge level={end[0]}>{end[1]}</StatusBadge>}
-        {!isBusy && !isOver && (
-          <button type="submit" class={preview === 'yes' && isPlanned ? 'primary final' : 'primary'}>
-            {next}
+        {outcome && <StatusBadge level={outcome[0]}>{outcome[1]}</StatusBadge>}
+        {!isBusy && !isFinished && (
+          <button type="submit" class={preview === 'yes' && isPreviewed ? 'primary final' : 'primary'}>
+            {submitLabel}
           </button>
         )}
       </form>
@@ -165,16 +165,16 @@ interface FieldInputProps {
 
 function FieldInput({ field, value, disabled, onChange }: FieldInputProps) {
   const { label, hint, completeAfter, optional = false } = field
-  const asked = useCompletions(completeAfter)
-  const names = field.suggestions ?? asked
-  const list = `names-${label.replaceAll(' ', '-')}`
+  const completions = useCompletions(completeAfter)
+  const names = field.suggestions ?? completions
+  const listId = `names-${label.replaceAll(' ', '-')}`
   return (
     <label>
       {label}
       <input
         {...{ value, disabled }}
         required={!optional}
-        list={names ? list : undefined}
+        list={names ? listId : undefined}
         placeholder={hint ?? (names?.length === 0 ? 'none available' : '')}
         autocapitalize="none"
         autocomplete="off"
@@ -182,7 +182,7 @@ function FieldInput({ field, value, disabled, onChange }: FieldInputProps) {
         onInput={(event) => onChange(event.currentTarget.value)}
       />
       {names && (
-        <datalist id={list}>
+        <datalist id={listId}>
           {names.map((name) => (
             <option key={name} value={name} />
           ))}
@@ -200,15 +200,15 @@ function appendStep(steps: readonly Step[], step: Step): readonly Step[] {
 }
 
 /** Takes what a command says with `json`, a step a line; the last line has its exit status. */
-function stepsInto(take: (step: Step) => void) {
+function stepsInto(addStep: (step: Step) => void) {
   let rest = ''
   return (said: { readonly out: string } | { readonly err: string }) => {
-    if ('err' in said) return take({ code: 'said', sentence: said.err })
+    if ('err' in said) return addStep({ code: 'said', sentence: said.err })
     const lines = (rest + said.out).split('\n')
     rest = lines.pop()!
     for (const line of lines.filter(Boolean)) {
       const step = JSON.parse(line) as Partial<Step>
-      if (step.sentence !== undefined) take(step as Step)
+      if (step.sentence !== undefined) addStep(step as Step)
     }
   }
 }

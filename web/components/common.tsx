@@ -10,12 +10,12 @@ export function rememberPeerServers(servers: readonly string[]): void {
 
 /** Why this server cannot show a page, and where else it is. */
 export function OfflineBanner({ reason }: { readonly reason: string }) {
-  const others = localStorage.getItem(PEERS_STORAGE_KEY)?.split(' ').filter(Boolean) ?? []
+  const peers = localStorage.getItem(PEERS_STORAGE_KEY)?.split(' ').filter(Boolean) ?? []
   const { port, pathname, search } = location
   return (
     <>
       <WarningBanner messages={[reason]} level="bad" />
-      {others.map((server) => (
+      {peers.map((server) => (
         <p key={server}>
           <a href={`https://${server}:${port}${pathname}${search}`}>Open this page on {server}</a>
         </p>
@@ -70,8 +70,8 @@ export function WarningBanner({
   if (messages.length === 0) return null
   return (
     <div class={`notes ${level ?? 'coming'}`} role="status">
-      {messages.map((note) => (
-        <p key={note}>{note}</p>
+      {messages.map((message) => (
+        <p key={message}>{message}</p>
       ))}
     </div>
   )
@@ -96,10 +96,10 @@ interface LinkProps {
 
 /** To another page for the same moment, without loading anything again. */
 export function PageLink({ to, children, current = false, class: name, title }: LinkProps) {
-  const address = to.includes('?') ? to : buildUrl(to)
+  const url = to.includes('?') ? to : buildUrl(to)
   return (
     <a
-      href={address}
+      href={url}
       class={name}
       title={title}
       aria-current={current ? 'page' : undefined}
@@ -107,7 +107,7 @@ export function PageLink({ to, children, current = false, class: name, title }: 
         // In another tab the browser opens it itself.
         if (event.ctrlKey || event.metaKey || event.shiftKey || event.button !== 0) return
         event.preventDefault()
-        navigate(address)
+        navigate(url)
         scrollTo(0, 0)
       }}
     >

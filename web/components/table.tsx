@@ -61,8 +61,8 @@ const measureCell = ({ text, level }: TableCell) =>
   text.length + (level ? PADDING_CHARS.badge : PADDING_CHARS.plain)
 
 export function DataTable({ name, headers, rows, sort, onSort }: DataTableProps) {
-  const box = useRef<HTMLDivElement>(null)
-  const [seen, setSeen] = useState({ first: 0, count: 40 })
+  const container = useRef<HTMLDivElement>(null)
+  const [viewport, setViewport] = useState({ first: 0, count: 40 })
   const column = headers.indexOf(sort.replace(/^-/, ''))
   const sorted = useMemo(() => {
     if (column < 0) return rows
@@ -71,48 +71,50 @@ export function DataTable({ name, headers, rows, sort, onSort }: DataTableProps)
     return cells.sort((a, b) => direction * compareCells(a.cell, b.cell)).map(({ row }) => row)
   }, [rows, sort, column])
   const widths = useMemo(() => {
-    const every = Math.ceil(rows.length / WIDTH_SAMPLE_ROWS)
-    const some = rows.filter((_, i) => i % every === 0)
-    return headers.map((head, i) => {
-      const widest = some.reduce((most, row) => Math.max(most, measureCell(row(i))), 0)
-      return Math.max(humanizeField(head).length + PADDING_CHARS.header, Math.min(MAX_COLUMN_CHARS, widest))
+    const stride = Math.ceil(rows.length / WIDTH_SAMPLE_ROWS)
+    const sample = rows.filter((_, i) => i % stride === 0)
+    return headers.map((header, i) => {
+      const widest = sample.reduce((max, row) => Math.max(max, measureCell(row(i))), 0)
+      return Math.max(humanizeField(header).length + PADDING_CHARS.header, Math.min(MAX_COLUMN_CHARS, widest))
     })
   }, [headers, rows])
-  const look = () => {
-    const { scrollTop = 0, clientHeight = 0 } = box.current ?? {}
+  const updateViewport = () => {
+    const { scrollTop = 0, clientHeight = 0 } = container.current ?? {}
     const first = Math.max(
       0,
       Math.floor(scrollTop / ROW_HEIGHT_PX / SCROLL_STEP_ROWS) * SCROLL_STEP_ROWS - OVERSCAN_ROWS,
     )
     const count = Math.ceil(clientHeight / ROW_HEIGHT_PX) + 2 * OVERSCAN_ROWS + SCROLL_STEP_ROWS
-    setSeen((before) => (before.first === first && before.count === count ? before : { first, count }))
+    setViewport((previous) =>
+      previous.first === first && previous.count === count ? previous : { first, count },
+    )
   }
-  useEffect(look, [rows])
+  useEffect(updateViewport, [rows])
   useEffect(() => {
-    addEventListener('resize', look)
-    return () => removeEventListener('resize', look)
+    addEventListener('resize', updateViewport)
+    return () => removeEventListener('resize', updateViewport)
   }, [])
-  const first = Math.min(seen.first, Math.max(0, sorted.length - seen.count))
-  const shown = sorted.slice(first, first + seen.count)
-  const below = sorted.length - first - shown.length
+  const first = Math.min(viewport.first, Math.max(0, sorted.length - viewport.count))
+  const visible = sorted.slice(first, first + viewport.count)
+  const rowsBelow = sorted.length - first - visible.length
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, and is to scroll by keys
-    <section class="table" ref={box} onScroll={look} tabIndex={0} aria-label={name}>
+    <section class="table" ref={container} onScroll={updateViewport} tabIndex={0} aria-label={name}>
       <table
         aria-rowcount={rows.length + 1}
-        style={{ width: `${widths.reduce((sum, one) => sum + one, 0)}ch` }}
+        style={{ width: `${widths.reduce((sum, width) => sum + width, 0)}ch` }}
       >
         <colgroup>
-          {headers.map((head, i) => (
-            <col key={head} style={{ width: `${widths[i]!}ch` }} />
+          {headers.map((header, i) => (
+            <col key={header} style={{ width: `${widths[i]!}ch` }} />
           ))}
         </colgroup>
         <thead>
           <tr>
-            {headers.map((head, i) => (
-              <th key={head} scope="col" aria-sort={toAriaSort(sort, i === column)}>
-                <button type="button" onClick={() => onSort(sort === head ? `-${head}` : head)}>
-                  {humanizeField(head)}
+            {headers.map((header, i) => (
+              <th key={header} scope="col" aria-sort={toAriaSort(sort, i === column)}>
+                <button type="button" onClick={() => onSort(sort === header ? `-${header}` : header)}>
+                  {humanizeField(header)}
                 </button>
               </th>
             ))}
@@ -120,11 +122,11 @@ export function DataTable({ name, headers, rows, sort, onSort }: DataTableProps)
         </thead>
         <tbody>
           {first > 0 && <tr key="above" style={{ height: `${first * ROW_HEIGHT_PX}px` }} />}
-          {shown.map((row, i) => (
+          {visible.map((row, i) => (
             // By its place: what stays in view while one scrolls is not made again.
             <TableRow key={first + i} row={row} index={first + i} headers={headers} widths={widths} />
           ))}
-          {below > 0 && <tr key="below" style={{ height: `${below * ROW_HEIGHT_PX}px` }} />}
+          {rowsBelow > 0 && <tr key="below" style={{ height: `${rowsBelow * ROW_HEIGHT_PX}px` }} />}
         </tbody>
       </table>
     </section>
@@ -148,12 +150,12 @@ class TableRow extends Component<TableRowProps> {
   render({ row, index, headers, widths }: TableRowProps) {
     return (
       <tr aria-rowindex={index + 2}>
-        {headers.map((head, i) => {
+        {headers.map((header, i) => {
           const cell = row(i)
           const { text, title, level, isHost } = cell
-          const isCut = measureCell(cell) > widths[i]!
+          const isClipped = measureCell(cell) > widths[i]!
           return (
-            <td key={head} title={title ?? (isCut ? text : undefined)}>
+            <td key={header} title={title ?? (isClipped ? text : undefined)}>
               {level ? (
                 <StatusBadge level={level}>{text}</StatusBadge>
               ) : isHost ? (

@@ -11,9 +11,9 @@ export function TimePicker() {
   const { path, around, search } = useLocation()
   const [text, setText] = useState(around ?? '')
   useEffect(() => setText(around ?? ''), [around])
-  const show = (moment: string) => {
-    const { around: _, ...words } = Object.fromEntries(search)
-    navigate(buildUrl(path, words, moment === 'now' ? '' : toAbsoluteTime(moment)))
+  const selectTime = (time: string) => {
+    const { around: _, ...params } = Object.fromEntries(search)
+    navigate(buildUrl(path, params, time === 'now' ? '' : toAbsoluteTime(time)))
   }
   const stop = findNearestStop(text)
   return (
@@ -21,7 +21,7 @@ export function TimePicker() {
       class={around === undefined ? 'moment' : 'moment past'}
       onSubmit={(event) => {
         event.preventDefault()
-        show(text)
+        selectTime(text)
       }}
     >
       <input
@@ -32,7 +32,7 @@ export function TimePicker() {
         aria-label="Time offset"
         aria-valuetext={SLIDER_STOPS[stop]}
         onInput={(event) => setText(SLIDER_STOPS[event.currentTarget.valueAsNumber]!)}
-        onChange={(event) => show(SLIDER_STOPS[event.currentTarget.valueAsNumber]!)}
+        onChange={(event) => selectTime(SLIDER_STOPS[event.currentTarget.valueAsNumber]!)}
       />
       <label>
         <span>Time</span>
@@ -47,8 +47,8 @@ export function TimePicker() {
         />
       </label>
       <datalist id="moments">
-        {['now', '5m', '1h', '1d'].map((moment) => (
-          <option key={moment} value={moment} />
+        {['now', '5m', '1h', '1d'].map((time) => (
+          <option key={time} value={time} />
         ))}
       </datalist>
     </form>
@@ -56,11 +56,11 @@ export function TimePicker() {
 }
 
 /** The stop of the slider that is next to a moment; that of now for one whose time is not known here. */
-function findNearestStop(moment: string): number {
+function findNearestStop(time: string): number {
   const now = Date.now()
-  const ago = now - (parseTime(moment || 'now', now) ?? now)
-  const far = SLIDER_STOPS.map((stop) =>
-    Math.abs(Math.log1p(parseDuration(stop) ?? 0) - Math.log1p(Math.max(0, ago))),
+  const offsetMs = now - (parseTime(time || 'now', now) ?? now)
+  const distances = SLIDER_STOPS.map((stop) =>
+    Math.abs(Math.log1p(parseDuration(stop) ?? 0) - Math.log1p(Math.max(0, offsetMs))),
   )
-  return far.indexOf(Math.min(...far))
+  return distances.indexOf(Math.min(...distances))
 }

@@ -18,29 +18,29 @@ export class FetchError extends Error {
   /** Of HTTP; 0: nobody answered. */
   readonly status: number
 
-  constructor(status: number, sentence: string) {
-    super(sentence)
+  constructor(status: number, message: string) {
+    super(message)
     this.status = status
   }
 }
 
 let onLoggedOut = () => {}
 /** Is called when the server does not know the session any more. */
-export const setLogoutHandler = (then: () => void) => {
-  onLoggedOut = then
+export const setLogoutHandler = (handler: () => void) => {
+  onLoggedOut = handler
 }
 
 /** The JSON that this server answers. Throws a Refusal. */
 export async function fetchConsoleJson<T>(
   path: string,
   init: RequestInit = {},
-  ms = DEFAULT_TIMEOUT_MS,
+  timeoutMs = DEFAULT_TIMEOUT_MS,
 ): Promise<T> {
-  const response = await fetchOrThrow(path, { ...init, signal: AbortSignal.timeout(ms) })
-  const answer = await response.json().catch(() => undefined)
-  if (answer === undefined)
+  const response = await fetchOrThrow(path, { ...init, signal: AbortSignal.timeout(timeoutMs) })
+  const data = await response.json().catch(() => undefined)
+  if (data === undefined)
     throw new FetchError(response.status, `${location.host} returned an invalid response.`)
-  return answer as T
+  return data as T
 }
 
 /** The answer of this server, which may still be coming. Throws a Refusal. */
@@ -64,41 +64,42 @@ export interface FetchState<T> {
 }
 
 /** When what is on the page was asked for: an entry for each answer that is not asked for again by itself. */
-const asked = new Set<{ readonly at: number }>()
+const activeFetches = new Set<{ readonly at: number }>()
 
 /** How old the oldest of them is, in milliseconds; undefined: there is none. */
 export const getOldestDataAgeMs = () =>
-  asked.size === 0 ? undefined : performance.now() - Math.min(...[...asked].map(({ at }) => at))
+  activeFetches.size === 0
+    ? undefined
+    : performance.now() - Math.min(...[...activeFetches].map(({ at }) => at))
 
 /**
  * The answer to a question, which is asked when it is another than before, and when the reader goes to this
  * page once more. Undefined: nothing is asked.
- * @param round another one asks once more
+ * @param refreshKey another one asks once more
  */
-export function useFetch<T>(path: string | undefined, round = 0): FetchState<T> {
-  const [answered, setAnswered] = useState<
-    FetchState<T> & Partial<Record<'to' | 'path', string | undefined>>
-  >({
+export function useFetch<T>(path: string | undefined, refreshKey = 0): FetchState<T> {
+  const [state, setState] = useState<FetchState<T> & Partial<Record<'to' | 'path', string | undefined>>>({
     loading: true,
   })
   const { visit } = useLocation()
-  const question = path && `${visit} ${path}`
+  const requestKey = path && `${visit} ${path}`
   useEffect(() => {
     if (path === undefined) return
-    const own = { at: performance.now() }
-    asked.add(own)
-    const take = (one: FetchState<T>) => asked.has(own) && setAnswered({ ...one, to: question, path })
+    const entry = { at: performance.now() }
+    activeFetches.add(entry)
+    const update = (result: FetchState<T>) =>
+      activeFetches.has(entry) && setState({ ...result, key: requestKey, path })
     fetchConsoleJson<T>(path).then(
-      (answer) => take({ data: answer, loading: false }),
-      (refusal: FetchError) => take({ error: refusal, loading: false }),
+      (data) => update({ data: data, loading: false }),
+      (error: FetchError) => update({ error: error, loading: false }),
     )
     return () => {
-      asked.delete(own)
+      activeFetches.delete(entry)
     }
-  }, [question, round])
-  if (answered.to === question) return answered
+  }, [requestKey, refreshKey])
+  if (state.key === requestKey) return state
   // What was answered before stays until the next answer is there, but never for another node or moment.
-  return { ...(answered.path === path ? answered : {}), loading: path !== undefined }
+  return { ...(state.path === path ? state : {}), loading: path !== undefined }
 }
 
 export interface PollState<T> {
@@ -110,40 +111,42 @@ export interface PollState<T> {
 
 /**
  * The answer to a question that is asked again and again.
- * @param asks how, where it is more than one: it is given the answer before
+ * @param load how, where it is more than one: it is given the answer before
  */
 export function usePolling<T>(
   path: string,
-  everyMs: number,
-  answerMs: number,
-  asks: (before: T | undefined) => Promise<T> = () => fetchConsoleJson<T>(path, {}, answerMs),
+  intervalMs: number,
+  timeoutMs: number,
+  load: (previous: T | undefined) => Promise<T> = () => fetchConsoleJson<T>(path, {}, timeoutMs),
 ): PollState<T> {
-  const [live, setLive] = useState<{ data?: T; error?: FetchError; at: number }>({ at: performance.now() })
+  const [polled, setPolled] = useState<{ data?: T; error?: FetchError; at: number }>({
+    at: performance.now(),
+  })
   const [now, setNow] = useState(performance.now())
   useEffect(() => {
     let timer: number | undefined
-    let wanted = true
-    let last: T | undefined
-    const look = async () => {
-      const answered = await asks(last).then(
-        (answer) => ({ answer, at: performance.now() }),
-        (refusal: FetchError) => ({ refusal }),
+    let isActive = true
+    let latest: T | undefined
+    const poll = async () => {
+      const state = await load(latest).then(
+        (data) => ({ answer: data, at: performance.now() }),
+        (error: FetchError) => ({ refusal: error }),
       )
-      if (!wanted) return
-      if ('answer' in answered) last = answered.answer
-      setLive((before) => ('answer' in answered ? answered : { ...before, ...answered }))
-      timer = window.setTimeout(look, everyMs)
+      if (!isActive) return
+      if ('answer' in state) latest = state.answer
+      setPolled((previous) => ('answer' in state ? state : { ...previous, ...state }))
+      timer = window.setTimeout(poll, intervalMs)
     }
-    look()
-    const clock = setInterval(() => setNow(performance.now()), 1000)
+    poll()
+    const ticker = setInterval(() => setNow(performance.now()), 1000)
     return () => {
-      wanted = false
+      isActive = false
       clearTimeout(timer)
-      clearInterval(clock)
+      clearInterval(ticker)
     }
-  }, [path, everyMs, answerMs])
+  }, [path, intervalMs, timeoutMs])
   // What was asked before is no answer to another question.
-  useEffect(() => () => setLive({ at: performance.now() }), [path])
-  const { at, ...rest } = live
+  useEffect(() => () => setPolled({ at: performance.now() }), [path])
+  const { at, ...rest } = polled
   return { ...rest, ageMs: Math.max(0, now - at) }
 }

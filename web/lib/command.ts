@@ -6,26 +6,26 @@ const INTERRUPTED_MESSAGE = 'The connection was interrupted. The command may or 
 
 /**
  * Carries out what is typed after `netq`. Resolves to its exit status. Throws a Refusal.
- * @param take is given what the command says, as it comes
+ * @param onOutput is given what the command says, as it comes
  */
 export async function runConsoleCommand(
   words: readonly string[],
-  take: (said: Exclude<ConsoleOutput, { exit: number }>) => void,
+  onOutput: (message: Exclude<ConsoleOutput, { exit: number }>) => void,
   signal?: AbortSignal,
 ): Promise<number> {
   const body = JSON.stringify({ words } satisfies ConsoleCommand)
   const response = await fetchOrThrow('/console/command', { method: 'POST', body, ...(signal && { signal }) })
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
-  let rest = ''
+  let partialLine = ''
   for (;;) {
     const { value, done } = await reader.read().catch(() => ({ value: undefined, done: true }))
     if (done) throw new FetchError(0, INTERRUPTED_MESSAGE)
-    const lines = (rest + value).split('\n')
-    rest = lines.pop()!
+    const lines = (partialLine + value).split('\n')
+    partialLine = lines.pop()!
     for (const line of lines) {
-      const said = JSON.parse(line) as ConsoleOutput
-      if ('exit' in said) return said.exit
-      take(said)
+      const message = JSON.parse(line) as ConsoleOutput
+      if ('exit' in message) return message.exit
+      onOutput(message)
     }
   }
 }
@@ -33,16 +33,16 @@ export async function runConsoleCommand(
 /** What the last of the words may become; nothing where nobody answers. */
 export async function fetchCompletions(words: readonly string[]): Promise<readonly string[]> {
   const query = new URLSearchParams(words.map((word) => ['word', word]))
-  const answer = fetchConsoleJson<ConsoleCompletion>(`/console/completion?${query}`)
-  return answer.then(({ candidates }) => candidates).catch(() => [])
+  const response = fetchConsoleJson<ConsoleCompletion>(`/console/completion?${query}`)
+  return response.then(({ candidates }) => candidates).catch(() => [])
 }
 
 /** The names that may follow these words; undefined: they are not known yet. */
 export function useCompletions(words: readonly string[] | undefined): readonly string[] | undefined {
   const [names, setNames] = useState<readonly string[]>()
-  const asked = words?.join(' ')
+  const prefix = words?.join(' ')
   useEffect(() => {
-    if (asked !== undefined) fetchCompletions([...asked.split(' '), '']).then(setNames)
-  }, [asked])
+    if (prefix !== undefined) fetchCompletions([...prefix.split(' '), '']).then(setNames)
+  }, [prefix])
   return names
 }

@@ -86,18 +86,18 @@ const DEFAULT_RANGE_MS = 3_600_000
 
 /**
  * The parameters by which a question is asked for the moment of the page, or why it cannot be.
- * @param spanMs how long before that changes and events are asked for, in milliseconds
+ * @param rangeMs how long before that changes and events are asked for, in milliseconds
  */
 export function toTimeParams(
-  question: ApiQuery,
-  given: UrlParams,
+  query: ApiQuery,
+  params: UrlParams,
   around: string | undefined,
-  spanMs = DEFAULT_RANGE_MS,
+  rangeMs = DEFAULT_RANGE_MS,
 ): [UrlParams, string?] {
-  const takes = (name: string) => question.parameters.some((one) => one.name === name)
-  if (around === undefined || given.between || given.changes) return [{}]
-  if (takes('around')) return [{ around }]
-  const until = takes('between') ? resolvePageTime(around) : undefined
+  const hasParameter = (name: string) => query.parameters.some((parameter) => parameter.name === name)
+  if (around === undefined || params.between || params.changes) return [{}]
+  if (hasParameter('around')) return [{ around }]
+  const until = hasParameter('between') ? resolvePageTime(around) : undefined
   if (until === undefined) return [{}, `This view is not available for ${around}; showing current data.`]
-  return [{ between: formatIsoSeconds(until - spanMs), and: formatIsoSeconds(until) }]
+  return [{ between: formatIsoSeconds(until - rangeMs), and: formatIsoSeconds(until) }]
 }

@@ -33,36 +33,38 @@ const readLocation = (): PageLocation => {
 }
 
 /** The address of a page, for the same moment; empty words are left out. */
-export function buildUrl(path: string, words: UrlParams = {}, around = readLocation().around): string {
-  const all = Object.entries({ ...words, [TIME_PARAM]: around ?? '' }).filter(([, word]) => word !== '')
-  const query = new URLSearchParams(all).toString()
+export function buildUrl(path: string, params: UrlParams = {}, around = readLocation().around): string {
+  const entries = Object.entries({ ...params, [TIME_PARAM]: around ?? '' }).filter(
+    ([, value]) => value !== '',
+  )
+  const query = new URLSearchParams(entries).toString()
   return query === '' ? path : `${path}?${query}`
 }
 
-/** Shows another page, or the same one otherwise. @param kept whether the way back leads here */
-export function navigate(address: string, kept = true): void {
-  if (kept) [visitCount, visitedAt] = [visitCount + 1, Date.now()]
-  if (kept && address !== location.pathname + location.search) history.pushState(null, '', address)
-  else history.replaceState(null, '', address)
+/** Shows another page, or the same one otherwise. @param addToHistory whether the way back leads here */
+export function navigate(url: string, addToHistory = true): void {
+  if (addToHistory) [visitCount, visitedAt] = [visitCount + 1, Date.now()]
+  if (addToHistory && url !== location.pathname + location.search) history.pushState(null, '', url)
+  else history.replaceState(null, '', url)
   dispatchEvent(new Event(NAVIGATE_EVENT))
 }
 
 /** Where the reader is. */
 export function useLocation(): PageLocation {
-  const [address, setAddress] = useState(readLocation)
+  const [url, setUrl] = useState(readLocation)
   useEffect(() => {
-    const look = () => setAddress(readLocation())
-    for (const event of [NAVIGATE_EVENT, 'popstate']) addEventListener(event, look)
+    const update = () => setUrl(readLocation())
+    for (const event of [NAVIGATE_EVENT, 'popstate']) addEventListener(event, update)
     return () => {
-      for (const event of [NAVIGATE_EVENT, 'popstate']) removeEventListener(event, look)
+      for (const event of [NAVIGATE_EVENT, 'popstate']) removeEventListener(event, update)
     }
   }, [])
-  return address
+  return url
 }
 
 /** `2h` is another time for whoever opens the address later; the name of a moment is not. */
-export function toAbsoluteTime(word: string): string {
-  const text = word.trim()
+export function toAbsoluteTime(value: string): string {
+  const text = value.trim()
   const time = parseTime(text, Date.now())
   return time === undefined ? text : formatIsoSeconds(time)
 }

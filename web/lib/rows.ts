@@ -12,8 +12,8 @@ export interface ApiResponse extends ApiRow {
 }
 
 /** A list of an answer; empty where there is none. */
-export const getResponseRows = (answer: ApiResponse, list: string) =>
-  (answer[list] ?? []) as readonly ApiRow[]
+export const getResponseRows = (response: ApiResponse, list: string) =>
+  (response[list] ?? []) as readonly ApiRow[]
 
 /** What a check explains is of a moment ago, and who asks for a while of the past sees it in the page. */
 const HISTORY_WARNING_CODES = ['as-of', 'changes']
@@ -62,8 +62,8 @@ const formatValue = (value: unknown): string => {
  * @param now ms since the epoch
  */
 export function toTableData(fields: FieldSchemas, rows: readonly ApiRow[], now: number) {
-  const heads = chooseColumns(fields, rows)
-  return { headers: heads, rows: toLazyRows(fields, heads, rows, now) }
+  const headers = chooseColumns(fields, rows)
+  return { headers: headers, rows: toLazyRows(fields, headers, rows, now) }
 }
 
 /** The fields that any of the rows has. */
@@ -77,24 +77,24 @@ export function chooseColumns(fields: FieldSchemas, rows: readonly ApiRow[]): st
 }
 
 /** The same with those last that are the same in all rows, as they tell least. */
-function sortColumns(heads: readonly string[], rows: readonly ApiRow[]): string[] {
-  const placeOf = (field: string) => {
+function sortColumns(headers: readonly string[], rows: readonly ApiRow[]): string[] {
+  const rank = (field: string) => {
     if (LEADING_FIELDS.includes(field)) return LEADING_FIELDS.indexOf(field)
-    const isSame = rows.length > 1 && rows.every((row) => row[field] === rows[0]![field])
-    return LEADING_FIELDS.length + Number(isSame)
+    const isConstant = rows.length > 1 && rows.every((row) => row[field] === rows[0]![field])
+    return LEADING_FIELDS.length + Number(isConstant)
   }
-  const places = new Map(heads.map((field) => [field, placeOf(field)]))
-  return heads.toSorted((a, b) => places.get(a)! - places.get(b)!)
+  const ranks = new Map(headers.map((field) => [field, rank(field)]))
+  return headers.toSorted((a, b) => ranks.get(a)! - ranks.get(b)!)
 }
 
 /** The rows with these columns. */
 export function toLazyRows(
   fields: FieldSchemas,
-  heads: readonly string[],
+  headers: readonly string[],
   rows: readonly ApiRow[],
   now: number,
 ): LazyRow[] {
-  const cellOf = (field: string, value: unknown): TableCell => {
+  const toCell = (field: string, value: unknown): TableCell => {
     if (typeof value === 'number' && isTimestampField(fields[field] ?? {}))
       return {
         text: `${formatAge(now - value * 1000)} ago`,
@@ -102,19 +102,19 @@ export function toLazyRows(
         title: formatIsoSeconds(value * 1000),
       }
     const text = formatValue(value)
-    const grade = STATUS_FIELDS.includes(field) ? STATUS_LEVELS[text] : undefined
+    const level = STATUS_FIELDS.includes(field) ? STATUS_LEVELS[text] : undefined
     const isHost = HOST_FIELDS.includes(field) && !isEmpty(value)
     return {
       text,
       sortKey: typeof value === 'number' ? value : text,
-      ...(grade ? { level: grade } : {}),
+      ...(level ? { level: level } : {}),
       isHost,
     }
   }
   return rows.map(
     (row): LazyRow =>
       (column) =>
-        cellOf(heads[column]!, row[heads[column]!]),
+        toCell(headers[column]!, row[headers[column]!]),
   )
 }
 
@@ -122,12 +122,12 @@ export function toLazyRows(
 const isFormula = (text: string) => /^[=+@\t\r-]/.test(text) && Number.isNaN(Number(text))
 
 /** The same rows as RFC 4180 has them; times are ISO 8601. */
-export function formatTableCsv(heads: readonly string[], rows: readonly LazyRow[]): string {
-  const quoted = (text: string) => `"${(isFormula(text) ? `'${text}` : text).replaceAll('"', '""')}"`
-  const cells = rows.map((row) => heads.map((_, i) => row(i)))
+export function formatTableCsv(headers: readonly string[], rows: readonly LazyRow[]): string {
+  const quote = (text: string) => `"${(isFormula(text) ? `'${text}` : text).replaceAll('"', '""')}"`
+  const cells = rows.map((row) => headers.map((_, i) => row(i)))
   const lines = [
-    heads.map(quoted),
-    ...cells.map((row) => row.map(({ text, title }) => quoted(title ?? (text === EMPTY_CELL ? '' : text)))),
+    headers.map(quote),
+    ...cells.map((row) => row.map(({ text, title }) => quote(title ?? (text === EMPTY_CELL ? '' : text)))),
   ]
   return lines.map((line) => `${line.join()}\r\n`).join('')
 }

@@ -5,10 +5,10 @@ import { useLayoutEffect, useState } from 'preact/hooks'
 export function useElementWidth(element: RefObject<HTMLElement | null>): number {
   const [width, setWidth] = useState(0)
   useLayoutEffect(() => {
-    const look = () => setWidth(element.current!.clientWidth)
-    const observer = new ResizeObserver(look)
+    const measure = () => setWidth(element.current!.clientWidth)
+    const observer = new ResizeObserver(measure)
     observer.observe(element.current!)
-    look()
+    measure()
     return () => observer.disconnect()
   }, [])
   return width

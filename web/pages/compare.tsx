@@ -39,25 +39,28 @@ export function ComparePage() {
   const fields = getQueryCatalog()
     .find(({ name }) => name === 'diff')
     ?.lists.get('differences')
-  const asked = {
+  const params = {
     'text-time': from,
     'text-endtime': to,
     hostname,
     ...(table === '' ? {} : { [table]: 'true' }),
   }
-  const { data, error, loading } = useFetch<ApiResponse>(buildUrl('/api/v1/diff', asked, ''))
-  const change = (words: UrlParams) => navigate(buildUrl(path, { from, to, hostname, table, sort, ...words }))
+  const { data, error, loading } = useFetch<ApiResponse>(buildUrl('/api/v1/diff', params, ''))
+  const update = (overrides: UrlParams) =>
+    navigate(buildUrl(path, { from, to, hostname, table, sort, ...overrides }))
   const tables = data ? getResponseRows(data, 'tables') : []
   const rows = (data ? getResponseRows(data, 'differences') : []).map((row) => ({
     ...row,
     difference: CHANGE_LABELS[String(row.dbState)],
   }))
-  const told: FieldSchemas = Object.fromEntries(COLUMNS.map((field) => [field, fields?.[field] ?? {}]))
-  const heads = listNonEmptyFields(told, rows)
+  const columnSchemas: FieldSchemas = Object.fromEntries(
+    COLUMNS.map((field) => [field, fields?.[field] ?? {}]),
+  )
+  const headers = listNonEmptyFields(columnSchemas, rows)
   return (
     <section class="answered" aria-busy={loading}>
       <h1>Compare two points in time</h1>
-      <CompareForm key={search.toString()} from={from} to={to} hostname={hostname} onSubmit={change} />
+      <CompareForm key={search.toString()} from={from} to={to} hostname={hostname} onSubmit={update} />
       {error && !loading && <WarningBanner messages={[error.message]} level="bad" />}
       {data && <WarningBanner messages={getResponseWarnings(data, around)} />}
       {loading && <LoadingIndicator />}
@@ -66,13 +69,13 @@ export function ComparePage() {
       )}
       {table !== '' && <PageLink to={buildUrl(path, { from, to, hostname })}>All tables</PageLink>}
       <ul class="counts-of" aria-label="Tables">
-        {tables.map((one) => (
-          <li key={one.table}>
-            <PageLink to={buildUrl(path, { from, to, hostname, table: String(one.table) })}>
-              <strong>{String(one.table)}</strong>
-              {SIGNS.filter(([count]) => one[count] !== 0).map(([count, sign]) => (
+        {tables.map((summary) => (
+          <li key={summary.table}>
+            <PageLink to={buildUrl(path, { from, to, hostname, table: String(summary.table) })}>
+              <strong>{String(summary.table)}</strong>
+              {SIGNS.filter(([count]) => summary[count] !== 0).map(([count, sign]) => (
                 <span key={count}>
-                  {sign} {String(one[count])}
+                  {sign} {String(summary[count])}
                 </span>
               ))}
             </PageLink>
@@ -85,10 +88,10 @@ export function ComparePage() {
       {rows.length > 0 && (
         <DataTable
           name="Differences"
-          headers={heads}
-          rows={toLazyRows(told, heads, rows, Date.now())}
+          headers={headers}
+          rows={toLazyRows(columnSchemas, headers, rows, Date.now())}
           sort={sort}
-          onSort={(wanted) => navigate(buildUrl(path, { from, to, hostname, table, sort: wanted }), false)}
+          onSort={(newSort) => navigate(buildUrl(path, { from, to, hostname, table, sort: newSort }), false)}
         />
       )}
     </section>
@@ -99,10 +102,10 @@ interface CompareFormProps {
   readonly from: string
   readonly to: string
   readonly hostname: string
-  readonly onSubmit: (words: UrlParams) => void
+  readonly onSubmit: (overrides: UrlParams) => void
 }
 
-function CompareForm({ onSubmit, ...given }: CompareFormProps) {
+function CompareForm({ onSubmit, ...defaults }: CompareFormProps) {
   const fields = [
     { name: 'from', label: 'From', list: 'moments' },
     { name: 'to', label: 'To', list: 'moments' },
@@ -113,14 +116,23 @@ function CompareForm({ onSubmit, ...given }: CompareFormProps) {
       class="parameters moments"
       onSubmit={(event) => {
         event.preventDefault()
-        const words = Object.fromEntries(new FormData(event.currentTarget)) as Record<'from' | 'to', string>
-        onSubmit({ ...words, from: toAbsoluteTime(words.from), to: toAbsoluteTime(words.to) })
+        const overrides = Object.fromEntries(new FormData(event.currentTarget)) as Record<
+          'from' | 'to',
+          string
+        >
+        onSubmit({ ...overrides, from: toAbsoluteTime(overrides.from), to: toAbsoluteTime(overrides.to) })
       }}
     >
-      {fields.map(({ name, label, ...more }) => (
+      {fields.map(({ name, label, ...attributes }) => (
         <label key={name}>
           {label}
-          <input name={name} defaultValue={given[name]} autocapitalize="none" spellcheck={false} {...more} />
+          <input
+            name={name}
+            defaultValue={defaults[name]}
+            autocapitalize="none"
+            spellcheck={false}
+            {...attributes}
+          />
         </label>
       ))}
       <button type="submit" class="primary">

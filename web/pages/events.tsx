@@ -31,21 +31,22 @@ function toStatusLevel({ severity, recovers }: ApiRow): StatusLevel {
 export function EventsPage() {
   const { path, search, around } = useLocation()
   const { span = DEFAULT_RANGE, level = '', find = '' } = Object.fromEntries(search)
-  const question = getQueryCatalog().find(({ name }) => name === 'events')
-  const length = parseDuration(span) ?? 0
-  const lately: UrlParams = around === undefined ? { between: span, and: 'now' } : {}
-  const [moment, problem] = question ? toTimeParams(question, lately, around, length) : [{}]
-  const asked = { ...(level === '' ? {} : { level }), ...lately, ...moment }
+  const query = getQueryCatalog().find(({ name }) => name === 'events')
+  const rangeMs = parseDuration(span) ?? 0
+  const recentRange: UrlParams = around === undefined ? { between: span, and: 'now' } : {}
+  const [timeParams, timeWarning] = query ? toTimeParams(query, recentRange, around, rangeMs) : [{}]
+  const params = { ...(level === '' ? {} : { level }), ...recentRange, ...timeParams }
   const { data, error, loading } = useFetch<ApiResponse>(
-    question && problem === undefined ? buildUrl('/api/v1/events', asked, '') : undefined,
+    query && timeWarning === undefined ? buildUrl('/api/v1/events', params, '') : undefined,
   )
-  const found = useMemo(() => {
-    const wanted = find.toLowerCase()
-    const fits = ({ hostname, message }: ApiRow) => `${hostname} ${message}`.toLowerCase().includes(wanted)
-    return data ? getResponseRows(data, 'events').filter(fits) : []
+  const events = useMemo(() => {
+    const needle = find.toLowerCase()
+    const matches = ({ hostname, message }: ApiRow) => `${hostname} ${message}`.toLowerCase().includes(needle)
+    return data ? getResponseRows(data, 'events').filter(matches) : []
   }, [data, find])
   const until = useMemo(() => parseTime(around ?? 'now', Date.now()) ?? 0, [data, around])
-  const change = (words: UrlParams) => navigate(buildUrl(path, { span, level, find, ...words }), false)
+  const update = (overrides: UrlParams) =>
+    navigate(buildUrl(path, { span, level, find, ...overrides }), false)
   return (
     <section class="answered" aria-busy={loading}>
       <h1>Events</h1>
@@ -54,32 +55,32 @@ export function EventsPage() {
           label="Time range"
           value={span}
           options={RANGE_LABELS}
-          onChoose={(one) => change({ span: one })}
+          onChoose={(option) => update({ span: option })}
         />
         <Select
           label="Severity"
           value={level}
           options={SEVERITY_LABELS}
-          onChoose={(one) => change({ level: one })}
+          onChoose={(option) => update({ level: option })}
         />
         <input
           type="search"
           aria-label="Filter events"
           placeholder="Filter events"
           value={find}
-          onInput={(event) => change({ find: event.currentTarget.value })}
+          onInput={(event) => update({ find: event.currentTarget.value })}
         />
         <span class="quiet" role="status">
-          {data && `${found.length} events, times in UTC`}
+          {data && `${events.length} events, times in UTC`}
         </span>
       </div>
-      {problem !== undefined && <WarningBanner messages={[problem]} />}
+      {timeWarning !== undefined && <WarningBanner messages={[timeWarning]} />}
       {error && !loading && <WarningBanner messages={[error.message]} level="bad" />}
-      {loading && problem === undefined && <LoadingIndicator />}
+      {loading && timeWarning === undefined && <LoadingIndicator />}
       {data && <WarningBanner messages={getResponseWarnings(data, around)} />}
-      {found.length > 0 && <Timeline events={found} from={until - length} until={until} />}
+      {events.length > 0 && <Timeline events={events} from={until - rangeMs} until={until} />}
       <ol class="events" aria-label="Events">
-        {found.map((event, i) => (
+        {events.map((event, i) => (
           <li key={i}>
             <TimeLink time={Number(event.time) * 1000} />
             <StatusBadge level={toStatusLevel(event)}>{String(event.severity).toLowerCase()}</StatusBadge>
@@ -115,9 +116,9 @@ function Select({ label, value, options, onChoose }: SelectProps) {
       {label}
       <select value={value} onChange={(event) => onChoose(event.currentTarget.value)}>
         {Object.entries({ ...(value in options ? {} : { [value]: value }), ...options }).map(
-          ([one, words]) => (
+          ([one, text]) => (
             <option key={one} value={one}>
-              {words}
+              {text}
             </option>
           ),
         )}
@@ -135,34 +136,38 @@ interface TimelineProps {
 
 /** When how much happened. The list has all of it: nobody has to see this. */
 function Timeline({ events, from, until }: TimelineProps) {
-  const stepOf = ({ time }: ApiRow) =>
+  const toBucket = ({ time }: ApiRow) =>
     Math.min(
       BUCKET_COUNT - 1,
       Math.max(0, Math.floor(((Number(time) * 1000 - from) / (until - from)) * BUCKET_COUNT)),
     )
-  const lanes = Object.entries(TIMELINE_ROWS).map(([name, grade]) => {
-    const own = events.filter((event) => toStatusLevel(event) === grade)
-    return { name, grade, steps: [...Map.groupBy(own, stepOf)].map(([step, { length }]) => [step, length]) }
+  const rows = Object.entries(TIMELINE_ROWS).map(([name, level]) => {
+    const matching = events.filter((event) => toStatusLevel(event) === level)
+    return {
+      name,
+      grade: level,
+      buckets: [...Map.groupBy(matching, toBucket)].map(([bucket, { length: rangeMs }]) => [bucket, rangeMs]),
+    }
   })
-  const most = Math.max(...lanes.flatMap(({ steps }) => steps.map(([, count]) => count!)))
+  const maxCount = Math.max(...rows.flatMap(({ buckets }) => buckets.map(([, count]) => count!)))
   return (
     <div class="lanes" aria-hidden="true">
-      {lanes.map(({ name, grade, steps }) => (
-        <div key={name} class={grade}>
+      {rows.map(({ name, grade: level, buckets }) => (
+        <div key={name} class={level}>
           <span>{name}</span>
           <svg viewBox={`0 0 ${BUCKET_COUNT} 1`} preserveAspectRatio="none" aria-hidden="true">
-            {steps.map(([step, count]) => {
+            {buckets.map(([bucket, count]) => {
               // One among many is seen, too.
-              const height = 0.2 + (0.8 * count!) / most
-              return <rect key={step} x={step! + 0.1} y={1 - height} width="0.8" height={height} />
+              const height = 0.2 + (0.8 * count!) / maxCount
+              return <rect key={bucket} x={bucket! + 0.1} y={1 - height} width="0.8" height={height} />
             })}
           </svg>
         </div>
       ))}
       <p>
-        {[0, 0.25, 0.5, 0.75, 1].map((share) => (
-          <span key={share}>
-            {formatIsoSeconds(from + share * (until - from))
+        {[0, 0.25, 0.5, 0.75, 1].map((fraction) => (
+          <span key={fraction}>
+            {formatIsoSeconds(from + fraction * (until - from))
               .slice(5, 16)
               .replace('T', ' ')}
           </span>

@@ -5,7 +5,7 @@ import { type FetchError, fetchConsoleJson } from '../lib/api.ts'
 
 /** With an account of the server. */
 export function LoginPage({ onLogin }: { readonly onLogin: (session: ConsoleSession) => void }) {
-  const [problem, setProblem] = useState<string>()
+  const [errorMessage, setErrorMessage] = useState<string>()
   const [busy, setBusy] = useState(false)
   const logIn = async (event: SubmitEvent) => {
     event.preventDefault()
@@ -20,7 +20,7 @@ export function LoginPage({ onLogin }: { readonly onLogin: (session: ConsoleSess
         }),
       )
     } catch (error) {
-      setProblem((error as FetchError).message)
+      setErrorMessage((error as FetchError).message)
       setBusy(false)
       form.querySelector<HTMLInputElement>('[name=password]')?.select()
     }
@@ -42,7 +42,7 @@ export function LoginPage({ onLogin }: { readonly onLogin: (session: ConsoleSess
         <button type="submit" class="primary" disabled={busy}>
           {busy ? 'Logging in' : 'Log in'}
         </button>
-        <WarningBanner messages={problem === undefined ? [] : [problem]} level="bad" />
+        <WarningBanner messages={errorMessage === undefined ? [] : [errorMessage]} level="bad" />
       </form>
     </main>
   )

@@ -22,16 +22,16 @@ const PAGE_PARAMS = ['find', 'sort', 'columns', 'around']
 /** Those that the page asks for itself, or has another way for. */
 const HIDDEN_PARAMS = ['around', 'count']
 
-const toPagePath = (question: string) => `/network/${question}`
+const toPagePath = (name: string) => `/network/${name}`
 
 /** A table for every question that the server answers about the network. */
 export function NetworkPage() {
   const { path } = useLocation()
   // A check has a page of its own.
-  const questions = getQueryCatalog().filter(({ name }) => !name.startsWith('check-'))
+  const queries = getQueryCatalog().filter(({ name }) => !name.startsWith('check-'))
   const name = path.split('/')[2] || DEFAULT_QUERY
-  const question = questions.find((one) => one.name === name)
-  const inOrder = [...questions].sort(
+  const query = queries.find((candidate) => candidate.name === name)
+  const sorted = [...queries].sort(
     (a, b) => Number(b.name === DEFAULT_QUERY) - Number(a.name === DEFAULT_QUERY),
   )
   return (
@@ -40,24 +40,24 @@ export function NetworkPage() {
         Skip to results
       </a>
       <nav class="questions" aria-label="Queries">
-        {inOrder.map((one) => (
-          <PageLink key={one.name} to={toPagePath(one.name)} current={one === question}>
-            {one.title}
+        {sorted.map((candidate) => (
+          <PageLink key={candidate.name} to={toPagePath(candidate.name)} current={candidate === query}>
+            {candidate.title}
           </PageLink>
         ))}
       </nav>
       <label class="question">
         Query
         <select value={name} onChange={(event) => navigate(buildUrl(toPagePath(event.currentTarget.value)))}>
-          {inOrder.map((one) => (
-            <option key={one.name} value={one.name}>
-              {one.title}
+          {sorted.map((candidate) => (
+            <option key={candidate.name} value={candidate.name}>
+              {candidate.title}
             </option>
           ))}
         </select>
       </label>
-      {question ? (
-        <QueryView key={name} query={question} />
+      {query ? (
+        <QueryView key={name} query={query} />
       ) : (
         <WarningBanner messages={[`Unknown query ${name}.`]} />
       )}
@@ -67,15 +67,17 @@ export function NetworkPage() {
 
 function QueryView({ query }: { readonly query: ApiQuery }) {
   const { path, search, around } = useLocation()
-  const words = Object.fromEntries(search)
-  const { find = '', sort = '', columns = '' } = words
-  const given = Object.fromEntries(Object.entries(words).filter(([name]) => !PAGE_PARAMS.includes(name)))
-  const missing = query.parameters.filter(({ name, required }) => required && !given[name])
-  const [moment, note] = toTimeParams(query, given, around)
-  const asked = `/api/v1/${query.name}?${new URLSearchParams({ ...given, ...moment })}`
-  const { data, error, loading } = useFetch<ApiResponse>(missing.length > 0 ? undefined : asked)
-  const change = (more: UrlParams) => navigate(buildUrl(path, { ...words, ...more }), false)
-  const missed = missing.map(({ name, description }) => `${name} is required: ${description}.`)
+  const pageParams = Object.fromEntries(search)
+  const { find = '', sort = '', columns = '' } = pageParams
+  const params = Object.fromEntries(
+    Object.entries(pageParams).filter(([name]) => !PAGE_PARAMS.includes(name)),
+  )
+  const missing = query.parameters.filter(({ name, required }) => required && !params[name])
+  const [timeParams, timeWarning] = toTimeParams(query, params, around)
+  const url = `/api/v1/${query.name}?${new URLSearchParams({ ...params, ...timeParams })}`
+  const { data, error, loading } = useFetch<ApiResponse>(missing.length > 0 ? undefined : url)
+  const update = (overrides: UrlParams) => navigate(buildUrl(path, { ...pageParams, ...overrides }), false)
+  const missingMessages = missing.map(({ name, description }) => `${name} is required: ${description}.`)
   return (
     <section class="answered" id="answer" tabIndex={-1} aria-busy={loading}>
       <h1>{query.title}</h1>
@@ -83,10 +85,10 @@ function QueryView({ query }: { readonly query: ApiQuery }) {
       <ParameterForm
         key={search.toString()}
         query={query}
-        params={given}
-        onSubmit={(asking) => navigate(buildUrl(path, { find, sort, columns, ...asking }))}
+        params={params}
+        onSubmit={(submitted) => navigate(buildUrl(path, { find, sort, columns, ...submitted }))}
       />
-      <WarningBanner messages={[...missed, ...(note === undefined ? [] : [note])]} />
+      <WarningBanner messages={[...missingMessages, ...(timeWarning === undefined ? [] : [timeWarning])]} />
       {error && !loading && <WarningBanner messages={[error.message]} level="bad" />}
       {loading && missing.length === 0 && <LoadingIndicator />}
       {data && <WarningBanner messages={getResponseWarnings(data, around)} />}
@@ -97,7 +99,7 @@ function QueryView({ query }: { readonly query: ApiQuery }) {
           find={find}
           sort={sort}
           columns={columns.split(',')}
-          onChange={change}
+          onChange={update}
         />
       )}
     </section>
@@ -107,11 +109,11 @@ function QueryView({ query }: { readonly query: ApiQuery }) {
 interface ParameterFormProps {
   readonly query: ApiQuery
   readonly params: UrlParams
-  readonly onSubmit: (words: UrlParams) => void
+  readonly onSubmit: (pageParams: UrlParams) => void
 }
 
 function ParameterForm({ query, params, onSubmit }: ParameterFormProps) {
-  const shown = query.parameters.filter(({ name }) => !HIDDEN_PARAMS.includes(name))
+  const visible = query.parameters.filter(({ name }) => !HIDDEN_PARAMS.includes(name))
   return (
     <form
       class="parameters"
@@ -120,7 +122,7 @@ function ParameterForm({ query, params, onSubmit }: ParameterFormProps) {
         onSubmit(Object.fromEntries(new FormData(event.currentTarget)) as UrlParams)
       }}
     >
-      {shown.map((parameter) => (
+      {visible.map((parameter) => (
         <ParameterInput key={parameter.name} parameter={parameter} value={params[parameter.name] ?? ''} />
       ))}
       <button type="submit">Search</button>
@@ -167,28 +169,28 @@ interface ResultTableProps {
   readonly sort: string
   /** The fields that are shown; none: all. */
   readonly columns: readonly string[]
-  readonly onChange: (words: UrlParams) => void
+  readonly onChange: (pageParams: UrlParams) => void
 }
 
 function ResultTable({ query, response, find, sort, columns, onChange }: ResultTableProps) {
   const [[list = '', fields = {}] = []] = query.lists
   const records = getResponseRows(response, list)
-  const all = useMemo(() => chooseColumns(fields, records), [fields, records])
-  const chosen = columns.join()
-  const { heads, rows } = useMemo(() => {
-    const some = all.filter((head) => chosen.split(',').includes(head))
-    const heads = some.length > 0 ? some : all
-    return { heads, rows: toLazyRows(fields, heads, records, Date.now()) }
-  }, [fields, records, all, chosen])
-  const isLooking = find !== ''
+  const allHeaders = useMemo(() => chooseColumns(fields, records), [fields, records])
+  const selectedColumns = columns.join()
+  const { heads: headers, rows } = useMemo(() => {
+    const selected = allHeaders.filter((header) => selectedColumns.split(',').includes(header))
+    const headers = selected.length > 0 ? selected : allHeaders
+    return { heads: headers, rows: toLazyRows(fields, headers, records, Date.now()) }
+  }, [fields, records, allHeaders, selectedColumns])
+  const isFiltering = find !== ''
   // All texts are made once, when somebody begins to look for one.
   const texts = useMemo(
-    () => isLooking && rows.map((row) => heads.map((_, i) => row(i).text.toLowerCase()).join('\n')),
-    [heads, rows, isLooking],
+    () => isFiltering && rows.map((row) => headers.map((_, i) => row(i).text.toLowerCase()).join('\n')),
+    [headers, rows, isFiltering],
   )
-  const found = useMemo(() => {
-    const wanted = find.toLowerCase()
-    return texts ? rows.filter((_, i) => texts[i]!.includes(wanted)) : rows
+  const matching = useMemo(() => {
+    const value = find.toLowerCase()
+    return texts ? rows.filter((_, i) => texts[i]!.includes(value)) : rows
   }, [rows, texts, find])
   const file = `${query.name}-${formatIsoSeconds(Date.now()).replaceAll(':', '')}`
   return (
@@ -202,12 +204,16 @@ function ResultTable({ query, response, find, sort, columns, onChange }: ResultT
           onInput={(event) => onChange({ find: event.currentTarget.value })}
         />
         <span class="quiet" role="status">
-          {found.length === rows.length ? rows.length : `${found.length} of ${rows.length}`} rows
+          {matching.length === rows.length ? rows.length : `${matching.length} of ${rows.length}`} rows
         </span>
-        <ColumnPicker all={all} shown={heads} onChange={(some) => onChange({ columns: some.join() })} />
+        <ColumnPicker
+          all={allHeaders}
+          shown={headers}
+          onChange={(selected) => onChange({ columns: selected.join() })}
+        />
         <button
           type="button"
-          onClick={() => downloadFile(`${file}.csv`, 'text/csv', formatTableCsv(heads, found))}
+          onClick={() => downloadFile(`${file}.csv`, 'text/csv', formatTableCsv(headers, matching))}
         >
           CSV
         </button>
@@ -218,13 +224,13 @@ function ResultTable({ query, response, find, sort, columns, onChange }: ResultT
           JSON
         </button>
       </div>
-      {found.length > 0 && (
+      {matching.length > 0 && (
         <DataTable
           name={query.title}
-          headers={heads}
-          rows={found}
+          headers={headers}
+          rows={matching}
           sort={sort}
-          onSort={(wanted) => onChange({ sort: wanted })}
+          onSort={(value) => onChange({ sort: value })}
         />
       )}
     </>
@@ -239,27 +245,29 @@ interface ColumnPickerProps {
 }
 
 /** Which columns there are, on the page and in the CSV; one is always left. */
-function ColumnPicker({ all, shown, onChange }: ColumnPickerProps) {
-  const take = (head: string, isShown: boolean) => {
-    const some = all.filter((one) => (one === head ? isShown : shown.includes(one)))
-    onChange(some.length === all.length ? [] : some)
+function ColumnPicker({ all: allHeaders, shown, onChange }: ColumnPickerProps) {
+  const toggle = (header: string, isShown: boolean) => {
+    const selected = allHeaders.filter((candidate) =>
+      candidate === header ? isShown : shown.includes(candidate),
+    )
+    onChange(selected.length === allHeaders.length ? [] : selected)
   }
   return (
     <details class="columns">
       <summary>Columns</summary>
       <fieldset>
         <legend>Columns</legend>
-        {all.map((head) => {
-          const isShown = shown.includes(head)
+        {allHeaders.map((header) => {
+          const isShown = shown.includes(header)
           return (
-            <label key={head}>
+            <label key={header}>
               <input
                 type="checkbox"
                 checked={isShown}
                 disabled={isShown && shown.length === 1}
-                onChange={(event) => take(head, event.currentTarget.checked)}
+                onChange={(event) => toggle(header, event.currentTarget.checked)}
               />
-              {humanizeField(head)}
+              {humanizeField(header)}
             </label>
           )
         })}

@@ -35,16 +35,16 @@ export function TerminalPage() {
   const [line, setLine] = useState('')
   const [candidates, setCandidates] = useState<readonly string[]>([])
   /** Which of the lines before is shown: one behind the last is the line that is being typed. */
-  const at = useRef(scrollback.lines.length)
+  const historyIndex = useRef(scrollback.lines.length)
   const input = useRef<HTMLInputElement>(null)
   const screen = useRef<HTMLDivElement>(null)
-  const stopping = useRef<AbortController | null>(null)
+  const abortController = useRef<AbortController | null>(null)
   scrollback.entries = entries
   const isBusy = entries.some(({ exit }) => exit === undefined)
   useEffect(() => {
     input.current?.scrollIntoView({ block: 'nearest' })
   }, [entries, candidates])
-  useEffect(() => () => stopping.current?.abort(), [])
+  useEffect(() => () => abortController.current?.abort(), [])
   const [columns, setColumns] = useState(0)
   useEffect(() => {
     const measure = () => setColumns(measureColumns(screen.current!))
@@ -53,62 +53,64 @@ export function TerminalPage() {
     return () => removeEventListener('resize', measure)
   }, [])
 
-  const last = (change: (entry: Entry) => Entry) =>
-    setEntries((before) => [...before.slice(0, -1), change(before.at(-1)!)])
-  const enter = async () => {
+  const updateLast = (change: (entry: Entry) => Entry) =>
+    setEntries((previous) => [...previous.slice(0, -1), change(previous.at(-1)!)])
+  const submit = async () => {
     const typed = line.trim()
     setCandidates([])
     setLine('')
     if (typed === '') return
-    scrollback.lines = [...scrollback.lines.filter((one) => one !== typed), typed]
-    at.current = scrollback.lines.length
+    scrollback.lines = [...scrollback.lines.filter((item) => item !== typed), typed]
+    historyIndex.current = scrollback.lines.length
     const words = splitShellWords(typed)
-    setEntries((before) => [...before, { line: typed, output: [] }])
+    setEntries((previous) => [...previous, { line: typed, output: [] }])
     if (!words)
-      return last((entry) => ({ ...appendOutput(entry, UNCLOSED_QUOTE_MESSAGE), exit: EXIT.failed }))
-    stopping.current = new AbortController()
+      return updateLast((entry) => ({ ...appendOutput(entry, UNCLOSED_QUOTE_MESSAGE), exit: EXIT.failed }))
+    abortController.current = new AbortController()
     const exit = await runConsoleCommand(
       words[0] === 'netq' ? words.slice(1) : words,
-      (said) =>
-        last((entry) =>
-          'out' in said ? appendOutput(entry, said.out, false) : appendOutput(entry, said.err),
+      (chunk) =>
+        updateLast((entry) =>
+          'out' in chunk ? appendOutput(entry, chunk.out, false) : appendOutput(entry, chunk.err),
         ),
-      stopping.current.signal,
-    ).catch((refusal: Error) => {
-      last((entry) => appendOutput(entry, stopping.current?.signal.aborted ? '^C' : refusal.message))
+      abortController.current.signal,
+    ).catch((error: Error) => {
+      updateLast((entry) =>
+        appendOutput(entry, abortController.current?.signal.aborted ? '^C' : error.message),
+      )
       return EXIT.indeterminate
     })
-    last((entry) => ({ ...entry, exit }))
+    updateLast((entry) => ({ ...entry, exit }))
   }
   const complete = async () => {
     const words = splitShellWords(line)
     if (!words) return
     const typed = /\s$/.test(line) || words.length === 0 ? '' : words.pop()!
-    const before = words[0] === 'netq' ? words.slice(1) : words
-    const found = await fetchCompletions([...before, typed])
-    const common = found.reduce(commonPrefix, found[0] ?? typed)
-    const isOne = found.length === 1
-    if (isOne || common.length > typed.length) setLine(buildLine(words, common) + (isOne ? ' ' : ''))
-    setCandidates(isOne ? [] : found)
+    const preceding = words[0] === 'netq' ? words.slice(1) : words
+    const completions = await fetchCompletions([...preceding, typed])
+    const prefix = completions.reduce(commonPrefix, completions[0] ?? typed)
+    const isUnique = completions.length === 1
+    if (isUnique || prefix.length > typed.length) setLine(buildLine(words, prefix) + (isUnique ? ' ' : ''))
+    setCandidates(isUnique ? [] : completions)
   }
-  const recall = (step: number) => {
-    at.current = Math.min(scrollback.lines.length, Math.max(0, at.current + step))
-    setLine(scrollback.lines[at.current] ?? '')
+  const recallHistory = (step: number) => {
+    historyIndex.current = Math.min(scrollback.lines.length, Math.max(0, historyIndex.current + step))
+    setLine(scrollback.lines[historyIndex.current] ?? '')
   }
-  const press = (event: KeyboardEvent) => {
+  const handleKey = (event: KeyboardEvent) => {
     const isCopying = String(getSelection()) !== ''
     const keys: Readonly<Record<string, (() => void) | false>> = {
       // Without a line the key leads on, as everywhere: nobody is kept here.
       Tab: line !== '' && !event.shiftKey && complete,
-      ArrowUp: () => recall(-1),
-      ArrowDown: () => recall(1),
-      'Ctrl c': !isCopying && (() => (isBusy ? stopping.current?.abort() : setLine(''))),
+      ArrowUp: () => recallHistory(-1),
+      ArrowDown: () => recallHistory(1),
+      'Ctrl c': !isCopying && (() => (isBusy ? abortController.current?.abort() : setLine(''))),
       'Ctrl l': () => setEntries(isBusy ? entries.slice(-1) : []),
     }
-    const act = keys[event.ctrlKey ? `Ctrl ${event.key}` : event.key]
-    if (!act) return
+    const handler = keys[event.ctrlKey ? `Ctrl ${event.key}` : event.key]
+    if (!handler) return
     event.preventDefault()
-    act()
+    handler()
   }
   return (
     <>
@@ -141,7 +143,7 @@ export function TerminalPage() {
         <form
           onSubmit={(event) => {
             event.preventDefault()
-            if (!isBusy) enter()
+            if (!isBusy) submit()
           }}
         >
           <label for="line">netq</label>
@@ -150,7 +152,7 @@ export function TerminalPage() {
             ref={input}
             value={line}
             onInput={(event) => setLine(event.currentTarget.value)}
-            onKeyDown={press}
+            onKeyDown={handleKey}
             autocapitalize="none"
             autocomplete="off"
             autocorrect="off"
@@ -191,7 +193,7 @@ function EntryView({
   readonly columns: number
 }) {
   const text = useMemo(
-    () => output.map((one) => colorize(wrapText(one.text, columns))).join(''),
+    () => output.map((item) => colorize(wrapText(item.text, columns))).join(''),
     [output, columns],
   )
   return (
@@ -201,8 +203,8 @@ function EntryView({
       </p>
       <pre>
         {text.split('\x1b[').map((part, i) => {
-          const [, colour = '', rest = part] = (i > 0 && /^(\d+)m(.*)$/s.exec(part)) || []
-          return colour === '' || colour === '0' ? rest : <b class={`colour-${colour}`}>{rest}</b>
+          const [, color = '', rest = part] = (i > 0 && /^(\d+)m(.*)$/s.exec(part)) || []
+          return color === '' || color === '0' ? rest : <b class={`colour-${color}`}>{rest}</b>
         })}
       </pre>
       {exit !== undefined && exit !== EXIT.success && <p class="quiet">exit status {exit}</p>}
@@ -219,15 +221,15 @@ function appendOutput(entry: Entry, text: string, isError = true): Entry {
   const last = entry.output.at(-1)
   if (!last || last.isError !== isError) return { ...entry, output: [...entry.output, { isError, text }] }
   if (last.text.length > MAX_OUTPUT_CHARS) return entry
-  const whole = last.text + text
+  const combined = last.text + text
   const shown =
-    whole.length > MAX_OUTPUT_CHARS
-      ? `${whole.slice(0, whole.lastIndexOf('\n', MAX_OUTPUT_CHARS) + 1)}${TRUNCATION_NOTICE}`
-      : whole
+    combined.length > MAX_OUTPUT_CHARS
+      ? `${combined.slice(0, combined.lastIndexOf('\n', MAX_OUTPUT_CHARS) + 1)}${TRUNCATION_NOTICE}`
+      : combined
   return { ...entry, output: [...entry.output.slice(0, -1), { isError, text: shown }] }
 }
 
-const buildLine = (words: readonly string[], last: string) => joinShellWords([...words, last])
+const buildLine = (words: readonly string[], lastWord: string) => joinShellWords([...words, lastWord])
 
 function commonPrefix(a: string, b: string): string {
   let end = 0
@@ -241,9 +243,9 @@ function measureColumns(screen: HTMLElement): number {
   probe.textContent = 'm'.repeat(100)
   probe.className = 'probe'
   screen.append(probe)
-  const letter = probe.getBoundingClientRect().width / 100
+  const charWidth = probe.getBoundingClientRect().width / 100
   probe.remove()
   const { paddingLeft, paddingRight } = getComputedStyle(screen)
-  const room = screen.clientWidth - Number.parseFloat(paddingLeft) - Number.parseFloat(paddingRight)
-  return Math.floor(room / letter)
+  const availableWidth = screen.clientWidth - Number.parseFloat(paddingLeft) - Number.parseFloat(paddingRight)
+  return Math.floor(availableWidth / charWidth)
 }

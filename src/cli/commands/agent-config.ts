@@ -87,10 +87,10 @@ export async function showAgentSettings(args: QueryArguments, context: CommandCo
   } catch (error) {
     return reportBadConfig(error, args, io)
   }
-  const keyIn = (name: string) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
-  const rows = Object.entries(agent).map(([name, value]) => [keyIn(name), [value].flat().join(', ')])
-  const always = 'Sensor and container data is collected automatically when present.'
-  await io.out(`${args.json ? toSafeJson({ agent }, 4) : formatTable(['Setting', 'Value'], rows) + always}\n`)
+  const toYamlKey = (name: string) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
+  const rows = Object.entries(agent).map(([name, value]) => [toYamlKey(name), [value].flat().join(', ')])
+  const footer = 'Sensor and container data is collected automatically when present.'
+  await io.out(`${args.json ? toSafeJson({ agent }, 4) : formatTable(['Setting', 'Value'], rows) + footer}\n`)
   return EXIT.success
 }
 
@@ -117,12 +117,12 @@ export async function setAgentStats(args: QueryArguments, context: CommandContex
 /** `netq config (add|del) agent loglevel ...` */
 export async function setAgentLogLevel(args: QueryArguments, context: CommandContext): Promise<number> {
   const paths = getNodePaths(context)
-  const level = LOG_LEVELS.find((one) => args[one])
-  const wanted = level ?? DEFAULT_LOG_LEVEL
-  requireRoot(paths, `config add agent loglevel ${wanted}`)
+  const level = LOG_LEVELS.find((name) => args[name])
+  const desired = level ?? DEFAULT_LOG_LEVEL
+  requireRoot(paths, `config add agent loglevel ${desired}`)
   const write = () => writeAgentLogLevel(paths, level)
-  if (!(await applySetting(context, write, ({ logLevel }) => logLevel === wanted))) return EXIT.negative
-  await context.io.out(`netq-agent log level set to ${wanted}. A running agent applies it within 2 s.\n`)
+  if (!(await applySetting(context, write, ({ logLevel }) => logLevel === desired))) return EXIT.negative
+  await context.io.out(`netq-agent log level set to ${desired}. A running agent applies it within 2 s.\n`)
   return EXIT.success
 }
 
@@ -141,7 +141,7 @@ const DEFAULT_LOG_LEVEL = 'info'
 async function applySetting(
   context: CommandContext,
   write: () => Promise<boolean>,
-  isSo: (agent: NetqConfig['agent']) => boolean,
+  isEffective: (agent: NetqConfig['agent']) => boolean,
 ): Promise<boolean> {
   const { io } = context
   const paths = getNodePaths(context)
@@ -152,7 +152,7 @@ async function applySetting(
     return false
   }
   try {
-    if (isSo((await readNetqConfig(paths)).agent)) return true
+    if (isEffective((await readNetqConfig(paths)).agent)) return true
   } catch (error) {
     await io.err(
       `The change was saved, but netq-agent will reject its configuration:\n${formatConfigError(error)}\n`,
@@ -198,10 +198,10 @@ const SECRET_FILE_MODE = 0o600
 
 /** `netq config add server ...` */
 export async function addAgentServers(args: QueryArguments, context: CommandContext): Promise<number> {
-  const checked = validateServers(String(args.server).split(' '), 'agent')
-  if ('problem' in checked) throw new UserError(checked.problem)
+  const validation = validateServers(String(args.server).split(' '), 'agent')
+  if ('problem' in validation) throw new UserError(validation.problem)
   const port = args.port === true ? Number(args['1025-65535']) : undefined
-  if (port !== undefined && checked.addresses.length > 1) {
+  if (port !== undefined && validation.addresses.length > 1) {
     throw new UserError('a three-server cluster always uses port 6379. Nothing was changed. Omit the port.')
   }
   const vrf = typeof args.vrf === 'string' ? args.vrf : undefined
@@ -215,17 +215,17 @@ export async function addAgentServers(args: QueryArguments, context: CommandCont
     )
   }
   const words = [
-    ...checked.addresses,
+    ...validation.addresses,
     ...(port === undefined ? [] : ['port', port]),
     ...(vrf === undefined ? [] : ['vrf', vrf]),
     ...(token === undefined ? [] : ['token', token]),
   ]
-  const wanted = {
-    servers: checked.addresses,
+  const desired = {
+    servers: validation.addresses,
     ...(port === undefined ? {} : { port }),
     ...(vrf === undefined ? {} : { vrf }),
   }
-  return updateServers(context, `config add server ${words.join(' ')}`, wanted, token)
+  return updateServers(context, `config add server ${words.join(' ')}`, desired, token)
 }
 
 /** `netq config del server` */
@@ -236,7 +236,7 @@ export function deleteAgentServers(_args: QueryArguments, context: CommandContex
 async function updateServers(
   context: CommandContext,
   command: string,
-  wanted: AgentServers,
+  desired: AgentServers,
   token?: string,
 ): Promise<number> {
   const { io } = context
@@ -244,27 +244,27 @@ async function updateServers(
   requireRoot(paths, command)
   let changed: boolean
   // All that a full disk prevents comes first: the token takes its place once the servers are written.
-  const fresh = `${paths.agentToken}.new`
+  const stagedToken = `${paths.agentToken}.new`
   try {
-    if (token !== undefined) replaceFile(fresh, `${token}\n`, SECRET_FILE_MODE)
-    changed = await writeAgentServers(paths, wanted)
+    if (token !== undefined) replaceFile(stagedToken, `${token}\n`, SECRET_FILE_MODE)
+    changed = await writeAgentServers(paths, desired)
   } catch (error) {
-    rmSync(fresh, { force: true })
+    rmSync(stagedToken, { force: true })
     await io.err(`${formatWriteError(error, paths)}\n`)
     return EXIT.negative
   }
-  if (token !== undefined) publishFile(fresh, paths.agentToken)
-  if (wanted.servers === undefined) {
+  if (token !== undefined) publishFile(stagedToken, paths.agentToken)
+  if (desired.servers === undefined) {
     rmSync(paths.agentToken, { force: true })
     if (!changed) await io.out(`${paths.netqConfig} has no server configured. Nothing was changed.\n`)
   }
   const services = createSupervisor(paths)
   // On a node it is netqd that asks the servers for `netq show`, and it reads at its start which.
-  const answers = (await services.running('netqd')) !== undefined
-  const status = answers
+  const hasNetqd = (await services.running('netqd')) !== undefined
+  const status = hasNetqd
     ? await runWithProgress(io, 'Restarting netqd', () => services.restart('netqd'))
     : EXIT.success
-  return status | (await reportEffectiveServers(paths, wanted, { brief: answers, changed }, context))
+  return status | (await reportEffectiveServers(paths, desired, { quiet: hasNetqd, changed }, context))
 }
 
 /**
@@ -274,23 +274,23 @@ async function updateServers(
  */
 async function reportEffectiveServers(
   paths: Paths,
-  wanted: AgentServers,
-  { brief, changed }: Readonly<Record<'brief' | 'changed', boolean>>,
+  desired: AgentServers,
+  { quiet, changed }: Readonly<Record<'brief' | 'changed', boolean>>,
   { io }: CommandContext,
 ): Promise<number> {
   let agent: NetqConfig['agent']
   try {
     agent = (await readNetqConfig(paths)).agent
   } catch (error) {
-    const said = changed ? 'The change was saved, but netq-agent' : 'netq-agent'
-    await io.err(`${said} will reject its configuration:\n${formatConfigError(error)}\n`)
+    const subject = changed ? 'The change was saved, but netq-agent' : 'netq-agent'
+    await io.err(`${subject} will reject its configuration:\n${formatConfigError(error)}\n`)
     return EXIT.negative
   }
-  const asWanted =
-    agent.servers.join() === (wanted.servers ?? ['127.0.0.1']).join() &&
-    agent.port === (wanted.port ?? 6379) &&
-    agent.vrf === (wanted.vrf ?? 'default')
-  if (asWanted && brief) return EXIT.success
+  const isEffective =
+    agent.servers.join() === (desired.servers ?? ['127.0.0.1']).join() &&
+    agent.port === (desired.port ?? 6379) &&
+    agent.vrf === (desired.vrf ?? 'default')
+  if (isEffective && quiet) return EXIT.success
   const port = agent.port === 6379 ? '' : ` port ${agent.port}`
   const vrf = agent.vrf === 'default' ? '' : ` vrf ${agent.vrf}`
   await io.out(
@@ -300,9 +300,11 @@ async function reportEffectiveServers(
     await io.err(
       `VRF ${agent.vrf} does not exist on this node. netq-agent and netqd cannot reach any server until it is created.\n`,
     )
-  if (asWanted) return EXIT.success
-  const others = listConfigFiles(paths).slice(1).join(', ')
-  await io.err(`The setting in ${paths.netqConfig} is overridden by ${others}. Change the setting there.\n`)
+  if (isEffective) return EXIT.success
+  const overrides = listConfigFiles(paths).slice(1).join(', ')
+  await io.err(
+    `The setting in ${paths.netqConfig} is overridden by ${overrides}. Change the setting there.\n`,
+  )
   return EXIT.negative
 }
 
@@ -316,22 +318,33 @@ export async function showAgentServers(args: QueryArguments, context: CommandCon
   } catch (error) {
     return reportBadConfig(error, args, io)
   }
-  const view = readLocalAgentState(paths, (await createSupervisor(paths).running('netq-agent'))?.pid)
+  const state = readLocalAgentState(paths, (await createSupervisor(paths).running('netq-agent'))?.pid)
   const { port, vrf } = agent
-  const servers = agent.servers.map((server) => ({ server, port, vrf, ...getConnectionStatus(view, server) }))
+  const servers = agent.servers.map((server) => ({
+    server,
+    port,
+    vrf,
+    ...getConnectionStatus(state, server),
+  }))
   if (args.json) {
-    const seconds = (ms: number | undefined) => (ms === undefined ? null : ms / 1000)
+    const toSeconds = (ms: number | undefined) => (ms === undefined ? null : ms / 1000)
     const json = {
-      servers: servers.map(({ lastTried, ...row }) => ({ ...row, lastTried: seconds(lastTried) })),
-      agent: toAgentStateJson(view),
+      servers: servers.map(({ lastTried, ...row }) => ({ ...row, lastTried: toSeconds(lastTried) })),
+      agent: toAgentStateJson(state),
     }
     await io.out(`${toSafeJson(json, 4)}\n`)
     return EXIT.success
   }
   const now = Date.now()
-  const tried = (at: number | undefined) => (at === undefined ? '-' : `${formatAge(now - at)} ago`)
-  const rows = servers.map((row) => [row.server, String(row.port), row.vrf, row.status, tried(row.lastTried)])
-  const lines = listAgentWarnings(view, agent.servers, now).map((line) => `${line}\n`)
+  const formatLastTried = (at: number | undefined) => (at === undefined ? '-' : `${formatAge(now - at)} ago`)
+  const rows = servers.map((row) => [
+    row.server,
+    String(row.port),
+    row.vrf,
+    row.status,
+    formatLastTried(row.lastTried),
+  ])
+  const lines = listAgentWarnings(state, agent.servers, now).map((line) => `${line}\n`)
   await io.out(formatTable(['Server', 'Port', 'Vrf', 'Status', 'Last Tried'], rows) + lines.join(''))
   return EXIT.success
 }
@@ -375,7 +388,7 @@ export async function controlAgent(args: QueryArguments, context: CommandContext
 async function launchAgent(
   paths: Paths,
   io: CommandContext['io'],
-  doing: string,
+  label: string,
   action: () => Promise<void>,
 ): Promise<number> {
   try {
@@ -386,10 +399,10 @@ async function launchAgent(
     )
     return EXIT.negative
   }
-  return runWithProgress(io, `${doing} netq-agent`, async () => {
+  return runWithProgress(io, `${label} netq-agent`, async () => {
     await action()
     const services = createSupervisor(paths)
-    for (const end = Date.now() + STARTUP_WAIT_MS; Date.now() < end; ) {
+    for (const deadline = Date.now() + STARTUP_WAIT_MS; Date.now() < deadline; ) {
       const running = await services.running('netq-agent')
       if (!running)
         throw new Error(`netq-agent exited during startup. See the end of ${paths.logs['netq-agent']}`)
@@ -408,10 +421,10 @@ const STARTUP_WAIT_MS = 10_000
 /** Says what it does before it does it, and how it went on the same line. */
 async function runWithProgress(
   io: CommandContext['io'],
-  what: string,
+  label: string,
   action: () => Promise<void>,
 ): Promise<number> {
-  await io.out(`${what}... `)
+  await io.out(`${label}... `)
   try {
     await action()
   } catch (error) {

@@ -52,13 +52,13 @@ export function getConnectionStatus(
     }
   if (!status) return { status: 'unknown: the agent has not reported its status yet' }
   if (!status.servers.includes(server)) return { status: 'not in use' }
-  const heard = status.heard === undefined ? {} : { lastTried: status.heard }
+  const lastContact = status.heard === undefined ? {} : { lastTried: status.heard }
   if (status.state === 'connected' && status.master === server)
-    return { status: 'connected (master)', ...heard }
-  const tried = status.tried[server]
-  if (tried) {
-    const refuses = status.state === 'refused'
-    return { status: refuses ? `rejected: ${tried.why}` : tried.why, lastTried: tried.at }
+    return { status: 'connected (master)', ...lastContact }
+  const attempt = status.tried[server]
+  if (attempt) {
+    const isRejected = status.state === 'refused'
+    return { status: isRejected ? `rejected: ${attempt.why}` : attempt.why, lastTried: attempt.at }
   }
   return {
     status:
@@ -68,8 +68,11 @@ export function getConnectionStatus(
 
 /** The agent itself in JSON. */
 export function toAgentStateJson({ pid, status }: LocalAgentState): object {
-  const points = ['updated', 'since', 'heard', 'at']
-  return { running: pid !== undefined, ...(convertTimesToSeconds(status, points) as object | undefined) }
+  const timestampKeys = ['updated', 'since', 'heard', 'at']
+  return {
+    running: pid !== undefined,
+    ...(convertTimesToSeconds(status, timestampKeys) as object | undefined),
+  }
 }
 
 /** What there is to say of the agent besides its servers; each without a line end. */
@@ -79,38 +82,39 @@ export function listAgentWarnings(
   now: number,
 ): string[] {
   if (!status) return []
-  const said: string[] = []
+  const lines: string[] = []
   if ([...status.servers].sort().join() !== [...servers].sort().join()) {
-    const why =
+    const reason =
       status.configured?.join() === servers.join()
         ? 'the cluster supplied this list, and netq queries use it too'
         : 'the configuration changed after the agent started. Run: netq config restart agent'
-    said.push(`netq-agent currently uses ${status.servers.join(', ')} (${status.sentence}): ${why}`)
+    lines.push(`netq-agent currently uses ${status.servers.join(', ')} (${status.sentence}): ${reason}`)
   }
   if (status.secure === false)
-    said.push(`Traffic to ${status.master} is unencrypted: this node cannot reach a TLS port on that server`)
-  said.push(...describeSpool(status))
-  if (status.spoolProblem !== undefined) said.push(`Spool error: ${status.spoolProblem}`)
+    lines.push(`Traffic to ${status.master} is unencrypted: this node cannot reach a TLS port on that server`)
+  lines.push(...describeSpool(status))
+  if (status.spoolProblem !== undefined) lines.push(`Spool error: ${status.spoolProblem}`)
   if (status.state === 'searching') {
-    said.push(
+    lines.push(
       `No writable server for ${formatAge(now - status.since)}: updates are spooled and will be sent later`,
     )
   }
   if (status.asks) {
-    const by = status.fingerprint === undefined ? '' : `; this agent's fingerprint is ${status.fingerprint}`
-    said.push(
+    const fingerprintHint =
+      status.fingerprint === undefined ? '' : `; this agent's fingerprint is ${status.fingerprint}`
+    lines.push(
       `Enrollment has been pending approval for ${formatAge(now - status.since)} (on a telemetry server, run: netq config ts show ` +
-        `enrollment${by}). Updates are spooled and will be sent after approval`,
+        `enrollment${fingerprintHint}). Updates are spooled and will be sent after approval`,
     )
   } else if (status.state === 'refused') {
-    said.push(
+    lines.push(
       `Updates from this node have been rejected for ${formatAge(now - status.since)}: updates are spooled and will be sent later`,
     )
   }
   if (now - status.updated > MAX_STATUS_AGE_MS) {
-    said.push(`netq-agent last updated its status ${formatAge(now - status.updated)} ago and may be hung`)
+    lines.push(`netq-agent last updated its status ${formatAge(now - status.updated)} ago and may be hung`)
   }
-  return said
+  return lines
 }
 
 /** What is in the spool: what no master has yet, and what is kept although the master has it. */
@@ -120,10 +124,10 @@ function describeSpool({ spooledBatches, spooledBytes, waitingBatches, inCluster
     return [
       `Spool: ${pluralize(waitingBatches, 'batch', 'batches')} not acknowledged yet, ${pluralize(spooledBytes, 'byte')} in total`,
     ]
-  const why = inCluster
+  const reason = inCluster
     ? 'not yet confirmed by two replicas'
     : 'retained for 10 minutes because there is only one server'
   return [
-    `Spool (acknowledged, ${why}): ${pluralize(spooledBatches, 'batch', 'batches')}, ${pluralize(spooledBytes, 'byte')}`,
+    `Spool (acknowledged, ${reason}): ${pluralize(spooledBatches, 'batch', 'batches')}, ${pluralize(spooledBytes, 'byte')}`,
   ]
 }

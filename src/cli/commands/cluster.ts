@@ -85,9 +85,9 @@ export const clusterCommands: readonly AdminCommandSpec[] = [
     summary:
       'Check cluster health. Exit status: 0 healthy, 1 degraded, 2 writes unavailable or health unknown',
     timeoutMs: CHECK_TIMEOUT_MS,
-    onUnreachable(why, args) {
-      const checked = createUnknownHealth({ code: 'unanswered', facts: { problem: why }, sentence: why })
-      return { text: formatClusterHealth(checked, args.json === true), status: checked.exit }
+    onUnreachable(reason, args) {
+      const result = createUnknownHealth({ code: 'unanswered', facts: { problem: reason }, sentence: reason })
+      return { text: formatClusterHealth(result, args.json === true), status: result.exit }
     },
     request: () => ({ path: '/v1/check' }),
   },
@@ -252,8 +252,8 @@ export const clusterCommands: readonly AdminCommandSpec[] = [
     request(args) {
       const hostname = String(args.hostname)
       // As NetQ has it, which does not ask for a host. What a pattern is of, the operator sees before.
-      const sure = args.purge && !isGlobPattern(hostname) ? { ...args, yes: true as const } : args
-      const body: DecommissionRequest = { hostname, ...toConfirmation(sure) }
+      const confirmed = args.purge && !isGlobPattern(hostname) ? { ...args, yes: true as const } : args
+      const body: DecommissionRequest = { hostname, ...toConfirmation(confirmed) }
       return { path: '/v1/decommission', body }
     },
   },

@@ -18,8 +18,8 @@ export function buildCommands(tables: readonly Table[]): CliCommand[] {
 
 /** Those that can be typed far from a shell: nothing is read or changed but what the daemons answer. */
 export function buildEmbeddedCommands(tables: readonly Table[]): CliCommand[] {
-  const asking = buildDaemonCommands(tables).filter((command) => !('readsFile' in command))
-  return [...asking, ...helpCommands]
+  const daemonCommands = buildDaemonCommands(tables).filter((command) => !('readsFile' in command))
+  return [...daemonCommands, ...helpCommands]
 }
 
 const buildDaemonCommands = (tables: readonly Table[]) => [
@@ -35,9 +35,9 @@ const CHECK_SYNONYMS = new Map([
   [checkSpecs.os, 'cl-version'],
 ])
 
-function withSynonym(line: QuerySpec): QuerySpec[] {
-  const later = CHECK_SYNONYMS.get(line)
-  return later ? [line, { ...line, usage: line.usage.replace(toCheckName(line), later) }] : [line]
+function withSynonym(spec: QuerySpec): QuerySpec[] {
+  const synonym = CHECK_SYNONYMS.get(spec)
+  return synonym ? [spec, { ...spec, usage: spec.usage.replace(toCheckName(spec), synonym) }] : [spec]
 }
 
 function toQueryCommand({ name: question, usage, summary }: QuerySpec): CliCommand {
@@ -46,8 +46,8 @@ function toQueryCommand({ name: question, usage, summary }: QuerySpec): CliComma
     summary,
     handledBy: 'netqd',
     queryName: question,
-    request(all) {
-      const { hostname, ...args } = all
+    request(commandArgs) {
+      const { hostname, ...args } = commandArgs
       const body: ShowRequest = { question, ...(typeof hostname === 'string' ? { hostname } : {}), args }
       return { path: '/v1/show', body }
     },

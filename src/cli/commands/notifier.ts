@@ -24,12 +24,12 @@ function defineEditCommand(
   usage: string,
   summary: string,
   edit: (args: QueryArguments) => NotifierEdit,
-  described: HelpDetails = {},
+  help: HelpDetails = {},
 ): AdminCommandSpec {
   return {
     usage,
     summary,
-    ...described,
+    ...help,
     mutates: true,
     request: (args) => ({ path: '/v1/notifier/edit', body: edit(args) }),
   }

@@ -20,13 +20,13 @@ const PARQUET_MAGIC = 'PAR1'
 
 /** What each type is in Parquet, and how a value of JSON becomes one of it. */
 const PARQUET_TYPES = {
-  text: { type: 'STRING', of: String },
-  integer: { type: 'INT64', of: (value) => BigInt(value as number) },
-  real: { type: 'DOUBLE', of: Number },
-  boolean: { type: 'BOOLEAN', of: Boolean },
-  list: { type: 'JSON', of: (value) => value },
-  time: { type: 'TIMESTAMP', of: (value) => new Date(value as string) },
-} as const satisfies Record<SqlColumnType, { type: string; of(value: unknown): unknown }>
+  text: { type: 'STRING', convert: String },
+  integer: { type: 'INT64', convert: (value) => BigInt(value as number) },
+  real: { type: 'DOUBLE', convert: Number },
+  boolean: { type: 'BOOLEAN', convert: Boolean },
+  list: { type: 'JSON', convert: (value) => value },
+  time: { type: 'TIMESTAMP', convert: (value) => new Date(value as string) },
+} as const satisfies Record<SqlColumnType, { type: string; convert(value: unknown): unknown }>
 
 /**
  * `netq query <sql> parquet <file>`: writes the answer as one file, whole or not at all, with its notes under
@@ -38,21 +38,22 @@ export async function runParquetExport(
   context: CommandContext,
 ): Promise<number> {
   const path = String(file)
-  const refused = (why: string, what: string) => new UserError(`${why}. Nothing was written. ${what}`)
-  const writing = <T>(write: () => T): T => {
+  const toError = (reason: string, advice: string) =>
+    new UserError(`${reason}. Nothing was written. ${advice}`)
+  const guardWrite = <T>(write: () => T): T => {
     try {
       return write()
     } catch (error) {
-      throw refused(`cannot write ${path} (${errorMessage(error)})`, 'Choose another path.')
+      throw toError(`cannot write ${path} (${errorMessage(error)})`, 'Choose another path.')
     }
   }
-  if (!writing(() => isSafeToOverwrite(path)))
-    throw refused(`${path} exists and is not a Parquet file`, 'Choose another path.')
-  const answer = await fetchQueryJson<SqlResponse>('query', args, context)
-  if (typeof answer === 'number') return answer
-  const { columns, query: rows, truncatedResult, notes = [] } = answer
+  if (!guardWrite(() => isSafeToOverwrite(path)))
+    throw toError(`${path} exists and is not a Parquet file`, 'Choose another path.')
+  const response = await fetchQueryJson<SqlResponse>('query', args, context)
+  if (typeof response === 'number') return response
+  const { columns, query: rows, truncatedResult, notes = [] } = response
   if (truncatedResult)
-    throw refused('the query result is truncated', 'Select fewer hosts or fields, or a shorter time range.')
+    throw toError('the query result is truncated', 'Select fewer hosts or fields, or a shorter time range.')
   const { parquetWriteBuffer } = await import('hyparquet-writer')
   const bytes = parquetWriteBuffer({
     columnData: columns.map(({ name, type }) => ({
@@ -62,7 +63,7 @@ export async function runParquetExport(
     })),
     kvMetadata: [{ key: 'netq.notes', value: notes.map(({ sentence }) => sentence).join('\n') }],
   })
-  writing(() => replaceFile(path, new Uint8Array(bytes), 0o666 & ~process.umask()))
+  guardWrite(() => replaceFile(path, new Uint8Array(bytes), 0o666 & ~process.umask()))
   await context.io.out(`Wrote ${pluralize(rows.length, 'row')} to ${path}.\n`)
   return EXIT.success
 }
@@ -70,11 +71,11 @@ export async function runParquetExport(
 /** Whether nothing is lost but an earlier answer. Throws where its folder is not there. */
 function isSafeToOverwrite(path: string): boolean {
   lstatSync(dirname(path))
-  const there = lstatSync(path, { throwIfNoEntry: false })
-  if (!there?.isFile()) return !there
-  const [file, first] = [openSync(path, 'r'), Buffer.alloc(PARQUET_MAGIC.length)]
+  const stats = lstatSync(path, { throwIfNoEntry: false })
+  if (!stats?.isFile()) return !stats
+  const [file, header] = [openSync(path, 'r'), Buffer.alloc(PARQUET_MAGIC.length)]
   try {
-    return readSync(file, first) === 0 || first.toString() === PARQUET_MAGIC
+    return readSync(file, header) === 0 || header.toString() === PARQUET_MAGIC
   } finally {
     closeSync(file)
   }

@@ -24,16 +24,16 @@ interface AddressOwner {
 export async function runResolveFilter(args: QueryArguments, context: CommandContext): Promise<number> {
   if (process.stdin.isTTY)
     throw new Error('resolve annotates the addresses in piped input. For example: ip route | netq resolve')
-  const names = new AddressAnnotator(args, context)
-  let rest = ''
-  for await (const part of process.stdin) {
-    const text = rest + Buffer.from(part).toString('latin1')
+  const annotator = new AddressAnnotator(args, context)
+  let partialLine = ''
+  for await (const chunk of process.stdin) {
+    const text = partialLine + Buffer.from(chunk).toString('latin1')
     const end = text.lastIndexOf('\n') + 1
-    rest = text.slice(end)
-    if (end > 0) await writeToStream(process.stdout, await names.annotate(text.slice(0, end)))
+    partialLine = text.slice(end)
+    if (end > 0) await writeToStream(process.stdout, await annotator.annotate(text.slice(0, end)))
   }
-  await writeToStream(process.stdout, await names.annotate(rest))
-  return names.status
+  await writeToStream(process.stdout, await annotator.annotate(partialLine))
+  return annotator.status
 }
 
 class AddressAnnotator {
@@ -57,9 +57,9 @@ class AddressAnnotator {
       this.cache.clear()
       this.cacheClearedAt = performance.now()
     }
-    const asked = new Set<string>()
-    annotateAddresses(text, (address) => void (this.cache.has(address) || asked.add(address)))
-    const addresses = [...asked]
+    const uncached = new Set<string>()
+    annotateAddresses(text, (address) => void (this.cache.has(address) || uncached.add(address)))
+    const addresses = [...uncached]
     for (let i = 0; i < addresses.length && this.status === EXIT.success; i += ADDRESSES_PER_QUERY)
       await this.fetchOwners(addresses.slice(i, i + ADDRESSES_PER_QUERY))
     return Buffer.from(
@@ -72,28 +72,28 @@ class AddressAnnotator {
     const { io } = this.context
     // What is to be known of all answers is said once, though its ages go on.
     const err = async (text: string) => {
-      const timeless = text.replace(/\b\d+[dhms]\b:?/g, '')
-      if (this.printedWarnings.has(timeless)) return
-      this.printedWarnings.add(timeless)
+      const withoutAges = text.replace(/\b\d+[dhms]\b:?/g, '')
+      if (this.printedWarnings.has(withoutAges)) return
+      this.printedWarnings.add(withoutAges)
       await io.err(text)
     }
     const args = { ...this.args, addresses: addresses.join(',') }
-    const answer = await fetchQueryJson<{ owners: readonly AddressOwner[] }>('resolve', args, {
+    const response = await fetchQueryJson<{ owners: readonly AddressOwner[] }>('resolve', args, {
       ...this.context,
       io: { ...io, err },
     })
-    if (typeof answer === 'number') {
-      this.status = answer
+    if (typeof response === 'number') {
+      this.status = response
       return
     }
-    const byAddress = Map.groupBy(answer.owners, ({ address }) => address)
+    const byAddress = Map.groupBy(response.owners, ({ address }) => address)
     for (const address of addresses) this.cache.set(address, formatOwners(byAddress.get(address) ?? []))
   }
 }
 
 /** `leaf01:vlan10`, or `leaf01:vlan10 and 3 more`, in bytes as the text has them. */
-function formatOwners([first, ...more]: readonly AddressOwner[]): string {
+function formatOwners([first, ...others]: readonly AddressOwner[]): string {
   if (!first) return ''
   const name = toPrintable(`${first.hostname}:${first.interface}`)
-  return Buffer.from(more.length > 0 ? `${name} and ${more.length} more` : name).toString('latin1')
+  return Buffer.from(others.length > 0 ? `${name} and ${others.length} more` : name).toString('latin1')
 }

@@ -58,7 +58,10 @@ export type CliCommand = CommandHelp &
          * What it prints, and its exit status, where no daemon answers; else that is an error of the command
          * (1).
          */
-        onUnreachable?(why: string, args: QueryArguments): { readonly text: string; readonly status: number }
+        onUnreachable?(
+          reason: string,
+          args: QueryArguments,
+        ): { readonly text: string; readonly status: number }
         request(args: QueryArguments): DaemonRequest
         /** The question that it asks: which names its arguments may be is asked by it. */
         readonly queryName?: string
@@ -74,15 +77,15 @@ export type CliCommand = CommandHelp &
 /** A question or a command for cts-auth, without what each of them takes: `json`. */
 export type AdminCommandSpec = Omit<Extract<CliCommand, { request: unknown }>, 'handledBy' | 'queryName'>
 
-export function toAdminCommand(declared: AdminCommandSpec): CliCommand {
-  const { usage, displayUsage } = declared
+export function toAdminCommand(spec: AdminCommandSpec): CliCommand {
+  const { usage, displayUsage } = spec
   return {
-    ...declared,
+    ...spec,
     usage: `${usage} [json]`,
     ...(displayUsage ? { displayUsage: displayUsage.map((line) => `${line} [json]`) } : {}),
     handledBy: 'cts-auth',
     request(args) {
-      const { path, body = {} } = declared.request(args)
+      const { path, body = {} } = spec.request(args)
       return { path, body: args.json ? { ...body, json: true } : body }
     },
   }
@@ -91,9 +94,9 @@ export function toAdminCommand(declared: AdminCommandSpec): CliCommand {
 const grammarCache = new WeakMap<CliCommand, UsageGrammar>()
 
 export function getGrammar(command: CliCommand): UsageGrammar {
-  const known = grammarCache.get(command) ?? compileUsage(command.usage)
-  grammarCache.set(command, known)
-  return known
+  const grammar = grammarCache.get(command) ?? compileUsage(command.usage)
+  grammarCache.set(command, grammar)
+  return grammar
 }
 
 /** The lines that the help shows for a command, with `netq`. */
@@ -123,9 +126,9 @@ export function mayMatchCommand(command: CliCommand, words: readonly string[]): 
 /** The same of words that do not begin with the name of a host. */
 function matchesLeadingKeywords({ usage }: CliCommand, words: readonly string[]): boolean {
   const tokens = (usage.startsWith(HOSTNAME_PREFIX) ? usage.slice(HOSTNAME_PREFIX.length) : usage).split(' ')
-  const special = tokens.findIndex((token) => /[[(<|]/.test(token))
-  const plain = special < 0 ? tokens : tokens.slice(0, special)
-  return plain.every((word, index) => (words[index] ?? word) === word)
+  const firstSpecial = tokens.findIndex((token) => /[[(<|]/.test(token))
+  const keywords = firstSpecial < 0 ? tokens : tokens.slice(0, firstSpecial)
+  return keywords.every((word, index) => (words[index] ?? word) === word)
 }
 
 /**

@@ -24,10 +24,10 @@ export class DaemonConnectError extends Error {
   /** Whether there is nobody who could have been asked. */
   readonly notRunning: boolean
 
-  constructor(message: string, { closed = false, idle = false } = {}) {
+  constructor(message: string, { closed: inaccessible = false, idle: notRunning = false } = {}) {
     super(message)
-    this.inaccessible = closed
-    this.notRunning = idle
+    this.inaccessible = inaccessible
+    this.notRunning = notRunning
   }
 }
 
@@ -42,7 +42,7 @@ const PROCESSING_TIMEOUT_MS = 60_000
 /**
  * POSTs JSON to a daemon's unix socket. The few lines of HTTP that this takes are written here because
  * loading node:http would double the start-up time of the command.
- * @param firstByteMs how long the daemon may take to begin its answer, or to say that it is at work on it, in
+ * @param firstByteTimeoutMs how long the daemon may take to begin its answer, or to say that it is at work on it, in
  * milliseconds
  * @param session of the console, if it asks for somebody
  * @throws NoAnswer before the answer has begun
@@ -51,12 +51,12 @@ export async function postToDaemon(
   socketPath: string,
   path: string,
   json: unknown,
-  firstByteMs: number,
+  firstByteTimeoutMs: number,
   session?: string,
 ): Promise<DaemonResponse> {
   const body = Buffer.from(JSON.stringify(json))
   const socket = connect(socketPath)
-  const head = [
+  const requestHead = [
     `POST ${path} HTTP/1.1`,
     'Host: localhost',
     'Content-Type: application/json',
@@ -65,33 +65,33 @@ export async function postToDaemon(
     'Connection: close',
     ...(session === undefined ? [] : [`Authorization: Bearer ${session}`]),
   ]
-  const late = (ms: number) =>
+  const startTimeout = (ms: number) =>
     setTimeout(() => socket.destroy(new DaemonConnectError(`no response within ${ms / 1000} s`)), ms)
-  let timer = late(firstByteMs)
-  socket.write(Buffer.concat([Buffer.from(`${head.join('\r\n')}\r\n\r\n`), body]))
-  const source = new SocketReader(socket)
+  let timer = startTimeout(firstByteTimeoutMs)
+  socket.write(Buffer.concat([Buffer.from(`${requestHead.join('\r\n')}\r\n\r\n`), body]))
+  const reader = new SocketReader(socket)
   try {
-    let first = await source.readUntil('\r\n\r\n')
-    if (/^HTTP\/1\.1 102 /.test(first)) {
+    let responseHead = await reader.readUntil('\r\n\r\n')
+    if (/^HTTP\/1\.1 102 /.test(responseHead)) {
       clearTimeout(timer)
-      timer = late(PROCESSING_TIMEOUT_MS)
-      first = await source.readUntil('\r\n\r\n')
+      timer = startTimeout(PROCESSING_TIMEOUT_MS)
+      responseHead = await reader.readUntil('\r\n\r\n')
     }
-    const status = Number(/^HTTP\/1\.[01] (\d{3})/.exec(first)?.[1] ?? Number.NaN)
+    const status = Number(/^HTTP\/1\.[01] (\d{3})/.exec(responseHead)?.[1] ?? Number.NaN)
     if (Number.isNaN(status)) throw new DaemonConnectError('invalid HTTP response')
-    const field = (name: string) => new RegExp(`^${name}: *(.*?) *$`, 'im').exec(first)?.[1]
-    const digits = field('content-length')
-    const length = digits === undefined ? undefined : Number(digits)
-    const note = field(WARNING_HEADER)
-    const exit = field(EXIT_HEADER)
-    const chunked = /chunked/i.test(field('transfer-encoding') ?? '')
+    const getHeader = (name: string) => new RegExp(`^${name}: *(.*?) *$`, 'im').exec(responseHead)?.[1]
+    const contentLength = getHeader('content-length')
+    const length = contentLength === undefined ? undefined : Number(contentLength)
+    const warning = getHeader(WARNING_HEADER)
+    const exit = getHeader(EXIT_HEADER)
+    const chunked = /chunked/i.test(getHeader('transfer-encoding') ?? '')
     return {
       status,
-      contentType: field('content-type') ?? '',
-      ...(note === undefined ? {} : { warning: decodeURIComponent(note) }),
+      contentType: getHeader('content-type') ?? '',
+      ...(warning === undefined ? {} : { warning: decodeURIComponent(warning) }),
       ...(exit === undefined ? {} : { exit: Number(exit) }),
       delimited: chunked || length !== undefined,
-      body: readBodyAndClose(socket, chunked ? source.readChunks() : source.readBytes(length)),
+      body: readBodyAndClose(socket, chunked ? reader.readChunks() : reader.readBytes(length)),
     }
   } catch (error) {
     socket.destroy()
@@ -121,9 +121,9 @@ function describeSocketError(error: unknown, socketPath: string): string {
 }
 
 /** The same parts, after which the connection is closed; whatever ends them early is a BrokenOff. */
-async function* readBodyAndClose(socket: Socket, parts: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+async function* readBodyAndClose(socket: Socket, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   try {
-    yield* parts
+    yield* chunks
   } catch (error) {
     throw error instanceof TruncatedResponseError
       ? error
@@ -150,12 +150,12 @@ class SocketReader {
   }
 
   /** The text before a mark, which is left out. */
-  async readUntil(mark: string): Promise<string> {
+  async readUntil(delimiter: string): Promise<string> {
     for (;;) {
-      const end = this.buffered.indexOf(mark)
+      const end = this.buffered.indexOf(delimiter)
       if (end >= 0) {
         const text = this.buffered.toString('latin1', 0, end)
-        this.buffered = this.buffered.subarray(end + mark.length)
+        this.buffered = this.buffered.subarray(end + delimiter.length)
         return text
       }
       if (!(await this.fill())) throw new TruncatedResponseError('the response was interrupted')
@@ -164,16 +164,16 @@ class SocketReader {
 
   /** This many bytes as they come; undefined: all until the end of the connection. */
   async *readBytes(length: number | undefined): AsyncGenerator<Buffer> {
-    let left = length ?? Number.POSITIVE_INFINITY
-    while (left > 0) {
+    let remaining = length ?? Number.POSITIVE_INFINITY
+    while (remaining > 0) {
       if (this.buffered.length === 0 && !(await this.fill())) {
         if (length === undefined) return
         throw new TruncatedResponseError('the response was interrupted')
       }
-      const part = this.buffered.subarray(0, left)
-      this.buffered = this.buffered.subarray(part.length)
-      left -= part.length
-      yield part
+      const chunk = this.buffered.subarray(0, remaining)
+      this.buffered = this.buffered.subarray(chunk.length)
+      remaining -= chunk.length
+      yield chunk
     }
   }
 

@@ -14,20 +14,20 @@ export const NOT_CONFIRMED_ERROR: ParsedProblem = {
 /**
  * Says why a command is not carried out: the sentence on the standard error; with `json` a line like that of
  * a step, with the exit status in it, on the standard output.
- * @param by who says it, before the sentence
+ * @param prefix who says it, before the sentence
  * @returns the exit status
  */
 export async function printCommandError(
   io: CommandIo,
   args: QueryArguments,
-  refused: ParsedProblem,
+  failure: ParsedProblem,
   exit: number,
-  by = '',
+  prefix = '',
 ): Promise<number> {
-  const words = () => io.err(`${by}${refused.sentence}\n`)
+  const printText = () => io.err(`${prefix}${failure.sentence}\n`)
   // Where the standard output cannot be written, that is why, or the reason is lost with it.
-  if (args.json) await io.out(`${toSafeJson({ ...refused, exit })}\n`).catch(words)
-  else await words()
+  if (args.json) await io.out(`${toSafeJson({ ...failure, exit })}\n`).catch(printText)
+  else await printText()
   return exit
 }
 
@@ -36,11 +36,11 @@ export async function printCommandError(
  * with its own `\n`.
  */
 export interface CommandIo {
-  /** @param goesOn the text is a part, wherever it ends, and more of it comes */
-  out(text: string | Uint8Array, goesOn?: boolean): Promise<void>
+  /** @param isPartial the text is a part, wherever it ends, and more of it comes */
+  out(text: string | Uint8Array, isPartial?: boolean): Promise<void>
   err(text: string): Promise<void>
   /** Asks whoever sits at the terminal; undefined where nobody does. */
-  confirm(question: string): Promise<boolean | undefined>
+  confirm(prompt: string): Promise<boolean | undefined>
 }
 
 /** This process's own outputs. */
@@ -53,9 +53,9 @@ export function createProcessIo(): CommandIo {
     err: stderr.isTTY
       ? createTerminalWriter(stderr, (text) => writeToStream(stderr, text))
       : (text) => writeToStream(stderr, text),
-    confirm: async (question) => {
+    confirm: async (prompt) => {
       if (!process.stdin.isTTY) return undefined
-      await writeToStream(stdout, `${question} [y/N] `)
+      await writeToStream(stdout, `${prompt} [y/N] `)
       const answer = await new Promise<string>((resolve) => {
         process.stdin.once('data', (data) => resolve(String(data)))
         process.stdin.once('end', () => resolve(''))
@@ -87,11 +87,11 @@ export function createTerminalWriter(
   write: (text: string) => Promise<void>,
 ): CommandIo['out'] {
   // 0 where the terminal does not tell how wide it is.
-  const fitter = new TextWrapper(stream.columns)
+  const wrapper = new TextWrapper(stream.columns)
   const decoder = new TextDecoder()
-  return async (text, goesOn = false) => {
-    const decoded = typeof text === 'string' ? text : decoder.decode(text, { stream: goesOn })
-    const fit = fitter.push(decoded) + (goesOn ? '' : fitter.end())
-    if (fit !== '') await write(stream.hasColors() ? colorize(fit) : fit)
+  return async (text, isPartial = false) => {
+    const decoded = typeof text === 'string' ? text : decoder.decode(text, { stream: isPartial })
+    const wrapped = wrapper.push(decoded) + (isPartial ? '' : wrapper.end())
+    if (wrapped !== '') await write(stream.hasColors() ? colorize(wrapped) : wrapped)
   }
 }

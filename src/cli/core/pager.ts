@@ -7,17 +7,17 @@ import { type CommandIo, createTerminalWriter, writeToStream } from './io.ts'
  * or what PAGER names; `PAGER=cat` is none. Notes of the answer come with it, or they would be scrolled away.
  */
 export async function runWithPager(
-  round: (io: CommandIo) => Promise<number>,
+  run: (io: CommandIo) => Promise<number>,
   io: CommandIo,
   env: NodeJS.ProcessEnv,
 ): Promise<number> {
   const { stdout, stderr } = process
   const command = choosePager(env)
-  if (!stdout.isTTY || command === undefined) return round(io)
+  if (!stdout.isTTY || command === undefined) return run(io)
   const pager = new Pager(command, stdout.rows, env)
   const out = createTerminalWriter(stdout, (text) => pager.write(text))
   try {
-    return await round({ ...io, out, ...(stderr.isTTY ? { err: out } : {}) })
+    return await run({ ...io, out, ...(stderr.isTTY ? { err: out } : {}) })
   } finally {
     await pager.end()
   }
@@ -27,9 +27,9 @@ export async function runWithPager(
  * Undefined: none is wanted. Root gets less whatever PAGER says, and less starts nothing for anybody: who may
  * do no more than `sudo netq` would have a shell otherwise.
  */
-function choosePager({ PAGER: asked = 'less' }: NodeJS.ProcessEnv): string | undefined {
-  if (['', 'cat'].includes(asked)) return undefined
-  return process.getuid?.() === 0 ? 'less' : asked
+function choosePager({ PAGER: configured = 'less' }: NodeJS.ProcessEnv): string | undefined {
+  if (['', 'cat'].includes(configured)) return undefined
+  return process.getuid?.() === 0 ? 'less' : configured
 }
 
 /** Holds text back until it is more than a screen, and starts the program only then. */
@@ -71,8 +71,8 @@ class Pager {
 
   private async start(): Promise<void> {
     const { spawn } = await import('node:child_process')
-    const [program = '', ...words] = this.command.split(' ')
-    const child = spawn(program, words, {
+    const [program = '', ...args] = this.command.split(' ')
+    const child = spawn(program, args, {
       env: { LESS: 'FRX', ...this.env, LESSSECURE: '1' },
       stdio: ['pipe', 'inherit', 'inherit'],
     })

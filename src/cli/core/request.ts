@@ -33,26 +33,26 @@ export class OutputDeduper {
   }
 
   /** For the first answer, which is kept. */
-  readonly record: CommandIo['out'] = async (text, goesOn) => {
-    this.lines.push(...this.takeLines(text, goesOn))
-    await this.io.out(text, goesOn)
+  readonly record: CommandIo['out'] = async (text, isPartial) => {
+    this.lines.push(...this.takeLines(text, isPartial))
+    await this.io.out(text, isPartial)
   }
 
   /** For the second: lines of the first are left out, each as often as it was said. */
-  readonly printUnseen: CommandIo['out'] = async (text, goesOn = false) => {
-    const unsaid = this.takeLines(text, goesOn).filter((line) => {
-      const at = this.lines.indexOf(line)
-      if (at >= 0) this.lines.splice(at, 1)
-      return at < 0
+  readonly printUnseen: CommandIo['out'] = async (text, isPartial = false) => {
+    const unseen = this.takeLines(text, isPartial).filter((line) => {
+      const index = this.lines.indexOf(line)
+      if (index >= 0) this.lines.splice(index, 1)
+      return index < 0
     })
-    await this.io.out(unsaid.join(''), goesOn)
+    await this.io.out(unseen.join(''), isPartial)
   }
 
   /** The lines that are whole now, with their ends; at the end of a text, what is left of it too. */
-  private takeLines(text: string | Uint8Array, goesOn = false): string[] {
-    this.partialLine += typeof text === 'string' ? text : this.decoder.decode(text, { stream: goesOn })
+  private takeLines(text: string | Uint8Array, isPartial = false): string[] {
+    this.partialLine += typeof text === 'string' ? text : this.decoder.decode(text, { stream: isPartial })
     const lines = this.partialLine.split(/(?<=\n)/)
-    this.partialLine = goesOn && !lines.at(-1)!.endsWith('\n') ? lines.pop()! : ''
+    this.partialLine = isPartial && !lines.at(-1)!.endsWith('\n') ? lines.pop()! : ''
     return lines.filter((line) => line !== '')
   }
 }
@@ -68,28 +68,28 @@ interface WithWarnings {
  * @returns the answer; or, where the question ends with another exit status than 0, that
  */
 export async function fetchQueryJson<T>(
-  question: string,
+  queryName: string,
   args: QueryArguments,
   context: CommandContext,
 ): Promise<(T & WithWarnings) | number> {
   const { io, commands } = context
-  const command = commands.find((one) => 'queryName' in one && one.queryName === question)
-  if (command?.handledBy !== 'netqd') throw new Error(`unknown query ${question}`)
-  const parts: Buffer[] = []
-  const out = async (part: string | Uint8Array) => void parts.push(Buffer.from(part))
-  const asJson = {
+  const command = commands.find((candidate) => 'queryName' in candidate && candidate.queryName === queryName)
+  if (command?.handledBy !== 'netqd') throw new Error(`unknown query ${queryName}`)
+  const chunks: Buffer[] = []
+  const out = async (chunk: string | Uint8Array) => void chunks.push(Buffer.from(chunk))
+  const jsonCommand = {
     ...command,
-    request(given: QueryArguments) {
-      const { path, body } = command.request({ ...given, json: true })
+    request(requestArgs: QueryArguments) {
+      const { path, body } = command.request({ ...requestArgs, json: true })
       return { path, body: { ...body, inOneLine: true } }
     },
   }
-  const status = await runRemoteCommand(asJson, args, { ...context, io: { ...io, out } })
+  const status = await runRemoteCommand(jsonCommand, args, { ...context, io: { ...io, out } })
   // An answer that has the status 1 says in its notes what is not known.
-  if (status !== EXIT.success && (status !== EXIT.negative || parts.length === 0)) return status
-  const answer = JSON.parse(Buffer.concat(parts).toString()) as T & WithWarnings
-  for (const { sentence } of answer.notes ?? []) await io.err(`${sentence}\n`)
-  return status === EXIT.success ? answer : status
+  if (status !== EXIT.success && (status !== EXIT.negative || chunks.length === 0)) return status
+  const response = JSON.parse(Buffer.concat(chunks).toString()) as T & WithWarnings
+  for (const { sentence } of response.notes ?? []) await io.err(`${sentence}\n`)
+  return status === EXIT.success ? response : status
 }
 
 type RemoteCommand = Extract<CliCommand, { handledBy: 'netqd' | 'cts-auth' }>
@@ -129,13 +129,17 @@ export async function runRemoteCommand(
       ? printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT.negative)
       : status
   }
-  const said = new OutputDeduper(io)
-  const status = await sendCommand(command, args, { ...context, io: { ...io, out: said.record } })
+  const deduper = new OutputDeduper(io)
+  const status = await sendCommand(command, args, { ...context, io: { ...io, out: deduper.record } })
   if (status !== EXIT_NEEDS_CONFIRMATION) return status
-  const sure = await io.confirm('Continue?')
-  if (sure)
-    return sendCommand(command, { ...args, yes: true }, { ...context, io: { ...io, out: said.printUnseen } })
-  if (sure === undefined) return printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT.negative)
+  const confirmed = await io.confirm('Continue?')
+  if (confirmed)
+    return sendCommand(
+      command,
+      { ...args, yes: true },
+      { ...context, io: { ...io, out: deduper.printUnseen } },
+    )
+  if (confirmed === undefined) return printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT.negative)
   await io.err('Nothing was changed.\n')
   return EXIT.negative
 }
@@ -151,42 +155,43 @@ async function sendCommand(
   const servers = command.mutates ? candidates.slice(0, 1) : candidates
   const { path, body } = command.request(args)
   const failures: RequestFailure[] = []
-  for (const place of servers) {
-    const paths = resolvePaths(place.root)
-    const own = command.handledBy === 'netqd' ? paths.netqdSocket : paths.ctsAuthSocket
+  for (const target of servers) {
+    const paths = resolvePaths(target.root)
+    const publicSocket = command.handledBy === 'netqd' ? paths.netqdSocket : paths.ctsAuthSocket
     // Who asks by the console has the rights of the session, and not those of this process.
-    const sockets = command.mutates && context.session === undefined ? [paths.ctsAdminSocket, own] : [own]
-    let answer: DaemonResponse
+    const sockets =
+      command.mutates && context.session === undefined ? [paths.ctsAdminSocket, publicSocket] : [publicSocket]
+    let response: DaemonResponse
     try {
-      answer = await postWithRetry(sockets, (to) =>
-        postToDaemon(to, path, body, command.timeoutMs ?? FIRST_BYTE_TIMEOUT_MS, session),
+      response = await postWithRetry(sockets, (socket) =>
+        postToDaemon(socket, path, body, command.timeoutMs ?? FIRST_BYTE_TIMEOUT_MS, session),
       )
     } catch (error) {
       if (!(error instanceof DaemonConnectError)) throw error
-      failures.push({ target: place, reason: error.message, notRunning: error.notRunning })
+      failures.push({ target: target, reason: error.message, notRunning: error.notRunning })
       continue
     }
-    if (answer.status < 400) {
+    if (response.status < 400) {
       if (failures.length > 0)
-        await io.err(failures.map((failure) => formatFallbackWarning(failure, place)).join(''))
-      if (answer.warning !== undefined) await io.err(`${answer.warning}\n`)
-      return printResponse(answer, context, command, formatTarget(place))
+        await io.err(failures.map((failure) => formatFallbackWarning(failure, target)).join(''))
+      if (response.warning !== undefined) await io.err(`${response.warning}\n`)
+      return printResponse(response, context, command, formatTarget(target))
     }
-    const refusal = await readErrorResponse(answer)
-    if (!command.onUnreachable && (answer.status < 500 || servers.length === 1))
+    const apiError = await readErrorResponse(response)
+    if (!command.onUnreachable && (response.status < 500 || servers.length === 1))
       return printCommandError(
         io,
         args,
-        { ...refusal, sentence: ensurePeriod(refusal.sentence) },
-        answer.exit ?? (answer.status < 500 ? EXIT.negative : EXIT.failed),
+        { ...apiError, sentence: ensurePeriod(apiError.sentence) },
+        response.exit ?? (response.status < 500 ? EXIT.negative : EXIT.failed),
       )
-    failures.push({ target: place, reason: refusal.sentence, notRunning: false })
+    failures.push({ target: target, reason: apiError.sentence, notRunning: false })
   }
   const problem = formatFailures(command, failures)
-  const unknown = command.onUnreachable?.(problem, args)
-  if (unknown) {
-    await io.out(unknown.text)
-    return unknown.status
+  const fallback = command.onUnreachable?.(problem, args)
+  if (fallback) {
+    await io.out(fallback.text)
+    return fallback.status
   }
   const sentence = formatUnreachableError(command, failures, context)
   const exit = mayHaveChanged(command, failures) ? EXIT.indeterminate : EXIT.failed
@@ -198,15 +203,15 @@ type Send = (socket: string) => Promise<DaemonResponse>
 
 /** A daemon that restarts with what it was told is asked again; nobody else has to know. */
 async function postWithRetry(sockets: readonly string[], send: Send): Promise<DaemonResponse> {
-  let answer = await postToFirstAccessible(sockets, send)
+  let response = await postToFirstAccessible(sockets, send)
   for (
-    const end = performance.now() + RESTART_WAIT_MS;
-    answer.status === HTTP_RETRY_STATUS && performance.now() < end;
+    const deadline = performance.now() + RESTART_WAIT_MS;
+    response.status === HTTP_RETRY_STATUS && performance.now() < deadline;
   ) {
-    for await (const _ of answer.body);
-    answer = await retryUntil(end, () => postToFirstAccessible(sockets, send))
+    for await (const _ of response.body);
+    response = await retryUntil(deadline, () => postToFirstAccessible(sockets, send))
   }
-  return answer
+  return response
 }
 
 /** The status of an answer to who may not change anything. */
@@ -217,20 +222,20 @@ const HTTP_FORBIDDEN = 403
  * other, in cts-auth's words and with a line in its log; a cts-auth of build f0105f5 has only the other.
  */
 async function postToFirstAccessible(
-  [socket = '', ...others]: readonly string[],
+  [socket = '', ...fallbacks]: readonly string[],
   send: Send,
 ): Promise<DaemonResponse> {
   try {
     return await send(socket)
   } catch (error) {
-    if (!(error instanceof DaemonConnectError) || !error.inaccessible || others.length === 0) throw error
-    const answer = await postToFirstAccessible(others, send)
-    if (answer.status !== HTTP_FORBIDDEN || !error.notRunning) return answer
+    if (!(error instanceof DaemonConnectError) || !error.inaccessible || fallbacks.length === 0) throw error
+    const response = await postToFirstAccessible(fallbacks, send)
+    if (response.status !== HTTP_FORBIDDEN || !error.notRunning) return response
     // A cts-auth that starts opens one after the other: root was refused where it asked in between.
-    const again = await send(socket).catch(() => undefined)
-    if (!again) return answer
-    for await (const _ of answer.body);
-    return again
+    const retried = await send(socket).catch(() => undefined)
+    if (!retried) return response
+    for await (const _ of response.body);
+    return retried
   }
 }
 
@@ -238,27 +243,27 @@ async function postToFirstAccessible(
  * The first answer that there is until `end`, the time in milliseconds; then it throws what the last attempt
  * threw.
  */
-async function retryUntil(end: number, attempt: () => Promise<DaemonResponse>): Promise<DaemonResponse> {
+async function retryUntil(deadline: number, attempt: () => Promise<DaemonResponse>): Promise<DaemonResponse> {
   for (;;) {
     await new Promise((resolve) => setTimeout(resolve, 100))
     try {
       return await attempt()
     } catch (error) {
-      if (!(error instanceof DaemonConnectError) || performance.now() > end) throw error
+      if (!(error instanceof DaemonConnectError) || performance.now() > deadline) throw error
     }
   }
 }
 
-function formatFallbackWarning(failure: RequestFailure, answered: CliTarget): string {
-  return `${failure.target.name} is not responding (${failure.reason}); showing the response from ${answered.name}.\n`
+function formatFallbackWarning(failure: RequestFailure, responder: CliTarget): string {
+  return `${failure.target.name} is not responding (${failure.reason}); showing the response from ${responder.name}.\n`
 }
 
 /** Why there is no answer, in one sentence without a full stop. */
 function formatFailures(command: RemoteCommand, failures: readonly RequestFailure[]): string {
-  const each = failures.map(
+  const messages = failures.map(
     ({ target, reason }) => `${command.handledBy} on ${formatTarget(target)} is not responding (${reason})`,
   )
-  return each.join(', ')
+  return messages.join(', ')
 }
 
 /** Whether a change may have been made by a daemon that did not live to say so. */
@@ -267,10 +272,10 @@ function mayHaveChanged(command: RemoteCommand, failures: readonly RequestFailur
 }
 
 /** How what hosts several servers is started, or one of them that was killed. */
-function formatDemoHint(place: CliTarget | undefined): string {
+function formatDemoHint(target: CliTarget | undefined): string {
   const start = `To start the demo, run: ${formatDemoCommand(process.env)}`
-  if (place?.address === undefined) return start
-  return `To restart this demo server, run: ${formatDemoCommand(process.env, `--start ${place.name}`)}. ${start}`
+  if (target?.address === undefined) return start
+  return `To restart this demo server, run: ${formatDemoCommand(process.env, `--start ${target.name}`)}. ${start}`
 }
 
 /** What shows whether these have changed anything; of the others it has the same name (shownBy). */
@@ -287,14 +292,14 @@ const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
 
 /** `config ts show limits` for `config ts set limit`; what has no screen of its own is about the servers. */
 function findVerifyCommand({ usage }: RemoteCommand, commands: readonly CliCommand[]): string {
-  const fixed = (line: string) => /^[^[(<]*/.exec(line)![0].trim()
-  const [, , third, fourth] = fixed(usage).split(' ')
-  const screens = commands.map((command) => fixed(command.usage))
-  const called = [fourth, third].flatMap((name) => {
-    const beginning = `config ts show ${name}`
-    return screens.find((screen) => screen === beginning || screen === `${beginning}s`) ?? []
+  const leadingKeywords = (line: string) => /^[^[(<]*/.exec(line)![0].trim()
+  const [, , third, fourth] = leadingKeywords(usage).split(' ')
+  const usages = commands.map((command) => leadingKeywords(command.usage))
+  const matches = [fourth, third].flatMap((name) => {
+    const showCommand = `config ts show ${name}`
+    return usages.find((usage) => usage === showCommand || usage === `${showCommand}s`) ?? []
   })
-  return VERIFY_COMMANDS[fixed(usage)] ?? called[0] ?? 'config ts show server'
+  return VERIFY_COMMANDS[leadingKeywords(usage)] ?? matches[0] ?? 'config ts show server'
 }
 
 /** Why there is no answer, and what to do. */
@@ -306,80 +311,83 @@ function formatUnreachableError(
   const { commands } = context
   const { isDemo, canStartDemo } = context.targets
   const daemon = command.handledBy
-  const only = failures.length === 1 ? failures[0] : undefined
-  const lines = only
-    ? [`${daemon} on ${formatTarget(only.target)} is not responding (${only.reason}).`]
+  const onlyFailure = failures.length === 1 ? failures[0] : undefined
+  const lines = onlyFailure
+    ? [`${daemon} on ${formatTarget(onlyFailure.target)} is not responding (${onlyFailure.reason}).`]
     : [
         `${daemon} is not responding on any server:`,
         ...failures.map((failure) => `  ${formatTarget(failure.target)}: ${failure.reason}`),
       ]
-  const idle = failures.every(({ notRunning }) => notRunning)
+  const noneRunning = failures.every(({ notRunning }) => notRunning)
   if (mayHaveChanged(command, failures)) {
     lines.push(
       `The change may or may not have been applied. To check, run: netq ${findVerifyCommand(command, commands)}`,
     )
   } else if (command.mutates) lines.push('Nothing was changed.')
   // One that cannot start says there why: systemd keeps its socket, and starts it again and again.
-  if (!idle && only) lines.push(`Check its log: ${resolvePaths(only.target.root).logs[daemon]}`)
-  if (idle && isDemo) lines.push(formatDemoHint(only?.target))
-  else if (idle && canStartDemo)
+  if (!noneRunning && onlyFailure)
+    lines.push(`Check its log: ${resolvePaths(onlyFailure.target.root).logs[daemon]}`)
+  if (noneRunning && isDemo) lines.push(formatDemoHint(onlyFailure?.target))
+  else if (noneRunning && canStartDemo)
     lines.push(
       `Run this command on a telemetry server, or start a local demo: ${formatDemoCommand(process.env)}`,
     )
-  else if (idle)
+  else if (noneRunning)
     lines.push(`Run this command on a telemetry server, or start the service here: systemctl start ${daemon}`)
   return lines.join('\n')
 }
 
-async function readErrorResponse(answer: DaemonResponse): Promise<ParsedProblem> {
-  const parts: Buffer[] = []
+async function readErrorResponse(response: DaemonResponse): Promise<ParsedProblem> {
+  const chunks: Buffer[] = []
   try {
-    for await (const part of answer.body) parts.push(part)
+    for await (const chunk of response.body) chunks.push(chunk)
   } catch {
     // What has come of the sentence is better than nothing.
   }
-  const refused = parseProblem(Buffer.concat(parts).toString())
-  const nothing = `The request failed with HTTP status ${answer.status} and no error message.`
-  return { ...refused, sentence: refused.sentence || nothing }
+  const apiError = parseProblem(Buffer.concat(chunks).toString())
+  const fallbackMessage = `The request failed with HTTP status ${response.status} and no error message.`
+  return { ...apiError, sentence: apiError.sentence || fallbackMessage }
 }
 
 /**
  * Shows an answer but for the mark at its end; the exit status is the mark's, or 0 for an answer without one.
  */
 async function printResponse(
-  answer: DaemonResponse,
+  response: DaemonResponse,
   context: CommandContext,
   command: RemoteCommand,
-  title: string,
+  targetName: string,
 ): Promise<number> {
   const { io } = context
-  const start = Buffer.from(EXIT_LINE_PREFIX)
-  let held: Buffer = Buffer.alloc(0)
-  let why = ''
-  let last: number | undefined
+  const exitMarker = Buffer.from(EXIT_LINE_PREFIX)
+  let trailer: Buffer = Buffer.alloc(0)
+  let interruption = ''
+  let lastByte: number | undefined
   try {
-    for await (const part of answer.body) {
-      const bytes = held.length === 0 ? part : Buffer.concat([held, part])
-      const at = bytes.indexOf(start[0]!)
-      const end = at < 0 ? bytes.length : at
+    for await (const chunk of response.body) {
+      const bytes = trailer.length === 0 ? chunk : Buffer.concat([trailer, chunk])
+      const index = bytes.indexOf(exitMarker[0]!)
+      const end = index < 0 ? bytes.length : index
       if (end > 0) {
         await io.out(bytes.subarray(0, end), true)
-        last = bytes[end - 1]
+        lastByte = bytes[end - 1]
       }
-      held = bytes.subarray(end)
+      trailer = bytes.subarray(end)
     }
   } catch (error) {
     if (!(error instanceof TruncatedResponseError)) throw error
-    why = error.message
+    interruption = error.message
   }
   // JSON comes as fastify sends it, without the end of its line: the shell's prompt would stand behind it.
-  await io.out(answer.contentType.includes('json') && last !== NEWLINE ? '\n' : '')
-  const mark = held.subarray(0, start.length).equals(start)
-    ? held.subarray(start.length).toString()
+  await io.out(response.contentType.includes('json') && lastByte !== NEWLINE ? '\n' : '')
+  const trailerText = trailer.subarray(0, exitMarker.length).equals(exitMarker)
+    ? trailer.subarray(exitMarker.length).toString()
     : undefined
-  const status = /^(\d{1,3})\s*$/.exec(mark ?? '')?.[1]
+  const status = /^(\d{1,3})\s*$/.exec(trailerText ?? '')?.[1]
   if (status !== undefined) return Number(status)
-  if (answer.delimited && why === '' && held.length === 0) return answer.exit ?? EXIT.success
-  await io.err(`netq: ${why || 'the response was interrupted'}: the output from ${title} is incomplete.\n`)
+  if (response.delimited && interruption === '' && trailer.length === 0) return response.exit ?? EXIT.success
+  await io.err(
+    `netq: ${interruption || 'the response was interrupted'}: the output from ${targetName} is incomplete.\n`,
+  )
   return command.mutates ? EXIT.indeterminate : EXIT.failed
 }

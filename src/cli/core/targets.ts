@@ -29,8 +29,8 @@ export function readCliTargets(env: NodeJS.ProcessEnv): CliTargets {
   const file = env.NETQ_ROOT ? undefined : env.NETQ_DEMO || findDefaultTargetsFile(env)
   const text = file === undefined ? undefined : readFileIfExists(file)
   if (file === undefined || text === undefined) {
-    const here = { root: resolve(env.NETQ_ROOT || '/') }
-    return { servers: [here], node: here, isDemo: false, canStartDemo: file !== undefined }
+    const local = { root: resolve(env.NETQ_ROOT || '/') }
+    return { servers: [local], node: local, isDemo: false, canStartDemo: file !== undefined }
   }
   try {
     const json = JSON.parse(text) as { servers?: unknown; node?: unknown }
@@ -57,26 +57,26 @@ function parseTarget(entry: unknown, file: string): CliTarget {
 }
 
 /** The names that `--on` takes. */
-export function listTargetNames(places: CliTargets): string[] {
-  return places.isDemo ? [...new Set([...places.servers, places.node].map((place) => place.name!))] : []
+export function listTargetNames(targets: CliTargets): string[] {
+  return targets.isDemo ? [...new Set([...targets.servers, targets.node].map((target) => target.name!))] : []
 }
 
 /** The place that `--on` names. Throws one sentence where there is none. */
-export function getTargetByName(places: CliTargets, on: string): CliTarget {
-  if (!places.isDemo) {
+export function getTargetByName(targets: CliTargets, on: string): CliTarget {
+  if (!targets.isDemo) {
     throw new Error(
       '`--on` selects a demo server, but no demo is running here. Omit it, or run the command on that server.',
     )
   }
-  const place = [...places.servers, places.node].find((entry) => entry.name === on)
-  if (place) return place
+  const target = [...targets.servers, targets.node].find((entry) => entry.name === on)
+  if (target) return target
   throw new Error(
-    `unknown \`--on\` target ${JSON.stringify(on)}. Valid targets: ${listTargetNames(places).join(', ')}.`,
+    `unknown \`--on\` target ${JSON.stringify(on)}. Valid targets: ${listTargetNames(targets).join(', ')}.`,
   )
 }
 
 /** `ts01 (127.0.0.5)`, or `this server` where it is the only one. */
-export function formatTarget(place: CliTarget): string {
-  if (place.name === undefined) return 'this server'
-  return place.address ? `${place.name} (${place.address})` : place.name
+export function formatTarget(target: CliTarget): string {
+  if (target.name === undefined) return 'this server'
+  return target.address ? `${target.name} (${target.address})` : target.name
 }

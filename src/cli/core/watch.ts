@@ -23,17 +23,17 @@ interface RunOutput {
  * Runs a command again and again until Ctrl-C, and shows its last answer: on a terminal in place, elsewhere
  * one after the other. A round that fails leaves the last answer on the screen, and says above it how old
  * that is and why.
- * @param everyMs from the end of one round to the begin of the next
+ * @param intervalMs from the end of one round to the begin of the next
  * @returns the exit status of the last round
  */
 export async function watchCommand(
   title: string,
-  everyMs: number,
-  round: (io: CommandIo) => Promise<number>,
+  intervalMs: number,
+  run: (io: CommandIo) => Promise<number>,
   io: CommandIo,
 ): Promise<number> {
   const { stdout } = process
-  const drawn = stdout.isTTY === true
+  const isTerminal = stdout.isTTY === true
   let [stopped, wake] = [false, () => {}]
   const stop = () => {
     stopped = true
@@ -41,40 +41,40 @@ export async function watchCommand(
   }
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
   for (const signal of signals) process.on(signal, stop)
-  const ended = new Promise<void>((resolve) => {
+  const interrupted = new Promise<void>((resolve) => {
     wake = resolve
   })
-  let good: RunOutput | undefined
+  let lastGood: RunOutput | undefined
   let last: RunOutput = { text: '', status: EXIT.success, at: performance.now() }
-  let begun = 0
+  let startedAt = 0
   const draw = () => {
-    if (drawn && !stopped)
-      stdout.write(renderScreen({ title, lastGood: good, last, startedAt: begun }, stdout))
+    if (isTerminal && !stopped)
+      stdout.write(renderScreen({ title, lastGood: lastGood, last, startedAt: startedAt }, stdout))
   }
-  const ticking = setInterval(() => {
-    if (begun > 0 && performance.now() - begun > SLOW_RESPONSE_MS) draw()
+  const redrawTimer = setInterval(() => {
+    if (startedAt > 0 && performance.now() - startedAt > SLOW_RESPONSE_MS) draw()
   }, 1000)
-  if (drawn) stdout.write(ENTER_ALT_SCREEN)
+  if (isTerminal) stdout.write(ENTER_ALT_SCREEN)
   try {
     while (!stopped) {
-      begun = performance.now()
-      const answer = await Promise.race([captureOutput(round), ended])
-      begun = 0
-      if (!answer) break
-      last = answer
-      if (answer.status !== EXIT.failed) good = answer
-      if (drawn) draw()
-      else await io.out(answer.text)
+      startedAt = performance.now()
+      const output = await Promise.race([captureOutput(run), interrupted])
+      startedAt = 0
+      if (!output) break
+      last = output
+      if (output.status !== EXIT.failed) lastGood = output
+      if (isTerminal) draw()
+      else await io.out(output.text)
       let timer: NodeJS.Timeout | undefined
       const pause = new Promise((resolve) => {
-        timer = setTimeout(resolve, everyMs)
+        timer = setTimeout(resolve, intervalMs)
       })
-      await Promise.race([pause, ended])
+      await Promise.race([pause, interrupted])
       clearTimeout(timer)
     }
   } finally {
-    clearInterval(ticking)
-    if (drawn) stdout.write(LEAVE_ALT_SCREEN)
+    clearInterval(redrawTimer)
+    if (isTerminal) stdout.write(LEAVE_ALT_SCREEN)
     for (const signal of signals) process.off(signal, stop)
   }
   // A round that still waits for its answer would keep the process.
@@ -82,14 +82,14 @@ export async function watchCommand(
   return last.status
 }
 
-async function captureOutput(round: (io: CommandIo) => Promise<number>): Promise<RunOutput> {
-  const parts: (string | Uint8Array)[] = []
-  const take = async (text: string | Uint8Array) => {
-    parts.push(text)
+async function captureOutput(run: (io: CommandIo) => Promise<number>): Promise<RunOutput> {
+  const chunks: (string | Uint8Array)[] = []
+  const collect = async (text: string | Uint8Array) => {
+    chunks.push(text)
   }
-  const status = await round({ out: take, err: take, confirm: async () => undefined })
+  const status = await run({ out: collect, err: collect, confirm: async () => undefined })
   return {
-    text: Buffer.concat(parts.map((part) => Buffer.from(part))).toString(),
+    text: Buffer.concat(chunks.map((chunk) => Buffer.from(chunk))).toString(),
     status,
     at: performance.now(),
   }
@@ -111,20 +111,20 @@ function renderScreen(
   const { columns, rows } = terminal
   const now = performance.now()
   const failed = last.status === EXIT.failed
-  const late =
+  const slowNotice =
     startedAt > 0 && now - startedAt > SLOW_RESPONSE_MS
       ? `no response for ${formatAge(now - startedAt)}`
       : undefined
-  const why = late ?? (failed ? last.text.trim() : undefined)
-  const old =
-    lastGood && why !== undefined
-      ? `OLD: last updated ${formatAge(now - lastGood.at)} ago; latest attempt: ${why}\n`
+  const problem = slowNotice ?? (failed ? last.text.trim() : undefined)
+  const staleNotice =
+    lastGood && problem !== undefined
+      ? `OLD: last updated ${formatAge(now - lastGood.at)} ago; latest attempt: ${problem}\n`
       : ''
-  const shown = lastGood ? old + lastGood.text : last.text || `${why ?? ''}\n`
-  const head = `${title}    ${formatIsoSeconds(Date.now())}    Ctrl-C to exit\n\n`
-  const text = wrapText(head + shown, columns).trimEnd()
+  const body = lastGood ? staleNotice + lastGood.text : last.text || `${problem ?? ''}\n`
+  const header = `${title}    ${formatIsoSeconds(Date.now())}    Ctrl-C to exit\n\n`
+  const text = wrapText(header + body, columns).trimEnd()
   const lines = (terminal.hasColors() ? colorize(text) : text).split('\n')
-  const left = lines.length - rows
-  const visible = left > 0 ? [...lines.slice(0, rows - 1), `... and ${left + 1} more lines`] : lines
+  const overflow = lines.length - rows
+  const visible = overflow > 0 ? [...lines.slice(0, rows - 1), `... and ${overflow + 1} more lines`] : lines
   return `${HOME}${visible.map((line) => `${line}${CLEAR_LINE}`).join('\n')}${CLEAR_BELOW}`
 }

@@ -55,59 +55,60 @@ const LOOKUP_TIMEOUT_MS = 1000
 export async function completeCommandLine(
   commands: readonly CliCommand[],
   words: readonly string[],
-  places: CliTargets,
+  targets: CliTargets,
 ): Promise<string[]> {
   const [, quote, typed = ''] = /^(['"])?(.*)$/s.exec(words.at(-1) ?? '')!
   if (quote && typed.includes(quote)) return []
   const before: string[] = []
-  let [naming, on] = [false, '']
+  let [expectsTarget, on] = [false, '']
   for (const word of words.slice(0, -1)) {
-    if (word === '--on') naming = true
-    else if (naming && word === '=') continue
-    else if (naming) [naming, on] = [false, word]
+    if (word === '--on') expectsTarget = true
+    else if (expectsTarget && word === '=') continue
+    else if (expectsTarget) [expectsTarget, on] = [false, word]
     else if (word.startsWith('--on=')) on = word.slice('--on='.length)
     else before.push(word)
   }
-  const starting = (candidates: readonly string[], start: string) =>
+  const filterByPrefix = (candidates: readonly string[], prefix: string) =>
     [...new Set(candidates)].filter(
       // What cannot be printed cannot be typed either, and would drive the terminal.
-      (candidate) => candidate.startsWith(start) && toPrintable(candidate) === candidate,
+      (candidate) => candidate.startsWith(prefix) && toPrintable(candidate) === candidate,
     )
-  if (naming) return starting(listTargetNames(places), typed === '=' ? '' : typed)
-  if (typed.startsWith('-')) return starting([...(places.isDemo ? ['--on'] : []), '--help', '--watch'], typed)
-  const place = on === '' ? places.servers[0]! : getTargetByName(places, on)
-  const begun = findPartialMatches(
+  if (expectsTarget) return filterByPrefix(listTargetNames(targets), typed === '=' ? '' : typed)
+  if (typed.startsWith('-'))
+    return filterByPrefix([...(targets.isDemo ? ['--on'] : []), '--help', '--watch'], typed)
+  const target = on === '' ? targets.servers[0]! : getTargetByName(targets, on)
+  const matches = findPartialMatches(
     commands,
     before,
-    ({ outcome }) => outcome.expectedKeywords.length + outcome.expectedValues.length > 0,
+    ({ match }) => match.expectedKeywords.length + match.expectedValues.length > 0,
   )
-  const keywords = begun.flatMap(({ outcome }) => outcome.expectedKeywords).sort()
-  const questions = new Map<string, Promise<readonly string[]>>()
-  for (const { command, outcome } of begun) {
-    for (const value of outcome.expectedValues) {
+  const keywords = matches.flatMap(({ match }) => match.expectedKeywords).sort()
+  const lookups = new Map<string, Promise<readonly string[]>>()
+  for (const { command, match } of matches) {
+    for (const value of match.expectedValues) {
       const name = value.slice(1, -1)
       const { choices, isList } = getValueHelp(command, name) ?? {}
-      const others = isList ? typed.slice(0, typed.lastIndexOf(',') + 1) : ''
-      const last = typed.slice(others.length)
-      const question = choices ? undefined : planLookup({ command, name, before, typed: last })
-      const key = question ? others + JSON.stringify(question) : value
-      if (questions.has(key)) continue
-      const answered = question ? fetchNames(question, place) : Promise.resolve(choices ?? [])
-      questions.set(
+      const listPrefix = isList ? typed.slice(0, typed.lastIndexOf(',') + 1) : ''
+      const last = typed.slice(listPrefix.length)
+      const lookup = choices ? undefined : planLookup({ command, name, before, typed: last })
+      const key = lookup ? listPrefix + JSON.stringify(lookup) : value
+      if (lookups.has(key)) continue
+      const pending = lookup ? fetchNames(lookup, target) : Promise.resolve(choices ?? [])
+      lookups.set(
         key,
-        answered.then((names) => names.map((one) => others + one)),
+        pending.then((names) => names.map((candidate) => listPrefix + candidate)),
       )
     }
   }
-  const names = (await Promise.all(questions.values())).flat()
+  const names = (await Promise.all(lookups.values())).flat()
   // Within quotes bash takes them as they are, and any host may name an interface so that it ends the quote.
   const isSafe = (name: string) => !quote || !/['"\\$`!]/.test(name.slice(typed.length))
-  return starting([...keywords, ...names.filter(isSafe)], typed)
+  return filterByPrefix([...keywords, ...names.filter(isSafe)], typed)
 }
 
 type NameLookup =
   | { readonly daemon: 'netqd'; readonly body: ShowRequest }
-  | { readonly daemon: 'cts-auth'; readonly path: string; readonly of: string }
+  | { readonly daemon: 'cts-auth'; readonly path: string; readonly list: string }
 
 interface ValuePosition {
   readonly command: CliCommand
@@ -120,7 +121,7 @@ interface ValuePosition {
 function planLookup({ command, name, before, typed }: ValuePosition): NameLookup | undefined {
   const names = getValueHelp(command, name)?.completeFrom
   if (names === 'hosts') return toNetqdLookup({ prefix: typed })
-  const kept = [
+  const serverNameLists = [
     'servers',
     'backups',
     'tokens',
@@ -131,11 +132,11 @@ function planLookup({ command, name, before, typed }: ValuePosition): NameLookup
   ] as const
   // These are wherever times are asked, so also on nodes, where there is no cts-auth.
   if (names === 'moments') return toNetqdLookup({ prefix: typed, argument: SNAPSHOT_ARGUMENT })
-  const ofServers = kept.find((one) => one === names)
-  if (ofServers) return { daemon: 'cts-auth', path: '/v1/names', of: ofServers }
+  const list = serverNameLists.find((candidate) => candidate === names)
+  if (list) return { daemon: 'cts-auth', path: '/v1/names', list: list }
   const path = '/v1/notifier/names'
-  if (names === 'chosen') return { daemon: 'cts-auth', path, of: before.at(-1)! }
-  if (names) return { daemon: 'cts-auth', path, of: names }
+  if (names === 'chosen') return { daemon: 'cts-auth', path, list: before.at(-1)! }
+  if (names) return { daemon: 'cts-auth', path, list: names }
   if (!('queryName' in command) || command.queryName === undefined) return undefined
   const { takesHostname, prefixes } = getGrammar(command)
   const [first = ''] = before
@@ -151,25 +152,25 @@ function toNetqdLookup(args: ShowRequest['args'], hostname?: string): NameLookup
 }
 
 /** Nothing where the daemon does not answer, or knows no such names: a prompt is no place for a complaint. */
-async function fetchNames(question: NameLookup, place: CliTarget): Promise<readonly string[]> {
+async function fetchNames(lookup: NameLookup, target: CliTarget): Promise<readonly string[]> {
   const client = await import('../core/http-client.ts')
-  const paths = resolvePaths(place.root)
+  const paths = resolvePaths(target.root)
   try {
-    const fromNetqd = question.daemon === 'netqd'
-    const answer = fromNetqd
-      ? await client.postToDaemon(paths.netqdSocket, '/v1/show', question.body, LOOKUP_TIMEOUT_MS)
-      : await client.postToDaemon(paths.ctsAuthSocket, question.path, {}, LOOKUP_TIMEOUT_MS)
-    const parts: Buffer[] = []
-    for await (const part of answer.body) parts.push(part)
-    if (answer.status !== 200) return []
-    const value = JSON.parse(Buffer.concat(parts).toString()) as readonly string[] | CompletionNames
-    return (fromNetqd ? (value as readonly string[]) : (value as CompletionNames)[question.of]) ?? []
+    const fromNetqd = lookup.daemon === 'netqd'
+    const response = fromNetqd
+      ? await client.postToDaemon(paths.netqdSocket, '/v1/show', lookup.body, LOOKUP_TIMEOUT_MS)
+      : await client.postToDaemon(paths.ctsAuthSocket, lookup.path, {}, LOOKUP_TIMEOUT_MS)
+    const chunks: Buffer[] = []
+    for await (const chunk of response.body) chunks.push(chunk)
+    if (response.status !== 200) return []
+    const value = JSON.parse(Buffer.concat(chunks).toString()) as readonly string[] | CompletionNames
+    return (fromNetqd ? (value as readonly string[]) : (value as CompletionNames)[lookup.list]) ?? []
   } catch {
     return []
   }
 }
 
 /** Whether a host of this name has reported to the servers, as far as the one at this place answers. */
-export async function isReportingHost(name: string, place: CliTarget): Promise<boolean> {
-  return (await fetchNames(toNetqdLookup({ prefix: name }), place)).includes(name)
+export async function isReportingHost(name: string, target: CliTarget): Promise<boolean> {
+  return (await fetchNames(toNetqdLookup({ prefix: name }), target)).includes(name)
 }

@@ -173,15 +173,17 @@ const TOPICS = Object.keys(EXAMPLE_TOPICS)
 
 /** `netq example [<topic>]` */
 export async function printExample(args: QueryArguments, { io }: CommandContext): Promise<number> {
-  const topic = TOPICS.find((one) => one.split(' ').every((word) => args[word]))
+  const topic = TOPICS.find((name) => name.split(' ').every((word) => args[word]))
   if (topic === undefined) {
-    const width = Math.max(...TOPICS.map((one) => one.length))
-    const lines = TOPICS.map((one) => `netq example ${one.padEnd(width)}  ${EXAMPLE_TOPICS[one]!.title}\n`)
+    const width = Math.max(...TOPICS.map((name) => name.length))
+    const lines = TOPICS.map((name) => `netq example ${name.padEnd(width)}  ${EXAMPLE_TOPICS[name]!.title}\n`)
     await io.out(lines.join(''))
     return EXIT.success
   }
   const { title, steps } = EXAMPLE_TOPICS[topic]!
-  await io.out(`${title}:\n${steps.map(([words, tells]) => `\n  netq ${words}\n      ${tells}\n`).join('')}`)
+  await io.out(
+    `${title}:\n${steps.map(([words, explanation]) => `\n  netq ${words}\n      ${explanation}\n`).join('')}`,
+  )
   return EXIT.success
 }
 

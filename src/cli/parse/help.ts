@@ -49,14 +49,14 @@ export async function printHelp(args: QueryArguments, { io, commands }: CommandC
     return EXIT.success
   }
   const keywords = args.keywords.toLowerCase().split(' ')
-  const having = (textOf: (command: CliCommand) => string) =>
+  const search = (getText: (command: CliCommand) => string) =>
     listDocumented(commands).filter((command) => {
-      const text = textOf(command).toLowerCase()
+      const text = getText(command).toLowerCase()
       return keywords.every((keyword) => text.includes(keyword))
     })
-  const named = having((command) => formatUsageLines(command).join(' '))
+  const byUsage = search((command) => formatUsageLines(command).join(' '))
   // Who does not know what a command is called says what it is for.
-  const found = named.length > 0 ? named : having(({ summary }) => summary)
+  const found = byUsage.length > 0 ? byUsage : search(({ summary }) => summary)
   if (found.length > 0) return printCommands(found, io)
   await io.err(
     `netq: no command matches ${JSON.stringify(args.keywords)}. To list all commands, run: netq help list\n`,
@@ -87,12 +87,12 @@ export async function printContextHelp(
     await io.out(formatIntro(offersDemo(commands)))
     return EXIT.success
   }
-  const { begun, next } = findContinuations(commands, words)
-  if (begun.length === 0) {
+  const { matching, next } = findContinuations(commands, words)
+  if (matching.length === 0) {
     await io.err(formatUsageProblem(findCommand(commands, words)))
     return EXIT.failed
   }
-  await printCommands(begun, io)
+  await printCommands(matching, io)
   const line =
     next.length > 0
       ? `${quoteWords(words)} can be followed by ${joinAlternatives(next)}.`
@@ -108,14 +108,14 @@ async function printCommands(commands: readonly CliCommand[], io: CommandContext
 
 function formatCommandHelp(command: CliCommand): string {
   const values = getGrammar(command).values.flatMap((name) => {
-    const about = getValueHelp(command, name)?.description
-    return about === undefined ? [] : [[`<${name}>`, about] as const]
+    const description = getValueHelp(command, name)?.description
+    return description === undefined ? [] : [[`<${name}>`, description] as const]
   })
   const width = Math.max(...values.map(([name]) => name.length))
   const lines = [
     ...formatUsageLines(command),
     `    ${command.summary}`,
-    ...values.map(([name, about]) => `    ${name.padEnd(width)}  ${about}`),
+    ...values.map(([name, description]) => `    ${name.padEnd(width)}  ${description}`),
     ...(command.examples ?? []).map((example) => `    e.g. ${example}`),
   ]
   return lines.map((line) => `${line}\n`).join('')

@@ -40,20 +40,23 @@ export function findCommand(commands: readonly CliCommand[], words: readonly str
 
 /** Undefined: they are no command. */
 function matchCommand(commands: readonly CliCommand[], words: readonly string[]): CommandMatch | undefined {
-  const isTaken = createPrefixTest(commands)
+  const isCommandPrefix = createPrefixTest(commands)
   for (const abbreviate of [false, true]) {
     const candidates = abbreviate ? commands : commands.filter((command) => mayMatchCommand(command, words))
     const hits = candidates.flatMap((command) =>
-      matchUsage(getGrammar(command), words, isTaken, abbreviate).parses.map((parse) => ({ command, parse })),
+      matchUsage(getGrammar(command), words, isCommandPrefix, abbreviate).parses.map((parse) => ({
+        command,
+        parse,
+      })),
     )
-    const least = Math.min(...hits.map((hit) => hit.parse.abbreviated))
+    const fewestAbbreviations = Math.min(...hits.map((hit) => hit.parse.abbreviated))
     const best = preferUnhyphenated(
-      hits.filter((hit) => hit.parse.abbreviated === least),
+      hits.filter((hit) => hit.parse.abbreviated === fewestAbbreviations),
       words,
     )
     if (best.length === 0) continue
-    const doubt = findAmbiguity(commands, words, best)
-    if (doubt) return doubt
+    const ambiguity = findAmbiguity(commands, words, best)
+    if (ambiguity) return ambiguity
     return { command: best[0]!.command, args: best[0]!.parse.args }
   }
   return undefined
@@ -61,8 +64,8 @@ function matchCommand(commands: readonly CliCommand[], words: readonly string[])
 
 /** The keywords that may follow the words, which are complete; abbreviated words are understood. */
 export function listNextKeywords(commands: readonly CliCommand[], words: readonly string[]): string[] {
-  return findPartialMatches(commands, words, ({ outcome }) => outcome.expectedKeywords.length > 0)
-    .flatMap(({ outcome }) => outcome.expectedKeywords)
+  return findPartialMatches(commands, words, ({ match }) => match.expectedKeywords.length > 0)
+    .flatMap(({ match }) => match.expectedKeywords)
     .filter(isFirst)
     .sort()
 }
@@ -74,38 +77,41 @@ export function listNextKeywords(commands: readonly CliCommand[], words: readonl
 export function findContinuations(
   commands: readonly CliCommand[],
   words: readonly string[],
-): { begun: readonly CliCommand[]; next: readonly string[] } {
-  const begun = isMistypedKeyword(commands, words) ? [] : findPartialMatches(commands, words, () => true)
-  const next = (pick: (outcome: UsageMatch) => readonly string[]) =>
-    begun
-      .flatMap(({ outcome }) => pick(outcome))
+): { matching: readonly CliCommand[]; next: readonly string[] } {
+  const matches = isMistypedKeyword(commands, words) ? [] : findPartialMatches(commands, words, () => true)
+  const next = (pick: (match: UsageMatch) => readonly string[]) =>
+    matches
+      .flatMap(({ match }) => pick(match))
       .filter(isFirst)
       .sort()
   return {
-    begun: begun.map(({ command }) => command),
-    next: [...next((outcome) => outcome.expectedKeywords), ...next((outcome) => outcome.expectedValues)],
+    matching: matches.map(({ command }) => command),
+    next: [...next((match) => match.expectedKeywords), ...next((match) => match.expectedValues)],
   }
 }
 
 /** A command that all of the words were understood as, and what its line expects then. */
 interface PartialMatch {
   readonly command: CliCommand
-  readonly outcome: UsageMatch
+  readonly match: UsageMatch
 }
 
-/** @param counts of words typed in full none of which counts, abbreviated ones are tried */
+/** @param isUseful of words typed in full none of which counts, abbreviated ones are tried */
 export function findPartialMatches(
   commands: readonly CliCommand[],
   words: readonly string[],
-  counts: (begun: PartialMatch) => boolean,
+  isUseful: (matches: PartialMatch) => boolean,
 ): PartialMatch[] {
-  const isTaken = createPrefixTest(commands)
+  const isCommandPrefix = createPrefixTest(commands)
   for (const abbreviate of [false, true]) {
-    const begun = commands
+    const matches = commands
       .filter((command) => abbreviate || mayMatchCommand(command, words))
-      .map((command) => ({ command, outcome: matchUsage(getGrammar(command), words, isTaken, abbreviate) }))
-      .filter(({ outcome }) => outcome.consumed === words.length)
-    if (begun.some(counts)) return begun
+      .map((command) => ({
+        command,
+        outcome: matchUsage(getGrammar(command), words, isCommandPrefix, abbreviate),
+      }))
+      .filter(({ outcome: match }) => match.consumed === words.length)
+    if (matches.some(isUseful)) return matches
   }
   return []
 }
@@ -125,10 +131,10 @@ interface Hit {
 
 /** A plain keyword is meant before one with a hyphen: `int` is `interfaces` and not `interface-stats`. */
 function preferUnhyphenated(hits: readonly Hit[], words: readonly string[]): readonly Hit[] {
-  const plain = hits.filter(
+  const unhyphenated = hits.filter(
     ({ parse }) => !parse.words.some((word, index) => word !== words[index] && word.includes('-')),
   )
-  return plain.length > 0 ? plain : hits
+  return unhyphenated.length > 0 ? unhyphenated : hits
 }
 
 /**
@@ -142,13 +148,13 @@ function findAmbiguity(
   const usage = [...new Set(best.flatMap((hit) => formatUsageLines(hit.command)))].slice(0, MAX_USAGE_LINES)
   for (const { parse } of best) {
     for (const [index, typed] of words.entries()) {
-      const meant = parse.words[index]!
-      if (meant === typed) continue
-      const could = listNextKeywords(commands, parse.words.slice(0, index)).filter(
-        (word) => word.startsWith(typed) && (meant.includes('-') || !word.includes('-')),
+      const intended = parse.words[index]!
+      if (intended === typed) continue
+      const alternatives = listNextKeywords(commands, parse.words.slice(0, index)).filter(
+        (word) => word.startsWith(typed) && (intended.includes('-') || !word.includes('-')),
       )
-      if (could.length > 1)
-        return { problem: `\`${typed}\` is ambiguous: it could be ${joinAlternatives(could)}.`, usage }
+      if (alternatives.length > 1)
+        return { problem: `\`${typed}\` is ambiguous: it could be ${joinAlternatives(alternatives)}.`, usage }
     }
   }
   if (best.length === 1) return undefined
@@ -157,68 +163,74 @@ function findAmbiguity(
 
 function diagnoseUnknown(commands: readonly CliCommand[], words: readonly string[]): UsageProblem {
   if (words.length === 0) return { problem: 'no command given.', usage: [] }
-  const isTaken = createPrefixTest(commands)
-  if (words.length === 1 && !isTaken(words)) {
+  const isCommandPrefix = createPrefixTest(commands)
+  if (words.length === 1 && !isCommandPrefix(words)) {
     const [word = ''] = words
     // One that looks like a host's name may be one; who asks the servers knows.
     const host = findValueType('hostname')!.accepts(word) ? { host: word } : {}
-    const beginnings = new Set(commands.flatMap((command) => getGrammar(command).prefixes))
-    const near = suggestWord(word, [...beginnings], (text) => text.split(' ').at(-1)!)
+    const allPrefixes = new Set(commands.flatMap((command) => getGrammar(command).prefixes))
+    const closeMatches = suggestWord(word, [...allPrefixes], (text) => text.split(' ').at(-1)!)
     return {
-      problem: `unknown command ${quoteWords(words)}.${formatSuggestion(near)}`,
+      problem: `unknown command ${quoteWords(words)}.${formatSuggestion(closeMatches)}`,
       usage: [],
       ...host,
     }
   }
-  const small = words.map((word) => word.toLowerCase())
-  const inSmall = small.join() === words.join() ? undefined : matchCommand(commands, small)
-  if (inSmall && 'command' in inSmall)
+  const lowercased = words.map((word) => word.toLowerCase())
+  const lowercaseMatch = lowercased.join() === words.join() ? undefined : matchCommand(commands, lowercased)
+  if (lowercaseMatch && 'command' in lowercaseMatch)
     return {
-      problem: `unknown command ${quoteWords(words)}.${formatSuggestion(small.join(' '))}`,
-      usage: formatUsageLines(inSmall.command),
+      problem: `unknown command ${quoteWords(words)}.${formatSuggestion(lowercased.join(' '))}`,
+      usage: formatUsageLines(lowercaseMatch.command),
     }
   const [first = '', ...rest] = words
-  const without = findValueType('hostname')!.accepts(first) ? matchCommand(commands, rest) : undefined
-  if (without && 'command' in without && !getGrammar(without.command).takesHostname) {
+  const matchWithoutHost = findValueType('hostname')!.accepts(first)
+    ? matchCommand(commands, rest)
+    : undefined
+  if (
+    matchWithoutHost &&
+    'command' in matchWithoutHost &&
+    !getGrammar(matchWithoutHost.command).takesHostname
+  ) {
     const problem = `${quoteWords(rest)} does not take a hostname. Omit ${quoteWords([first])}.`
-    return { problem, usage: formatUsageLines(without.command) }
+    return { problem, usage: formatUsageLines(matchWithoutHost.command) }
   }
   const mistyped = isMistypedKeyword(commands, words)
-  const whole = mistyped ? [] : suggestFullCommands(commands, words, isTaken)
-  if (whole.length > 0) {
-    const named = (command: CliCommand) =>
-      getGrammar(command).prefixes.some((one) => whole.some((path) => path.endsWith(one)))
+  const fullCommands = mistyped ? [] : suggestFullCommands(commands, words, isCommandPrefix)
+  if (fullCommands.length > 0) {
+    const isSuggested = (command: CliCommand) =>
+      getGrammar(command).prefixes.some((text) => fullCommands.some((path) => path.endsWith(text)))
     return {
-      problem: `unknown command ${quoteWords(words)}.${formatSuggestion(...whole.slice(0, 3))}`,
-      usage: commands.filter(named).flatMap(formatUsageLines).slice(0, MAX_USAGE_LINES),
+      problem: `unknown command ${quoteWords(words)}.${formatSuggestion(...fullCommands.slice(0, 3))}`,
+      usage: commands.filter(isSuggested).flatMap(formatUsageLines).slice(0, MAX_USAGE_LINES),
     }
   }
   const ranked = commands
     .map((command) => {
       const { takesHostname, prefixes } = getGrammar(command)
       // The slip would be read as the name of a host.
-      const outcome =
+      const match =
         mistyped && takesHostname
           ? { ...NO_MATCH, words: prefixes.slice(0, 1) }
-          : matchUsage(getGrammar(command), words, isTaken)
+          : matchUsage(getGrammar(command), words, isCommandPrefix)
       const cost = measureCommandDistance(command, words, mistyped ? 3 : 0.25)
-      return { command, outcome, rank: cost - 1.5 * outcome.consumed }
+      return { command, outcome: match, rank: cost - 1.5 * match.consumed }
     })
     .sort((a, b) => a.rank - b.rank)
-  const near = ranked.filter(({ rank }) => rank <= ranked[0]!.rank + 0.5)
-  const understood = Math.max(...near.map(({ outcome }) => outcome.consumed))
-  const closest = near.filter(({ outcome }) => outcome.consumed === understood)
-  const usage = near.flatMap(({ command }) => formatUsageLines(command))
+  const closeMatches = ranked.filter(({ rank }) => rank <= ranked[0]!.rank + 0.5)
+  const consumed = Math.max(...closeMatches.map(({ outcome: match }) => match.consumed))
+  const closest = closeMatches.filter(({ outcome: match }) => match.consumed === consumed)
+  const usage = closeMatches.flatMap(({ command }) => formatUsageLines(command))
   const shown = usage.slice(0, MAX_USAGE_LINES)
   if (usage.length > MAX_USAGE_LINES) {
-    const more = ['netq', ...words.slice(0, understood), '--help'].join(' ')
+    const more = ['netq', ...words.slice(0, consumed), '--help'].join(' ')
     shown.push(`... and ${usage.length - MAX_USAGE_LINES} more: ${toPrintable(more)}`)
   }
   return {
     problem: describeMismatch(
       words,
-      understood,
-      closest.map(({ outcome }) => outcome),
+      consumed,
+      closest.map(({ outcome: match }) => match),
       (count) => findContinuations(commands, words.slice(0, count)).next,
     ),
     usage: shown,
@@ -229,14 +241,14 @@ function diagnoseUnknown(commands: readonly CliCommand[], words: readonly string
 function suggestFullCommands(
   commands: readonly CliCommand[],
   words: readonly string[],
-  isTaken: CommandPrefixTest,
+  isCommandPrefix: CommandPrefixTest,
 ): string[] {
   const [host = '', ...rest] = words
-  const plain = isTaken(words.slice(0, 2)) ? [] : suggestOmittedWords(commands, words)
-  const isHost = !isTaken([host]) && findValueType('hostname')!.accepts(host)
-  if (plain.length > 0 || !isHost || isTaken(rest.slice(0, 2))) return plain
-  const asked = commands.filter((command) => getGrammar(command).takesHostname)
-  return suggestOmittedWords(asked, rest).map((one) => `${host} ${one}`)
+  const unhyphenated = isCommandPrefix(words.slice(0, 2)) ? [] : suggestOmittedWords(commands, words)
+  const isHost = !isCommandPrefix([host]) && findValueType('hostname')!.accepts(host)
+  if (unhyphenated.length > 0 || !isHost || isCommandPrefix(rest.slice(0, 2))) return unhyphenated
+  const hostCommands = commands.filter((command) => getGrammar(command).takesHostname)
+  return suggestOmittedWords(hostCommands, rest).map((text) => `${host} ${text}`)
 }
 
 const NO_MATCH: UsageMatch = {
@@ -250,40 +262,38 @@ const NO_MATCH: UsageMatch = {
 /** @param listNextKeywords what may follow so many of the words, of any command */
 function describeMismatch(
   words: readonly string[],
-  understood: number,
-  outcomes: readonly UsageMatch[],
+  consumed: number,
+  matches: readonly UsageMatch[],
   listNextKeywords: (count: number) => readonly string[],
 ): string {
-  const unique = (pick: (outcome: UsageMatch) => readonly string[]) => [...new Set(outcomes.flatMap(pick))]
-  const next = [
-    ...unique((outcome) => outcome.expectedKeywords),
-    ...unique((outcome) => outcome.expectedValues),
-  ]
-  const typed = words[understood]
+  const unique = (pick: (match: UsageMatch) => readonly string[]) => [...new Set(matches.flatMap(pick))]
+  const next = [...unique((match) => match.expectedKeywords), ...unique((match) => match.expectedValues)]
+  const typed = words[consumed]
   if (typed === undefined) {
     return `${quoteWords(words)} is incomplete${next.length > 0 ? `: expected ${joinAlternatives(next)}` : ''}.`
   }
-  const near = suggestWord(
+  const closeMatches = suggestWord(
     typed,
-    unique((outcome) => outcome.expectedKeywords),
+    unique((match) => match.expectedKeywords),
   )
-  const faults = unique((outcome) => outcome.typeErrors)
-  if (faults.length > 0)
-    return `${quoteWords([typed])} is not ${joinAlternatives(faults)}.${formatSuggestion(near)}`
-  if (understood < 2) return `unknown command ${quoteWords(words)}.${formatSuggestion(near)}`
+  const typeErrors = unique((match) => match.typeErrors)
+  if (typeErrors.length > 0)
+    return `${quoteWords([typed])} is not ${joinAlternatives(typeErrors)}.${formatSuggestion(closeMatches)}`
+  if (consumed < 2) return `unknown command ${quoteWords(words)}.${formatSuggestion(closeMatches)}`
   // A slip may have been taken for a value: in `show bgp arround 1h` for the name of a peer.
-  const before = words[understood - 1]!
-  const instead = suggestWord(before, listNextKeywords(understood - 1))
-  const meant = near ?? (instead === before ? undefined : instead)
-  const [alone, another] = listNextKeywords(understood)
-  const only = meant === undefined && alone && !another ? `: expected ${alone}` : ''
-  return `unexpected ${quoteWords([typed])} after ${quoteWords(words.slice(0, understood))}${only}.${formatSuggestion(meant)}`
+  const before = words[consumed - 1]!
+  const corrected = suggestWord(before, listNextKeywords(consumed - 1))
+  const intended = closeMatches ?? (corrected === before ? undefined : corrected)
+  const [firstExpected, secondExpected] = listNextKeywords(consumed)
+  const expectation =
+    intended === undefined && firstExpected && !secondExpected ? `: expected ${firstExpected}` : ''
+  return `unexpected ${quoteWords([typed])} after ${quoteWords(words.slice(0, consumed))}${expectation}.${formatSuggestion(intended)}`
 }
 
 /** ` Did you mean ...?`, or nothing where that is not known. */
-const formatSuggestion = (...meant: readonly (string | undefined)[]) => {
-  const known = meant.flatMap((one) => (one === undefined ? [] : [quoteWords([one])]))
-  return known.length === 0 ? '' : ` Did you mean ${joinAlternatives(known)}?`
+const formatSuggestion = (...intended: readonly (string | undefined)[]) => {
+  const quotedWords = intended.flatMap((text) => (text === undefined ? [] : [quoteWords([text])]))
+  return quotedWords.length === 0 ? '' : ` Did you mean ${joinAlternatives(quotedWords)}?`
 }
 
 /** Words as they stand in a sentence. */

@@ -28,19 +28,19 @@ const DEFAULT_WATCH_INTERVAL_S = 2
  * if they make no sense.
  */
 export function parseGlobalOptions(words: readonly string[]): GlobalOptions {
-  const asked = words.findIndex((word) => word === '-h' || word === '--help')
-  const read = asked < 0 ? words : words.slice(0, asked)
+  const helpIndex = words.findIndex((word) => word === '-h' || word === '--help')
+  const relevant = helpIndex < 0 ? words : words.slice(0, helpIndex)
   const rest: string[] = []
   const names: string[] = []
   let version = false
   let watch: number | undefined
-  for (let index = 0; index < read.length; index++) {
-    const word = read[index]!
-    if (word === '--on') names.push(read[++index] ?? '')
+  for (let index = 0; index < relevant.length; index++) {
+    const word = relevant[index]!
+    if (word === '--on') names.push(relevant[++index] ?? '')
     else if (word.startsWith('--on=')) names.push(word.slice('--on='.length))
     else if (word === '--version') version = true
     else if (word === '--watch')
-      watch = /^\d+$/.test(read[index + 1] ?? '') ? Number(read[++index]) : DEFAULT_WATCH_INTERVAL_S
+      watch = /^\d+$/.test(relevant[index + 1] ?? '') ? Number(relevant[++index]) : DEFAULT_WATCH_INTERVAL_S
     else if (word.startsWith('--watch=')) watch = Number(word.slice('--watch='.length))
     else rest.push(word)
   }
@@ -54,7 +54,7 @@ export function parseGlobalOptions(words: readonly string[]): GlobalOptions {
     rest,
     ...(watch === undefined ? {} : { watch }),
     ...(names.length > 0 ? { on: names[0]! } : {}),
-    ...(asked < 0 ? {} : { help: true }),
+    ...(helpIndex < 0 ? {} : { help: true }),
     ...(version ? { version } : {}),
   }
 }
@@ -67,26 +67,26 @@ export const detectJsonFlag = (words: readonly string[]): QueryArguments =>
 
 /**
  * The command that was typed. Where it is none, it is told why, and what may have been meant.
- * @param places is asked for only where a host's name may have been typed
+ * @param getTargets is asked for only where a host's name may have been typed
  */
 export async function parseCommandOrReport(
   commands: readonly CliCommand[],
   words: readonly string[],
-  places: () => CliTargets,
+  getTargets: () => CliTargets,
   io: CommandIo,
 ): Promise<Exclude<CommandMatch, { readonly problem: string }> | undefined> {
   const found = findCommand(commands, words)
   if (!('problem' in found)) return found
   const { host, ...problem } = found
-  const known = host !== undefined && (await isReportingHost(host, places().servers[0]!))
-  const sentence = known
+  const isKnownHost = host !== undefined && (await isReportingHost(host, getTargets().servers[0]!))
+  const sentence = isKnownHost
     ? `${host} is a hostname and must be followed by a command, for example: netq ${host} show interfaces`
     : problem.problem
-  const program = detectJsonFlag(words)
-  if (known || program.json)
+  const outputFlags = detectJsonFlag(words)
+  if (isKnownHost || outputFlags.json)
     await printCommandError(
       io,
-      program,
+      outputFlags,
       { code: 'not-understood', facts: {}, sentence },
       EXIT.failed,
       'netq: ',

@@ -7,29 +7,29 @@ const GLOBAL_OPTIONS = ['--help', '--version', '--watch']
 
 /**
  * The word that was meant; undefined where none is near to what was typed.
- * @param part of a word that counts
+ * @param getKey of a word that counts
  */
 export function suggestWord(
   typed: string,
   words: readonly string[],
-  part = (word: string) => word,
+  getKey = (word: string) => word,
 ): string | undefined {
   // Elsewhere it is `--json`, and `version`.
-  const plain = (word: string) => part(word).replace(/^--?/, '')
-  const near = findNearestWord(typed.replace(/^--?/, ''), [...words, ...GLOBAL_OPTIONS], plain)
-  if (!near) return undefined
-  const most = Math.max(1, Math.min(typed.length, plain(near.word).length) / 3)
-  return near.distance <= most ? near.word : undefined
+  const normalize = (word: string) => getKey(word).replace(/^--?/, '')
+  const nearest = findNearestWord(typed.replace(/^--?/, ''), [...words, ...GLOBAL_OPTIONS], normalize)
+  if (!nearest) return undefined
+  const maxDistance = Math.max(1, Math.min(typed.length, normalize(nearest.word).length) / 3)
+  return nearest.distance <= maxDistance ? nearest.word : undefined
 }
 
 /** The word that is the fewest slips away from what was typed, by the part of it that counts. */
 export function findNearestWord(
   typed: string,
   words: readonly string[],
-  part = (word: string) => word,
+  getKey = (word: string) => word,
 ): { readonly word: string; readonly distance: number } | undefined {
   const [first] = words
-    .map((word) => ({ word, distance: editDistance(typed, part(word)) }))
+    .map((word) => ({ word, distance: editDistance(typed, getKey(word)) }))
     .sort((a, b) => a.distance - b.distance)
   return first
 }
@@ -42,9 +42,9 @@ export function measureCommandDistance(
   words: readonly string[],
   hostnameCost: number,
 ): number {
-  const { prefixes: all, takesHostname } = getGrammar(command)
-  const longest = Math.max(...all.map((text) => text.split(' ').length))
-  const costs = all
+  const { prefixes: prefixes, takesHostname } = getGrammar(command)
+  const longest = Math.max(...prefixes.map((text) => text.split(' ').length))
+  const costs = prefixes
     .map((text) => text.split(' '))
     .filter((path) => path.length === longest)
     .flatMap((path) =>
@@ -71,11 +71,11 @@ function editDistance(from: string, to: string): number {
   for (let i = 1; i <= from.length; i++) {
     const row = [i]
     for (let j = 1; j <= to.length; j++) {
-      const same = from[i - 1] === to[j - 1] ? 0 : 1
-      let least = Math.min(rows[i - 1]![j]! + 1, row[j - 1]! + 1, rows[i - 1]![j - 1]! + same)
+      const substitutionCost = from[i - 1] === to[j - 1] ? 0 : 1
+      let best = Math.min(rows[i - 1]![j]! + 1, row[j - 1]! + 1, rows[i - 1]![j - 1]! + substitutionCost)
       if (i > 1 && j > 1 && from[i - 1] === to[j - 2] && from[i - 2] === to[j - 1])
-        least = Math.min(least, rows[i - 2]![j - 2]! + 1)
-      row.push(least)
+        best = Math.min(best, rows[i - 2]![j - 2]! + 1)
+      row.push(best)
     }
     rows.push(row)
   }
@@ -93,11 +93,11 @@ export function suggestOmittedWords(commands: readonly CliCommand[], words: read
   const [first = '', second = ''] = words
   if (second.length < 3) return []
   const found = new Map<string, number>()
-  for (const beginning of commands.flatMap((command) => getGrammar(command).prefixes)) {
-    const path = beginning.split(' ')
-    const leftOut = path.length - 2
-    const fits = path.slice(0, -1).includes(first) && path.at(-1)!.startsWith(second)
-    if (fits && leftOut > 0 && leftOut <= MAX_OMITTED_WORDS) found.set(beginning, leftOut)
+  for (const prefix of commands.flatMap((command) => getGrammar(command).prefixes)) {
+    const path = prefix.split(' ')
+    const omitted = path.length - 2
+    const matches = path.slice(0, -1).includes(first) && path.at(-1)!.startsWith(second)
+    if (matches && omitted > 0 && omitted <= MAX_OMITTED_WORDS) found.set(prefix, omitted)
   }
-  return [...found].sort(([, a], [, b]) => a - b).map(([beginning]) => beginning)
+  return [...found].sort(([, a], [, b]) => a - b).map(([prefix]) => prefix)
 }

@@ -92,7 +92,7 @@ function buildOperation({ line, records, parameters }: RestRoute): object {
     operationId: line.name,
     summary: line.summary,
     description: `\`netq [<hostname>] ${line.usage}\``,
-    parameters: parameters.all.map(buildParameter),
+    parameters: parameters.list.map(buildParameter),
     responses: {
       200: {
         description: 'The query result.',

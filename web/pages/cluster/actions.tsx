@@ -11,10 +11,10 @@ export function listServerActions(
   { self, formed, servers }: ConsoleCluster,
 ): AdminAction[] {
   if (!formed) return []
-  const others = servers.filter((one) => one.server !== server)
+  const peers = servers.filter((peer) => peer.server !== server)
   // A new server cannot be the first of them: the first is the master.
-  const masterFirst = others.toSorted((a, b) => Number(b.role === 'master') - Number(a.role === 'master'))
-  const addressesOf = (all: readonly ConsoleServer[]) => all.map((one) => one.server)
+  const masterFirst = peers.toSorted((a, b) => Number(b.role === 'master') - Number(a.role === 'master'))
+  const toAddresses = (list: readonly ConsoleServer[]) => list.map((peer) => peer.server)
   if (redis !== true)
     return [
       {
@@ -22,7 +22,7 @@ export function listServerActions(
         description:
           'A new server replaces this one and receives all data. Run the same command on the new server too.',
         fields: { ip: { label: 'New server', hint: 'IP address' } },
-        toWords: ({ ip = '' }) => [...CONFIG_TS, 'add', 'server', ...addressesOf(masterFirst), ip],
+        toWords: ({ ip = '' }) => [...CONFIG_TS, 'add', 'server', ...toAddresses(masterFirst), ip],
         preview: 'dry-run',
       },
     ]
@@ -30,7 +30,7 @@ export function listServerActions(
     return [
       {
         title: `Switch over to ${server}`,
-        toWords: () => [...CONFIG_TS, 'add', 'server', server, ...addressesOf(others)],
+        toWords: () => [...CONFIG_TS, 'add', 'server', server, ...toAddresses(peers)],
         preview: 'dry-run',
       },
     ]

@@ -46,19 +46,21 @@ function LiveCluster() {
   const names = useHostnames(data?.servers.map(({ server }) => server) ?? [])
   const { administers } = useSession()
   const [action, setAction] = useState<AdminAction>()
-  const others = data?.servers.map(({ server }) => server).filter((server) => server !== data.self)
-  useEffect(() => others && rememberPeerServers(others), [others?.join()])
+  const peers = data?.servers.map(({ server }) => server).filter((server) => server !== data.self)
+  useEffect(() => peers && rememberPeerServers(peers), [peers?.join()])
   if (!data) return error ? <OfflineBanner reason={error.message} /> : null
-  const old = error !== undefined || ageMs > STALE_AFTER_MS
+  const isStale = error !== undefined || ageMs > STALE_AFTER_MS
   const now = data.at * 1000 + ageMs
   return (
     <>
       <div class="title">
         <h1>Cluster</h1>
-        <span class={old ? 'live off' : 'live'}>{old ? `updated ${formatAge(ageMs)} ago` : 'live'}</span>
+        <span class={isStale ? 'live off' : 'live'}>
+          {isStale ? `updated ${formatAge(ageMs)} ago` : 'live'}
+        </span>
         <span class="quiet">reported by {data.self}</span>
       </div>
-      {old ? (
+      {isStale ? (
         <StaleSummary cluster={data} error={error?.message} ageMs={ageMs} />
       ) : (
         <HealthSummary cluster={data} />
@@ -72,8 +74,8 @@ function LiveCluster() {
             server={server}
             cluster={data}
             now={now}
-            isStale={old}
-            actions={administers && !old ? listServerActions(server, data) : []}
+            isStale={isStale}
+            actions={administers && !isStale ? listServerActions(server, data) : []}
             onSelect={setAction}
           />
         ))}
@@ -86,8 +88,8 @@ function LiveCluster() {
 
 /** The host names of the servers, as far as their own agents have told the addresses. */
 function useHostnames(servers: readonly string[]): ReadonlyMap<string, string> {
-  const asked = servers.length === 0 ? undefined : `/api/v1/resolve?addresses=${servers.join()}`
-  const { data } = useFetch<{ owners: readonly { address: string; hostname: string }[] }>(asked)
+  const url = servers.length === 0 ? undefined : `/api/v1/resolve?addresses=${servers.join()}`
+  const { data } = useFetch<{ owners: readonly { address: string; hostname: string }[] }>(url)
   return new Map(data?.owners.map(({ address, hostname }) => [address, hostname]))
 }
 
@@ -109,13 +111,13 @@ const RATE_SAMPLES = 10
 
 /** How many batches of changes the master takes a second; undefined: that is not known yet. */
 function useWriteRate({ at, servers }: ConsoleCluster): number | undefined {
-  const seen = useRef<{ at: number; server: string; applied: number }[]>([])
+  const samples = useRef<{ at: number; server: string; applied: number }[]>([])
   const { server, applied = null } = servers.find(({ role }) => role === 'master') ?? {}
   if (server === undefined || applied === null) return undefined
   // A new master counts on from its own copy.
-  const before = seen.current.filter((one) => one.server === server && one.at < at)
-  seen.current = [...before, { at, server, applied }].slice(-RATE_SAMPLES)
-  const first = seen.current[0]!
+  const earlier = samples.current.filter((sample) => sample.server === server && sample.at < at)
+  samples.current = [...earlier, { at, server, applied }].slice(-RATE_SAMPLES)
+  const first = samples.current[0]!
   return first.at < at ? Math.max(0, applied - first.applied) / (at - first.at) : undefined
 }
 
@@ -150,13 +152,13 @@ function HealthSummary({ cluster }: { readonly cluster: ConsoleCluster }) {
 
 /** As many as have to agree on a lost master: with fewer nobody takes its place. */
 function Quorum({ agree, all, needed }: NonNullable<ConsoleCluster['sentinels']>) {
-  const words = `${agree}/${all} (${needed} required)`
-  return agree < needed ? <StatusBadge level="bad">{words}</StatusBadge> : words
+  const text = `${agree}/${all} (${needed} required)`
+  return agree < needed ? <StatusBadge level="bad">{text}</StatusBadge> : text
 }
 
 /** What is on the page is from before; the other servers may know more. */
 function StaleSummary({ cluster, error, ageMs }: StaleSummaryProps) {
-  const others = cluster.servers.filter(({ server }) => server !== cluster.self)
+  const peers = cluster.servers.filter(({ server }) => server !== cluster.self)
   return (
     <section class="verdict bad" role="alert">
       <StatusIcon level="bad" />
@@ -165,7 +167,7 @@ function StaleSummary({ cluster, error, ageMs }: StaleSummaryProps) {
         <p>{error ?? `${cluster.self} is not responding.`} The data shown is stale.</p>
         <p>
           Try another server:{' '}
-          {others.map(({ server }) => (
+          {peers.map(({ server }) => (
             <a key={server} href={`https://${server}:${CONSOLE_PORT}/cluster`}>
               {server}
             </a>
@@ -196,10 +198,10 @@ interface ServerCardProps {
 
 function ServerCard({ name, server, cluster, now, isStale, actions, onSelect }: ServerCardProps) {
   const { role, status, since, redis, sentinel, agents, lagSeconds, version, room } = server
-  const answers = (yes: boolean | null) =>
-    yes === null ? (
+  const renderLiveness = (isUp: boolean | null) =>
+    isUp === null ? (
       <StatusBadge level="unknown">unknown</StatusBadge>
-    ) : yes ? (
+    ) : isUp ? (
       'up'
     ) : (
       <StatusBadge level="bad">down</StatusBadge>
@@ -219,8 +221,8 @@ function ServerCard({ name, server, cluster, now, isStale, actions, onSelect }: 
       <dl>
         <Detail name="In this state for">{since === null ? 'unknown' : formatAge(now - since * 1000)}</Detail>
         <Detail name="High availability">{renderHaState(cluster.formed, isMaster)}</Detail>
-        <Detail name="Redis">{answers(redis)}</Detail>
-        <Detail name="Sentinel">{answers(sentinel)}</Detail>
+        <Detail name="Redis">{renderLiveness(redis)}</Detail>
+        <Detail name="Sentinel">{renderLiveness(sentinel)}</Detail>
         <Detail name="Agents">
           {agents === null ? 'unknown' : isMaster || !cluster.formed ? `${agents} connected` : '-'}
         </Detail>

@@ -18,10 +18,11 @@ interface FailoverHistoryProps {
 }
 
 export function FailoverHistory({ now, until = now, master }: FailoverHistoryProps) {
-  const [told, setTold] = useState<string>()
-  const everyMs = master === undefined || told === master ? POLL_INTERVAL_MS : FAST_POLL_INTERVAL_MS
-  const { data, error } = usePolling<ConsoleMasterChanges>('/console/changes', everyMs, POLL_INTERVAL_MS)
-  useEffect(() => setTold(data?.changes[0]?.to), [data])
+  const [recordedMaster, setRecordedMaster] = useState<string>()
+  const intervalMs =
+    master === undefined || recordedMaster === master ? POLL_INTERVAL_MS : FAST_POLL_INTERVAL_MS
+  const { data, error } = usePolling<ConsoleMasterChanges>('/console/changes', intervalMs, POLL_INTERVAL_MS)
+  useEffect(() => setRecordedMaster(data?.changes[0]?.to), [data])
   if (error && !data) return <WarningBanner messages={[error.message]} level="bad" />
   const changes = data?.changes.filter(({ time }) => time * 1000 <= until).slice(0, 8) ?? []
   return (
@@ -65,7 +66,7 @@ export function HistoricalCluster({ around }: { readonly around: string }) {
   const now = Date.now()
   const until = parseTime(around, now)
   const last = until === undefined ? undefined : data?.changes.find(({ time }) => time * 1000 <= until)
-  const said =
+  const summary =
     until === undefined
       ? `This page cannot resolve the time ${around}; use a form such as 2h or 2026-11-23T15:00:00Z. Showing the latest failovers.`
       : last
@@ -77,7 +78,7 @@ export function HistoricalCluster({ around }: { readonly around: string }) {
         <h1>Cluster</h1>
         <span class="live off">historical</span>
       </div>
-      {data && <WarningBanner messages={[`${said} No other cluster state is kept in history.`]} />}
+      {data && <WarningBanner messages={[`${summary} No other cluster state is kept in history.`]} />}
       <FailoverHistory now={now} {...(until === undefined ? {} : { until })} />
     </>
   )

@@ -35,12 +35,14 @@ export function NodePage() {
   const { nodes, bundles } = data.graph
   const node = nodes.get(name)
   if (!node) return <WarningBanner messages={[name === '' ? 'No host selected.' : `Unknown host ${name}.`]} />
-  const then = agents.data && getResponseTime(agents.data)
+  const responseTime = agents.data && getResponseTime(agents.data)
   // A moment with a name as a time: a while before it is asked for.
-  const moment =
-    around !== undefined && isSnapshotName(around) && then !== undefined ? formatIsoSeconds(then) : around
-  const said = agents.data?.notes?.map(({ code }) => code) ?? []
-  const about = { name, around: moment, shownWarningCodes: said }
+  const time =
+    around !== undefined && isSnapshotName(around) && responseTime !== undefined
+      ? formatIsoSeconds(responseTime)
+      : around
+  const shownWarningCodes = agents.data?.notes?.map(({ code }) => code) ?? []
+  const sectionProps = { name, around: time, shownWarningCodes: shownWarningCodes }
   return (
     <>
       <div class="title">
@@ -50,14 +52,14 @@ export function NodePage() {
       {node.agentStatus === undefined ? (
         <WarningBanner messages={[`${name} has no agent. Showing data reported by its neighbors.`]} />
       ) : (
-        <NodeSummary name={name} agents={agents} at={then ?? Date.now()} />
+        <NodeSummary name={name} agents={agents} at={responseTime ?? Date.now()} />
       )}
       {error && <WarningBanner messages={[`Link data is stale: ${error.message}`]} level="bad" />}
       <LinkTable title="Links" bundles={bundles} hostname={name} />
-      {node.agentStatus !== undefined && agents.data && <TrafficChart name={name} around={moment} />}
+      {node.agentStatus !== undefined && agents.data && <TrafficChart name={name} around={time} />}
       {node.agentStatus !== undefined &&
-        Object.entries({ ...SESSION_QUERIES, ...HISTORY_QUERIES }).map(([question, title]) => (
-          <QuerySection key={`${question} ${name}`} title={title} queryName={question} {...about} />
+        Object.entries({ ...SESSION_QUERIES, ...HISTORY_QUERIES }).map(([queryName, title]) => (
+          <QuerySection key={`${queryName} ${name}`} title={title} queryName={queryName} {...sectionProps} />
         ))}
     </>
   )
@@ -72,37 +74,38 @@ interface NodeSummaryProps {
 
 /** What it is, how its agent is, and which checks fail there or cannot be made. */
 function NodeSummary({ name, agents, at }: NodeSummaryProps) {
-  const asking = (question: string) => buildUrl(`/api/v1/${question}`, { hostname: name })
-  const inventory = useFetch<ApiResponse>(asking('inventory-brief'))
-  const checks = useFetch<ApiResponse>(asking('check-all'))
+  const toUrl = (queryName: string) => buildUrl(`/api/v1/${queryName}`, { hostname: name })
+  const inventory = useFetch<ApiResponse>(toUrl('inventory-brief'))
+  const checks = useFetch<ApiResponse>(toUrl('check-all'))
   const { around } = useLocation()
   const [agent = {}] = agents.data ? getResponseRows(agents.data, 'agents') : []
-  const [what = {}] = inventory.data ? getResponseRows(inventory.data, 'inventory') : []
-  const judged = checks.data && getResponseRows(checks.data, 'checks')
-  const failed = judged?.filter(({ verdict }) => verdict === 'failed') ?? []
-  const open = judged?.filter(({ unknown }) => Number(unknown) > 0).map(({ check }) => check) ?? []
-  const since = (time: unknown) => (typeof time === 'number' ? formatAge(at - time * 1000) : undefined)
-  const facts: Readonly<Record<string, unknown>> = {
-    Model: what.switch,
-    OS: what.os,
-    CPU: what.cpu,
-    ASIC: what.asic,
-    Ports: what.ports,
+  const [system = {}] = inventory.data ? getResponseRows(inventory.data, 'inventory') : []
+  const results = checks.data && getResponseRows(checks.data, 'checks')
+  const failed = results?.filter(({ verdict }) => verdict === 'failed') ?? []
+  const incomplete = results?.filter(({ unknown }) => Number(unknown) > 0).map(({ check }) => check) ?? []
+  const formatElapsed = (time: unknown) =>
+    typeof time === 'number' ? formatAge(at - time * 1000) : undefined
+  const details: Readonly<Record<string, unknown>> = {
+    Model: system.switch,
+    OS: system.os,
+    CPU: system.cpu,
+    ASIC: system.asic,
+    Ports: system.ports,
     Agent: agent.version,
-    Uptime: since(agent.sysUptime),
+    Uptime: formatElapsed(agent.sysUptime),
     'NTP sync': agent.ntpSync,
   }
-  const refusals = [agents, inventory, checks].flatMap(({ error }) => error?.message ?? [])
+  const errors = [agents, inventory, checks].flatMap(({ error }) => error?.message ?? [])
   return (
     <>
-      <WarningBanner messages={[...new Set(refusals)]} level="bad" />
+      <WarningBanner messages={[...new Set(errors)]} level="bad" />
       {agents.data && <WarningBanner messages={getResponseWarnings(agents.data, around)} />}
       <div class="about">
         <dl aria-label="System information">
-          {Object.entries(facts).map(([fact, value]) =>
+          {Object.entries(details).map(([label, value]) =>
             value === undefined || value === null || value === '' ? null : (
-              <div key={fact} class="fact">
-                <dt>{fact}</dt>
+              <div key={label} class="fact">
+                <dt>{label}</dt>
                 <dd>{String(value)}</dd>
               </div>
             ),
@@ -111,7 +114,7 @@ function NodeSummary({ name, agents, at }: NodeSummaryProps) {
         <section aria-label="Checks">
           <h2>Checks</h2>
           {checks.loading && <LoadingIndicator />}
-          {judged && failed.length + open.length === 0 && (
+          {results && failed.length + incomplete.length === 0 && (
             <StatusBadge level="good">No failed checks</StatusBadge>
           )}
           <ul>
@@ -125,8 +128,8 @@ function NodeSummary({ name, agents, at }: NodeSummaryProps) {
               </li>
             ))}
           </ul>
-          {open.length > 0 && (
-            <StatusBadge level="unknown">Incomplete results: {open.join(', ')}</StatusBadge>
+          {incomplete.length > 0 && (
+            <StatusBadge level="unknown">Incomplete results: {incomplete.join(', ')}</StatusBadge>
           )}
         </section>
       </div>
@@ -146,31 +149,37 @@ interface QuerySectionProps {
 /** What one question answers of this host; nothing, if that is nothing. */
 function QuerySection({ name, title, queryName: asked, around, shownWarningCodes }: QuerySectionProps) {
   const { path, search } = useLocation()
-  const question = getQueryCatalog().find((one) => one.name === asked)!
-  const [[list = '', fields = {}] = []] = question.lists
-  const isPast = asked in HISTORY_QUERIES
-  const lately = isPast && around === undefined ? { between: '1d', and: 'now' } : {}
-  const [moment, problem] = toTimeParams(question, lately, around, DAY_MS)
-  const words = { hostname: name, ...lately, ...moment }
-  const { data, error } = useFetch<ApiResponse>(buildUrl(`/api/v1/${asked}`, words, ''))
-  const shown = Object.fromEntries(Object.entries(fields).filter(([field]) => !HIDDEN_FIELDS.includes(field)))
+  const query = getQueryCatalog().find((candidate) => candidate.name === asked)!
+  const [[list = '', fields = {}] = []] = query.lists
+  const isHistorical = asked in HISTORY_QUERIES
+  const recentRange = isHistorical && around === undefined ? { between: '1d', and: 'now' } : {}
+  const [timeParams, timeWarning] = toTimeParams(query, recentRange, around, DAY_MS)
+  const params = { hostname: name, ...recentRange, ...timeParams }
+  const { data, error } = useFetch<ApiResponse>(buildUrl(`/api/v1/${asked}`, params, ''))
+  const visibleFields = Object.fromEntries(
+    Object.entries(fields).filter(([field]) => !HIDDEN_FIELDS.includes(field)),
+  )
   const rows: readonly ApiRow[] = data ? getResponseRows(data, list) : []
-  const news =
+  const newWarnings =
     data?.notes?.filter(({ code }) => code === 'unreadable' || !shownWarningCodes.includes(code)) ?? []
-  const notes = [problem ?? [], error?.message ?? [], getResponseWarnings({ notes: news }, undefined)].flat()
-  if (notes.length + rows.length === 0 && !isPast) return null
-  const own = Object.fromEntries(search)
+  const warnings = [
+    timeWarning ?? [],
+    error?.message ?? [],
+    getResponseWarnings({ notes: newWarnings }, undefined),
+  ].flat()
+  if (warnings.length + rows.length === 0 && !isHistorical) return null
+  const pageParams = Object.fromEntries(search)
   return (
     <section>
       <h2>{title}</h2>
-      <WarningBanner messages={notes} />
-      {data && isPast && rows.length === 0 && <p class="quiet">None.</p>}
+      <WarningBanner messages={warnings} />
+      {data && isHistorical && rows.length === 0 && <p class="quiet">None.</p>}
       {rows.length > 0 && (
         <DataTable
           name={title}
-          {...toTableData(shown, rows, Date.now())}
-          sort={own[asked] ?? ''}
-          onSort={(sort) => navigate(buildUrl(path, { ...own, [asked]: sort }), false)}
+          {...toTableData(visibleFields, rows, Date.now())}
+          sort={pageParams[asked] ?? ''}
+          onSort={(sort) => navigate(buildUrl(path, { ...pageParams, [asked]: sort }), false)}
         />
       )}
     </section>

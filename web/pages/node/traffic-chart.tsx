@@ -30,13 +30,13 @@ export function TrafficChart({
   )
   const ports = data ? getResponseRows(data, 'interface-stats') : []
   if (ports.length === 0) return null
-  const bytes = (row: ApiRow) => Number(row.rx_bytes) + Number(row.tx_bytes)
-  const busiest = ports.reduce((most, row) => (bytes(row) > bytes(most) ? row : most))
-  const shown = ports.find((row) => row.interface === search.get('port')) ?? busiest
-  const port = String(shown.interface)
-  const troubles = ERROR_COUNTERS.filter((counter) => Number(shown[counter]) > 0)
-  const choose = (chosen: string) =>
-    navigate(buildUrl(path, { ...Object.fromEntries(search), port: chosen }), false)
+  const totalBytes = (row: ApiRow) => Number(row.rx_bytes) + Number(row.tx_bytes)
+  const busiest = ports.reduce((max, row) => (totalBytes(row) > totalBytes(max) ? row : max))
+  const selected = ports.find((row) => row.interface === search.get('port')) ?? busiest
+  const port = String(selected.interface)
+  const errorCounters = ERROR_COUNTERS.filter((counter) => Number(selected[counter]) > 0)
+  const selectPort = (selectedPort: string) =>
+    navigate(buildUrl(path, { ...Object.fromEntries(search), port: selectedPort }), false)
   return (
     <section>
       <h2>Traffic (last hour)</h2>
@@ -44,7 +44,7 @@ export function TrafficChart({
         <div class="tools">
           <label class="choice">
             Interface
-            <select value={port} onChange={(event) => choose(event.currentTarget.value)}>
+            <select value={port} onChange={(event) => selectPort(event.currentTarget.value)}>
               {ports.map((row) => (
                 <option key={row.interface} value={String(row.interface)}>
                   {String(row.interface)}
@@ -53,7 +53,8 @@ export function TrafficChart({
             </select>
           </label>
           <span class="quiet">
-            {troubles.map((counter) => `${counter} ${shown[counter]}`).join(', ') || 'No errors or drops'}
+            {errorCounters.map((counter) => `${counter} ${selected[counter]}`).join(', ') ||
+              'No errors or drops'}
           </span>
         </div>
         <Graph key={`${name} ${port} ${around}`} hostname={name} port={port} around={around} />
@@ -66,12 +67,12 @@ export function TrafficChart({
  * What was counted in a while, and its mean: by the clock of the server, where it is about now.
  * @param from how long before the moment of the page, in seconds; so is `to`
  */
-function buildStatsUrl(words: UrlParams, from: number, to: number, around: string | undefined): string {
+function buildStatsUrl(params: UrlParams, from: number, to: number, around: string | undefined): string {
   const at = around === undefined ? undefined : resolvePageTime(around)
-  const [between, and] = [from, to].map((ago) =>
-    at === undefined ? `${ago}s` : formatIsoSeconds(at - ago * 1000),
+  const [between, and] = [from, to].map((offsetS) =>
+    at === undefined ? `${offsetS}s` : formatIsoSeconds(at - offsetS * 1000),
   )
-  return buildUrl('/api/v1/interface-stats', { ...words, between: between!, and: and! }, '')
+  return buildUrl('/api/v1/interface-stats', { ...params, between: between!, and: and! }, '')
 }
 
 interface GraphProps {
@@ -82,45 +83,45 @@ interface GraphProps {
 
 /** Each of its steps is a question. */
 function Graph({ hostname, port, around }: GraphProps) {
-  const asks = () =>
+  const fetchBuckets = () =>
     Promise.all(
       Array.from({ length: BUCKET_COUNT }, async (_, i) => {
         const from = (BUCKET_COUNT - i) * BUCKET_S
-        const asked = buildStatsUrl({ hostname, interface: port }, from, from - BUCKET_S, around)
+        const url = buildStatsUrl({ hostname, interface: port }, from, from - BUCKET_S, around)
         return getResponseRows(
-          await fetchConsoleJson<ApiResponse>(asked, {}, REQUEST_TIMEOUT_MS),
+          await fetchConsoleJson<ApiResponse>(url, {}, REQUEST_TIMEOUT_MS),
           'interface-stats',
         )[0]
       }),
     )
-  const { data: steps = [], error } = usePolling(
+  const { data: buckets = [], error } = usePolling(
     `${hostname} ${port}`,
     POLL_INTERVAL_MS,
     REQUEST_TIMEOUT_MS,
-    asks,
+    fetchBuckets,
   )
   if (error) return <WarningBanner messages={[error.message]} level="bad" />
   const until = resolvePageTime(around ?? '') ?? Date.now()
-  const lines = Object.entries(SERIES_FIELDS).map(([name, field]) => {
-    const rates = steps
+  const series = Object.entries(SERIES_FIELDS).map(([name, field]) => {
+    const rates = buckets
       .map((row) => row?.[field])
       .map((rate) => (typeof rate === 'number' ? rate : undefined))
-    return { name, rates, most: Math.max(0, ...rates.map((rate = 0) => rate)) }
+    return { name, rates, max: Math.max(0, ...rates.map((rate = 0) => rate)) }
   })
-  const most = Math.max(1, ...lines.map((line) => line.most))
-  const times = [0, 0.5, 1].map((share) =>
-    formatIsoSeconds(until - (1 - share) * BUCKET_COUNT * BUCKET_S * 1000).slice(11, 16),
+  const max = Math.max(1, ...series.map((entry) => entry.max))
+  const times = [0, 0.5, 1].map((fraction) =>
+    formatIsoSeconds(until - (1 - fraction) * BUCKET_COUNT * BUCKET_S * 1000).slice(11, 16),
   )
   return (
     <figure>
       <figcaption>
-        {lines.map((line) => (
-          <span key={line.name}>
+        {series.map((entry) => (
+          <span key={entry.name}>
             <svg width="28" height="12" aria-hidden="true">
-              <path class={line.name} d="M0 6h28" />
+              <path class={entry.name} d="M0 6h28" />
             </svg>
-            {line.name},{' '}
-            {line.rates.some(Number.isFinite) ? `peak ${formatSiUnits(line.most, 'bit/s')}` : 'no data'}
+            {entry.name},{' '}
+            {entry.rates.some(Number.isFinite) ? `peak ${formatSiUnits(entry.max, 'bit/s')}` : 'no data'}
           </span>
         ))}
       </figcaption>
@@ -130,8 +131,8 @@ function Graph({ hostname, port, around }: GraphProps) {
         preserveAspectRatio="none"
         aria-hidden="true"
       >
-        {lines.map(({ name, rates }) => (
-          <path key={name} class={name} d={toSvgPath(rates, most)} />
+        {series.map(({ name, rates }) => (
+          <path key={name} class={name} d={toSvgPath(rates, max)} />
         ))}
       </svg>
       <p aria-hidden="true">
@@ -144,11 +145,11 @@ function Graph({ hostname, port, around }: GraphProps) {
 }
 
 /** With a gap where nothing is known. */
-function toSvgPath(rates: readonly (number | undefined)[], most: number): string {
+function toSvgPath(rates: readonly (number | undefined)[], max: number): string {
   return rates
     .map((rate, i) => {
       if (rate === undefined) return ''
-      return `${rates[i - 1] === undefined ? 'M' : 'L'}${i} ${100 - (98 * rate) / most}`
+      return `${rates[i - 1] === undefined ? 'M' : 'L'}${i} ${100 - (98 * rate) / max}`
     })
     .join('')
 }

@@ -76,7 +76,8 @@ interface Adjacency {
 
 const joinKey = (...words: readonly string[]) => words.join('\t')
 const endKey = ({ hostname, port }: CableEnd) => joinKey(hostname, port)
-const pairKey = (one: string, other: string) => (one < other ? joinKey(one, other) : joinKey(other, one))
+const pairKey = (first: string, second: string) =>
+  first < second ? joinKey(first, second) : joinKey(second, first)
 const asText = (value: unknown) => (typeof value === 'string' ? value : '')
 
 /** Who is wired to whom, and how that is, by what agents tell. Pure. */
@@ -90,39 +91,45 @@ export function buildTopologyGraph({
 }: TopologyRows): TopologyGraph {
   const status = new Map(agents.map((row) => [asText(row.hostname), asText(row.status)]))
   /** As the checks know a host by what others call it. */
-  const called = (name: unknown) => {
+  const resolveHost = (name: unknown) => {
     const full = normalizeHostname(asText(name))
-    return [full, full.split('.')[0]!].find((one) => status.has(one)) ?? full
+    return [full, full.split('.')[0]!].find((candidate) => status.has(candidate)) ?? full
   }
-  const heardIn = (row: Row, hostname: unknown, isGone: boolean): Adjacency => ({
+  const toAdjacency = (row: Row, hostname: unknown, isGone: boolean): Adjacency => ({
     local: { hostname: asText(hostname), port: asText(row.interface) },
-    remote: { hostname: called(row.peerHostname), port: asText(row.peerInterface) },
+    remote: { hostname: resolveHost(row.peerHostname), port: asText(row.peerInterface) },
     isCurrent: row.current !== false,
     isGone,
   })
-  const { heard, boasting } = dropImplausible([
-    ...lldp.map((row) => heardIn(row, row.hostname, false)),
-    ...findLostNeighbors(lldp, changes, status).map((row) => heardIn(row.before as Row, row.hostname, true)),
+  const { heard: adjacencies, truncatedHosts } = dropImplausible([
+    ...lldp.map((row) => toAdjacency(row, row.hostname, false)),
+    ...findLostNeighbors(lldp, changes, status).map((row) =>
+      toAdjacency(row.before as Row, row.hostname, true),
+    ),
   ])
-  const downAt = new Map(
+  const downByPort = new Map(
     down.filter(({ current }) => current !== false).map((row) => [portKey(row), row] as const),
   )
-  const { cables, others } = applyFailedSessions(toCables(heard, downAt), bgp, called)
-  const byPair = Map.groupBy([...cables, ...findMissingCables(misplaced, cables, called)], cablePairKey)
-  const bundles = [...byPair.values()].map((own): CableBundle => {
-    const [one, other] = own[0]!.ends
-    return { hosts: [one.hostname, other.hostname], cables: own, state: findWorstState(own) }
+  const { cables, unattachedFailures } = applyFailedSessions(
+    toCables(adjacencies, downByPort),
+    bgp,
+    resolveHost,
+  )
+  const byPair = Map.groupBy([...cables, ...findMissingCables(misplaced, cables, resolveHost)], cablePairKey)
+  const bundles = [...byPair.values()].map((items): CableBundle => {
+    const [first, second] = items[0]!.ends
+    return { hosts: [first.hostname, second.hostname], cables: items, state: findWorstState(items) }
   })
   const names = new Set([...status.keys(), ...bundles.flatMap(({ hosts }) => hosts)])
   const nodes = [...names].sort(naturalCompare).map((name): [string, TopologyNode] => {
-    return [name, { name, agentStatus: status.get(name), failedSessions: others.get(name) ?? [] }]
+    return [name, { name, agentStatus: status.get(name), failedSessions: unattachedFailures.get(name) ?? [] }]
   })
-  return { nodes: new Map(nodes), bundles, truncatedHosts: boasting }
+  return { nodes: new Map(nodes), bundles, truncatedHosts: truncatedHosts }
 }
 
-const cablePairKey = ({ ends: [one, other] }: TopologyCable) => pairKey(one.hostname, other.hostname)
-const findWorstState = (all: readonly TopologyCable[]): CableState =>
-  STATE_SEVERITY[Math.max(...all.map(({ state }) => STATE_SEVERITY.indexOf(state)))]!
+const cablePairKey = ({ ends: [first, second] }: TopologyCable) => pairKey(first.hostname, second.hostname)
+const findWorstState = (items: readonly TopologyCable[]): CableState =>
+  STATE_SEVERITY[Math.max(...items.map(({ state }) => STATE_SEVERITY.indexOf(state)))]!
 const portKey = (row: Row) => joinKey(asText(row.hostname), asText(row.interface))
 
 /** The last neighbour of each port that hears none now: where a cable breaks, LLDP forgets it. */
@@ -142,59 +149,63 @@ function findLostNeighbors(
 }
 
 /** Without who hears nobody or itself, and without what a host tells beyond what can be. */
-function dropImplausible(all: readonly Adjacency[]) {
+function dropImplausible(items: readonly Adjacency[]) {
   const peers = new Map<string, Set<string>>()
-  const boasting = new Set<string>()
-  const heard = all.filter(({ local, remote }) => {
+  const truncatedHosts = new Set<string>()
+  const adjacencies = items.filter(({ local, remote }) => {
     if (local.hostname === '' || remote.hostname === '' || local.hostname === remote.hostname) return false
-    const own = peers.get(local.hostname) ?? new Set()
-    peers.set(local.hostname, own)
-    if (own.size >= MAX_NEIGHBORS && !own.has(remote.hostname)) {
-      boasting.add(local.hostname)
+    const items = peers.get(local.hostname) ?? new Set()
+    peers.set(local.hostname, items)
+    if (items.size >= MAX_NEIGHBORS && !items.has(remote.hostname)) {
+      truncatedHosts.add(local.hostname)
       return false
     }
-    own.add(remote.hostname)
+    items.add(remote.hostname)
     return true
   })
-  return { heard, boasting: [...boasting] }
+  return { heard: adjacencies, truncatedHosts: [...truncatedHosts] }
 }
 
 /** Each cable once, though both of its ends may tell of it. */
-function toCables(heard: readonly Adjacency[], downAt: ReadonlyMap<string, Row>): TopologyCable[] {
-  const byHere = new Map(heard.map((one) => [joinKey(endKey(one.local), one.remote.hostname), one]))
-  const byThere = new Map(heard.map((one) => [joinKey(endKey(one.remote), one.local.hostname), one]))
-  const told = new Set<Adjacency>()
-  return heard.flatMap((one) => {
-    if (told.has(one)) return []
-    const { local, remote } = one
+function toCables(adjacencies: readonly Adjacency[], downByPort: ReadonlyMap<string, Row>): TopologyCable[] {
+  const byLocal = new Map(
+    adjacencies.map((adjacency) => [joinKey(endKey(adjacency.local), adjacency.remote.hostname), adjacency]),
+  )
+  const byRemote = new Map(
+    adjacencies.map((adjacency) => [joinKey(endKey(adjacency.remote), adjacency.local.hostname), adjacency]),
+  )
+  const paired = new Set<Adjacency>()
+  return adjacencies.flatMap((adjacency) => {
+    if (paired.has(adjacency)) return []
+    const { local, remote } = adjacency
     // The far end may be known by a MAC address here, and by its name there.
-    const back =
-      byHere.get(joinKey(endKey(remote), local.hostname)) ??
-      byThere.get(joinKey(endKey(local), remote.hostname))
-    if (back) told.add(back)
-    const ends = [local, back?.local ?? remote] as const
-    return [{ ends, ...deriveState(ends, back ? [one, back] : [one], downAt) }]
+    const reverse =
+      byLocal.get(joinKey(endKey(remote), local.hostname)) ??
+      byRemote.get(joinKey(endKey(local), remote.hostname))
+    if (reverse) paired.add(reverse)
+    const ends = [local, reverse?.local ?? remote] as const
+    return [{ ends, ...deriveState(ends, reverse ? [adjacency, reverse] : [adjacency], downByPort) }]
   })
 }
 
 function deriveState(
   ends: TopologyCable['ends'],
-  heard: readonly Adjacency[],
-  downAt: ReadonlyMap<string, Row>,
+  adjacencies: readonly Adjacency[],
+  downByPort: ReadonlyMap<string, Row>,
 ): Pick<TopologyCable, 'state' | 'reason' | 'since'> {
-  const broken = ends.map((end) => downAt.get(endKey(end))).filter((row) => row !== undefined)
+  const downEnds = ends.map((end) => downByPort.get(endKey(end))).filter((row) => row !== undefined)
   // Where one end is turned off, the other is down because of that.
-  const row = broken.find(({ adminState }) => adminState === 'down') ?? broken[0]
+  const row = downEnds.find(({ adminState }) => adminState === 'down') ?? downEnds[0]
   if (row) {
-    const how = row.adminState === 'down' ? 'is administratively down' : 'is down'
+    const condition = row.adminState === 'down' ? 'is administratively down' : 'is down'
     return {
       state: 'down',
-      reason: `${asText(row.hostname)} ${asText(row.interface)} ${how}`,
+      reason: `${asText(row.hostname)} ${asText(row.interface)} ${condition}`,
       ...pickSince(row),
     }
   }
-  if (heard.every(({ isGone }) => isGone)) return { state: 'unknown', reason: 'LLDP neighbor lost' }
-  const isKnown = heard.some(({ isCurrent, isGone }) => isCurrent && !isGone)
+  if (adjacencies.every(({ isGone }) => isGone)) return { state: 'unknown', reason: 'LLDP neighbor lost' }
+  const isKnown = adjacencies.some(({ isCurrent, isGone }) => isCurrent && !isGone)
   return isKnown ? { state: 'up', reason: '' } : { state: 'unknown', reason: 'data is stale' }
 }
 
@@ -202,7 +213,7 @@ function deriveState(
 function applyFailedSessions(
   cables: readonly TopologyCable[],
   bgp: readonly Row[],
-  called: (name: unknown) => string,
+  resolveHost: (name: unknown) => string,
 ) {
   const ports = new Set(cables.flatMap(({ ends }) => ends.map(endKey)))
   const pairs = new Set(cables.map(cablePairKey))
@@ -211,31 +222,34 @@ function applyFailedSessions(
     .map((row) => {
       const hostname = asText(row.hostname)
       const port = joinKey(hostname, asText(row.peerName))
-      const pair = pairKey(hostname, called(row.peerHostname))
+      const pair = pairKey(hostname, resolveHost(row.peerHostname))
       const reason = asText(row.reason)
       const peer = asText(row.peerHostname) || asText(row.peerName)
       return {
         hostname,
         // By the interface; one between addresses by who is there.
-        over: ports.has(port) ? port : pairs.has(pair) ? pair : '',
-        why: `BGP session from ${hostname} to ${peer} failed${reason === '' ? '' : `: ${reason}`}`,
+        link: ports.has(port) ? port : pairs.has(pair) ? pair : '',
+        reason: `BGP session from ${hostname} to ${peer} failed${reason === '' ? '' : `: ${reason}`}`,
         ...pickSince(row),
       }
     })
-  const over = Map.groupBy(failed, (session) => session.over)
-  const alone = Map.groupBy(over.get('') ?? [], ({ hostname }) => hostname)
+  const byLink = Map.groupBy(failed, (session) => session.link)
+  const unattachedByHost = Map.groupBy(byLink.get('') ?? [], ({ hostname }) => hostname)
   return {
     cables: cables.map((cable): TopologyCable => {
-      const own = [...cable.ends.map(endKey), cablePairKey(cable)].flatMap(
-        (key) => over.get(key)?.slice(0, MAX_LISTED_SESSIONS) ?? [],
+      const items = [...cable.ends.map(endKey), cablePairKey(cable)].flatMap(
+        (key) => byLink.get(key)?.slice(0, MAX_LISTED_SESSIONS) ?? [],
       )
-      if (cable.state !== 'up' || own.length === 0) return cable
-      const { since } = own[0]!
-      const why = own.map((session) => session.why).join('; ')
-      return { ...cable, state: 'failed', reason: why, ...(since === undefined ? {} : { since }) }
+      if (cable.state !== 'up' || items.length === 0) return cable
+      const { since } = items[0]!
+      const reason = items.map((session) => session.reason).join('; ')
+      return { ...cable, state: 'failed', reason: reason, ...(since === undefined ? {} : { since }) }
     }),
-    others: new Map(
-      [...alone].map(([name, own]) => [name, own.slice(0, MAX_LISTED_SESSIONS).map(({ why }) => why)]),
+    unattachedFailures: new Map(
+      [...unattachedByHost].map(([name, items]) => [
+        name,
+        items.slice(0, MAX_LISTED_SESSIONS).map(({ reason }) => reason),
+      ]),
     ),
   }
 }
@@ -244,16 +258,16 @@ function applyFailedSessions(
 function findMissingCables(
   misplaced: readonly Row[],
   cables: readonly TopologyCable[],
-  called: (name: unknown) => string,
+  resolveHost: (name: unknown) => string,
 ) {
-  const keyOfBoth = (ends: TopologyCable['ends']) => joinKey(...ends.map(endKey).sort())
-  const known = new Set(cables.map(({ ends }) => keyOfBoth(ends)))
+  const cableKey = (ends: TopologyCable['ends']) => joinKey(...ends.map(endKey).sort())
+  const known = new Set(cables.map(({ ends }) => cableKey(ends)))
   return misplaced.flatMap((row): TopologyCable[] => {
     const ends = [
       { hostname: asText(row.hostname), port: asText(row.interface) },
-      { hostname: called(row.peerHostname), port: asText(row.peerInterface) },
+      { hostname: resolveHost(row.peerHostname), port: asText(row.peerInterface) },
     ] as const
-    const key = keyOfBoth(ends)
+    const key = cableKey(ends)
     if (known.has(key) || ends.some(({ hostname }) => hostname === '')) return []
     known.add(key)
     return [

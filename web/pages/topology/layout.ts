@@ -57,81 +57,93 @@ type Tiers = ReadonlyMap<string, number | undefined>
 /**
  * Where the nodes stand: what is furthest from the servers on top, then the leaves with their servers. Racks
  * go on below where there is no more room beside.
- * @param levels of all nodes to draw, in the order in which they are to stand
- * @param room how wide the drawing may be, in pixels; 0 before it is on the page
+ * @param tiers of all nodes to draw, in the order in which they are to stand
+ * @param availableWidth how wide the drawing may be, in pixels; 0 before it is on the page
  */
-export function layOutTopology(levels: Tiers, bundles: readonly CableBundle[], room: number): TopologyLayout {
-  const width = Math.max(room, NODE_WIDTH_PX.min + 2 * RACK_PADDING_PX)
-  const lengths = [...levels.keys()].map((name) => name.length).sort((a, b) => b - a)
-  const [longest = 0, usual = 0] = [lengths[0], lengths[Math.floor(lengths.length * MAX_CLIPPED_FRACTION)]]
-  const racks = groupIntoRacks(levels, bundles)
+export function layOutTopology(
+  tiers: Tiers,
+  bundles: readonly CableBundle[],
+  availableWidth: number,
+): TopologyLayout {
+  const width = Math.max(availableWidth, NODE_WIDTH_PX.min + 2 * RACK_PADDING_PX)
+  const lengths = [...tiers.keys()].map((name) => name.length).sort((a, b) => b - a)
+  const [longest = 0, typical = 0] = [lengths[0], lengths[Math.floor(lengths.length * MAX_CLIPPED_FRACTION)]]
+  const racks = groupIntoRacks(tiers, bundles)
   const layouts = [
     longest * CHAR_WIDTH_PX + STATUS_WIDTH_PX,
-    usual * CHAR_WIDTH_PX + STATUS_WIDTH_PX,
-    usual * CHAR_WIDTH_PX,
-  ].map((letters) => {
-    const box = Math.min(
+    typical * CHAR_WIDTH_PX + STATUS_WIDTH_PX,
+    typical * CHAR_WIDTH_PX,
+  ].map((labelWidth) => {
+    const nodeWidth = Math.min(
       NODE_WIDTH_PX.max,
-      Math.max(NODE_WIDTH_PX.min, letters + LABEL_PADDING_PX),
+      Math.max(NODE_WIDTH_PX.min, labelWidth + LABEL_PADDING_PX),
       width - 2 * RACK_PADDING_PX,
     )
-    return layOutWithNodeWidth(box, levels, racks, width)
+    return layOutWithNodeWidth(nodeWidth, tiers, racks, width)
   })
   return layouts.find(({ isFlat }) => isFlat) ?? layouts.at(-1)!
 }
 
-/** @param box how wide the boxes are */
-function layOutWithNodeWidth(box: number, levels: Tiers, racks: readonly Rack[], width: number) {
-  const fitting = (room: number) => Math.max(1, Math.floor((room + GAP_PX) / (box + GAP_PX)))
-  const rowWidth = (count: number) => count * (box + GAP_PX) - GAP_PX
-  const places = new Map<string, Point>()
+/** @param nodeWidth how wide the boxes are */
+function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Rack[], width: number) {
+  const countColumns = (availableWidth: number) =>
+    Math.max(1, Math.floor((availableWidth + GAP_PX) / (nodeWidth + GAP_PX)))
+  const rowWidth = (count: number) => count * (nodeWidth + GAP_PX) - GAP_PX
+  const positions = new Map<string, Point>()
   /** Rows of so many boxes, in the middle. Returns where they end. */
-  const put = (names: readonly string[], columns: number, { x, y, width: room }: Omit<Area, 'height'>) => {
-    const left = (room - rowWidth(Math.min(columns, names.length))) / 2
+  const placeGrid = (
+    names: readonly string[],
+    columns: number,
+    { x, y, width: availableWidth }: Omit<Area, 'height'>,
+  ) => {
+    const left = (availableWidth - rowWidth(Math.min(columns, names.length))) / 2
     for (const [i, name] of names.entries()) {
       const row = Math.floor(i / columns)
-      places.set(name, {
-        x: x + left + (i % columns) * (box + GAP_PX),
+      positions.set(name, {
+        x: x + left + (i % columns) * (nodeWidth + GAP_PX),
         y: y + row * (NODE_HEIGHT_PX + GAP_PX),
       })
     }
     return y + Math.ceil(names.length / columns) * (NODE_HEIGHT_PX + GAP_PX) - GAP_PX
   }
 
-  const turns = new Map<string, number>()
+  const bendY = new Map<string, number>()
   /** The same of a level, with each second row between the boxes of the first: so lines from there go on. */
-  const putLevel = (names: readonly string[], y: number) => {
-    const columns = fitting(width)
+  const placeTier = (names: readonly string[], y: number) => {
+    const columns = countColumns(width)
     const left = (width - rowWidth(Math.min(columns, names.length))) / 2
     const rows: (readonly string[])[] = []
     for (let rest = names; rest.length > 0; ) {
-      const room = Math.max(1, columns - (rows.length % 2))
-      rows.push(rest.slice(0, room))
-      rest = rest.slice(room)
+      const capacity = Math.max(1, columns - (rows.length % 2))
+      rows.push(rest.slice(0, capacity))
+      rest = rest.slice(capacity)
     }
     const end = y + rows.length * (NODE_HEIGHT_PX + GAP_PX) - GAP_PX
-    for (const [row, some] of rows.entries()) {
+    for (const [row, rowNames] of rows.entries()) {
       const shift = columns > 1 ? (row % 2) / 2 : 0
-      for (const [i, name] of some.entries()) {
-        places.set(name, { x: left + (i + shift) * (box + GAP_PX), y: y + row * (NODE_HEIGHT_PX + GAP_PX) })
-        turns.set(name, end)
+      for (const [i, name] of rowNames.entries()) {
+        positions.set(name, {
+          x: left + (i + shift) * (nodeWidth + GAP_PX),
+          y: y + row * (NODE_HEIGHT_PX + GAP_PX),
+        })
+        bendY.set(name, end)
       }
     }
     return end
   }
 
   let y = 0
-  const upper = [...new Set(levels.values())].filter((level) => level !== undefined && level > 1)
-  for (const level of upper.sort((a, b) => b! - a!)) {
-    const names = [...levels.keys()].filter((name) => levels.get(name) === level)
-    y = putLevel(names, y) + TIER_GAP_PX
+  const upperTiers = [...new Set(tiers.values())].filter((tier) => tier !== undefined && tier > 1)
+  for (const tier of upperTiers.sort((a, b) => b! - a!)) {
+    const names = [...tiers.keys()].filter((name) => tiers.get(name) === tier)
+    y = placeTier(names, y) + TIER_GAP_PX
   }
 
   const hosts = racks.reduce((sum, rack) => sum + rack.hosts.length, 0)
-  const rows = Math.min(MAX_HOST_ROWS, Math.ceil((hosts * (box + GAP_PX)) / width))
+  const rows = Math.min(MAX_HOST_ROWS, Math.ceil((hosts * (nodeWidth + GAP_PX)) / width))
   const sized = racks.map((rack) => {
     const columns = Math.min(
-      fitting(width - 2 * RACK_PADDING_PX),
+      countColumns(width - 2 * RACK_PADDING_PX),
       Math.max(1, rack.leaves.length, Math.ceil(rack.hosts.length / Math.max(1, rows))),
     )
     return { ...rack, columns, width: rowWidth(columns) + 2 * RACK_PADDING_PX }
@@ -140,17 +152,17 @@ function layOutWithNodeWidth(box: number, levels: Tiers, racks: readonly Rack[],
   const areas: Area[] = []
   const bands = wrapIntoBands(sized, width)
   for (const band of bands) {
-    const taken = band.reduce((sum, rack) => sum + rack.width + RACK_GAP_PX, -RACK_GAP_PX)
-    let x = (width - taken) / 2
+    const usedWidth = band.reduce((sum, rack) => sum + rack.width + RACK_GAP_PX, -RACK_GAP_PX)
+    let x = (width - usedWidth) / 2
     const ends = band.map((rack) => {
       const inner = { x: x + RACK_PADDING_PX, width: rack.width - 2 * RACK_PADDING_PX }
       const below =
         rack.leaves.length === 0
           ? y + RACK_PADDING_PX
-          : put(rack.leaves, rack.columns, { ...inner, y: y + RACK_PADDING_PX })
+          : placeGrid(rack.leaves, rack.columns, { ...inner, y: y + RACK_PADDING_PX })
       const gap = rack.leaves.length === 0 ? 0 : isDense ? RACK_GAP_PX : LEAF_GAP_PX
       const end =
-        rack.hosts.length === 0 ? below : put(rack.hosts, rack.columns, { ...inner, y: below + gap })
+        rack.hosts.length === 0 ? below : placeGrid(rack.hosts, rack.columns, { ...inner, y: below + gap })
       areas.push({ x, y, width: rack.width, height: end + RACK_PADDING_PX - y })
       x += rack.width + RACK_GAP_PX
       return end + RACK_PADDING_PX
@@ -159,9 +171,9 @@ function layOutWithNodeWidth(box: number, levels: Tiers, racks: readonly Rack[],
   }
   const isFlat = bands.length < 2 && !isDense && sized.every((rack) => rack.leaves.length <= rack.columns)
   return {
-    positions: places,
-    bendY: turns,
-    nodeWidth: box,
+    positions: positions,
+    bendY: bendY,
+    nodeWidth: nodeWidth,
     racks: areas,
     isDense,
     isFlat,
@@ -170,52 +182,57 @@ function layOutWithNodeWidth(box: number, levels: Tiers, racks: readonly Rack[],
 }
 
 /** Leaves that have servers or a cable in common are one rack; who is wired to no leaf stands in the last. */
-function groupIntoRacks(levels: Tiers, bundles: readonly CableBundle[]): Rack[] {
-  const neighbours = mapNeighbors(bundles)
-  const leavesOf = (name: string) => [...(neighbours.get(name) ?? [])].filter((one) => levels.get(one) === 1)
-  const names = [...levels.keys()]
-  const leaves = names.filter((name) => levels.get(name) === 1)
-  const rackOf = new Map(leaves.map((name): [string, Rack] => [name, { leaves: [name], hosts: [] }]))
-  const join = (one: string, other: string) => {
-    const [rack, gone] = [rackOf.get(one)!, rackOf.get(other)!]
-    if (rack === gone || rack.leaves.length + gone.leaves.length > MAX_LEAVES_PER_RACK) return
-    rack.leaves.push(...gone.leaves)
-    for (const name of gone.leaves) rackOf.set(name, rack)
+function groupIntoRacks(tiers: Tiers, bundles: readonly CableBundle[]): Rack[] {
+  const neighbors = mapNeighbors(bundles)
+  const listLeaves = (name: string) =>
+    [...(neighbors.get(name) ?? [])].filter((peer) => tiers.get(peer) === 1)
+  const names = [...tiers.keys()]
+  const leaves = names.filter((name) => tiers.get(name) === 1)
+  const rackByLeaf = new Map(leaves.map((name): [string, Rack] => [name, { leaves: [name], hosts: [] }]))
+  const join = (peer: string, other: string) => {
+    const [rack, merged] = [rackByLeaf.get(peer)!, rackByLeaf.get(other)!]
+    if (rack === merged || rack.leaves.length + merged.leaves.length > MAX_LEAVES_PER_RACK) return
+    rack.leaves.push(...merged.leaves)
+    for (const name of merged.leaves) rackByLeaf.set(name, rack)
   }
-  for (const name of leaves) for (const other of leavesOf(name)) join(name, other)
-  const hosts = names.filter((name) => levels.get(name) === 0)
+  for (const name of leaves) for (const other of listLeaves(name)) join(name, other)
+  const hosts = names.filter((name) => tiers.get(name) === 0)
   for (const name of hosts) {
-    const [first, ...others] = leavesOf(name)
+    const [first, ...others] = listLeaves(name)
     for (const other of others) join(first!, other)
   }
-  const alone: Rack = { leaves: [], hosts: [] }
+  const unattached: Rack = { leaves: [], hosts: [] }
   for (const name of names)
-    if (!((levels.get(name) ?? -1) > 0)) (rackOf.get(leavesOf(name)[0] ?? '') ?? alone).hosts.push(name)
-  const racks = [...new Set(rackOf.values())]
+    if (!((tiers.get(name) ?? -1) > 0))
+      (rackByLeaf.get(listLeaves(name)[0] ?? '') ?? unattached).hosts.push(name)
+  const racks = [...new Set(rackByLeaf.values())]
   // Where no lines say it, leaves without servers stand with those that have the same spines.
-  const podOf = ({ leaves: [leaf = ''] }: Rack) =>
-    [...(neighbours.get(leaf) ?? [])]
-      .filter((one) => levels.get(one) === 2)
+  const getPodKey = ({ leaves: [leaf = ''] }: Rack) =>
+    [...(neighbors.get(leaf) ?? [])]
+      .filter((peer) => tiers.get(peer) === 2)
       .sort()
       .join(' ')
   const pods = Map.groupBy(racks, (rack) =>
-    bundles.length > MAX_DRAWN_LINKS && rack.hosts.length === 0 ? podOf(rack) : rack,
+    bundles.length > MAX_DRAWN_LINKS && rack.hosts.length === 0 ? getPodKey(rack) : rack,
   )
-  const joined = [...pods.values()].map((all) => ({ ...all[0]!, leaves: all.flatMap((one) => one.leaves) }))
-  return [...joined, ...(alone.hosts.length > 0 ? [alone] : [])]
+  const joined = [...pods.values()].map((podRacks) => ({
+    ...podRacks[0]!,
+    leaves: podRacks.flatMap((peer) => peer.leaves),
+  }))
+  return [...joined, ...(unattached.hosts.length > 0 ? [unattached] : [])]
 }
 
 /** As many as fit beside each other, and the next ones below. */
 function wrapIntoBands<T extends { readonly width: number }>(racks: readonly T[], width: number): T[][] {
   const bands: T[][] = []
-  let taken = Number.POSITIVE_INFINITY
+  let usedWidth = Number.POSITIVE_INFINITY
   for (const rack of racks) {
-    if (taken + rack.width > width) {
+    if (usedWidth + rack.width > width) {
       bands.push([])
-      taken = 0
+      usedWidth = 0
     }
     bands.at(-1)!.push(rack)
-    taken += rack.width + RACK_GAP_PX
+    usedWidth += rack.width + RACK_GAP_PX
   }
   return bands
 }

@@ -46,27 +46,27 @@ export function LinkTable({ title, bundles, hostname, problemsOnly = false }: Li
     [bundles, hostname, problemsOnly],
   )
   if (rows.length === 0) return null
-  const words = Object.fromEntries(search)
+  const params = Object.fromEntries(search)
   return (
     <section>
       <h2>{title}</h2>
       <DataTable
         name={title}
-        headers={COLUMNS.filter((head) => head !== HOST_COLUMN || hostname === undefined)}
+        headers={COLUMNS.filter((header) => header !== HOST_COLUMN || hostname === undefined)}
         rows={rows}
-        sort={words.sort ?? ''}
-        onSort={(sort) => navigate(buildUrl(path, { ...words, sort }), false)}
+        sort={params.sort ?? ''}
+        onSort={(sort) => navigate(buildUrl(path, { ...params, sort }), false)}
       />
     </section>
   )
 }
 
 function toCells({ ends, state, reason, since }: TopologyCable, of: string | undefined): TableCell[] {
-  const [one, other] = ends[1].hostname === of ? ends.toReversed() : ends
+  const [local, remote] = ends[1].hostname === of ? ends.toReversed() : ends
   return [
     { ...toTextCell(CABLE_STATE_LABELS[state]), level: CABLE_STATE_LEVELS[state] },
-    ...(of === undefined ? [toHostCell(one!)] : []),
-    ...[toTextCell(one!.port), toHostCell(other!), toTextCell(other!.port)],
+    ...(of === undefined ? [toHostCell(local!)] : []),
+    ...[toTextCell(local!.port), toHostCell(remote!), toTextCell(remote!.port)],
     since === undefined
       ? toTextCell('-')
       : {

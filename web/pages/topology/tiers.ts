@@ -13,43 +13,45 @@ const LEAF_NAME = /leaf|(^|[^a-z])tor([^a-z]|$)/
 export function inferTiers({ nodes, bundles }: TopologyGraph): ReadonlyMap<string, number | undefined> {
   const ports = mapPorts(bundles)
   const isHost = (name: string) => [...(ports.get(name) ?? [])].every((port) => HOST_PORT.test(port))
-  const managing = new Set(
+  const managementSwitches = new Set(
     bundles.flatMap(({ cables }) =>
-      cables.flatMap(({ ends: [one, other] }) =>
-        [[one, other] as const, [other, one] as const].flatMap(([here, there]) =>
-          MANAGEMENT_PORT.test(here.port) && !isHost(here.hostname) ? there.hostname : [],
+      cables.flatMap(({ ends: [peer, other] }) =>
+        [[peer, other] as const, [other, peer] as const].flatMap(([local, remote]) =>
+          MANAGEMENT_PORT.test(local.port) && !isHost(local.hostname) ? remote.hostname : [],
         ),
       ),
     ),
   )
-  const neighbours = mapNeighbors(bundles.filter(({ hosts }) => !hosts.some((one) => managing.has(one))))
-  const wired = [...nodes.keys()].filter((name) => neighbours.has(name))
-  const hosts = wired.filter(isHost)
-  const levels =
+  const neighbors = mapNeighbors(
+    bundles.filter(({ hosts }) => !hosts.some((peer) => managementSwitches.has(peer))),
+  )
+  const connected = [...nodes.keys()].filter((name) => neighbors.has(name))
+  const hosts = connected.filter(isHost)
+  const tiers =
     hosts.length > 0
-      ? measureDistances(neighbours, hosts, 0)
-      : measureDistances(neighbours, guessLeaves(neighbours), 1)
+      ? measureDistances(neighbors, hosts, 0)
+      : measureDistances(neighbors, guessLeaves(neighbors), 1)
   // Switches that no server can reach.
-  for (const name of wired) if (!levels.has(name)) levels.set(name, 1)
-  return lowerBorderLeaves(levels, neighbours)
+  for (const name of connected) if (!tiers.has(name)) tiers.set(name, 1)
+  return lowerBorderLeaves(tiers, neighbors)
 }
 
 /** The nodes to which each one is wired. */
 export function mapNeighbors(bundles: readonly CableBundle[]): ReadonlyMap<string, ReadonlySet<string>> {
-  const neighbours = new Map<string, Set<string>>()
+  const neighbors = new Map<string, Set<string>>()
   for (const { hosts } of bundles)
-    for (const [one, other] of [hosts, hosts.toReversed() as [string, string]]) {
-      const own = neighbours.get(one) ?? new Set()
-      neighbours.set(one, own.add(other))
+    for (const [peer, other] of [hosts, hosts.toReversed() as [string, string]]) {
+      const set = neighbors.get(peer) ?? new Set()
+      neighbors.set(peer, set.add(other))
     }
-  return neighbours
+  return neighbors
 }
 
 function mapPorts(bundles: readonly CableBundle[]): ReadonlyMap<string, ReadonlySet<string>> {
   const ports = new Map<string, Set<string>>()
   for (const { hostname, port } of bundles.flatMap(({ cables }) => cables.flatMap(({ ends }) => ends))) {
-    const own = ports.get(hostname) ?? new Set()
-    ports.set(hostname, own.add(port))
+    const set = ports.get(hostname) ?? new Set()
+    ports.set(hostname, set.add(port))
   }
   return ports
 }
@@ -57,14 +59,14 @@ function mapPorts(bundles: readonly CableBundle[]): ReadonlyMap<string, Readonly
 type Neighbors = ReadonlyMap<string, ReadonlySet<string>>
 
 function measureDistances(
-  neighbours: Neighbors,
-  from: readonly string[],
-  least: number,
+  neighbors: Neighbors,
+  origins: readonly string[],
+  start: number,
 ): Map<string, number> {
-  const found = new Map(from.map((name) => [name, least]))
+  const found = new Map(origins.map((name) => [name, start]))
   // A map goes on with what is added to it meanwhile.
   for (const [name, distance] of found)
-    for (const next of neighbours.get(name) ?? []) if (!found.has(next)) found.set(next, distance + 1)
+    for (const next of neighbors.get(name) ?? []) if (!found.has(next)) found.set(next, distance + 1)
   return found
 }
 
@@ -73,21 +75,24 @@ function measureDistances(
  * Then: who is wired to half of all is a spine. In pods there are more leaves than anything else, with as
  * many neighbours each; one that has lost some is wired to no spine that such a leaf lacks.
  */
-function guessLeaves(neighbours: Neighbors): string[] {
-  const named = [...neighbours.keys()].filter((name) => LEAF_NAME.test(name))
+function guessLeaves(neighbors: Neighbors): string[] {
+  const named = [...neighbors.keys()].filter((name) => LEAF_NAME.test(name))
   if (named.length > 0) return named
-  const [ofHub = new Set<string>()] = [...neighbours.values()].sort((a, b) => b.size - a.size)
-  if (2 * ofHub.size >= neighbours.size) return [...ofHub]
-  const of = (name: string) => [...neighbours.get(name)!]
-  const byCount = Map.groupBy(neighbours.keys(), (name) => neighbours.get(name)!.size)
-  const [most] = [...byCount].sort(([few, a], [many, b]) => b.length - a.length || few - many)
-  const usual = new Set(most?.[1])
-  return [...neighbours.keys()].filter((name) => {
-    const spines = of(name).filter((one) => !usual.has(one))
-    const isAlike = (leaf: string) => usual.has(leaf) && spines.every((one) => neighbours.get(leaf)!.has(one))
+  const [hubNeighbors = new Set<string>()] = [...neighbors.values()].sort((a, b) => b.size - a.size)
+  if (2 * hubNeighbors.size >= neighbors.size) return [...hubNeighbors]
+  const listPeers = (name: string) => [...neighbors.get(name)!]
+  const byDegree = Map.groupBy(neighbors.keys(), (name) => neighbors.get(name)!.size)
+  const [commonest] = [...byDegree].sort(
+    ([degreeA, a], [degreeB, b]) => b.length - a.length || degreeA - degreeB,
+  )
+  const typicalLeaves = new Set(commonest?.[1])
+  return [...neighbors.keys()].filter((name) => {
+    const spines = listPeers(name).filter((peer) => !typicalLeaves.has(peer))
+    const isAlike = (leaf: string) =>
+      typicalLeaves.has(leaf) && spines.every((peer) => neighbors.get(leaf)!.has(peer))
     // One of the usual ones may be its peer; a spine has more of them.
-    const isBelow = spines.length > 0 && of(name).length - spines.length < 2
-    return usual.has(name) || (isBelow && of(spines[0]!).some(isAlike))
+    const isBelow = spines.length > 0 && listPeers(name).length - spines.length < 2
+    return typicalLeaves.has(name) || (isBelow && listPeers(spines[0]!).some(isAlike))
   })
 }
 
@@ -95,15 +100,15 @@ function guessLeaves(neighbours: Neighbors): string[] {
  * A leaf without servers, as one that leads out of the fabric, is as far from them as what is above the
  * spines. But it is wired like another leaf, and belongs beside it.
  */
-function lowerBorderLeaves(levels: ReadonlyMap<string, number>, neighbours: Neighbors): Map<string, number> {
-  const at = (name: string, level: number) =>
-    [...neighbours.get(name)!].filter((one) => levels.get(one) === level)
+function lowerBorderLeaves(tiers: ReadonlyMap<string, number>, neighbors: Neighbors): Map<string, number> {
+  const listPeersAt = (name: string, tier: number) =>
+    [...neighbors.get(name)!].filter((peer) => tiers.get(peer) === tier)
   return new Map(
-    [...levels].map(([name, level]) => {
-      const spines = level > 2 ? at(name, level - 1) : []
-      const leaves = spines[0] === undefined ? [] : at(spines[0], level - 2)
-      const isLeaf = leaves.some((leaf) => spines.every((spine) => neighbours.get(leaf)!.has(spine)))
-      return [name, isLeaf ? level - 2 : level]
+    [...tiers].map(([name, tier]) => {
+      const spines = tier > 2 ? listPeersAt(name, tier - 1) : []
+      const leaves = spines[0] === undefined ? [] : listPeersAt(spines[0], tier - 2)
+      const isLeaf = leaves.some((leaf) => spines.every((spine) => neighbors.get(leaf)!.has(spine)))
+      return [name, isLeaf ? tier - 2 : tier]
     }),
   )
 }

@@ -26,20 +26,20 @@ export function TopologyPage() {
   const { path, search, around } = useLocation()
   const { data, error, ageMs } = useTopology(around)
   const find = search.get('find') ?? ''
-  const seen = useMemo(() => data && filterGraph(data.graph, find), [data, find])
+  const subgraph = useMemo(() => data && filterGraph(data.graph, find), [data, find])
   // The age changes every second, and the picture does not.
-  const picture = useMemo(() => seen && data && <Diagram {...seen} all={data.graph} />, [seen])
-  if (!data || !seen)
+  const diagram = useMemo(() => subgraph && data && <Diagram {...subgraph} all={data.graph} />, [subgraph])
+  if (!data || !subgraph)
     return error ? <WarningBanner messages={[error.message]} level="bad" /> : <LoadingIndicator />
-  const isOld = ageMs > STALE_AFTER_MS && around === undefined
+  const isStale = ageMs > STALE_AFTER_MS && around === undefined
   const { truncatedHosts, nodes } = data.graph
-  const more = seen.nodes.size - MAX_DRAWN_NODES
+  const hiddenCount = subgraph.nodes.size - MAX_DRAWN_NODES
   return (
     <>
       <div class="title">
         <h1>Topology</h1>
-        <span class={isOld || around !== undefined ? 'live off' : 'live'}>
-          {around !== undefined ? 'historical' : isOld ? `updated ${formatAge(ageMs)} ago` : 'live'}
+        <span class={isStale || around !== undefined ? 'live off' : 'live'}>
+          {around !== undefined ? 'historical' : isStale ? `updated ${formatAge(ageMs)} ago` : 'live'}
         </span>
       </div>
       {error && <WarningBanner messages={[`${error.message} The data shown is stale.`]} level="bad" />}
@@ -47,7 +47,7 @@ export function TopologyPage() {
         messages={[
           ...data.warnings,
           ...truncatedHosts.map((name) => `${name} reports too many neighbors; some are not shown.`),
-          ...(more > 0 ? [`${more} nodes are not shown. Search for a host to find it.`] : []),
+          ...(hiddenCount > 0 ? [`${hiddenCount} nodes are not shown. Search for a host to find it.`] : []),
         ]}
       />
       <div class="tools">
@@ -58,26 +58,26 @@ export function TopologyPage() {
           value={find}
           onInput={(event) => navigate(buildUrl(path, { find: event.currentTarget.value }), false)}
         />
-        <Legend bundles={seen.bundles} />
+        <Legend bundles={subgraph.bundles} />
         {find !== '' && <PageLink to={path}>All nodes</PageLink>}
-        {seen.bundles.length > MAX_DRAWN_LINKS && (
+        {subgraph.bundles.length > MAX_DRAWN_LINKS && (
           <span class="quiet">Select a node to show its healthy links.</span>
         )}
       </div>
-      {find === '' && <LinkTable title="Link problems" bundles={seen.bundles} problemsOnly />}
+      {find === '' && <LinkTable title="Link problems" bundles={subgraph.bundles} problemsOnly />}
       {nodes.size === 0 ? (
         <p class="quiet">No agent has reported yet.</p>
-      ) : seen.nodes.size === 0 ? (
+      ) : subgraph.nodes.size === 0 ? (
         <p class="quiet">No matching hosts.</p>
       ) : (
-        picture
+        diagram
       )}
-      {seen.found.size === 1 && (
+      {subgraph.found.size === 1 && (
         <p>
-          Node details: <HostLink name={[...seen.found][0]!} />
+          Node details: <HostLink name={[...subgraph.found][0]!} />
         </p>
       )}
-      {find !== '' && <LinkTable title="Links" bundles={seen.bundles} />}
+      {find !== '' && <LinkTable title="Links" bundles={subgraph.bundles} />}
     </>
   )
 }
@@ -89,14 +89,14 @@ interface Subgraph extends Pick<TopologyGraph, 'nodes' | 'bundles'> {
 
 /** Who is called so, with the neighbours; one whose whole name it is stands for itself alone. */
 function filterGraph({ nodes, bundles }: TopologyGraph, find: string): Subgraph {
-  const wanted = find.trim().toLowerCase()
-  if (wanted === '') return { nodes, bundles, found: new Set() }
+  const needle = find.trim().toLowerCase()
+  if (needle === '') return { nodes, bundles, found: new Set() }
   const found = new Set(
-    nodes.has(wanted) ? [wanted] : [...nodes.keys()].filter((name) => name.includes(wanted)),
+    nodes.has(needle) ? [needle] : [...nodes.keys()].filter((name) => name.includes(needle)),
   )
-  const own = bundles.filter(({ hosts }) => hosts.some((name) => found.has(name)))
-  const near = new Set([...found, ...own.flatMap(({ hosts }) => hosts)])
-  return { nodes: new Map([...nodes].filter(([name]) => near.has(name))), bundles: own, found }
+  const incident = bundles.filter(({ hosts }) => hosts.some((name) => found.has(name)))
+  const visible = new Set([...found, ...incident.flatMap(({ hosts }) => hosts)])
+  return { nodes: new Map([...nodes].filter(([name]) => visible.has(name))), bundles: incident, found }
 }
 
 /** How many links there are of each state, with the line that stands for it. */
@@ -105,7 +105,7 @@ function Legend({ bundles }: Pick<Subgraph, 'bundles'>) {
   return (
     <ul class="legend" aria-label="Links">
       {(Object.keys(CABLE_STATE_LABELS) as CableState[]).map((state) => {
-        const count = states.filter((one) => one === state).length
+        const count = states.filter((item) => item === state).length
         if (count === 0 && state !== 'up') return null
         return (
           <li key={state}>
@@ -123,21 +123,24 @@ function Legend({ bundles }: Pick<Subgraph, 'bundles'>) {
 function Diagram({ nodes, bundles, found, all }: Subgraph & { readonly all: TopologyGraph }) {
   const frame = useRef<HTMLDivElement>(null)
   const width = useElementWidth(frame)
-  const levels = useMemo(() => inferTiers(all), [all])
+  const tiers = useMemo(() => inferTiers(all), [all])
   const drawn = useMemo(() => {
     // Who has an agent comes first: others are whatever somebody says.
-    const first = [...nodes.values()]
+    const prioritized = [...nodes.values()]
       .sort((a, b) => Number(!a.agentStatus) - Number(!b.agentStatus))
       .slice(0, MAX_DRAWN_NODES)
-    const names = new Set(first.map(({ name }) => name))
+    const names = new Set(prioritized.map(({ name }) => name))
     const shown = [...nodes.keys()].filter((name) => names.has(name))
-    const between = bundles.filter((bundle) => bundle.hosts.every((name) => names.has(name)))
+    const visibleBundles = bundles.filter((bundle) => bundle.hosts.every((name) => names.has(name)))
     return {
-      bundles: between.length > MAX_DRAWN_LINKS ? between.filter(({ state }) => state !== 'up') : between,
+      bundles:
+        visibleBundles.length > MAX_DRAWN_LINKS
+          ? visibleBundles.filter(({ state }) => state !== 'up')
+          : visibleBundles,
       nodes: shown.map((name) => nodes.get(name)!),
-      layout: layOutTopology(new Map(shown.map((name) => [name, levels.get(name)])), between, width),
+      layout: layOutTopology(new Map(shown.map((name) => [name, tiers.get(name)])), visibleBundles, width),
     }
-  }, [nodes, bundles, levels, width])
+  }, [nodes, bundles, tiers, width])
   const { layout } = drawn
   return (
     <div
@@ -152,7 +155,7 @@ function Diagram({ nodes, bundles, found, all }: Subgraph & { readonly all: Topo
           style={{ left: `${x}px`, top: `${y}px`, width: `${width}px`, height: `${height}px` }}
         />
       ))}
-      <LinkLines bundles={drawn.bundles} layout={layout} tiers={levels} />
+      <LinkLines bundles={drawn.bundles} layout={layout} tiers={tiers} />
       <ul aria-label="Nodes">
         {drawn.nodes.map((node) => (
           <NodeBox key={node.name} node={node} layout={layout} isFound={found.has(node.name)} />
@@ -178,22 +181,22 @@ function NodeBox({
   isFound: boolean
 }) {
   const { name, agentStatus = '', failedSessions } = node
-  const [grade, word] = AGENT_BADGES[agentStatus] ?? ['unknown', 'no agent']
-  const said = [word, ...failedSessions].filter((one) => one !== '')
+  const [level, label] = AGENT_BADGES[agentStatus] ?? ['unknown', 'no agent']
+  const problems = [label, ...failedSessions].filter((item) => item !== '')
   const { x, y } = layout.positions.get(name)!
   return (
     <li style={{ left: `${x}px`, top: `${y}px`, width: `${layout.nodeWidth}px` }}>
       <PageLink
         to={buildUrl('/topology', { find: name })}
         class={`node ${agentStatus === '' ? 'others' : ''} ${isFound ? 'found' : ''}`}
-        title={[name, ...said].join('\n')}
+        title={[name, ...problems].join('\n')}
       >
         <span class="name">{name}</span>
-        {said.length > 0 && <span class="word">{said[0]}</span>}
+        {problems.length > 0 && <span class="word">{problems[0]}</span>}
       </PageLink>
-      {said.length > 0 && (
+      {problems.length > 0 && (
         <span class="spot">
-          <StatusIcon level={failedSessions.length > 0 ? 'bad' : grade} />
+          <StatusIcon level={failedSessions.length > 0 ? 'bad' : level} />
         </span>
       )}
     </li>
@@ -209,25 +212,28 @@ interface LinkLinesProps {
 /** A line between each two nodes. What it says is also in the table: nobody has to see it. */
 function LinkLines({ bundles, layout, tiers }: LinkLinesProps) {
   const lines = bundles.map((bundle) => ({ ...bundle, ...toCurve(bundle, layout) }))
-  const isWithin = ({ hosts }: CableBundle) => hosts.every((name) => (tiers.get(name) ?? 0) < 2)
+  const isWithinRack = ({ hosts }: CableBundle) => hosts.every((name) => (tiers.get(name) ?? 0) < 2)
   const isUp = ({ state }: CableBundle) => state === 'up'
-  const wrong = lines.filter((line) => !isUp(line))
+  const unhealthy = lines.filter((line) => !isUp(line))
   const drawn = [
     // Lines to other racks go behind those on their way.
-    ['behind', lines.filter((line) => isUp(line) && !isWithin(line))],
+    ['behind', lines.filter((line) => isUp(line) && !isWithinRack(line))],
     // Where servers stand below each other their place says to whom they are wired.
-    ['within', [...lines.filter((line) => isUp(line) && isWithin(line) && !layout.isDense), ...wrong]],
+    [
+      'within',
+      [...lines.filter((line) => isUp(line) && isWithinRack(line) && !layout.isDense), ...unhealthy],
+    ],
   ] as const
   return (
     <>
-      {drawn.map(([where, some]) => (
-        <svg key={where} class={`lines ${where}`} aria-hidden="true">
-          {some.map(({ hosts, state, d }) => (
+      {drawn.map(([layer, layerLines]) => (
+        <svg key={layer} class={`lines ${layer}`} aria-hidden="true">
+          {layerLines.map(({ hosts, state, d }) => (
             <path key={hosts.join(' ')} class={`line ${state}`} d={d} />
           ))}
         </svg>
       ))}
-      {wrong.map(({ hosts, state, x, y }) => (
+      {unhealthy.map(({ hosts, state, x, y }) => (
         <span key={hosts.join(' ')} class="spot" style={{ left: `${x}px`, top: `${y}px` }}>
           <StatusIcon level={CABLE_STATE_LEVELS[state]} />
         </span>
@@ -243,17 +249,17 @@ function toCurve(
 ): { d: string; x: number; y: number } {
   const [a, b] = hosts
     .map((name) => ({ ...positions.get(name)!, turn: bendY.get(name) ?? 0 }))
-    .sort((one, other) => one.y - other.y || one.x - other.x)
+    .sort((left, right) => left.y - right.y || left.x - right.x)
   const [from, to] = [a!.x + nodeWidth / 2, b!.x + nodeWidth / 2]
   const x = (from + to) / 2
   if (a!.y === b!.y) {
-    const isNext = to - from < 2 * nodeWidth
-    const [y, rise] = [a!.y + (isNext ? NODE_HEIGHT_PX / 2 : 0), isNext ? 0 : 32]
+    const isAdjacent = to - from < 2 * nodeWidth
+    const [y, rise] = [a!.y + (isAdjacent ? NODE_HEIGHT_PX / 2 : 0), isAdjacent ? 0 : 32]
     return { d: `M${from} ${y}C${from} ${y - rise} ${to} ${y - rise} ${to} ${y}`, x, y: y - rise * 0.75 }
   }
-  const [own, bottom] = [a!.y + NODE_HEIGHT_PX, b!.y]
+  const [start, bottom] = [a!.y + NODE_HEIGHT_PX, b!.y]
   // First past the rows below its own.
-  const top = a!.turn < bottom ? Math.max(own, a!.turn) : own
+  const top = a!.turn < bottom ? Math.max(start, a!.turn) : start
   const half = (top + bottom) / 2
-  return { d: `M${from} ${own}V${top}C${from} ${half} ${to} ${half} ${to} ${bottom}`, x, y: half }
+  return { d: `M${from} ${start}V${top}C${from} ${half} ${to} ${half} ${to} ${bottom}`, x, y: half }
 }

@@ -23,41 +23,43 @@ export interface TopologyData {
 
 /** Who is wired to whom, now or at the moment of the page. It is made of questions that everybody can ask. */
 export function useTopology(around: string | undefined): PollState<TopologyData> {
-  const everyMs = around === undefined ? POLL_INTERVAL_MS : NEVER_MS
-  return usePolling(`wiring ${around ?? ''}`, everyMs, REQUEST_TIMEOUT_MS, (before) =>
-    fetchTopology(around, before),
+  const intervalMs = around === undefined ? POLL_INTERVAL_MS : NEVER_MS
+  return usePolling(`wiring ${around ?? ''}`, intervalMs, REQUEST_TIMEOUT_MS, (previous) =>
+    fetchTopology(around, previous),
   )
 }
 
 async function fetchTopology(
   around: string | undefined,
-  before: TopologyData | undefined,
+  previous: TopologyData | undefined,
 ): Promise<TopologyData> {
-  const answerTo = (question: string, words = {}) =>
+  const fetchQuery = (queryName: string, params = {}) =>
     fetchConsoleJson<ApiResponse>(
-      buildUrl(`/api/v1/${question}`, words, around ?? ''),
+      buildUrl(`/api/v1/${queryName}`, params, around ?? ''),
       {},
       REQUEST_TIMEOUT_MS,
     )
   // Where there is no blueprint it judges nothing; where it cannot be made the rest is known all the same.
-  const blueprint = answerTo('check-topology').catch(
+  const blueprint = fetchQuery('check-topology').catch(
     ({ message }: FetchError): ApiResponse => ({
       notes: [
         { code: 'not-compared', sentence: `Links could not be compared with the blueprint. ${message}` },
       ],
     }),
   )
-  const answers = await Promise.all([
-    answerTo('agents'),
-    answerTo('lldp'),
-    answerTo('interfaces', { state: 'down' }),
-    answerTo('bgp'),
+  const responses = await Promise.all([
+    fetchQuery('agents'),
+    fetchQuery('lldp'),
+    fetchQuery('interfaces', { state: 'down' }),
+    fetchQuery('bgp'),
   ])
-  const [agents, lldp, down, bgp] = answers
-  const lost = await fetchLostNeighbors(lldp, before?.lost)
-  const uncompared = { notes: ((await blueprint).notes ?? []).filter(({ code }) => code === 'not-compared') }
-  const notes = [...answers, lost.changes, uncompared].flatMap((answer) =>
-    getResponseWarnings(answer, around),
+  const [agents, lldp, down, bgp] = responses
+  const lost = await fetchLostNeighbors(lldp, previous?.lost)
+  const blueprintWarnings = {
+    notes: ((await blueprint).notes ?? []).filter(({ code }) => code === 'not-compared'),
+  }
+  const warnings = [...responses, lost.changes, blueprintWarnings].flatMap((response) =>
+    getResponseWarnings(response, around),
   )
   return {
     graph: buildTopologyGraph({
@@ -68,7 +70,7 @@ async function fetchTopology(
       bgp: getResponseRows(bgp, 'bgp'),
       misplaced: getResponseRows(await blueprint, 'failedNodes'),
     }),
-    warnings: [...new Set(notes)],
+    warnings: [...new Set(warnings)],
     lost,
   }
 }
@@ -79,29 +81,29 @@ async function fetchTopology(
  */
 async function fetchLostNeighbors(
   lldp: ApiResponse,
-  before: TopologyData['lost'] | undefined,
+  previous: TopologyData['lost'] | undefined,
 ): Promise<TopologyData['lost']> {
-  const of = JSON.stringify(lldp.lldp)
-  if (before?.lldpKey === of && Date.now() < before.expiresAt) return before
+  const lldpKey = JSON.stringify(lldp.lldp)
+  if (previous?.lldpKey === lldpKey && Date.now() < previous.expiresAt) return previous
   const changes = await fetchLldpChanges(lldp)
-  const isWhole = !changes.notes?.some(({ code }) => code === 'stale' || code === 'no-changes')
-  const goodUntil = isWhole ? Number.POSITIVE_INFINITY : Date.now() + INCOMPLETE_HISTORY_TTL_MS
-  return { lldpKey: of, changes, expiresAt: before?.lldpKey === of ? goodUntil : 0 }
+  const isComplete = !changes.notes?.some(({ code }) => code === 'stale' || code === 'no-changes')
+  const expiresAt = isComplete ? Number.POSITIVE_INFINITY : Date.now() + INCOMPLETE_HISTORY_TTL_MS
+  return { lldpKey: lldpKey, changes, expiresAt: previous?.lldpKey === lldpKey ? expiresAt : 0 }
 }
 
 /** What became of the neighbours lately. Where that cannot be known, the answer has a note only. */
-async function fetchLldpChanges(answer: ApiResponse): Promise<ApiResponse> {
-  const until = getResponseTime(answer)
-  const span =
+async function fetchLldpChanges(response: ApiResponse): Promise<ApiResponse> {
+  const until = getResponseTime(response)
+  const range =
     until === undefined
       ? { between: '1d', and: 'now' }
       : { between: formatIsoSeconds(until - DAY_MS), and: formatIsoSeconds(until) }
-  const asked = buildUrl('/api/v1/lldp', { changes: 'true', ...span }, '')
-  return fetchConsoleJson<ApiResponse>(asked, {}, REQUEST_TIMEOUT_MS).then(
+  const url = buildUrl('/api/v1/lldp', { changes: 'true', ...range }, '')
+  return fetchConsoleJson<ApiResponse>(url, {}, REQUEST_TIMEOUT_MS).then(
     // That it tells of changes is no news to who looks at a picture.
-    ({ notes: said = [], ...answer }) => ({
-      ...answer,
-      notes: said.filter(({ code }) => code !== 'changes'),
+    ({ notes: allNotes = [], ...response }) => ({
+      ...response,
+      notes: allNotes.filter(({ code }) => code !== 'changes'),
     }),
     ({ message }: FetchError) => ({
       notes: [{ code: 'no-changes', sentence: `Links that failed earlier are not shown. ${message}` }],

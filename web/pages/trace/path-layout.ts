@@ -53,87 +53,109 @@ export interface PathDiagram {
 }
 
 const BEST_TO_WORST: readonly PathOutcome[] = ['delivered', 'unknown', 'dropped']
-const pickBest = (...all: readonly PathOutcome[]) => BEST_TO_WORST.find((one) => all.includes(one))!
-const pickWorst = (...all: readonly PathOutcome[]) => BEST_TO_WORST.findLast((one) => all.includes(one))!
+const pickBest = (...outcomes: readonly PathOutcome[]) =>
+  BEST_TO_WORST.find((outcome) => outcomes.includes(outcome))!
+const pickWorst = (...outcomes: readonly PathOutcome[]) =>
+  BEST_TO_WORST.findLast((outcome) => outcomes.includes(outcome))!
 
 /**
  * Where the nodes of some ways stand: from the left to the right, or from above where there is no room.
  * @param width of the drawing, in pixels
  */
 export function layOutPaths(paths: readonly TracedPathJson[], width: number): PathDiagram {
-  const steps = groupByHopCount(paths)
-  const most = Math.max(0, ...steps.map(({ length }) => length))
-  const isAcross = steps.length * (NODE_SIZE_PX.width + HOP_GAP_PX.across) - HOP_GAP_PX.across <= width
-  const box = isAcross ? NODE_SIZE_PX.width : Math.min(NODE_SIZE_PX.width, (width + GAP_PX) / most - GAP_PX)
-  const places = new Map<string, Point>()
-  const height = isAcross
-    ? most * (NODE_SIZE_PX.height + GAP_PX) - GAP_PX
-    : steps.length * (NODE_SIZE_PX.height + HOP_GAP_PX.down) - HOP_GAP_PX.down
-  for (const [i, names] of steps.entries())
+  const columns = groupByHopCount(paths)
+  const maxPerColumn = Math.max(0, ...columns.map(({ length }) => length))
+  const isHorizontal = columns.length * (NODE_SIZE_PX.width + HOP_GAP_PX.across) - HOP_GAP_PX.across <= width
+  const nodeWidth = isHorizontal
+    ? NODE_SIZE_PX.width
+    : Math.min(NODE_SIZE_PX.width, (width + GAP_PX) / maxPerColumn - GAP_PX)
+  const positions = new Map<string, Point>()
+  const height = isHorizontal
+    ? maxPerColumn * (NODE_SIZE_PX.height + GAP_PX) - GAP_PX
+    : columns.length * (NODE_SIZE_PX.height + HOP_GAP_PX.down) - HOP_GAP_PX.down
+  for (const [i, names] of columns.entries())
     for (const [j, name] of names.entries()) {
-      const beside = j - (names.length - 1) / 2
-      const along = steps.length > 1 ? i / (steps.length - 1) : 0
-      places.set(
+      const offset = j - (names.length - 1) / 2
+      const progress = columns.length > 1 ? i / (columns.length - 1) : 0
+      positions.set(
         name,
-        isAcross
+        isHorizontal
           ? {
-              x: along * (width - box),
-              y: (height - NODE_SIZE_PX.height) / 2 + beside * (NODE_SIZE_PX.height + GAP_PX),
+              x: progress * (width - nodeWidth),
+              y: (height - NODE_SIZE_PX.height) / 2 + offset * (NODE_SIZE_PX.height + GAP_PX),
             }
-          : { x: (width - box) / 2 + beside * (box + GAP_PX), y: along * (height - NODE_SIZE_PX.height) },
+          : {
+              x: (width - nodeWidth) / 2 + offset * (nodeWidth + GAP_PX),
+              y: progress * (height - NODE_SIZE_PX.height),
+            },
       )
     }
-  const lines = collectEdges(paths).map(({ from, to, verdict }) => {
-    const [a, b] = [places.get(from)!, places.get(to)!]
-    return { verdict, d: isAcross ? toHorizontalCurve(a, b, box) : toVerticalCurve(a, b, box) }
+  const edges = collectEdges(paths).map(({ from, to, verdict }) => {
+    const [a, b] = [positions.get(from)!, positions.get(to)!]
+    return {
+      verdict,
+      d: isHorizontal ? toHorizontalCurve(a, b, nodeWidth) : toVerticalCurve(a, b, nodeWidth),
+    }
   })
-  const nodes = [...places].map(([name, place]) => ({ name, ...place, ...describeNode(name, paths) }))
-  return { nodes, edges: lines, nodeWidth: box, height: Math.max(0, height) }
+  const nodes = [...positions].map(([name, position]) => ({
+    name,
+    ...position,
+    ...describeNode(name, paths),
+  }))
+  return { nodes, edges: edges, nodeWidth: nodeWidth, height: Math.max(0, height) }
 }
 
 /** The nodes by how far along they are: each as far as on the longest way to it. */
 function groupByHopCount(paths: readonly TracedPathJson[]): string[][] {
-  const far = new Map<string, number>()
+  const depths = new Map<string, number>()
   for (const { hops } of paths)
-    for (const [i, { hostname }] of hops.entries()) far.set(hostname, Math.max(i, far.get(hostname) ?? 0))
-  const steps = Map.groupBy(far, ([, step]) => step)
-  return [...steps].sort(([a], [b]) => a - b).map(([, nodes]) => nodes.map(([name]) => name))
+    for (const [i, { hostname }] of hops.entries())
+      depths.set(hostname, Math.max(i, depths.get(hostname) ?? 0))
+  const columns = Map.groupBy(depths, ([, depth]) => depth)
+  return [...columns].sort(([a], [b]) => a - b).map(([, nodes]) => nodes.map(([name]) => name))
 }
 
 function collectEdges(paths: readonly TracedPathJson[]) {
-  const lines = new Map<string, { from: string; to: string; verdict: PathOutcome }>()
+  const edges = new Map<string, { from: string; to: string; verdict: PathOutcome }>()
   for (const { hops, verdict } of paths)
     for (const [i, { hostname: to }] of hops.entries()) {
       const from = hops[i - 1]?.hostname
       if (from === undefined || from === to) continue
       const key = `${from}\t${to}`
-      lines.set(key, { from, to, verdict: pickBest(verdict, lines.get(key)?.verdict ?? verdict) })
+      edges.set(key, { from, to, verdict: pickBest(verdict, edges.get(key)?.verdict ?? verdict) })
     }
-  return [...lines.values()]
+  return [...edges.values()]
 }
 
 function describeNode(name: string, paths: readonly TracedPathJson[]): Pick<PathNode, 'outcome' | 'details'> {
   const ending = paths.filter(({ hops }) => hops.at(-1)?.hostname === name)
-  const here = paths.flatMap(({ hops }) => hops.filter(({ hostname }) => hostname === name))
-  const ports = here.map(({ inPort, outPort }) => [inPort, outPort].filter(Boolean).join(' → '))
-  const routes = here.map(({ route, via }) => route && `${route}${via ? ` via ${via}` : ''}`)
-  const why = ending.flatMap(({ errors, unknown }) => [...errors, ...unknown].map(({ sentence }) => sentence))
+  const localHops = paths.flatMap(({ hops }) => hops.filter(({ hostname }) => hostname === name))
+  const ports = localHops.map(({ inPort, outPort }) => [inPort, outPort].filter(Boolean).join(' → '))
+  const routes = localHops.map(({ route, via }) => route && `${route}${via ? ` via ${via}` : ''}`)
+  const problems = ending.flatMap(({ errors, unknown }) =>
+    [...errors, ...unknown].map(({ sentence }) => sentence),
+  )
   return {
     outcome: pickWorst('delivered', ...ending.map(({ verdict }) => verdict)),
-    details: [...new Set([...why, ...ports, ...routes])].filter(
-      (one) => typeof one === 'string' && one !== '',
+    details: [...new Set([...problems, ...ports, ...routes])].filter(
+      (line) => typeof line === 'string' && line !== '',
     ),
   } as Pick<PathNode, 'outcome' | 'details'>
 }
 
-function toHorizontalCurve(a: Point, b: Point, box: number): string {
-  const [x1, y1, x2, y2] = [a.x + box, a.y + NODE_SIZE_PX.height / 2, b.x, b.y + NODE_SIZE_PX.height / 2]
+function toHorizontalCurve(a: Point, b: Point, nodeWidth: number): string {
+  const [x1, y1, x2, y2] = [
+    a.x + nodeWidth,
+    a.y + NODE_SIZE_PX.height / 2,
+    b.x,
+    b.y + NODE_SIZE_PX.height / 2,
+  ]
   const half = (x1 + x2) / 2
   return `M${x1} ${y1}C${half} ${y1} ${half} ${y2} ${x2} ${y2}`
 }
 
-function toVerticalCurve(a: Point, b: Point, box: number): string {
-  const [x1, y1, x2, y2] = [a.x + box / 2, a.y + NODE_SIZE_PX.height, b.x + box / 2, b.y]
+function toVerticalCurve(a: Point, b: Point, nodeWidth: number): string {
+  const [x1, y1, x2, y2] = [a.x + nodeWidth / 2, a.y + NODE_SIZE_PX.height, b.x + nodeWidth / 2, b.y]
   const half = (y1 + y2) / 2
   return `M${x1} ${y1}C${x1} ${half} ${x2} ${half} ${x2} ${y2}`
 }

@@ -43,17 +43,17 @@ interface TraceResponse extends ApiResponse {
 export function TracePage() {
   const { path, search, around } = useLocation()
   const { from = '', to = '', vlan = '', vrf = '' } = Object.fromEntries(search)
-  const asked = { ...(MAC.test(to) ? { mac: to, vlan } : { ip: to }), from, vrf, bidir: 'true' }
-  const isAsked = from !== '' && to !== ''
+  const params = { ...(MAC.test(to) ? { mac: to, vlan } : { ip: to }), from, vrf, bidir: 'true' }
+  const hasInput = from !== '' && to !== ''
   const { data, error, loading } = useFetch<TraceResponse>(
-    isAsked ? buildUrl('/api/v1/trace', asked, around ?? '') : undefined,
+    hasInput ? buildUrl('/api/v1/trace', params, around ?? '') : undefined,
   )
-  const ask = (words: UrlParams) => navigate(buildUrl(path, words))
+  const submit = (values: UrlParams) => navigate(buildUrl(path, values))
   return (
     <section class="answered" aria-busy={loading}>
       <div class="title">
         <h1>Trace</h1>
-        {isAsked && data && !error && (
+        {hasInput && data && !error && (
           <StatusBadge level={OUTCOME_LEVELS[data.verdict]}>{data.verdict}</StatusBadge>
         )}
       </div>
@@ -62,7 +62,7 @@ export function TracePage() {
         class="parameters"
         onSubmit={(event) => {
           event.preventDefault()
-          ask(Object.fromEntries(new FormData(event.currentTarget)) as UrlParams)
+          submit(Object.fromEntries(new FormData(event.currentTarget)) as UrlParams)
         }}
       >
         {FIELDS.map(({ name, label, hint, required }) => (
@@ -83,8 +83,8 @@ export function TracePage() {
         </button>
       </form>
       {error && !loading && <WarningBanner messages={[error.message]} level="bad" />}
-      {isAsked && loading && <LoadingIndicator />}
-      {isAsked && data && !error && (
+      {hasInput && loading && <LoadingIndicator />}
+      {hasInput && data && !error && (
         <>
           <WarningBanner messages={getResponseWarnings(data, around)} />
           <PathsSection title="Forward path" paths={data.paths} />

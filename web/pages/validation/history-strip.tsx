@@ -24,22 +24,22 @@ interface CheckHistory {
 /** How the scheduled checks went in the last day. */
 export function useCheckHistory(around: string | undefined): CheckHistory {
   const until = useMemo(() => parseTime(around ?? 'now', Date.now()), [around])
-  const span =
+  const range =
     around === undefined
       ? { between: '1d', and: 'now' }
       : { between: formatIsoSeconds((until ?? 0) - HOURS * HOUR_MS), and: formatIsoSeconds(until ?? 0) }
   const { data } = useFetch<ApiResponse>(
-    until === undefined ? undefined : buildUrl('/api/v1/validation-history', span, ''),
+    until === undefined ? undefined : buildUrl('/api/v1/validation-history', range, ''),
   )
   return useMemo(() => {
     const rows = data && until !== undefined ? getResponseRows(data, 'validation-history') : []
     const byName = Map.groupBy(rows, ({ name }) => String(name))
-    const isSaid = (code: string) =>
+    const isRelevant = (code: string) =>
       code === 'stale' || (rows.length > 0 && INCOMPLETE_HISTORY_CODES.includes(code))
-    const lacks = (data?.notes ?? []).filter(({ code }) => isSaid(code))
+    const gaps = (data?.notes ?? []).filter(({ code }) => isRelevant(code))
     return {
-      strips: new Map([...byName].map(([name, own]) => [name, toHourlyResults(own, until!)])),
-      warnings: lacks.map(({ sentence }) => `24-hour results: ${sentence}`),
+      strips: new Map([...byName].map(([name, checkRows]) => [name, toHourlyResults(checkRows, until!)])),
+      warnings: gaps.map(({ sentence }) => `24-hour results: ${sentence}`),
     }
   }, [data, until])
 }
@@ -48,8 +48,8 @@ function toHourlyResults(rows: readonly ApiRow[], until: number): HourlyResults 
   const strip: (string | undefined)[] = Array.from({ length: HOURS })
   for (const { time, verdict } of rows) {
     const hour = HOURS - 1 - Math.max(0, Math.floor((until - Number(time) * 1000) / HOUR_MS))
-    const before = strip[hour] ?? ''
-    if (hour >= 0 && BEST_TO_WORST.indexOf(String(verdict)) > BEST_TO_WORST.indexOf(before))
+    const previous = strip[hour] ?? ''
+    if (hour >= 0 && BEST_TO_WORST.indexOf(String(verdict)) > BEST_TO_WORST.indexOf(previous))
       strip[hour] = String(verdict)
   }
   return strip
@@ -57,8 +57,8 @@ function toHourlyResults(rows: readonly ApiRow[], until: number): HourlyResults 
 
 /** The last day of a check, an hour a bar. */
 export function CheckHistoryStrip({ strip }: { readonly strip: HourlyResults }) {
-  const said = BEST_TO_WORST.toReversed().flatMap((verdict) => {
-    const count = strip.filter((one) => one === verdict).length
+  const counts = BEST_TO_WORST.toReversed().flatMap((verdict) => {
+    const count = strip.filter((result) => result === verdict).length
     return count === 0 ? [] : [`${verdict} in ${count}`]
   })
   return (
@@ -67,7 +67,7 @@ export function CheckHistoryStrip({ strip }: { readonly strip: HourlyResults }) 
       viewBox={`0 0 ${HOURS} 1`}
       preserveAspectRatio="none"
       role="img"
-      aria-label={`Last ${HOURS} hours: ${said.join(', ')}`}
+      aria-label={`Last ${HOURS} hours: ${counts.join(', ')}`}
     >
       {strip.map((verdict, hour) => {
         const height = BAR_HEIGHTS[verdict ?? ''] ?? 0

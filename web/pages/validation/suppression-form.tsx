@@ -82,9 +82,9 @@ export function SuppressionForm({ check, response, onChange }: SuppressionFormPr
   ]
   return (
     <div class="tools">
-      {actions.map((one) => (
-        <button key={one.title} type="button" onClick={() => setAction(one)}>
-          {one.title}
+      {actions.map((item) => (
+        <button key={item.title} type="button" onClick={() => setAction(item)}>
+          {item.title}
         </button>
       ))}
     </div>

@@ -44,12 +44,12 @@ function formatCounts({ judged, failed, unknown }: Omit<CheckCounts, 'verdict'>)
 /** The checks of the network, and what is behind each. */
 export function ValidationPage() {
   const { path } = useLocation()
-  const questions = getQueryCatalog()
+  const queries = getQueryCatalog()
   const name = path.split('/')[2]
-  if (name === undefined || name === '') return <CheckOverview queries={questions} />
-  const question = questions.find((one) => one.name === `check-${name}`)
-  return question ? (
-    <CheckDetail key={name} query={question} />
+  if (name === undefined || name === '') return <CheckOverview queries={queries} />
+  const query = queries.find((item) => item.name === `check-${name}`)
+  return query ? (
+    <CheckDetail key={name} query={query} />
   ) : (
     <WarningBanner messages={[`Unknown check ${name}.`]} />
   )
@@ -63,35 +63,35 @@ interface OverviewResponse extends ApiResponse {
 function CheckOverview({ queries }: { readonly queries: readonly ApiQuery[] }) {
   const { around } = useLocation()
   const { data, error, loading } = useFetch<OverviewResponse>(buildUrl('/api/v1/check-all'))
-  const { strips, warnings: ofStrips } = useCheckHistory(around)
+  const { strips, warnings: historyWarnings } = useCheckHistory(around)
   if (error) return <WarningBanner messages={[error.message]} level="bad" />
   if (!data) return <LoadingIndicator />
   const checks = [...data.checks].sort(
     (a, b) => WORST_FIRST.indexOf(a.verdict) - WORST_FIRST.indexOf(b.verdict),
   )
-  const summaryOf = (check: string) => queries.find(({ name }) => name === `check-${check}`)?.summary
+  const getSummary = (check: string) => queries.find(({ name }) => name === `check-${check}`)?.summary
   return (
     <>
       <div class="title">
         <h1>Validation</h1>
         {WORST_FIRST.map((verdict) => (
           <StatusBadge key={verdict} level={VERDICT_LEVELS[verdict]}>
-            {checks.filter((one) => one.verdict === verdict).length} {verdict}
+            {checks.filter((item) => item.verdict === verdict).length} {verdict}
           </StatusBadge>
         ))}
       </div>
       {loading && <LoadingIndicator />}
-      <WarningBanner messages={[...getResponseWarnings(data, around), ...ofStrips]} />
+      <WarningBanner messages={[...getResponseWarnings(data, around), ...historyWarnings]} />
       <ul class="checks" aria-label="Checks">
-        {checks.map((one) => (
-          <li key={one.check}>
-            <PageLink to={`/validation/${one.check}`}>
-              <StatusIcon level={VERDICT_LEVELS[one.verdict]} />
-              <strong>{one.check}</strong>
-              <span class="quiet">{summaryOf(one.check)}</span>
-              {strips.has(one.check) ? <CheckHistoryStrip strip={strips.get(one.check)!} /> : <span />}
-              <span class="verdict-word">{one.verdict}</span>
-              <span class="counts">{formatCounts(one)}</span>
+        {checks.map((item) => (
+          <li key={item.check}>
+            <PageLink to={`/validation/${item.check}`}>
+              <StatusIcon level={VERDICT_LEVELS[item.verdict]} />
+              <strong>{item.check}</strong>
+              <span class="quiet">{getSummary(item.check)}</span>
+              {strips.has(item.check) ? <CheckHistoryStrip strip={strips.get(item.check)!} /> : <span />}
+              <span class="verdict-word">{item.verdict}</span>
+              <span class="counts">{formatCounts(item)}</span>
             </PageLink>
           </li>
         ))}
@@ -113,27 +113,27 @@ interface CheckResponse extends ApiResponse {
 
 function CheckDetail({ query }: { readonly query: ApiQuery }) {
   const { path, search, around } = useLocation()
-  const asked = `/api/v1/${query.name}`
-  const [round, setRound] = useState(0)
-  const explains = query.parameters.some(({ name }) => name === 'explain')
+  const url = `/api/v1/${query.name}`
+  const [refreshKey, setRefreshKey] = useState(0)
+  const canExplain = query.parameters.some(({ name }) => name === 'explain')
   const explained = useFetch<CheckResponse>(
-    explains ? buildUrl(asked, { explain: 'true' }) : undefined,
-    round,
+    canExplain ? buildUrl(url, { explain: 'true' }) : undefined,
+    refreshKey,
   )
   // Where the past is not kept there is a verdict all the same.
-  const why = explained.error?.message
-  const isPlain = !explains || why !== undefined
-  const plain = useFetch<CheckResponse>(isPlain ? buildUrl(asked) : undefined, round)
+  const explainError = explained.error?.message
+  const isPlain = !canExplain || explainError !== undefined
+  const plain = useFetch<CheckResponse>(isPlain ? buildUrl(url) : undefined, refreshKey)
   const { data, error, loading } = isPlain ? plain : explained
   const name = query.name.replace('check-', '')
-  const { strips, warnings: ofStrips } = useCheckHistory(around)
+  const { strips, warnings: historyWarnings } = useCheckHistory(around)
   const strip = strips.get(name)
-  const again = () => {
-    setRound(round + 1)
+  const refresh = () => {
+    setRefreshKey(refreshKey + 1)
     // The copy of this server may have it a moment later.
-    setTimeout(() => setRound(round + 2), 2000)
+    setTimeout(() => setRefreshKey(refreshKey + 2), 2000)
   }
-  const words = Object.fromEntries(search)
+  const params = Object.fromEntries(search)
   return (
     <>
       <div class="title">
@@ -149,9 +149,9 @@ function CheckDetail({ query }: { readonly query: ApiQuery }) {
       <p class="quiet">{query.summary}</p>
       {error && <WarningBanner messages={[error.message]} level="bad" />}
       {loading && <LoadingIndicator />}
-      {data && why !== undefined && <WarningBanner messages={[why]} />}
+      {data && explainError !== undefined && <WarningBanner messages={[explainError]} />}
       {data && (
-        <WarningBanner messages={[...getResponseWarnings(data, around), ...(strip ? ofStrips : [])]} />
+        <WarningBanner messages={[...getResponseWarnings(data, around), ...(strip ? historyWarnings : [])]} />
       )}
       <ul class="tests" aria-label="Tests">
         {data?.tests.map((test) => (
@@ -164,12 +164,12 @@ function CheckDetail({ query }: { readonly query: ApiQuery }) {
           </li>
         ))}
       </ul>
-      {data && around === undefined && <SuppressionForm check={name} response={data} onChange={again} />}
+      {data && around === undefined && <SuppressionForm check={name} response={data} onChange={refresh} />}
       {data &&
         Object.entries(LIST_TITLES).map(([list, title]) => {
           const fields = Object.entries(query.lists.get(list) ?? {})
-          const shown = Object.fromEntries(fields.filter(([field]) => !HIDDEN_FIELDS.includes(field)))
-          const table = toTableData(shown, (data[list] ?? []) as readonly ApiRow[], Date.now())
+          const visibleFields = Object.fromEntries(fields.filter(([field]) => !HIDDEN_FIELDS.includes(field)))
+          const table = toTableData(visibleFields, (data[list] ?? []) as readonly ApiRow[], Date.now())
           if (table.rows.length === 0) return null
           return (
             <section key={list}>
@@ -177,8 +177,8 @@ function CheckDetail({ query }: { readonly query: ApiQuery }) {
               <DataTable
                 {...table}
                 name={title}
-                sort={words[list] ?? ''}
-                onSort={(sort) => navigate(buildUrl(path, { ...words, [list]: sort }), false)}
+                sort={params[list] ?? ''}
+                onSort={(sort) => navigate(buildUrl(path, { ...params, [list]: sort }), false)}
               />
             </section>
           )

@@ -56,7 +56,7 @@ describe('the parameters of a question are the arguments of its command', () => 
 
   it('every argument of every line is one', () => {
     for (const line of lines.values()) {
-      const named = parameters(line.name).all.flatMap(({ name, values, choices }) => [
+      const named = parameters(line.name).list.flatMap(({ name, values, choices }) => [
         name,
         ...values,
         ...choices,

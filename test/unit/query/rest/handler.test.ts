@@ -183,7 +183,7 @@ describe('the OpenAPI document', () => {
     const valid = ajv.compile({ ...schema, components: document.components })
     const { query = '' } = requiredArgs[question] ?? {}
     const { parameters } = getRestRoutes().get(question)!
-    const counts = parameters.all.some(({ name }) => name === 'count')
+    const counts = parameters.list.some(({ name }) => name === 'count')
     for (const more of counts ? ['', 'count=true'] : ['']) {
       const { body } = await get([question + query, more].filter(Boolean).join(query === '' ? '?' : '&'))
       const answer = JSON.parse(body)
