@@ -1,5 +1,5 @@
-# Configuration of netq on this node. Files in /etc/netq/config.d/*.yml override it, the last by name first of all.
-# The servers of the agent are best set with: netq config add server <ip> <ip> <ip>
+# netq configuration for this node. Files in /etc/netq/config.d/*.yml override it; later names take precedence.
+# To set the agent's servers, run: netq config add server <ip> <ip> <ip>
 #
 # netq-agent:
 #   servers: [10.0.0.5, 10.0.0.6, 10.0.0.7]
