@@ -11,7 +11,7 @@ import { parseLogEntry, type RawStreamEntry } from '../../../src/model/protocol/
 import { parseEntryTime } from '../../../src/model/protocol/entry-id.ts'
 import { createReaderConnection } from '../../../src/store/client/local-connection.ts'
 import { TestCluster } from '../../support/cluster.ts'
-import { spoil } from '../../support/history/copies.ts'
+import { corruptChunk } from '../../support/history/copies.ts'
 import { sample } from '../../support/thorough.ts'
 import { until } from '../../support/until.ts'
 
@@ -19,16 +19,16 @@ let cluster: TestCluster
 beforeAll(async () => {
   cluster = new TestCluster()
   for (const server of cluster.servers) server.extras = ['netq-history']
-  keepFormerHost(cluster.getServer('ts01').paths.history)
+  seedOldHost(cluster.getServer('ts01').paths.history)
   await cluster.form()
-  // Who joins puts aside what it kept alone, and begins again.
-  await until('each keeps the past of this cluster', () => {
+  // A joining server quarantines its standalone history and starts a new one.
+  await until('every server records the history of this cluster', () => {
     const stores = cluster.servers.map(({ paths }) => {
-      const file = new HistoryDb(paths.history, true)
+      const db = new HistoryDb(paths.history, true)
       try {
-        return file.readCheckpoint()?.store
+        return db.readCheckpoint()?.store
       } finally {
-        file.close()
+        db.close()
       }
     })
     return stores[0] !== undefined && stores.every((store) => store === stores[0])
@@ -38,29 +38,29 @@ afterAll(() => cluster.end())
 
 const NAMES = ['ts01', 'ts02', 'ts03']
 const HOUR_MS = 3_600_000
-const formerly = Date.now() - 3 * HOUR_MS
+const OLD_HOST_MS = Date.now() - 3 * HOUR_MS
 
-/** The past of a server that is there for longer than the others: of a host that is no more. */
-function keepFormerHost(path: string): void {
+/** Gives one server an older history than the others, with a host that no longer exists. */
+function seedOldHost(path: string): void {
   mkdirSync(dirname(path), { recursive: true })
-  const file = new HistoryDb(path)
-  const stored = { taken: formerly, changed: formerly, row: '{"interface":"swp1","mtu":9216}' }
-  const piece = { base: new Map([['swp1', stored]]), turns: [] }
-  file.addChunk({ host: 'leaf99', table: 'link', ms: formerly, bytes: encodeChunk(piece) })
-  file.addAgent('leaf99', formerly, JSON.stringify(PLACEHOLDER_AGENT))
-  file.setStartTime(formerly)
-  file.setCheckpoint({
+  const db = new HistoryDb(path)
+  const stored = { taken: OLD_HOST_MS, changed: OLD_HOST_MS, row: '{"interface":"swp1","mtu":9216}' }
+  const chunk = { base: new Map([['swp1', stored]]), changes: [] }
+  db.addChunk({ host: 'leaf99', table: 'link', ms: OLD_HOST_MS, bytes: encodeChunk(chunk) })
+  db.addAgent('leaf99', OLD_HOST_MS, JSON.stringify(PLACEHOLDER_AGENT))
+  db.setStartTime(OLD_HOST_MS)
+  db.setCheckpoint({
     cursor: '0-0',
     replid: '',
     restored: '',
     tables: RECORDED_TABLE_LIST,
-    until: formerly + HOUR_MS,
+    until: OLD_HOST_MS + HOUR_MS,
   })
-  file.close()
+  db.close()
 }
 
-/** The interfaces of all hosts at a moment, as the command shows them on a server. */
-async function shownAt(name: string, at: number): Promise<string[]> {
+/** Returns the interfaces that `show interfaces around` lists on a server. */
+async function showInterfacesAt(name: string, at: number): Promise<string[]> {
   const time = new Date(at).toISOString()
   const { out } = await cluster.netq(name, 'show', 'interfaces', 'around', time, 'json')
   const { link, notes, sentence } = JSON.parse(out) as {
@@ -76,30 +76,30 @@ async function shownAt(name: string, at: number): Promise<string[]> {
   return link.map(({ hostname, interface: name, mtu }) => `${hostname} ${name} ${mtu}`).sort()
 }
 
-/** The interfaces of all hosts after a moment at which something changed, and how many of them did. */
-interface Moment {
+/** The interfaces of all hosts at one log timestamp, and how many of them changed then. */
+interface ExpectedState {
   readonly state: string[]
   readonly changed: number
 }
 
-/** What the log says of each moment: nothing of it is shortened here. */
-async function truth(name: string): Promise<Map<number, Moment>> {
+/** Replays the log, which is never trimmed in this test, to get the expected state at each timestamp. */
+async function replayLog(name: string): Promise<Map<number, ExpectedState>> {
   const { paths } = cluster.getServer(name)
-  const own = createReaderConnection({
+  const connection = createReaderConnection({
     paths,
     secrets: () => requireServiceSecrets(paths),
     commandMs: 30_000,
   })
   try {
-    const { redis, keys } = await own.get()
+    const { redis, keys } = await connection.get()
     const rows = new Map<string, string>()
     const before = new Map<string, string | undefined>()
-    const moments = new Map<number, Moment>()
+    const states = new Map<number, ExpectedState>()
     for (const raw of (await redis.xrange(keys.log, '-', '+')) as RawStreamEntry[]) {
       const entry = parseLogEntry(raw)
       const at = parseEntryTime(entry.id)
-      let changed = moments.get(at)?.changed ?? 0
-      for (const { table, key, row } of parseRowChanges(entry).filter((one) => one.table === 'link')) {
+      let changed = states.get(at)?.changed ?? 0
+      for (const { table, key, row } of parseRowChanges(entry).filter((change) => change.table === 'link')) {
         const id = `${entry.host} ${table} ${key}`
         if (before.get(id) !== row) changed++
         before.set(id, row)
@@ -109,83 +109,86 @@ async function truth(name: string): Promise<Map<number, Moment>> {
           rows.set(id, `${entry.host} ${name} ${mtu}`)
         }
       }
-      moments.set(at, { state: [...rows.values()].sort(), changed })
+      states.set(at, { state: [...rows.values()].sort(), changed })
     }
-    return moments
+    return states
   } finally {
-    own.close()
+    connection.close()
   }
 }
 
-test('a server that came later has the past of before it from another one', async () => {
+test('a server that joined later backfills the earlier history from a peer', async () => {
   for (const name of ['ts02', 'ts03'])
-    await until(`${name} knows the host that was there before`, async () => {
-      expect(await shownAt(name, formerly + HOUR_MS)).toEqual(['leaf99 swp1 9216'])
+    await until(`${name} has backfilled the old host`, async () => {
+      expect(await showInterfacesAt(name, OLD_HOST_MS + HOUR_MS)).toEqual(['leaf99 swp1 9216'])
       return true
     })
 })
 
-test('a piece that the disk has damaged ends no answer, and comes back from another server', async () => {
-  const file = new HistoryDb(cluster.getServer('ts02').paths.history)
+test('a corrupt chunk does not fail queries, and is repaired from a peer', async () => {
+  const db = new HistoryDb(cluster.getServer('ts02').paths.history)
   try {
-    spoil(
-      file,
-      file.readChunksAfterId(0, 1e6).find(({ host, ms }) => host === 'leaf99' && ms === formerly)!.id,
+    corruptChunk(
+      db,
+      db.readChunksAfterId(0, 1e6).find(({ host, ms }) => host === 'leaf99' && ms === OLD_HOST_MS)!.id,
     )
   } finally {
-    file.close()
+    db.close()
   }
-  const asked = ['leaf99', 'show', 'interfaces', 'around', new Date(formerly + HOUR_MS).toISOString()]
-  const { out, err, status } = await cluster.netq('ts02', ...asked)
+  const argv = ['leaf99', 'show', 'interfaces', 'around', new Date(OLD_HOST_MS + HOUR_MS).toISOString()]
+  const { out, err, status } = await cluster.netq('ts02', ...argv)
   expect(status).toBe(0)
-  // It may be mended already.
-  expect(out + err).toMatch(/swp1|UNREADABLE: link of leaf99 .*its past is damaged on this server/)
-  await until('it is whole again', async () => (await shownAt('ts02', formerly + HOUR_MS)).length > 0)
-  expect(await shownAt('ts02', formerly + HOUR_MS)).toEqual(['leaf99 swp1 9216'])
+  // The chunk may already have been repaired.
+  expect(out + err).toMatch(/swp1|UNREADABLE: link of leaf99 .*its history is corrupt on this server/)
+  await until(
+    'the chunk is repaired',
+    async () => (await showInterfacesAt('ts02', OLD_HOST_MS + HOUR_MS)).length > 0,
+  )
+  expect(await showInterfacesAt('ts02', OLD_HOST_MS + HOUR_MS)).toEqual(['leaf99 swp1 9216'])
 })
 
-test('through lost masters the three servers have one past, which is what the log says', async () => {
+test('after repeated failovers, the history on all three servers matches the log', async () => {
   const begin = Date.now()
   await cluster.load(3)
-  const kills = sample('masters killed one after the other', Array(10).fill(0), 3)
+  const kills = sample('consecutive master kills', Array(10).fill(0), 3)
   for (const _ of kills) {
     const { master } = await cluster.waitForAgreement(NAMES)
-    const lost = cluster.servers.find(({ address }) => address === master)!
-    await lost.kill()
-    await until('another one takes over', async () => {
-      const others = NAMES.filter((name) => name !== lost.name)
+    const killed = cluster.servers.find(({ address }) => address === master)!
+    await killed.kill()
+    await until('a replica is promoted', async () => {
+      const others = NAMES.filter((name) => name !== killed.name)
       return (await cluster.showServers(others[0]!)).some(
         (line) => / master /.test(line) && !line.startsWith(master),
       )
     })
     await cluster.load(3)
-    await lost.restart()
+    await killed.restart()
   }
   process.stdout.write(`${kills.length} masters killed in ${Math.round((Date.now() - begin) / 1000)} s\n`)
   const { master } = await cluster.waitForAgreement(NAMES)
   await cluster.drain()
-  // One of the replicas may still lack what was acknowledged last.
-  const { name: whole } = cluster.servers.find(({ address }) => address === master)!
-  const moments = [...(await truth(whole))].filter(([at]) => at > begin)
-  const last = moments.at(-1)!
+  // Read the master's log: a replica may lack the last acknowledged entries.
+  const { name: masterName } = cluster.servers.find(({ address }) => address === master)!
+  const states = [...(await replayLog(masterName))].filter(([at]) => at > begin)
+  const last = states.at(-1)!
   for (const name of NAMES)
-    await until(`${name} has all of it`, async () => {
-      expect(await shownAt(name, last[0])).toEqual(last[1].state)
+    await until(`${name} has caught up`, async () => {
+      expect(await showInterfacesAt(name, last[0])).toEqual(last[1].state)
       return true
     })
-  const step = Math.ceil(moments.length / 20)
-  for (const [at, { state }] of moments.filter((_, i) => i % step === 0))
-    for (const name of NAMES) expect(await shownAt(name, at), `${name} at ${at}`).toEqual(state)
+  const step = Math.ceil(states.length / 20)
+  for (const [at, { state }] of states.filter((_, i) => i % step === 0))
+    for (const name of NAMES) expect(await showInterfacesAt(name, at), `${name} at ${at}`).toEqual(state)
 
-  const ends = [moments[0]![0], last[0]].map((at) => new Date(at).toISOString())
-  // A part after the other: an answer is cut where the machine has no time for more.
-  for (let first = 0; first < moments.length - 1; first += step) {
-    const part = moments.slice(first, first + step + 1)
+  const ends = [states[0]![0], last[0]].map((at) => new Date(at).toISOString())
+  // Count in slices, because a long scan times out on a busy machine.
+  for (let first = 0; first < states.length - 1; first += step) {
+    const part = states.slice(first, first + step + 1)
     const changes = part.slice(1).reduce((sum, [, { changed }]) => sum + changed, 0)
     const [from, to] = [part[0]![0], part.at(-1)![0]].map((at) => new Date(at).toISOString())
     for (const name of NAMES) {
       const between = ['changes', 'between', from!, 'and', to!, 'count']
-      // A count is given up after 3 s. This past changes no more: a wrong count stays wrong.
+      // A count times out after 3 s, so retry. The range is final, so retrying cannot hide a wrong count.
       const counted = async () => (await cluster.netq(name, 'show', 'interfaces', ...between)).out
       await expect
         .poll(counted, { message: `${name} between ${from} and ${to}` })
@@ -195,20 +198,20 @@ test('through lost masters the three servers have one past, which is what the lo
   const diffs = await Promise.all(NAMES.map((name) => cluster.netq(name, 'diff', ...ends, 'link')))
   expect(diffs[0]).toMatchObject({ status: 1, out: expect.stringMatching(/^link +\d+ +0 +\d+$/m) })
   for (const { out } of diffs) expect(out).toBe(diffs[0]!.out)
-  await until('nothing has changed since', async () => {
+  await until('the diff to now is empty', async () => {
     expect(await cluster.netq('ts02', 'diff', ends[1]!, 'now')).toMatchObject({ status: 0 })
     return true
   })
 
-  const added = await cluster.netq('ts02', 'config', 'ts', 'add', 'moment', 'before-load', ends[0]!)
+  const added = await cluster.netq('ts02', 'config', 'ts', 'add', 'snapshot', 'before-load', ends[0]!)
   expect(added).toMatchObject({ status: 0, err: '' })
   for (const name of NAMES)
-    await until(`${name} knows the moment by its name`, async () => {
+    await until(`${name} resolves the snapshot name`, async () => {
       expect((await cluster.netq(name, 'diff', 'before-load', ends[1]!, 'link')).out).toBe(diffs[0]!.out)
       return true
     })
   const typed = ['--on', 'ts03', 'diff', 'be']
-  // A prompt waits a second for names.
+  // Completion waits only one second for names.
   await expect
     .poll(async () => (await cluster.netq(undefined, '__complete', ...typed)).out)
     .toBe('before-load\n')

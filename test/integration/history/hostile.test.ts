@@ -12,36 +12,36 @@ import { startStore } from '../../support/redis.ts'
 import { until } from '../../support/until.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
-let file: HistoryDb
-let own: LocalRedisConnection<ClusterSecrets>
-const open: Redis[] = []
+let db: HistoryDb
+let connection: LocalRedisConnection<ClusterSecrets>
+const clients: Redis[] = []
 const log = { info() {}, warning() {}, error() {}, debug() {} }
 
 beforeEach(async () => {
   store = await startStore()
-  file = new HistoryDb(':memory:')
-  own = new LocalRedisConnection(
+  db = new HistoryDb(':memory:')
+  connection = new LocalRedisConnection(
     () => store.secrets,
-    ({ reader }) => patient({ username: READER_USER, password: reader }),
+    ({ reader }) => connectWithoutTimeout({ username: READER_USER, password: reader }),
   )
   await store.admin.hset(buildStoreKeys(store.secrets.prefix).cluster, 'marker-time', Date.now())
 })
 afterEach(async () => {
-  own.close()
-  for (const redis of open.splice(0)) redis.disconnect()
-  file.close()
+  connection.close()
+  for (const redis of clients.splice(0)) redis.disconnect()
+  db.close()
   await store.stop()
 })
 
-/** A connection that waits for a busy machine. */
-async function patient(login?: { username: string; password: string }) {
+/** Opens a connection without a command timeout, for busy machines. */
+async function connectWithoutTimeout(login?: { username: string; password: string }) {
   const redis = await connect({ host: store.address, port: REDIS_PORT, ...(login ? { login } : {}) })
-  open.push(redis)
+  clients.push(redis)
   return redis
 }
 
-async function agent(host: string) {
-  const network = await patient()
+async function registerAgent(host: string) {
+  const network = await connectWithoutTimeout()
   await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now())
   let seq = 0
   return async (...lines: string[]) => {
@@ -50,18 +50,18 @@ async function agent(host: string) {
   }
 }
 
-test('an agent whose rows are more than Redis gives out at once does not end the past of the others', async () => {
-  const [noisy, other] = [await agent('leaf01'), await agent('leaf02')]
+test('an agent whose entries exceed the Redis output buffer does not stop the history of other hosts', async () => {
+  const [noisy, other] = [await registerAgent('leaf01'), await registerAgent('leaf02')]
   await other('P\tlink\tswp1\t{"interface":"swp1","mtu":1500}')
-  const follower = new LogConsumer(own, file, log)
-  await follower.step()
+  const consumer = new LogConsumer(connection, db, log)
+  await consumer.step()
   await store.admin.config('SET', 'client-output-buffer-limit', 'normal 6mb 6mb 1')
   const long = 'x'.repeat(200_000)
   for (let i = 0; i < 60; i++) await noisy(`P\tlink\tswp1\t{"interface":"${long}${i}"}`)
   await other('P\tlink\tswp1\t{"interface":"swp1","mtu":9000}')
-  await until('what came after them is known', async () => {
-    await follower.step().catch(() => {})
-    const [rows = []] = await new SnapshotReader(file, Date.now()).rows(['link'], ['leaf02'])
+  await until('the entry after the large ones is recorded', async () => {
+    await consumer.step().catch(() => {})
+    const [rows = []] = await new SnapshotReader(db, Date.now()).rows(['link'], ['leaf02'])
     return rows[0]?.row.mtu === 9000
   })
 })

@@ -30,14 +30,14 @@ import {
 import { END_MS, replayLinks } from '../../support/history-scenario.ts'
 import { mountSmallDisk } from '../../support/small-disk.ts'
 
-const manager = { ready: async () => {}, alive: () => {}, stopping: () => {} }
+const systemd = { ready: async () => {}, alive: () => {}, stopping: () => {} }
 
 function createDaemon(paths: Paths, log = createLog()): HistoryDaemon {
   const daemon = new HistoryDaemon({
     paths,
     address: undefined,
     log,
-    systemd: manager,
+    systemd: systemd,
     shutdownHooks: new ShutdownHooks(),
   })
   onTestFinished(() => daemon.stop())
@@ -50,25 +50,25 @@ function execute(path: string, sql: string): void {
   database.close()
 }
 
-function openPast(path: string): LocalHistory {
-  const past = new LocalHistory(path, 'ts01')
-  onTestFinished(() => past.close())
-  return past
+function openLocalHistory(path: string): LocalHistory {
+  const history = new LocalHistory(path, 'ts01')
+  onTestFinished(() => history.close())
+  return history
 }
 
-const refusal = (code: string, found: number) =>
+const errorWith = (code: string, found: number) =>
   expect.objectContaining({ reason: { code, facts: { found, supported: 2 } } })
 
 test('netq-history migrates version 1 when it starts, and queries are refused until then', async () => {
   const paths = createRoot()
   installHistory(paths.history, 1)
-  const past = openPast(paths.history)
-  expect(() => past.openAt(END_MS, END_MS)).toThrow(refusal('history-not-migrated', 1))
+  const history = openLocalHistory(paths.history)
+  expect(() => history.openAt(END_MS, END_MS)).toThrow(errorWith('history-not-migrated', 1))
   const log = createLog()
   await createDaemon(paths, log).start()
   expect(log.lines).toContain(`migrated ${paths.history} to format version 2`)
   expect(existsSync(toQuarantinePath(paths.history))).toBe(false)
-  expect(past.readUsage(END_MS).retentionDays).toBe(7)
+  expect(history.readUsage(END_MS).retentionDays).toBe(7)
   expectScenarioHistory(paths.history)
 })
 
@@ -78,7 +78,7 @@ test('a migration that is killed leaves version 1, and the next one completes', 
   const child = spawnSync(process.execPath, [join(import.meta.dirname, 'migration-child.ts'), history, '3'])
   expect(child.signal).toBe('SIGKILL')
   expect(probeFormatVersion(history)).toBe(1)
-  await migrateHistory(history, createLog(), manager)
+  await migrateHistory(history, createLog(), systemd)
   expectScenarioHistory(history)
 })
 
@@ -94,12 +94,12 @@ test('a migration on a full disk changes nothing, and completes once there is sp
   reader.exec('pragma user_version')
   const filler = join(dirname(history), 'filler')
   expect(() => writeFileSync(filler, Buffer.alloc(2 ** 20))).toThrow(/ENOSPC/)
-  await expect(migrateHistory(history, createLog(), manager)).rejects.toThrow(
+  await expect(migrateHistory(history, createLog(), systemd)).rejects.toThrow(
     /could not be migrated from format version 1 to 2: .*full.*Nothing was changed/,
   )
   expect(readFileSync(history).equals(before)).toBe(true)
   rmSync(filler)
-  await migrateHistory(history, createLog(), manager)
+  await migrateHistory(history, createLog(), systemd)
   expectScenarioHistory(history)
 })
 
@@ -108,16 +108,16 @@ test('a corrupt chunk of version 1 is reported and becomes a gap; the rest is mi
   installHistory(history, 1)
   execute(history, "update piece set bytes = zeroblob(40) where host = 'leaf02'")
   const log = createLog()
-  await migrateHistory(history, log, manager)
+  await migrateHistory(history, log, systemd)
   expect(log.lines.join('\n')).toContain('1 corrupt chunk of the history could not be converted')
-  const file = new HistoryDb(history)
-  onTestFinished(() => file.close())
-  new Scrubber(log).step(file)
-  expect(file.readCorruptRanges()).toMatchObject([{ host: 'leaf02', table: 'link' }])
-  expect(readStateAt(file, 'leaf01', 'link', END_MS)).toEqual(replayLinks('leaf01', END_MS))
+  const db = new HistoryDb(history)
+  onTestFinished(() => db.close())
+  new Scrubber(log).step(db)
+  expect(db.readCorruptRanges()).toMatchObject([{ host: 'leaf02', table: 'link' }])
+  expect(readStateAt(db, 'leaf01', 'link', END_MS)).toEqual(replayLinks('leaf01', END_MS))
 })
 
-test('a truncated database of version 1 is set aside like any corrupt one', async () => {
+test('a truncated database of version 1 is quarantined like any corrupt one', async () => {
   const paths = createRoot()
   installHistory(paths.history, 1)
   truncateSync(paths.history, 20_480)
@@ -143,7 +143,9 @@ test.each([
   await expect(createDaemon(paths).start()).rejects.toThrow(
     `${paths.history} has format version 3, and this release of netq reads up to version 2. Nothing was changed`,
   )
-  expect(() => openPast(paths.history).openAt(END_MS, END_MS)).toThrow(refusal('history-format-newer', 3))
+  expect(() => openLocalHistory(paths.history).openAt(END_MS, END_MS)).toThrow(
+    errorWith('history-format-newer', 3),
+  )
   expect(readFileSync(paths.history).equals(before)).toBe(true)
   expect(existsSync(toQuarantinePath(paths.history))).toBe(false)
 })
@@ -165,8 +167,8 @@ test('the WAL of a newer database whose writer crashed is not checkpointed', asy
 test('a reader notices that a later release has migrated the database it has open', () => {
   const { history } = createRoot()
   installHistory(history, 2)
-  const past = openPast(history)
+  const past = openLocalHistory(history)
   expect(past.readUsage(END_MS).retentionDays).toBe(7)
   execute(history, 'pragma user_version = 3')
-  expect(() => past.readUsage(END_MS)).toThrow(refusal('history-format-newer', 3))
+  expect(() => past.readUsage(END_MS)).toThrow(errorWith('history-format-newer', 3))
 })

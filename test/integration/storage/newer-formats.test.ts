@@ -38,7 +38,7 @@ import {
 } from '../../support/format-fixtures.ts'
 import { startStore } from '../../support/redis.ts'
 
-const refusalFor = (path: string) =>
+const formatErrorFor = (path: string) =>
   `${path} has format version 2, and this release of netq reads up to version 1. Nothing was changed`
 
 function writeNewer(path: string): void {
@@ -79,7 +79,7 @@ test.each(daemonFiles)('%s does not start with a newer %s, and writes nothing', 
     restart: ignore,
   })
   onTestFinished(() => daemon.stop())
-  await expect(daemon.start()).rejects.toThrow(refusalFor(paths[file]))
+  await expect(daemon.start()).rejects.toThrow(formatErrorFor(paths[file]))
   expect(readTree(paths.root)).toEqual(before)
 })
 
@@ -100,7 +100,7 @@ test.each<[Exclude<keyof Paths, 'logs'>, (paths: Paths) => unknown]>([
   cpSync(paths.clusterState, paths.clusterStateCopy)
   writeNewer(paths[file])
   const before = readTree(paths.root)
-  expect(() => read(paths)).toThrow(refusalFor(paths[file]))
+  expect(() => read(paths)).toThrow(formatErrorFor(paths[file]))
   expect(readTree(paths.root)).toEqual(before)
 })
 
@@ -129,7 +129,7 @@ function createSpool({ validChecksum }: { validChecksum: boolean }) {
 test('a spool with a newer segment is refused before any segment is truncated or removed', () => {
   const { paths, segment, open } = createSpool({ validChecksum: true })
   const before = readTree(paths.root)
-  expect(open).toThrow(refusalFor(segment))
+  expect(open).toThrow(formatErrorFor(segment))
   expect(readTree(paths.root)).toEqual(before)
 })
 
@@ -150,11 +150,11 @@ test('a newer store is not reported to the control loop, queried, or copied into
   await admin.hset(keys.cluster, 'format', '1')
   expect(await report()).toMatchObject({ redis: { role: 'master' } })
   await admin.hset(keys.cluster, 'format', '2')
-  const refusal = refusalFor('the store')
-  expect(await report()).toEqual({ redisProblem: expect.stringContaining(refusal) })
-  await expect((await store.reader()).health()).rejects.toThrow(refusal)
+  const expectedError = formatErrorFor('the store')
+  expect(await report()).toEqual({ redisProblem: expect.stringContaining(expectedError) })
+  await expect((await store.reader()).health()).rejects.toThrow(expectedError)
   const file = new HistoryDb(':memory:')
   onTestFinished(() => file.close())
-  const follower = new LogConsumer({ get: async () => ({ redis: admin, keys }) }, file, createLog())
-  await expect(follower.step()).rejects.toThrow(refusal)
+  const consumer = new LogConsumer({ get: async () => ({ redis: admin, keys }) }, file, createLog())
+  await expect(consumer.step()).rejects.toThrow(expectedError)
 })

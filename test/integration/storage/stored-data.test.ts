@@ -148,12 +148,12 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     expect(readJson(paths.clusterState)).toEqual({ ...before, vote: { epoch: 8, to: '192.0.2.3' } })
   },
   identity(paths) {
-    const [own, door] = [paths.identityCertificate, paths.httpsCertificate].map(
+    const [identityFingerprint, httpsFingerprint] = [paths.identityCertificate, paths.httpsCertificate].map(
       (path) => new X509Certificate(readText(path)).fingerprint256,
     )
     const identity = loadIdentity(paths)
-    expect(identity).toMatchObject({ key: readText(paths.identityKey), fingerprint: own })
-    expect(ensureHttpsCertificate(paths, identity)).toBe(door)
+    expect(identity).toMatchObject({ key: readText(paths.identityKey), fingerprint: identityFingerprint })
+    expect(ensureHttpsCertificate(paths, identity)).toBe(httpsFingerprint)
   },
   secrets(paths) {
     const before = readText(paths.secrets)

@@ -6,36 +6,36 @@ import { HistoryBackfill } from '../../../src/history/sync/backfill.ts'
 import { readAvailability, readExportPage } from '../../../src/history/sync/export.ts'
 import { HOSTS, TABLES } from './random.ts'
 
-const tell = () => {}
-const log = { info: tell, warning: tell, error: tell, debug: tell }
+const ignore = () => {}
+const log = { info: ignore, warning: ignore, error: ignore, debug: ignore }
 
-/** Has a server take all that another one can give. @param meanwhile is done before each portion */
-export async function filled(
-  file: HistoryDb,
-  other: HistoryDb,
+/** Backfills a database with everything that a peer has, calling a hook before each page. */
+export async function backfillFrom(
+  db: HistoryDb,
+  peer: HistoryDb,
   until: number,
-  most?: number,
-  meanwhile = () => {},
+  maxBytes?: number,
+  beforePage = () => {},
 ): Promise<void> {
-  const others = {
-    servers: async () => ['ts02'],
-    span: async () => ({ ...readAvailability(other), settled: until }),
-    async excerpt(_: string, asked: Parameters<typeof readExportPage>[1]) {
-      meanwhile()
-      const found = readExportPage(other, asked, most)
-      // It goes on with its own work between two portions.
-      for (const host of HOSTS) compactHost(other, host, until)
-      return found
+  const peers = {
+    listServers: async () => ['ts02'],
+    fetchAvailability: async () => ({ ...readAvailability(peer), settled: until }),
+    async fetchPage(_: string, request: Parameters<typeof readExportPage>[1]) {
+      beforePage()
+      const page = readExportPage(peer, request, maxBytes)
+      // The peer continues to compact between pages.
+      for (const host of HOSTS) compactHost(peer, host, until)
+      return page
     },
   }
-  const backfill = new HistoryBackfill(others, log)
-  while ((await backfill.step(file, 0)) < 5000);
+  const backfill = new HistoryBackfill(peers, log)
+  while ((await backfill.step(db, 0)) < 5000);
 }
 
-export function rowsAt(file: HistoryDb, at: number) {
+export function readRowsAt(db: HistoryDb, at: number) {
   const rows = HOSTS.flatMap((host) =>
     TABLES.flatMap((table) =>
-      [...readStateAt(file, host, table, at)].map(
+      [...readStateAt(db, host, table, at)].map(
         ([key, { row }]) => [`${host} ${table} ${key}`, row] as const,
       ),
     ),
@@ -43,15 +43,15 @@ export function rowsAt(file: HistoryDb, at: number) {
   return Object.fromEntries(rows)
 }
 
-export function changesOf(file: HistoryDb, to: number) {
+export function readChanges(db: HistoryDb, to: number) {
   const changes: Omit<Transition, 'changed'>[] = []
   for (const host of HOSTS)
-    forEachTransition(file, host, TABLES, { from: 0, to }, ({ changed, ...change }) => changes.push(change))
+    forEachTransition(db, host, TABLES, { from: 0, to }, ({ changed, ...change }) => changes.push(change))
   return changes
 }
 
-/** Turns one bit of a piece, as a disk may. @param id its number in the file */
-export function spoil(file: HistoryDb, id: number): void {
-  const { bytes } = file.readChunksAfterId(id - 1, 1)[0]!
-  file.run('update piece set bytes = ? where id = ?', bytes.with(-5, bytes.at(-5)! ^ 1), id)
+/** Flips one bit of a stored chunk. */
+export function corruptChunk(db: HistoryDb, id: number): void {
+  const { bytes } = db.readChunksAfterId(id - 1, 1)[0]!
+  db.run('update piece set bytes = ? where id = ?', bytes.with(-5, bytes.at(-5)! ^ 1), id)
 }

@@ -8,17 +8,17 @@ export const HOSTS = ['leaf01', 'leaf02']
 export const TABLES = ['link', 'route']
 
 const [table, key] = [fc.constantFrom(...TABLES), fc.constantFrom('a', 'b', 'c')]
-/** A row has a value, or is gone. */
+/** An undefined value deletes the row. */
 const line = fc.record({ table, key, value: fc.option(fc.nat(99), { nil: undefined }) })
 
-/** A few changes of one host, or what makes a server pack what it has. */
+/** A few changes of one host, optionally followed by compaction. */
 const step = fc.record({
   host: fc.constantFrom(...HOSTS),
   after: fc.nat(3),
-  seals: fc.boolean(),
-  /** Nobody is told of it, and the past starts over with the rows of then. */
+  compacts: fc.boolean(),
+  /** The server misses this step and takes a new baseline. */
   isMissed: fc.integer({ min: 0, max: 9 }).map((n) => n === 0),
-  // The servers' word that a host was decommissioned is an entry by itself.
+  // Undefined stands for a decommission, which is an entry of its own.
   lines: fc.oneof(
     { weight: 1, arbitrary: fc.constant(undefined) },
     { weight: 12, arbitrary: fc.array(line, { minLength: 1, maxLength: 4 }) },
@@ -26,37 +26,37 @@ const step = fc.record({
 })
 export const steps = fc.array(step, { maxLength: 40 })
 
-type Step = typeof step extends fc.Arbitrary<infer One> ? One : never
+type Step = typeof step extends fc.Arbitrary<infer T> ? T : never
 
-/** The rows of all hosts, by `<host> <table> <key>`. */
+/** The rows of all hosts, keyed by `<host> <table> <key>`. */
 export type Rows = ReadonlyMap<string, string>
 
 /**
- * Writes down these steps. @returns what there was after each moment, by a plain replay
- * @param away in the steps from the first number up to the second this server heard nothing but what a lost
- * master gave out
+ * Records the steps, and returns the expected rows at each timestamp from a plain replay.
+ * @param away the range of steps in which this server saw only writes that a failover discarded
  */
-export function written(
-  file: HistoryDb,
+export function recordSteps(
+  db: HistoryDb,
   steps: readonly Step[],
   away: readonly [number, number] = [0, 0],
 ): [ms: number, rows: Rows][] {
-  file.setStartTime(0)
-  let known = 0
-  const truth = new Map<string, string>()
-  const moments: [ms: number, rows: Rows][] = [[0, new Map()]]
+  db.setStartTime(0)
+  let lastKnownMs = 0
+  const expected = new Map<string, string>()
+  const states: [ms: number, rows: Rows][] = [[0, new Map()]]
   let ms = 1
   let n = 0
-  for (const [i, { host, after, seals, isMissed, lines }] of steps.entries()) {
-    if (i <= away[0]) known = ms
+  for (const [i, { host, after, compacts, isMissed, lines }] of steps.entries()) {
+    if (i <= away[0]) lastKnownMs = ms
     ms += after
     n++
     if (!lines)
-      for (const name of [...truth.keys()].filter((name) => name.startsWith(`${host} `))) truth.delete(name)
+      for (const name of [...expected.keys()].filter((name) => name.startsWith(`${host} `)))
+        expected.delete(name)
     const text = lines?.map(({ table, key, value }) => {
       const row = `{"value":${value}}`
-      if (value === undefined) truth.delete(`${host} ${table} ${key}`)
-      else truth.set(`${host} ${table} ${key}`, row)
+      if (value === undefined) expected.delete(`${host} ${table} ${key}`)
+      else expected.set(`${host} ${table} ${key}`, row)
       return value === undefined ? batchLines.delete(table, key) : batchLines.put(table, key, row)
     }) ?? ['X\tdecommissioned']
     if (i >= away[0] && i < away[1]) {
@@ -67,28 +67,30 @@ export function written(
         changed: ms,
         text: batchLines.put('link', 'a', '{"value":-1}'),
       }
-      if (ms > known) file.appendEntry(lost)
+      if (ms > lastKnownMs) db.appendEntry(lost)
       if (i < away[1] - 1) continue
-      beginAnew(file, truth, ms)
-      if (away[0] === 0) file.setStartTime(ms)
-      else if (ms > known) file.addGap({ from: known, until: ms, why: 'it was away' })
-    } else if (isMissed) beginAnew(file, truth, ms)
-    else file.appendEntry({ id: `${ms}-${n}`, host, seq: n, changed: ms, text: text.join('\n') })
-    if (moments.at(-1)![0] === ms) moments.pop()
-    moments.push([ms, new Map(truth)])
-    if (seals) for (const one of HOSTS) compactHost(file, one, ms - 1)
+      takeBaseline(db, expected, ms)
+      if (away[0] === 0) db.setStartTime(ms)
+      else if (ms > lastKnownMs) db.addGap({ from: lastKnownMs, until: ms, why: 'the server was down' })
+    } else if (isMissed) takeBaseline(db, expected, ms)
+    else db.appendEntry({ id: `${ms}-${n}`, host, seq: n, changed: ms, text: text.join('\n') })
+    if (states.at(-1)![0] === ms) states.pop()
+    states.push([ms, new Map(expected)])
+    if (compacts) for (const name of HOSTS) compactHost(db, name, ms - 1)
   }
-  return moments
+  return states
 }
 
-/** As a server does that was away for too long. */
-function beginAnew(file: HistoryDb, rows: Rows, ms: number): void {
+/** Takes a baseline, as a server does after a long outage. */
+function takeBaseline(db: HistoryDb, rows: Rows, ms: number): void {
   for (const host of HOSTS) {
-    compactHost(file, host, Number.MAX_SAFE_INTEGER)
+    compactHost(db, host, Number.MAX_SAFE_INTEGER)
     for (const table of TABLES) {
-      const own = [...rows].filter(([name]) => name.startsWith(`${host} ${table} `))
-      const base = new Map(own.map(([name, row]) => [name.split(' ')[2]!, { taken: ms, changed: ms, row }]))
-      file.addChunk({ host, table, ms, bytes: encodeChunk({ base, changes: [] }) })
+      const tableRows = [...rows].filter(([name]) => name.startsWith(`${host} ${table} `))
+      const base = new Map(
+        tableRows.map(([name, row]) => [name.split(' ')[2]!, { taken: ms, changed: ms, row }]),
+      )
+      db.addChunk({ host, table, ms, bytes: encodeChunk({ base, changes: [] }) })
     }
   }
 }

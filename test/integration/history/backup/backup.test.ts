@@ -25,7 +25,7 @@ import { isBackupInLocalHistory } from '../../../../src/server/api/cluster/resto
 import { findHistoryBackups, stageHistory } from '../../../../src/server/backup/history.ts'
 import { buildStoreKeys, computeStoreDigest } from '../../../../src/store/client/keys.ts'
 import { listBackupChains, sumFileSizes } from '../../../../src/store/history-backup.ts'
-import { rowsAt, spoil } from '../../../support/history/copies.ts'
+import { corruptChunk, readRowsAt } from '../../../support/history/copies.ts'
 
 const PREFIX = `nq:${'ab'.repeat(12)}:`
 const RESTORE_ID = '10.0.0.5-1f'
@@ -129,7 +129,7 @@ async function restore(lost, crashAfterSteps = 0) {
 
 function expectSameHistory(restored, lost, from = START, until = lost.now) {
   for (let at = from; at <= until; at += 1000) {
-    expect(rowsAt(restored.file, at), `rows at +${at - START}`).toEqual(rowsAt(lost.file, at))
+    expect(readRowsAt(restored.file, at), `rows at +${at - START}`).toEqual(readRowsAt(lost.file, at))
     expect(restored.file.agentsAt(at), `agents at +${at - START}`).toEqual(lost.file.agentsAt(at))
   }
 }
@@ -146,7 +146,7 @@ async function createChain() {
   return { server, directory: backup.directory }
 }
 
-test('a restore has every moment, whenever backups, compaction, pruning and a crash happened', async () => {
+test('a restore recovers every point in time, whenever backups, compaction, pruning and a crash happened', async () => {
   const change = fc.tuple(
     fc.constantFrom('leaf01', 'leaf02'),
     fc.constantFrom('a', 'b'),
@@ -162,13 +162,13 @@ test('a restore has every moment, whenever backups, compaction, pruning and a cr
       fc.nat(6),
       async (steps, crashAfterSteps) => {
         const lost = new Server()
-        for (const one of [...steps, ['leaf01', 'a', 1], 'backup']) {
-          if (one === 'compact') lost.compact()
-          else if (one === 'backup') await lost.backUp()
-          else if (one === 'prune') {
+        for (const action of [...steps, ['leaf01', 'a', 1], 'backup']) {
+          if (action === 'compact') lost.compact()
+          else if (action === 'backup') await lost.backUp()
+          else if (action === 'prune') {
             pruneBefore(lost.file, lost.now)
             lost.file.setBegin(lost.now)
-          } else lost.change(...one)
+          } else lost.change(...action)
         }
         const restored = await restore(lost, crashAfterSteps)
         expect(restored.file.begin()).toBe(lost.file.begin())
@@ -267,7 +267,7 @@ describe('a history backup', () => {
 
   test('of a database that was lost survives the backups of its successor until it expires', async () => {
     const { server, directory } = await createChain()
-    const oldRows = rowsAt(server.file, server.now)
+    const oldRows = readRowsAt(server.file, server.now)
     const oldUntil = server.now
     server.file.close()
     rmSync(server.paths.history)
@@ -276,7 +276,7 @@ describe('a history backup', () => {
     server.change('leaf02', 'swp9', 9)
     await server.backUp({ expireBeforeMs: START })
     const restored = await restore(server)
-    expect(rowsAt(restored.file, oldUntil)).toEqual(oldRows)
+    expect(readRowsAt(restored.file, oldUntil)).toEqual(oldRows)
     expectSameHistory(restored, server, server.file.begin())
     utimesSync(directory, 0, 0)
     await server.backUp({ expireBeforeMs: START })
@@ -343,11 +343,11 @@ describe('a restore of the history', () => {
   test('reports a chunk that was already corrupt as unknown, and imports the rest', async () => {
     const { server } = await createChain()
     server.change('leaf02', 'swp2', 5)
-    spoil(server.file, 1)
+    corruptChunk(server.file, 1)
     await server.backUp()
-    const { file } = await restore(server)
-    expect(file.damages()).toMatchObject([{ host: 'leaf01', table: 'link' }])
-    expect(readStateAt(file, 'leaf02', 'link', server.now).size).toBe(1)
+    const { file: db } = await restore(server)
+    expect(db.damages()).toMatchObject([{ host: 'leaf01', table: 'link' }])
+    expect(readStateAt(db, 'leaf02', 'link', server.now).size).toBe(1)
   })
 
   test('imports nothing unless the store was restored, and deletes the staged files later', async () => {
@@ -366,11 +366,11 @@ describe('a restore of the history', () => {
     const { server: other } = await createChain()
     const server = new Server()
     for (const value of [7, 8, 9]) server.change('leaf01', 'swp1', value)
-    const before = rowsAt(server.file, START + 2000)
+    const before = readRowsAt(server.file, START + 2000)
     await server.stage(other)
     server.mark(`${RESTORE_ID} 1 a.gz`)
     await server.import()
-    expect(rowsAt(server.file, START + 2000)).toEqual(before)
+    expect(readRowsAt(server.file, START + 2000)).toEqual(before)
     expect(server.listStaged()).toEqual([])
   })
 })

@@ -17,192 +17,192 @@ import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { batchLines } from '../../../../src/model/protocol/batch.ts'
 import { parseEntryTime } from '../../../../src/model/protocol/entry-id.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
-import { spoil } from '../../../support/history/copies.ts'
+import { corruptChunk } from '../../../support/history/copies.ts'
 import { startStore } from '../../../support/redis.ts'
 import { mountSmallDisk } from '../../../support/small-disk.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let network: Redis
 let keys: ReturnType<typeof buildStoreKeys>
-let folder: string
-let file: HistoryDb
-const said: string[] = []
-const tell = (text: string) => void said.push(text)
-const log = { info: tell, warning: tell, error: tell, debug: tell }
+let directory: string
+let db: HistoryDb
+const logged: string[] = []
+const record = (text: string) => void logged.push(text)
+const log = { info: record, warning: record, error: record, debug: record }
 
 beforeEach(async () => {
   store = await startStore()
   network = await store.as()
   keys = buildStoreKeys(store.secrets.prefix)
-  folder = mkdtempSync(join(tmpdir(), 'past-'))
-  file = new HistoryDb(join(folder, 'history.db'))
-  said.length = 0
-  await mark()
+  directory = mkdtempSync(join(tmpdir(), 'history-'))
+  db = new HistoryDb(join(directory, 'history.db'))
+  logged.length = 0
+  await writeHeartbeat()
 })
 afterEach(async () => {
-  file.close()
-  rmSync(folder, { recursive: true, force: true })
+  db.close()
+  rmSync(directory, { recursive: true, force: true })
   await store.stop()
 })
 
-/** The master's sign of life, as cts-auth writes it each second, by a clock that is so many ms ahead. */
-const mark = (ahead = 0) =>
+/** Writes the master heartbeat as cts-auth does, with a clock that is `ahead` ms fast. */
+const writeHeartbeat = (ahead = 0) =>
   store.admin.hset(keys.cluster, 'marker-time', Date.now() + ahead, 'writable-since', 1)
 
-const newest = async () => (await store.admin.xrevrange(keys.log, '+', '-', 'COUNT', 1))[0]![0]
+const readNewestId = async () => (await store.admin.xrevrange(keys.log, '+', '-', 'COUNT', 1))[0]![0]
 
-async function agent(host: string) {
+async function registerAgent(host: string) {
   await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now())
   let seq = 0
   return async (...lines: string[]) => {
     const batch = [seq, ++seq, Date.now(), '', lines.join('\n')]
     expect((await network.call('FCALL', 'netq_push', 0, host, 'bb', ...batch)) as string[]).toContain('OK')
-    return parseEntryTime(await newest())
+    return parseEntryTime(await readNewestId())
   }
 }
 const put = (mtu: number, name = 'swp1') =>
   batchLines.put('link', name, `{"interface":"${name}","mtu":${mtu}}`)
 
-async function followed(follower: LogConsumer, ahead = 0): Promise<void> {
-  await mark(ahead)
-  while ((await follower.step()) === 0);
+async function catchUp(consumer: LogConsumer, ahead = 0): Promise<void> {
+  await writeHeartbeat(ahead)
+  while ((await consumer.step()) === 0);
 }
-const mtusAt = async (at: number) => {
-  const [rows = []] = await new SnapshotReader(file, at).rows(['link'], ['leaf01', 'leaf02'])
+const readMtusAt = async (at: number) => {
+  const [rows = []] = await new SnapshotReader(db, at).rows(['link'], ['leaf01', 'leaf02'])
   return rows.map(({ hostname, row }) => `${hostname} ${row.interface} ${row.mtu}`)
 }
-/** The next change is of a later millisecond. */
-const later = async () => {
+/** Ensures that the next change gets a later timestamp. */
+const waitForNextMs = async () => {
   const now = Date.now()
   while (Date.now() <= now + 1) await new Promise((resolve) => setImmediate(resolve))
 }
 
-test('what was there when it began, and what changed since, is known for every moment', async () => {
-  const push = await agent('leaf01')
+test('records the initial rows and every later change', async () => {
+  const push = await registerAgent('leaf01')
   await push(put(1500), put(1500, 'swp2'))
-  const reader = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, file, log)
-  await followed(reader)
-  const begun = file.readStartTime()!
-  await later()
+  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  await catchUp(consumer)
+  const startMs = db.readStartTime()!
+  await waitForNextMs()
   const first = await push(put(9000))
-  await later()
+  await waitForNextMs()
   const second = await push(batchLines.delete('link', 'swp2'))
-  await followed(reader)
-  expect(await mtusAt(begun)).toEqual(['leaf01 swp1 1500', 'leaf01 swp2 1500'])
-  expect(await mtusAt(first)).toEqual(['leaf01 swp1 9000', 'leaf01 swp2 1500'])
-  expect(await mtusAt(second)).toEqual(['leaf01 swp1 9000'])
-  const [known] = await new SnapshotReader(file, second).agents()
+  await catchUp(consumer)
+  expect(await readMtusAt(startMs)).toEqual(['leaf01 swp1 1500', 'leaf01 swp2 1500'])
+  expect(await readMtusAt(first)).toEqual(['leaf01 swp1 9000', 'leaf01 swp2 1500'])
+  expect(await readMtusAt(second)).toEqual(['leaf01 swp1 9000'])
+  const [known] = await new SnapshotReader(db, second).agents()
   expect(known).toMatchObject({ hostname: 'leaf01', seen: second })
 })
 
-test('what the servers see of each other is kept, and is no host', async () => {
+test('records observations of servers without listing them as hosts', async () => {
   const observe = (status: string) => {
     const row = JSON.stringify({ status })
     return store.admin.call('FCALL', 'netq_observe', 0, 'cluster', '10.0.0.6', 'server 10.0.0.6', row)
   }
   await observe('ok')
-  const follower = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, file, log)
-  await followed(follower)
-  await later()
+  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  await catchUp(consumer)
+  await waitForNextMs()
   await observe('down')
-  await followed(follower)
+  await catchUp(consumer)
   const changes: Transition[] = []
-  const span = { from: file.readStartTime()!, to: Date.now() }
-  for (const host of file.listServerNames())
-    forEachTransition(file, host, ['cluster'], span, (change) => changes.push(change))
+  const span = { from: db.readStartTime()!, to: Date.now() }
+  for (const host of db.listServerNames())
+    forEachTransition(db, host, ['cluster'], span, (change) => changes.push(change))
   expect(changes).toMatchObject([{ before: '{"status":"ok"}', after: '{"status":"down"}' }])
-  expect(file.listHostsBetween(0, Date.now())).toEqual([])
+  expect(db.listHostsBetween(0, Date.now())).toEqual([])
 })
 
-test('a new server knows nothing of the time before it was there', async () => {
+test('a new server has no history from before its first heartbeat', async () => {
   await store.admin.hdel(keys.cluster, 'marker-time')
-  const follower = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, file, log)
-  await follower.step()
-  expect(file.readStartTime()).toBeUndefined()
+  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  await consumer.step()
+  expect(db.readStartTime()).toBeUndefined()
   const before = Date.now()
-  await followed(follower)
-  expect(file.readStartTime()).toBeGreaterThanOrEqual(before)
+  await catchUp(consumer)
+  expect(db.readStartTime()).toBeGreaterThanOrEqual(before)
 })
 
-test('what a lost master had given out last is cut off, and what comes in its place is there once', async () => {
-  const push = await agent('leaf01')
-  const other = await agent('leaf02')
+test('discards entries lost in a failover, and records their replacements once', async () => {
+  const push = await registerAgent('leaf01')
+  const other = await registerAgent('leaf02')
   await push(put(1500))
-  const follower = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, file, log)
-  await followed(follower)
+  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  await catchUp(consumer)
   const kept = await push(put(1600))
-  await later()
+  await waitForNextMs()
   const lost = await push(put(1700))
-  await followed(follower)
-  expect(await mtusAt(lost)).toEqual(['leaf01 swp1 1700'])
-  // As the new master has it: without the last entry, of which nobody was told that it is safe.
-  await store.admin.xdel(keys.log, await newest())
+  await catchUp(consumer)
+  expect(await readMtusAt(lost)).toEqual(['leaf01 swp1 1700'])
+  // Simulate the new master's log, which lacks the last, unacknowledged entry.
+  await store.admin.xdel(keys.log, await readNewestId())
   const instead = await other(put(1400))
-  await followed(follower)
-  expect(said.at(-1)).toMatch(/^the log has another source now: its last 1 entr/)
-  expect(await mtusAt(kept)).toEqual(['leaf01 swp1 1600'])
-  expect(await mtusAt(instead)).toEqual(['leaf01 swp1 1600', 'leaf02 swp1 1400'])
-  expect(file.readGaps()).toEqual([])
+  await catchUp(consumer)
+  expect(logged.at(-1)).toMatch(/^the change log diverged after a failover; discarded the last 1 entr/)
+  expect(await readMtusAt(kept)).toEqual(['leaf01 swp1 1600'])
+  expect(await readMtusAt(instead)).toEqual(['leaf01 swp1 1600', 'leaf02 swp1 1400'])
+  expect(db.readGaps()).toEqual([])
 })
 
-test('of the while that has no times, as the master’s clock was ahead and is set back, nothing is known', async () => {
-  const push = await agent('leaf01')
+test('records a gap when the master clock was ahead and is set back', async () => {
+  const push = await registerAgent('leaf01')
   await push(put(1500))
-  const follower = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, file, log)
-  await followed(follower)
-  const right = Date.now()
+  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  await catchUp(consumer)
+  const correctMs = Date.now()
   const hour = 3_600_000
-  await store.admin.call('XSETID', keys.log, `${right + hour}-0`)
+  await store.admin.call('XSETID', keys.log, `${correctMs + hour}-0`)
   const ahead = await push(put(9000))
-  await followed(follower, hour)
-  expect(file.readGaps()).toEqual([])
-  await later()
-  // The next entry has no other time than the one before it.
+  await catchUp(consumer, hour)
+  expect(db.readGaps()).toEqual([])
+  await waitForNextMs()
+  // Stream IDs never decrease, so the next entry gets the same timestamp.
   expect(await push(put(1600))).toBe(ahead)
-  await followed(follower)
-  await later()
-  await followed(follower)
-  expect(file.readGaps()).toMatchObject([{ until: ahead + 1, why: expect.stringContaining('set back') }])
-  expect(file.readGaps()[0]!.from).toBeLessThanOrEqual(right)
-  expect((await new SnapshotReader(file, Date.now()).health()).past?.gap).toBeDefined()
-  expect(await mtusAt(ahead)).toEqual(['leaf01 swp1 1600'])
+  await catchUp(consumer)
+  await waitForNextMs()
+  await catchUp(consumer)
+  expect(db.readGaps()).toMatchObject([{ until: ahead + 1, why: expect.stringContaining('set back') }])
+  expect(db.readGaps()[0]!.from).toBeLessThanOrEqual(correctMs)
+  expect((await new SnapshotReader(db, Date.now()).health()).past?.gap).toBeDefined()
+  expect(await readMtusAt(ahead)).toEqual(['leaf01 swp1 1600'])
 })
 
-test('a clock that was set right long ago makes nothing of then unknown when it is set back', () => {
+test('a forward step long ago is not part of the gap of a later backward step', () => {
   const clock = new ClockStepDetector()
   const [minute, week] = [60_000, 604_800_000]
   clock.observe(0, 0, 0)
-  // It was behind by a minute, and is set right.
+  // The clock was a minute slow and is corrected.
   clock.observe(minute + 1000, 0, 1000)
   clock.observe(week, week - 1000, week - minute)
   const back = week - 20_000
   expect(clock.observe(back, week, week - minute + 1000)).toMatchObject({ from: back, until: week + 1 })
 })
 
-test('where the log reaches no further back, the gap is known and the rest goes on', async () => {
-  const push = await agent('leaf01')
+test('records a gap and continues when the log was trimmed', async () => {
+  const push = await registerAgent('leaf01')
   await push(put(1500))
-  const follower = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, file, log)
-  await followed(follower)
-  const before = file.readCheckpoint()!.until
-  await later()
+  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  await catchUp(consumer)
+  const before = db.readCheckpoint()!.until
+  await waitForNextMs()
   for (const mtu of [1600, 1700, 1800]) await push(put(mtu))
   await store.admin.xtrim(keys.log, 'MAXLEN', 1)
-  await followed(follower)
-  const [gap] = file.readGaps()
-  expect(gap).toMatchObject({ why: 'the log reached no further back' })
+  await catchUp(consumer)
+  const [gap] = db.readGaps()
+  expect(gap).toMatchObject({ why: 'the change log was trimmed before it could be read' })
   expect(gap!.from).toBeGreaterThanOrEqual(before)
-  expect(await mtusAt(gap!.from)).toEqual(['leaf01 swp1 1500'])
-  expect(await mtusAt(gap!.until)).toEqual(['leaf01 swp1 1800'])
+  expect(await readMtusAt(gap!.from)).toEqual(['leaf01 swp1 1500'])
+  expect(await readMtusAt(gap!.until)).toEqual(['leaf01 swp1 1800'])
 })
 
-test('a restore is a change: the past before it stays', async () => {
-  const push = await agent('leaf01')
+test('retains the history from before a restore', async () => {
+  const push = await registerAgent('leaf01')
   const before = await push(put(1500))
-  const follower = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, file, log)
-  await followed(follower)
-  const begun = Math.max(file.readStartTime()!, before)
-  await later()
+  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  await catchUp(consumer)
+  const startMs = Math.max(db.readStartTime()!, before)
+  await waitForNextMs()
   await store.admin.hset(
     keys.state('link', 'leaf01'),
     'swp1',
@@ -210,85 +210,85 @@ test('a restore is a change: the past before it stays', async () => {
   )
   await store.admin.del(keys.log)
   await store.admin.hset(keys.cluster, 'restored', 'id 1 a.gz')
-  await followed(follower)
-  expect(await mtusAt(begun)).toEqual(['leaf01 swp1 1500'])
-  expect(await mtusAt(file.readCheckpoint()!.until)).toEqual(['leaf01 swp1 1234'])
-  expect(file.readGaps().map(({ why }) => why)).toEqual(['a backup was restored'])
+  await catchUp(consumer)
+  expect(await readMtusAt(startMs)).toEqual(['leaf01 swp1 1500'])
+  expect(await readMtusAt(db.readCheckpoint()!.until)).toEqual(['leaf01 swp1 1234'])
+  expect(db.readGaps().map(({ why }) => why)).toEqual(['a backup was restored'])
 })
 
-test('where the newest piece of a table is damaged, the rest stays, and it goes on with the rows of now', async () => {
-  const [push, other] = [await agent('leaf01'), await agent('leaf02')]
+test('takes a new baseline when the newest chunk of a table is corrupt, and retains the rest', async () => {
+  const [push, other] = [await registerAgent('leaf01'), await registerAgent('leaf02')]
   await push(put(1500), put(1500, 'swp2'))
   await other(put(1400))
-  const follower = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, file, log)
-  await followed(follower)
-  const begun = file.readStartTime()!
-  await later()
+  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  await catchUp(consumer)
+  const startMs = db.readStartTime()!
+  await waitForNextMs()
   await push(put(9000))
   const unread = await other(put(1300))
-  await later()
+  await waitForNextMs()
   await other(put(1400))
-  const { id } = file.readChunksAfterId(0, 1e6).find(({ host }) => host === 'leaf01')!
-  spoil(file, id)
-  removeCorruptChunk(file, id, log)
-  await followed(follower)
-  const now = file.readCheckpoint()!.until
-  expect((await mtusAt(now)).sort()).toEqual(['leaf01 swp1 9000', 'leaf01 swp2 1500', 'leaf02 swp1 1400'])
-  expect(await mtusAt(begun)).toEqual(['leaf02 swp1 1400'])
-  expect(await mtusAt(unread)).toContain('leaf02 swp1 1300')
-  const damaged = async (at: number) =>
-    (await new SnapshotReader(file, at).agents()).map(({ info }) => Object.keys(info.unreadable ?? {}))
-  expect([await damaged(begun), await damaged(now)]).toEqual([
+  const { id } = db.readChunksAfterId(0, 1e6).find(({ host }) => host === 'leaf01')!
+  corruptChunk(db, id)
+  removeCorruptChunk(db, id, log)
+  await catchUp(consumer)
+  const now = db.readCheckpoint()!.until
+  expect((await readMtusAt(now)).sort()).toEqual(['leaf01 swp1 9000', 'leaf01 swp2 1500', 'leaf02 swp1 1400'])
+  expect(await readMtusAt(startMs)).toEqual(['leaf02 swp1 1400'])
+  expect(await readMtusAt(unread)).toContain('leaf02 swp1 1300')
+  const listUnreadable = async (at: number) =>
+    (await new SnapshotReader(db, at).agents()).map(({ info }) => Object.keys(info.unreadable ?? {}))
+  expect([await listUnreadable(startMs), await listUnreadable(now)]).toEqual([
     [['link'], []],
     [[], []],
   ])
 })
 
-test('a server that joins a cluster does not take what it kept before for the past of that', async () => {
-  const push = await agent('leaf01')
+test('rejects the history of a previous cluster after joining another', async () => {
+  const push = await registerAgent('leaf01')
   await push(put(1500))
-  await followed(new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, file, log))
+  await catchUp(new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log))
   const joined = buildStoreKeys('nq:another:')
   await store.admin.hset(joined.cluster, 'marker-time', Date.now())
-  const error = await new LogConsumer({ get: async () => ({ redis: store.admin, keys: joined }) }, file, log)
+  const error = await new LogConsumer({ get: async () => ({ redis: store.admin, keys: joined }) }, db, log)
     .step()
     .catch((error: unknown) => error)
   expect(isUnusableFileError(error)).toBe(true)
-  expect(String(error)).toContain('it is of the cluster in which this server was before')
+  expect(String(error)).toContain("it belongs to this server's previous cluster")
 })
 
-test('a full disk is an error: what is known stays right, and the rest comes once there is room', async () => {
-  const disk = mkdtempSync(join(tmpdir(), 'past-disk-'))
+test('on a full disk, fails without corrupting the history and catches up once there is space', async () => {
+  const disk = mkdtempSync(join(tmpdir(), 'history-disk-'))
   onTestFinished(() => rmSync(disk, { recursive: true }))
   mountSmallDisk(disk, '2m')
   const path = join(disk, 'history.db')
-  const opened = () => {
-    file.close()
-    file = openHistory(path, log)
-    return new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, file, log)
+  const reopen = () => {
+    db.close()
+    db = openHistory(path, log)
+    return new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   }
-  const push = await agent('leaf01')
+  const push = await registerAgent('leaf01')
   await push(put(1500))
-  let follower = opened()
-  await followed(follower)
-  const begun = file.readStartTime()!
+  let consumer = reopen()
+  await catchUp(consumer)
+  const startMs = db.readStartTime()!
   const ballast = join(disk, 'ballast')
   expect(() => writeFileSync(ballast, Buffer.alloc(4 * 2 ** 20))).toThrow('ENOSPC')
-  await later()
+  await waitForNextMs()
   const lines = Array.from({ length: 400 }, (_, i) => put(9000, `swp${i + 1}`))
   const changed = await push(...lines)
-  await mark()
-  // Also where it is started anew meanwhile: the file is not taken for a damaged one.
+  await writeHeartbeat()
+  // The second round restarts: a full disk must not be mistaken for corruption.
   for (const round of [1, 2]) {
-    await expect(follower.step()).rejects.toThrow('database or disk is full')
-    expect(await mtusAt(begun)).toEqual(['leaf01 swp1 1500'])
-    expect((await new SnapshotReader(file, changed).health()).markerTime).toBeLessThan(changed)
-    if (round === 1) follower = opened()
+    await expect(consumer.step()).rejects.toThrow('database or disk is full')
+    expect(await readMtusAt(startMs)).toEqual(['leaf01 swp1 1500'])
+    expect((await new SnapshotReader(db, changed).health()).markerTime).toBeLessThan(changed)
+    if (round === 1) consumer = reopen()
   }
   expect(existsSync(toQuarantinePath(path))).toBe(false)
   rmSync(ballast)
-  await followed(follower)
-  expect(await mtusAt(begun)).toEqual(['leaf01 swp1 1500'])
-  expect(await mtusAt(changed)).toHaveLength(400)
-  expect((await new SnapshotReader(file, changed).health()).markerTime).toBe(changed)
+  await catchUp(consumer)
+  expect(await readMtusAt(startMs)).toEqual(['leaf01 swp1 1500'])
+  expect(await readMtusAt(changed)).toHaveLength(400)
+  expect((await new SnapshotReader(db, changed).health()).markerTime).toBe(changed)
 })

@@ -7,52 +7,52 @@ import {
   type Transition,
 } from '../../../../src/history/read/change-scan.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
-import { HOSTS, type Rows, steps, TABLES, written } from '../../../support/history/random.ts'
+import { HOSTS, type Rows, recordSteps, steps, TABLES } from '../../../support/history/random.ts'
 
-const nameOf = ({ hostname, table, key }: Transition) => `${hostname} ${table} ${key}`
+const toKey = ({ hostname, table, key }: Transition) => `${hostname} ${table} ${key}`
 
-/** The rows after these changes; each has to begin with what there is. */
-function replayed(rows: Rows, changes: readonly Transition[]): Rows {
+/** Applies changes to rows, asserting that each `before` matches. */
+function replay(rows: Rows, changes: readonly Transition[]): Rows {
   const after = new Map(rows)
   for (const change of changes) {
-    expect(after.get(nameOf(change))).toBe(change.before)
-    if (change.after === undefined) after.delete(nameOf(change))
-    else after.set(nameOf(change), change.after)
+    expect(after.get(toKey(change))).toBe(change.before)
+    if (change.after === undefined) after.delete(toKey(change))
+    else after.set(toKey(change), change.after)
   }
   return after
 }
 
-/** A random history, and two moments in it. */
-const about = fc.tuple(steps, fc.nat(), fc.nat())
+/** A random history and two points in it. */
+const scenario = fc.tuple(steps, fc.nat(), fc.nat())
 
-test('what changed between two moments, done to the rows of the first, gives those of the second', async () => {
+test('applying the changes of a range to its first state yields its last state', async () => {
   await fc.assert(
-    fc.asyncProperty(about, async ([steps, one, other]) => {
-      const file = new HistoryDb(':memory:')
-      const moments = written(file, steps)
-      const [first, second] = [one, other].map((n) => n % moments.length).sort((a, b) => a - b)
-      const [[from, before], [to, after]] = [moments[first!]!, moments[second!]!]
+    fc.asyncProperty(scenario, async ([steps, item, other]) => {
+      const db = new HistoryDb(':memory:')
+      const states = recordSteps(db, steps)
+      const [first, second] = [item, other].map((n) => n % states.length).sort((a, b) => a - b)
+      const [[from, before], [to, after]] = [states[first!]!, states[second!]!]
       const changes: Transition[] = []
       for (const host of HOSTS)
-        forEachTransition(file, host, TABLES, { from, to }, (change) => changes.push(change))
+        forEachTransition(db, host, TABLES, { from, to }, (change) => changes.push(change))
       expect(changes.every(({ at }) => from < at && at <= to)).toBe(true)
-      expect(Object.fromEntries(replayed(before, changes))).toEqual(Object.fromEntries(after))
+      expect(Object.fromEntries(replay(before, changes))).toEqual(Object.fromEntries(after))
       const differences: Transition[] = []
       for (const host of HOSTS)
-        forEachDifference(file, host, TABLES, { from, to }, (one) => differences.push(one))
-      expect(new Set(differences.map(nameOf)).size).toBe(differences.length)
-      expect(Object.fromEntries(replayed(before, differences))).toEqual(Object.fromEntries(after))
-      const asked = { hosts: HOSTS, tables: TABLES, from, to }
-      const limits = { most: 1000, withinMs: 60_000, counts: false }
-      const newest = await findNewestChanges(file, asked, limits, (change) => change)
+        forEachDifference(db, host, TABLES, { from, to }, (item) => differences.push(item))
+      expect(new Set(differences.map(toKey)).size).toBe(differences.length)
+      expect(Object.fromEntries(replay(before, differences))).toEqual(Object.fromEntries(after))
+      const request = { hosts: HOSTS, tables: TABLES, from, to }
+      const limits = { limit: 1000, timeoutMs: 60_000, countAll: false }
+      const newest = await findNewestChanges(db, request, limits, (change) => change)
       expect(newest).toMatchObject({ count: changes.length, since: from })
       const inOrder = newest.found.toReversed()
-      expect(Object.fromEntries(replayed(before, inOrder))).toEqual(Object.fromEntries(after))
-      const few = await findNewestChanges(file, asked, { ...limits, limit: 3 }, (change) => change)
+      expect(Object.fromEntries(replay(before, inOrder))).toEqual(Object.fromEntries(after))
+      const few = await findNewestChanges(db, request, { ...limits, limit: 3 }, (change) => change)
       expect(few.found).toEqual(newest.found.slice(0, 3))
       const isLate = ({ at }: Transition) => at > few.since
       expect(few.found.filter(isLate)).toEqual(newest.found.filter(isLate))
-      file.close()
+      db.close()
     }),
     { numRuns: 200 },
   )

@@ -4,76 +4,76 @@ import { FINALITY_DELAY_MS } from '../../../../src/history/ingest/compactor.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { findBackfillRange } from '../../../../src/history/sync/backfill.ts'
 import { readAvailability } from '../../../../src/history/sync/export.ts'
-import { changesOf, filled, rowsAt } from '../../../support/history/copies.ts'
-import { steps, written } from '../../../support/history/random.ts'
+import { backfillFrom, readChanges, readRowsAt } from '../../../support/history/copies.ts'
+import { recordSteps, steps } from '../../../support/history/random.ts'
 
-const about = fc.tuple(steps, fc.nat(), fc.nat(), fc.constantFrom(1, 2 ** 20))
+const scenario = fc.tuple(steps, fc.nat(), fc.nat(), fc.constantFrom(1, 2 ** 20))
 
-test('what a server missed it has of another one, for every moment and to the change', async () => {
+test('restores every missed state and change from a peer', async () => {
   await fc.assert(
-    fc.asyncProperty(about, async ([steps, one, other, most]) => {
-      const [left = 0, back = 0] = [one, other].map((n) => n % (steps.length + 1)).sort((a, b) => a - b)
-      const [whole, lacking] = [new HistoryDb(':memory:'), new HistoryDb(':memory:')]
-      const moments = written(whole, steps)
-      const end = moments.at(-1)![0]
-      whole.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: end })
-      written(lacking, steps, [left, back])
-      // Of the millisecond in which it left or came back it has what came of it, and not each change.
+    fc.asyncProperty(scenario, async ([steps, item, other, maxBytes]) => {
+      const [left = 0, back = 0] = [item, other].map((n) => n % (steps.length + 1)).sort((a, b) => a - b)
+      const [complete, incomplete] = [new HistoryDb(':memory:'), new HistoryDb(':memory:')]
+      const states = recordSteps(complete, steps)
+      const end = states.at(-1)![0]
+      complete.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: end })
+      recordSteps(incomplete, steps, [left, back])
+      // In the milliseconds at the edges of the gap only the resulting state is restored, not each change.
       const edges = [left, back].map((n) => steps.slice(0, n).reduce((ms, { after }) => ms + after, 1))
-      const changes = (file: HistoryDb) => changesOf(file, end).filter(({ at }) => !edges.includes(at))
-      const expected = changes(whole)
-      await filled(lacking, whole, end, most)
-      expect([lacking.readStartTime(), lacking.readGaps()]).toEqual([0, []])
-      for (const [at, state] of moments)
-        expect(rowsAt(lacking, at), `at ${at}`).toEqual(Object.fromEntries(state))
-      expect(changes(lacking)).toEqual(expected)
-      for (const file of [whole, lacking]) file.close()
+      const changes = (db: HistoryDb) => readChanges(db, end).filter(({ at }) => !edges.includes(at))
+      const expected = changes(complete)
+      await backfillFrom(incomplete, complete, end, maxBytes)
+      expect([incomplete.readStartTime(), incomplete.readGaps()]).toEqual([0, []])
+      for (const [at, state] of states)
+        expect(readRowsAt(incomplete, at), `at ${at}`).toEqual(Object.fromEntries(state))
+      expect(changes(incomplete)).toEqual(expected)
+      for (const db of [complete, incomplete]) db.close()
     }),
     { numRuns: 200 },
   )
 })
 
-test('it has what was known of the agents, too, and what this server knows itself stays', async () => {
-  const [whole, lacking] = [new HistoryDb(':memory:'), new HistoryDb(':memory:')]
-  whole.setStartTime(0)
-  whole.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: 3000 })
-  for (let ms = 1; ms <= 1200; ms++) whole.addAgent('leaf01', ms, `{"n":${ms}}`)
-  whole.addAgent('leaf02', 700, '{}')
-  whole.addAgent('leaf02', 800, '')
-  lacking.setStartTime(2000)
-  lacking.addAgent('leaf01', 2000, '{"n":"here"}')
-  await filled(lacking, whole, 3000)
+test('restores agent records without overwriting local ones', async () => {
+  const [complete, incomplete] = [new HistoryDb(':memory:'), new HistoryDb(':memory:')]
+  complete.setStartTime(0)
+  complete.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: 3000 })
+  for (let ms = 1; ms <= 1200; ms++) complete.addAgent('leaf01', ms, `{"n":${ms}}`)
+  complete.addAgent('leaf02', 700, '{}')
+  complete.addAgent('leaf02', 800, '')
+  incomplete.setStartTime(2000)
+  incomplete.addAgent('leaf01', 2000, '{"n":"here"}')
+  await backfillFrom(incomplete, complete, 3000)
   for (const ms of [0, 1, 500, 501, 750, 900, 1200, 1999])
-    expect(lacking.readAgentsAt(ms)).toEqual(whole.readAgentsAt(ms))
-  expect(lacking.readAgentsAt(2000)).toEqual(new Map([['leaf01', '{"n":"here"}']]))
+    expect(incomplete.readAgentsAt(ms)).toEqual(complete.readAgentsAt(ms))
+  expect(incomplete.readAgentsAt(2000)).toEqual(new Map([['leaf01', '{"n":"here"}']]))
 })
 
-test('a lost master that is back gives nothing out of what it had last', () => {
-  const file = new HistoryDb(':memory:')
-  file.setStartTime(0)
-  // The time now is no matter: it was off for a day.
-  file.setCheckpoint({ cursor: '9-0', replid: '', restored: '', tables: '', until: FINALITY_DELAY_MS + 1000 })
-  expect(readAvailability(file)).toMatchObject({ begin: 0, settled: 1000 })
+test('a returning master does not export its last, possibly unreplicated writes', () => {
+  const db = new HistoryDb(':memory:')
+  db.setStartTime(0)
+  // The current time is irrelevant: the server may have been down for a day.
+  db.setCheckpoint({ cursor: '9-0', replid: '', restored: '', tables: '', until: FINALITY_DELAY_MS + 1000 })
+  expect(readAvailability(db)).toMatchObject({ begin: 0, settled: 1000 })
 })
 
-test('of a gap that is had, which another server knows; what it will know soon is waited for', () => {
+test('selects the part of a gap that the peer has, and waits for history that is almost final', () => {
   const HOUR_MS = 3_600_000
   const gap = { from: 10 * HOUR_MS, until: 20 * HOUR_MS, why: '' }
-  const span = { begin: 0, settled: 30 * HOUR_MS, gaps: [], shortened: [], tables: [], damages: [] }
-  const of = (other: Partial<typeof span>, oldest = 0) => {
-    const range = findBackfillRange(gap, { ...span, ...other }, oldest)
+  const availability = { begin: 0, settled: 30 * HOUR_MS, gaps: [], shortened: [], tables: [], damages: [] }
+  const findRange = (other: Partial<typeof availability>, oldest = 0) => {
+    const range = findBackfillRange(gap, { ...availability, ...other }, oldest)
     return range && [range.from / HOUR_MS, range.until / HOUR_MS]
   }
-  expect(of({})).toEqual([10, 20])
-  expect(of({ begin: 12 * HOUR_MS })).toEqual([12, 20])
-  expect(of({}, 15 * HOUR_MS)).toEqual([15, 20])
-  expect(of({ settled: 19 * HOUR_MS })).toEqual([10, 19])
-  expect(of({ settled: 10.5 * HOUR_MS })).toBeUndefined()
-  expect(of({ begin: 20 * HOUR_MS - 1000 })).toBeUndefined()
-  expect(findBackfillRange(gap, { ...span, gaps: [{ from: 12 * HOUR_MS, until: 13 * HOUR_MS }] }, 0)).toEqual(
-    {
-      from: 13 * HOUR_MS,
-      until: 20 * HOUR_MS,
-    },
-  )
+  expect(findRange({})).toEqual([10, 20])
+  expect(findRange({ begin: 12 * HOUR_MS })).toEqual([12, 20])
+  expect(findRange({}, 15 * HOUR_MS)).toEqual([15, 20])
+  expect(findRange({ settled: 19 * HOUR_MS })).toEqual([10, 19])
+  expect(findRange({ settled: 10.5 * HOUR_MS })).toBeUndefined()
+  expect(findRange({ begin: 20 * HOUR_MS - 1000 })).toBeUndefined()
+  expect(
+    findBackfillRange(gap, { ...availability, gaps: [{ from: 12 * HOUR_MS, until: 13 * HOUR_MS }] }, 0),
+  ).toEqual({
+    from: 13 * HOUR_MS,
+    until: 20 * HOUR_MS,
+  })
 })

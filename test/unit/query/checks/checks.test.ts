@@ -7,9 +7,9 @@ const MINUTE = 60 * SECOND
 const silent = { seen: NOW - 10 * MINUTE }
 
 async function check(reader: FakeReader, name: string, args = {}, hostname?: string) {
-  const asked = { question: `check-${name}`, args, ...(hostname === undefined ? {} : { hostname }) }
-  const { body, exit = 0, warnings } = await show(asked, reader, NOW)
-  // The tests by their numbers are at the end of each screen (scope.test.ts).
+  const request = { question: `check-${name}`, args, ...(hostname === undefined ? {} : { hostname }) }
+  const { body, exit = 0, warnings } = await show(request, reader, NOW)
+  // Drop the trailing table of tests, which scope.test.ts covers.
   const [found = ''] = body.split('\nTest  ')
   return { lines: found.split('\n'), exit, notes: warnings }
 }
@@ -19,13 +19,13 @@ const json = async (reader: FakeReader, name: string) =>
 const session = (hostname: string, peerName: string, state = 'established', vrf = 'default') =>
   stored(hostname, { vrf, peerName, peerHostname: 'spine01', asn: 65011, peerAsn: 65020, state })
 
-const cable = (hostname: string, own: string, peerHostname: string, peerInterface: string) =>
-  stored(hostname, { interface: own, peerHostname, peerInterface })
+const cable = (hostname: string, localPort: string, peerHostname: string, peerInterface: string) =>
+  stored(hostname, { interface: localPort, peerHostname, peerInterface })
 
-/** An interface as `show interfaces` has it, with what counts here. */
-function interfaceOf(hostname: string, name: string, changed: Partial<Row> = {}): StoredRow {
+/** Returns a complete link row with defaults. */
+function linkRow(hostname: string, name: string, changed: Partial<Row> = {}): StoredRow {
   const row = Object.fromEntries(linkTable.fields.map((field) => [field, null]))
-  const usual = {
+  const defaults = {
     type: 'swp',
     state: 'up',
     adminState: 'up',
@@ -34,19 +34,19 @@ function interfaceOf(hostname: string, name: string, changed: Partial<Row> = {})
     vlans: [],
     members: [],
   }
-  return stored(hostname, { ...row, ...usual, interface: name, ...changed } as Row)
+  return stored(hostname, { ...row, ...defaults, interface: name, ...changed } as Row)
 }
 
-/** Two switches, and a cable between their ports swp1. */
-function pair(here: Partial<Row>, there: Partial<Row>, changed = {}): FakeReader {
+/** Two switches connected on swp1. */
+function pair(local: Partial<Row>, remote: Partial<Row>, changed = {}): FakeReader {
   return new FakeReader([agent('leaf01'), agent('leaf02', changed)], {
     lldp: [cable('leaf01', 'swp1', 'leaf02.example.com', 'swp1'), cable('leaf02', 'swp1', 'leaf01', 'swp1')],
-    link: [interfaceOf('leaf01', 'swp1', here), interfaceOf('leaf02', 'swp1', there)],
+    link: [linkRow('leaf01', 'swp1', local), linkRow('leaf02', 'swp1', remote)],
   })
 }
 
 describe('netq check bgp', () => {
-  it('passes where every session is established, and says how much that was', async () => {
+  it('passes if every session is established, and counts them', async () => {
     const reader = new FakeReader([agent('leaf01')], { bgp: [session('leaf01', 'swp51')] })
     expect(await check(reader, 'bgp')).toEqual({
       lines: ['Total Nodes: 1, Failed Nodes: 0, Unknown Nodes: 0, Total Sessions: 1, Failed Sessions: 0', ''],
@@ -55,7 +55,7 @@ describe('netq check bgp', () => {
     })
   })
 
-  it('does not judge a host for whose rows there is no room', async () => {
+  it('reports a host with too many rows as unknown', async () => {
     const reader = new FakeReader([agent('leaf01')], { bgp: [session('leaf01', 'swp51')] })
     reader.oversizedHosts = ['leaf01']
     const { lines, exit } = await check(reader, 'bgp')
@@ -63,7 +63,7 @@ describe('netq check bgp', () => {
     expect(exit).toBe(2)
   })
 
-  it('names the sessions that are not, and since when', async () => {
+  it('lists the failed sessions and their age', async () => {
     const reader = new FakeReader([agent('leaf01'), agent('leaf02')], {
       bgp: [
         session('leaf01', 'swp51'),
@@ -95,7 +95,7 @@ describe('netq check bgp', () => {
       agent('leaf02', {}, { unreadable: { bgp: { since: NOW - HOUR, why: 'bgpd does not answer' } } }),
       'its bgp cannot be read: bgpd does not answer',
     ],
-  ])('passes nobody who %s, however right the last rows look', async (_, other, reason) => {
+  ])('does not pass a host that %s, however healthy its last rows look', async (_, other, reason) => {
     const reader = new FakeReader([agent('leaf01'), other], {
       bgp: [session('leaf01', 'swp51'), session('leaf02', 'swp51')],
     })
@@ -117,63 +117,63 @@ describe('netq check bgp', () => {
     })
   })
 
-  it('has not passed where there was nothing to judge', async () => {
+  it('does not pass if there is nothing to check', async () => {
     const { lines, exit } = await check(new FakeReader([agent('leaf01')]), 'bgp')
     expect(exit).toBe(2)
     expect(lines[1]).toBe('There was nothing to judge.')
   })
 })
 
-describe('checks of both ends of a cable', () => {
+describe('link checks', () => {
   it.each([
     ['mtu', {}, { mtu: 1500 }, 'MTU Mismatch (9216, 1500)'],
     ['vlan', { vlans: ['1', '10-20'], pvid: 1 }, { vlans: ['1'], pvid: 1 }, 'VLAN set mismatch (1 10-20, 1)'],
     ['vlan', { vlans: ['1'], pvid: 1 }, { vlans: ['1'], pvid: 10 }, 'PVID mismatch (1, 10)'],
     ['interfaces', {}, { adminState: 'down' }, 'Admin State mismatch (up, down)'],
-  ])('%s: %j and %j', async (name, here, there, reason) => {
-    const { lines, exit } = await check(pair(here, there), name)
+  ])('%s: %j and %j', async (name, local, remote, reason) => {
+    const { lines, exit } = await check(pair(local, remote), name)
     expect(exit).toBe(1)
     expect(lines.find((line) => /^leaf01 +swp1 +leaf02.example.com +swp1 /.test(line))).toContain(
       `  ${reason}  `,
     )
     expect(lines.filter((line) => line.startsWith('leaf0'))).toHaveLength(2)
-    expect((await check(pair(here, here), name)).exit).toBe(0)
+    expect((await check(pair(local, local), name)).exit).toBe(0)
   })
 
-  it('compares the VLANs of the bonds that the cables belong to', async () => {
+  it('compares the VLANs of bonds instead of their members', async () => {
     const [member, trunk] = [{ master: 'bond1' }, { type: 'bond', vlans: ['1', '10'], pvid: 1 }]
-    const reader = (there: Partial<Row>) =>
+    const reader = (remote: Partial<Row>) =>
       new FakeReader([agent('leaf01'), agent('leaf02')], {
         lldp: [cable('leaf01', 'swp1', 'leaf02', 'swp1')],
         link: [
-          ...['leaf01', 'leaf02'].map((host) => interfaceOf(host, 'swp1', member)),
-          interfaceOf('leaf01', 'bond1', trunk),
-          interfaceOf('leaf02', 'bond1', { ...trunk, ...there }),
+          ...['leaf01', 'leaf02'].map((host) => linkRow(host, 'swp1', member)),
+          linkRow('leaf01', 'bond1', trunk),
+          linkRow('leaf02', 'bond1', { ...trunk, ...remote }),
         ],
       })
     expect((await check(reader({}), 'vlan')).exit).toBe(0)
     expect((await check(reader({ vlans: ['1'] }), 'vlan')).exit).toBe(1)
   })
 
-  /** A server's port, which is as `swp1` is, and the switch with the network 10.1.10.0/24 in VLAN 10. */
-  const access = (swp1: Partial<Row>, own = '10.1.10.101/24') => {
-    const address = (hostname: string, on: string, text: string) =>
-      stored(hostname, { address: text, interface: on, vrf: 'default' })
+  /** A server on port `swp1` of a switch that has 10.1.10.0/24 in VLAN 10. */
+  const access = (swp1: Partial<Row>, serverAddress = '10.1.10.101/24') => {
+    const address = (hostname: string, name: string, text: string) =>
+      stored(hostname, { address: text, interface: name, vrf: 'default' })
     return new FakeReader([agent('leaf01'), agent('server01')], {
       lldp: [cable('leaf01', 'swp1', 'server01', 'eth1'), cable('server01', 'eth1', 'leaf01', 'swp1')],
       link: [
-        interfaceOf('leaf01', 'swp1', swp1),
-        interfaceOf('leaf01', 'br10', { type: 'bridge' }),
-        interfaceOf('leaf01', 'br20', { type: 'bridge' }),
-        interfaceOf('leaf01', 'bridge', { type: 'bridge', vlans: ['1'], pvid: 1 }),
-        interfaceOf('leaf01', 'vlan10', { type: 'vlan', parent: 'bridge', vlans: ['10'] }),
-        interfaceOf('leaf01', 'vlan20', { type: 'vlan', parent: 'bridge', vlans: ['20'] }),
-        interfaceOf('server01', 'eth1'),
+        linkRow('leaf01', 'swp1', swp1),
+        linkRow('leaf01', 'br10', { type: 'bridge' }),
+        linkRow('leaf01', 'br20', { type: 'bridge' }),
+        linkRow('leaf01', 'bridge', { type: 'bridge', vlans: ['1'], pvid: 1 }),
+        linkRow('leaf01', 'vlan10', { type: 'vlan', parent: 'bridge', vlans: ['10'] }),
+        linkRow('leaf01', 'vlan20', { type: 'vlan', parent: 'bridge', vlans: ['20'] }),
+        linkRow('server01', 'eth1'),
       ],
       address: [
         ...['br10', 'vlan10'].map((name) => address('leaf01', name, '10.1.10.2/24')),
         ...['br20', 'vlan20'].map((name) => address('leaf01', name, '10.1.20.2/24')),
-        address('server01', 'eth1', own),
+        address('server01', 'eth1', serverAddress),
         address('server01', 'eth1', 'fe80::1/64'),
       ],
     })
@@ -185,7 +185,7 @@ describe('checks of both ends of a cable', () => {
       { master: 'bridge', vlans: ['10'], pvid: 10 },
       { master: 'bridge', vlans: ['20'], pvid: 20 },
     ],
-  ])('finds the port of a server in a wrong VLAN by its address: %j, not %j', async (right, wrong) => {
+  ])('detects a server port in the wrong VLAN by its subnet: %j passes, %j fails', async (right, wrong) => {
     expect((await check(access(right), 'vlan')).exit).toBe(0)
     expect((await check(access(wrong, '10.1.10.101/32'), 'vlan')).exit).toBe(0)
     expect((await json(access(wrong), 'vlan')).failedNodes).toMatchObject([
@@ -194,14 +194,14 @@ describe('checks of both ends of a cable', () => {
     ])
   })
 
-  it('counts no cable without OSPF among those of OSPF', async () => {
+  it('ignores links without OSPF in the OSPF check', async () => {
     expect((await check(pair({}, {}), 'ospf')).lines).toContain('There was nothing to judge.')
   })
 
-  it('cannot judge a cable to a node without an agent, or one that is silent', async () => {
+  it('reports a link as unknown if the peer has no agent or a silent one', async () => {
     const alone = new FakeReader([agent('leaf01')], {
       lldp: [cable('leaf01', 'swp1', 'exit01', 'swp1')],
-      link: [interfaceOf('leaf01', 'swp1')],
+      link: [linkRow('leaf01', 'swp1')],
     })
     expect((await json(alone, 'mtu')).unknownNodes).toMatchObject([{ reason: 'exit01 has no agent' }])
     const { unknownNodes, verdict } = await json(pair({}, { mtu: 1500 }, silent), 'mtu')
@@ -209,12 +209,12 @@ describe('checks of both ends of a cable', () => {
     expect(unknownNodes.map(({ hostname }: { hostname: string }) => hostname)).toEqual(['leaf01', 'leaf02'])
   })
 
-  it('finds an interface that is larger than what it lies on, and a bridge larger than its member', async () => {
+  it('detects an MTU larger than that of the parent or of a bridge member', async () => {
     const reader = new FakeReader([agent('leaf01')], {
       link: [
-        interfaceOf('leaf01', 'bridge', { type: 'bridge', mtu: 9216 }),
-        interfaceOf('leaf01', 'swp1', { master: 'bridge', mtu: 1500 }),
-        interfaceOf('leaf01', 'vlan10', { type: 'vlan', parent: 'bridge', mtu: 9300 }),
+        linkRow('leaf01', 'bridge', { type: 'bridge', mtu: 9216 }),
+        linkRow('leaf01', 'swp1', { master: 'bridge', mtu: 1500 }),
+        linkRow('leaf01', 'vlan10', { type: 'vlan', parent: 'bridge', mtu: 9300 }),
       ],
     })
     expect((await json(reader, 'mtu')).failedNodes.map(({ reason }: { reason: string }) => reason)).toEqual([
@@ -225,15 +225,15 @@ describe('checks of both ends of a cable', () => {
 })
 
 describe('netq check addresses', () => {
-  const address = (hostname: string, text: string, on: string, vrf = 'default') =>
-    stored(hostname, { address: text, interface: on, vrf })
+  const address = (hostname: string, text: string, name: string, vrf = 'default') =>
+    stored(hostname, { address: text, interface: name, vrf })
   const two = (text: string, own: Partial<Row>, other: Partial<Row>, vrf?: string) =>
     new FakeReader([agent('leaf01'), agent('leaf02')], {
       address: [address('leaf01', text, 'vlan10'), address('leaf02', text, 'vlan10', vrf)],
-      link: [interfaceOf('leaf01', 'vlan10', own), interfaceOf('leaf02', 'vlan10', other)],
+      link: [linkRow('leaf01', 'vlan10', own), linkRow('leaf02', 'vlan10', other)],
     })
 
-  it('finds one on two nodes', async () => {
+  it('detects a duplicate address', async () => {
     const { failedNodes } = await json(
       two('10.1.10.1/24', { macAddress: 'a' }, { macAddress: 'b' }),
       'addresses',
@@ -247,9 +247,9 @@ describe('netq check addresses', () => {
   it.each([
     ['in two VRFs', '10.1.10.1/24', {}, 'red'],
     ['of an anycast gateway', '10.1.10.1/24', { macAddress: '00:00:5e:00:01:01' }, undefined],
-    ['of the tunnels of a pair', '10.0.0.112/32', { vtep: '10.0.0.112' }, undefined],
-    ['that is valid on its link only', 'fe80::1/64', {}, undefined],
-  ])('does not mind one %s', async (_, text, both, vrf) => {
+    ['of an anycast VTEP', '10.0.0.112/32', { vtep: '10.0.0.112' }, undefined],
+    ['that is link-local', 'fe80::1/64', {}, undefined],
+  ])('allows a repeated address %s', async (_, text, both, vrf) => {
     expect((await json(two(text, both, both, vrf), 'addresses')).failedNodes).toEqual([])
   })
 })
@@ -280,15 +280,15 @@ describe('netq check vxlan', () => {
     expect(failedNodes.map(({ reason }: { reason: string }) => reason)).toEqual(reasons)
   })
 
-  it('finds a VNI in a wrong bridge by the network there, where bridges have no VLANs', async () => {
+  it('detects a VNI in the wrong traditional bridge by its subnet', async () => {
     const addresses = ['10.1.20.2/24', '10.1.10.3/24', '10.1.10.4/24']
     const reader = new FakeReader(
       leaves.map((name) => agent(name)),
       {
         vxlan: leaves.map((name) => stored(name, { vni: 10, interface: 'vni10', vlan: null, vtepIp: null })),
         link: leaves.flatMap((name) => [
-          interfaceOf(name, 'vni10', { type: 'vxlan', master: 'br0' }),
-          interfaceOf(name, 'br0', { type: 'bridge' }),
+          linkRow(name, 'vni10', { type: 'vxlan', master: 'br0' }),
+          linkRow(name, 'br0', { type: 'bridge' }),
         ]),
         address: leaves.map((name, i) => stored(name, { interface: 'br0', address: addresses[i]! })),
       },
@@ -298,19 +298,19 @@ describe('netq check vxlan', () => {
     ])
   })
 
-  it('expects no list of an L3 VNI, which floods nothing', async () => {
+  it('expects no replication list for an L3 VNI', async () => {
     const vxlan = [vni('leaf01', '10.0.0.1', []), vni('leaf02', '10.0.0.2', [])]
-    const of = (type: string) =>
+    const overrides = (type: string) =>
       new FakeReader([agent('leaf01'), agent('leaf02')], {
         vxlan,
         evpn: [stored('leaf01', { vni: 10010, type })],
       })
-    expect((await json(of('L2'), 'vxlan')).failedNodes).toHaveLength(2)
-    expect((await json(of('L3'), 'vxlan')).failedNodes).toEqual([])
+    expect((await json(overrides('L2'), 'vxlan')).failedNodes).toHaveLength(2)
+    expect((await json(overrides('L3'), 'vxlan')).failedNodes).toEqual([])
   })
 })
 
-/** What the check finds on leaf01, beside two that are as they should be. */
+/** Returns the failure reasons of leaf01 in a network with two healthy leaves. */
 async function reasons(name: string, table: string, good: Row, changed: Partial<Row>): Promise<string[]> {
   const reader = new FakeReader([agent('leaf01'), agent('leaf02'), agent('leaf03')], {
     bgp: [session('leaf01', 'swp51')],
@@ -325,7 +325,7 @@ async function reasons(name: string, table: string, good: Row, changed: Partial<
 }
 const own = (hostname: string) => ({ routerId: hostname, sysMac: hostname })
 
-describe('what else can be wrong', () => {
+describe('single-row failures', () => {
   const families = { sentFamilies: ['ipv4Unicast'], receivedFamilies: ['ipv4Unicast'] }
   const details = {
     vrf: 'default',
@@ -373,7 +373,7 @@ describe('what else can be wrong', () => {
   })
 })
 
-it('netq check coverage names what the others cannot judge', async () => {
+it('netq check coverage lists the blind spots of the other checks', async () => {
   const unreadable = { bgp: { since: NOW - HOUR, why: 'bgpd does not answer' } }
   const reader = new FakeReader([agent('leaf01', {}, { unreadable }), agent('leaf02', silent)], {
     lldp: [cable('leaf01', 'swp1', 'exit01', 'swp7')],
@@ -386,7 +386,7 @@ it('netq check coverage names what the others cannot judge', async () => {
   expect((await check(new FakeReader([agent('leaf01')]), 'coverage')).exit).toBe(0)
 })
 
-it('netq check agents tells who is silent from who could not be heard', async () => {
+it('netq check agents distinguishes a silent agent from a store outage', async () => {
   const reader = new FakeReader([agent('leaf01'), agent('leaf02', silent)])
   const { lines, exit } = await check(reader, 'agents')
   expect(lines[0]).toBe('Checked nodes: 2, Rotten nodes: 1, Unknown nodes: 0')
@@ -395,7 +395,7 @@ it('netq check agents tells who is silent from who could not be heard', async ()
   expect((await check(late, 'agents')).exit).toBe(2)
 })
 
-it('netq check ntp and sensors judge by what show has', async () => {
+it('netq check ntp and sensors evaluate the reported states', async () => {
   const reader = new FakeReader([agent('leaf01'), agent('leaf02')], {
     ntp: [stored('leaf01', { ntpApp: 'chrony', ntpSync: 'no', currentServer: null, stratum: null })],
     sensors: [
@@ -415,7 +415,7 @@ it('netq check ntp and sensors judge by what show has', async () => {
   ])
 })
 
-it('what each test judges by itself is counted together: there are no more failures than sensors', async () => {
+it('adds up the counts of tests that cover different items', async () => {
   const bad = (type: string, name: string) =>
     stored('leaf01', { type, name, description: null, state: 'bad', message: null })
   const reader = new FakeReader([agent('leaf01')], { sensors: [bad('fan', 'fan1'), bad('psu', 'psu1')] })
@@ -426,23 +426,23 @@ it('what each test judges by itself is counted together: there are no more failu
   expect((await check(both, 'addresses')).lines[0]).toContain('Checked Addresses: 2,')
 })
 
-it('a VRF that is nowhere is named, and which there are', async () => {
+it('warns of an unknown VRF and lists the known ones', async () => {
   const reader = new FakeReader([agent('leaf01')], {
     bgp: [session('leaf01', 'swp51')],
-    link: [interfaceOf('leaf01', 'swp1', { vrf: 'red' })],
+    link: [linkRow('leaf01', 'swp1', { vrf: 'red' })],
   })
   const { notes, exit } = await check(reader, 'bgp', { vrf: 'rde' })
   expect(notes).toMatchObject([
     { code: 'unknown-value', facts: { value: 'rde', instead: ['default', 'red'] } },
   ])
   expect(exit).toBe(2)
-  // It has no session there, and that is no slip.
+  // A VRF that exists but has no sessions is not a typo.
   expect((await check(reader, 'bgp', { vrf: 'red' })).notes).toEqual([])
-  const asked = { question: 'resolve', args: { addresses: '10.0.0.11', vrf: 'rde' } }
-  expect((await show(asked, reader, NOW)).warnings).toMatchObject([{ code: 'unknown-value' }])
+  const request = { question: 'resolve', args: { addresses: '10.0.0.11', vrf: 'rde' } }
+  expect((await show(request, reader, NOW)).warnings).toMatchObject([{ code: 'unknown-value' }])
 })
 
-it('netq check all has a line for each, and the worst verdict', async () => {
+it('netq check all prints a line per check and exits with the worst verdict', async () => {
   const reader = new FakeReader([agent('leaf01')], { bgp: [session('leaf01', 'swp51', 'failed')] })
   const { lines, exit } = await check(reader, 'all')
   expect(exit).toBe(1)
@@ -452,13 +452,13 @@ it('netq check all has a line for each, and the worst verdict', async () => {
   expect(lines).toContain('mtu         unknown    0         0         0')
 })
 
-it('an unknown host is no fault of the network, and is said', async () => {
+it('an unknown host causes a warning, not a failure', async () => {
   const { notes, exit } = await check(new FakeReader([agent('leaf01')]), 'bgp', {}, 'leaf99')
   expect(notes).toEqual([{ code: 'unknown-host', facts: { hostname: 'leaf99' } }])
   expect(exit).toBe(2)
 })
 
-it('switches of one system have one release, and licenses where they need them', async () => {
+it('netq check os and license evaluate only the switches they apply to', async () => {
   const hosts = ['leaf01', 'leaf02', 'leaf03', 'leaf04', 'server01']
   const versions = ['5.9', '5.9', '5.8', null, '12.7']
   const reader = new FakeReader(
@@ -480,7 +480,7 @@ it('switches of one system have one release, and licenses where they need them',
   })
 })
 
-it('a VXLAN interface that learns by itself, and a peerlink without the VLANs of a bond, have failed', async () => {
+it('detects MAC learning on an EVPN interface, and a peerlink missing the VLANs of a bond', async () => {
   const mlag = { sysMac: 'a', peer: 'leaf02', state: 'up', backup: 'up', backupIp: '10.0.0.9', down: [] }
   const vlans = { bond1: ['10', '20-22'], bond2: ['10'], peerlink: ['10-21'] }
   const reader = new FakeReader([agent('leaf01')], {
@@ -488,11 +488,9 @@ it('a VXLAN interface that learns by itself, and a peerlink without the VLANs of
     evpn: [stored('leaf01', { vni: 10, type: 'L2', interface: 'vni10', inKernel: true, duplicates: [] })],
     clag: [stored('leaf01', { ...mlag, peerInterface: 'peerlink.4094', dual: ['bond1', 'bond2'] })],
     link: [
-      interfaceOf('leaf01', 'vni10', { type: 'vxlan', learning: true }),
-      interfaceOf('leaf01', 'peerlink.4094', { type: 'vlan', parent: 'peerlink' }),
-      ...Object.entries(vlans).map(([name, own]) =>
-        interfaceOf('leaf01', name, { type: 'bond', vlans: own }),
-      ),
+      linkRow('leaf01', 'vni10', { type: 'vxlan', learning: true }),
+      linkRow('leaf01', 'peerlink.4094', { type: 'vlan', parent: 'peerlink' }),
+      ...Object.entries(vlans).map(([name, own]) => linkRow('leaf01', name, { type: 'bond', vlans: own })),
     ],
   })
   expect((await json(reader, 'evpn')).failedNodes).toMatchObject([
@@ -503,7 +501,7 @@ it('a VXLAN interface that learns by itself, and a peerlink without the VLANs of
   ])
 })
 
-it('both ends of a session wait as long for who restarts', async () => {
+it('detects mismatched stale-path times', async () => {
   const end = (routerId: string, peerRouterId: string, ipv4: number) => ({
     ...{ vrf: 'default', peerName: 'swp1', routerId, peerRouterId, localAddress: 'fe80::1' },
     ...{ peerAddress: 'fe80::1', stalePathTimes: [`ipv4Unicast: ${ipv4}`, `${routerId}: 1`] },
@@ -521,22 +519,22 @@ it('both ends of a session wait as long for who restarts', async () => {
   ])
 })
 
-it('a neighbour has the same MAC address on every VTEP; that is looked at where it is asked for', async () => {
+it('detects inconsistent neighbor MACs across VTEPs, only with mac-consistency', async () => {
   const leaf = (hostname: string, macAddress: string) => ({
     bgp: session(hostname, 'swp51'),
     evpn: stored(hostname, { vni: 10, type: 'L2', inKernel: true, duplicates: [], svi: 'vlan10' }),
     vxlan: stored(hostname, { vni: 10, interface: 'vni10', vtepIp: hostname, vlan: 10, replicationList: [] }),
-    link: interfaceOf(hostname, 'vni10', { type: 'vxlan', master: 'bridge' }),
+    link: linkRow(hostname, 'vni10', { type: 'vxlan', master: 'bridge' }),
     neighbor: stored(hostname, { ipAddress: '10.1.10.101', interface: 'vlan10', macAddress }),
   })
   const leaves = [leaf('leaf01', '02:aa'), leaf('leaf02', '02:bb'), leaf('leaf03', '02:aa')]
-  const held = Object.fromEntries(
+  const tables = Object.fromEntries(
     (['bgp', 'evpn', 'vxlan', 'link', 'neighbor'] as const).map((name) => [
       name,
-      leaves.map((one) => one[name]),
+      leaves.map((item) => item[name]),
     ]),
   )
-  const reader = new FakeReader([agent('leaf01'), agent('leaf02'), agent('leaf03')], held)
+  const reader = new FakeReader([agent('leaf01'), agent('leaf02'), agent('leaf03')], tables)
   expect(await json(reader, 'evpn')).toMatchObject({ verdict: 'passed', failedNodes: [] })
   const { lines, exit } = await check(reader, 'evpn', { 'mac-consistency': true })
   expect(exit).toBe(1)
@@ -545,7 +543,7 @@ it('a neighbour has the same MAC address on every VTEP; that is looked at where 
   ])
 })
 
-describe('netq check clag holds both switches of a pair against each other', () => {
+describe('netq check clag compares both switches of a pair', () => {
   const bridged = { type: 'vlan', parent: 'bridge', vlans: ['10'] }
   const links = {
     bridge: { type: 'bridge' },
@@ -556,26 +554,26 @@ describe('netq check clag holds both switches of a pair against each other', () 
   }
   const paired = (
     changed: Partial<Row>,
-    of: Record<string, Partial<Row> | null>,
+    overrides: Record<string, Partial<Row> | null>,
     other = {},
-    besides: Record<string, readonly StoredRow[]> = {},
+    extraTables: Record<string, readonly StoredRow[]> = {},
   ) => {
     const mlag = { sysMac: 'a', state: 'up', backup: 'up', backupIp: '10.0.0.9', anycastIp: '10.0.0.112' }
     const own = { ...mlag, peerInterface: 'peerlink.4094', dual: ['bond1'], down: [] }
     const interfaces = (hostname: string, all: Record<string, Partial<Row> | null>) =>
-      Object.entries(all).flatMap(([name, row]) => (row ? [interfaceOf(hostname, name, row)] : []))
+      Object.entries(all).flatMap(([name, row]) => (row ? [linkRow(hostname, name, row)] : []))
     return new FakeReader([agent('leaf01'), agent('leaf02', other)], {
       clag: [
         stored('leaf01', { ...own, peer: 'leaf02' }),
         stored('leaf02', { ...own, peer: 'leaf01', ...changed } as Row),
       ],
-      link: [...interfaces('leaf01', links), ...interfaces('leaf02', { ...links, ...of })],
-      ...besides,
+      link: [...interfaces('leaf01', links), ...interfaces('leaf02', { ...links, ...overrides })],
+      ...extraTables,
     })
   }
 
   it.each<[string, Partial<Row>, Record<string, Partial<Row> | null>, string[]]>([
-    ['alike', {}, {}, []],
+    ['that are identical', {}, {}, []],
     [
       'with another anycast address',
       { anycastIp: null },
@@ -591,28 +589,28 @@ describe('netq check clag holds both switches of a pair against each other', () 
         'bond1: MTU mismatch (1500, 9216), bond1: VLANs mismatch (20 30-32, 10)',
       ],
     ],
-    ['of which one has no gateway', {}, { vlan10: null }, ['the peer has no interface for VLAN 10']],
+    ['with an SVI missing on one', {}, { vlan10: null }, ['the peer has no interface for VLAN 10']],
     [
       'with a gateway in another VRF',
       {},
       { vlan10: { ...bridged, vrf: 'red' } },
       ['vlan10: VRF mismatch (default, red)', 'vlan10: VRF mismatch (red, default)'],
     ],
-  ])('%s', async (_, changed, of, reasons) => {
-    const { failedNodes, unknownNodes } = await json(paired(changed, of), 'clag')
+  ])('%s', async (_, changed, overrides, reasons) => {
+    const { failedNodes, unknownNodes } = await json(paired(changed, overrides), 'clag')
     expect(failedNodes.map(({ reason }: { reason: string }) => reason)).toEqual(reasons)
     expect(unknownNodes).toEqual([])
   })
 
-  it('their spanning trees are one, and so are their releases', async () => {
+  it('detects mismatched spanning trees and releases', async () => {
     const tree = { bridge: 'bridge', protocol: 'rstp', bridgeId: '8000.a', rootId: '1000.b' }
     const release = { name: 'Cumulus Linux', version: '5.9' }
-    const found = async (there: Row | undefined, version: string) => {
-      const besides = {
-        stp: [stored('leaf01', tree), ...(there ? [stored('leaf02', there)] : [])],
+    const found = async (remote: Row | undefined, version: string) => {
+      const extraTables = {
+        stp: [stored('leaf01', tree), ...(remote ? [stored('leaf02', remote)] : [])],
         os: [stored('leaf01', release), stored('leaf02', { ...release, version })],
       }
-      const { failedNodes } = await json(paired({}, {}, {}, besides), 'clag')
+      const { failedNodes } = await json(paired({}, {}, {}, extraTables), 'clag')
       return failedNodes.map(({ reason }: { reason: string }) => reason)
     }
     expect(await found(tree, '5.9')).toEqual([])
@@ -625,7 +623,7 @@ describe('netq check clag holds both switches of a pair against each other', () 
     ])
   })
 
-  it('a peer that is not heard is no peer that is alike', async () => {
+  it('reports a silent peer as unknown', async () => {
     const { unknownNodes } = await json(paired({}, {}, silent), 'clag')
     const reason = expect.stringMatching('^leaf02: its agent is Rotten')
     expect(unknownNodes).toContainEqual(

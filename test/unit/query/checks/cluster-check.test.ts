@@ -14,7 +14,7 @@ import {
 const DAY = 24 * HOUR
 type Server = ClusterView['servers'][number]
 
-/** What `netq check <name>` says while the replica 10.0.0.6 is so. */
+/** Runs a check with overrides for the replica 10.0.0.6. */
 async function check(changed: Partial<Server>, name = 'cluster', args = {}, master: Partial<Server> = {}) {
   const servers = [
     { ...healthyServer('10.0.0.5', 'master'), ...master },
@@ -26,7 +26,7 @@ async function check(changed: Partial<Server>, name = 'cluster', args = {}, mast
   return show(request, new FakeReader([agent('leaf01')]), NOW, undefined, [], view)
 }
 
-it('three servers that are in order have passed', async () => {
+it('passes with three healthy servers', async () => {
   const { body, exit, warnings } = await check({})
   expect({ exit, notes: warnings }).toEqual({ exit: 0, notes: [] })
   expect(body.split('\n').slice(0, 1)).toEqual(['Total Servers: 3, Failed Servers: 0, Unknown Servers: 0'])
@@ -37,17 +37,13 @@ const room = healthyServer('').room!
 const backups = { every: HOUR, since: NOW - 9 * DAY }
 
 it.each<[string, Partial<Server>, string]>([
-  ['a copy that is old', { status: serverStatuses.create('stale') }, 'stale'],
+  ['a stale replica', { status: serverStatuses.create('stale') }, 'stale'],
   ['a lost quorum', { status: serverStatuses.create('no-quorum') }, 'no quorum'],
   ['a full disk', { room: { ...room, diskFree: 4 } }, '4 % of the disk is free'],
-  ['a full memory', { room: { ...room, memoryUsed: 97 } }, '3 % of the memory is free'],
+  ['low memory', { room: { ...room, memoryUsed: 97 } }, '3 % of the memory is free'],
+  ['an expiring certificate', { certificateEnd: NOW + DAY }, 'its certificate ends on 2026-11-24T15:00:00Z'],
   [
-    'a certificate near its end',
-    { certificateEnd: NOW + DAY },
-    'its certificate ends on 2026-11-24T15:00:00Z',
-  ],
-  [
-    'a certificate past it',
+    'an expired certificate',
     { certificateEnd: NOW - DAY },
     'its certificate has ended on 2026-11-22T15:00:00Z',
   ],
@@ -73,10 +69,14 @@ it.each<[string, Partial<Server>, string]>([
 })
 
 it.each<[string, Partial<Server>, string]>([
-  ['does not answer', { status: serverStatuses.create('unreachable') }, 'it does not answer: unreachable'],
-  ['does not say how it is', { backups: undefined as never }, 'it has not said yet whether it makes backups'],
-  ['made no backup yet', { backups: { every: HOUR, since: NOW - HOUR } }, 'no backup was made yet'],
-])('a server that %s is not judged, and has not passed', async (_, changed, reason) => {
+  ['is unreachable', { status: serverStatuses.create('unreachable') }, 'it does not answer: unreachable'],
+  [
+    'reports no backup status',
+    { backups: undefined as never },
+    'it has not said yet whether it makes backups',
+  ],
+  ['has no backup yet', { backups: { every: HOUR, since: NOW - HOUR } }, 'no backup was made yet'],
+])('reports a server that %s as unknown', async (_, changed, reason) => {
   const { body, exit } = await check(changed, 'cluster', { json: true })
   expect(exit).toBe(2)
   expect(JSON.parse(body)).toMatchObject({
@@ -85,20 +85,20 @@ it.each<[string, Partial<Server>, string]>([
   })
 })
 
-it('a server that became the master goes on from the backups of the former one', async () => {
+it('counts the backups of the previous master after a failover', async () => {
   expect((await check({}, 'cluster', {}, { backups })).exit).toBe(1)
   expect((await check({}, 'cluster', {}, { backups: { ...backups, onMaster: true } })).exit).toBe(0)
 })
 
-it('the notifier of the master is the one that tells: where it is silent the master fails', async () => {
+it('fails for an unresponsive notifier only on the master', async () => {
   expect((await check({ notifierSilentSeconds: 40 })).exit).toBe(0)
   const { body, exit } = await check({}, 'cluster', {}, { notifierSilentSeconds: 40 })
   expect(exit).toBe(1)
   expect(body).toMatch(/^10\.0\.0\.5 +its notifier has been silent for 40s: nobody is told of anything /m)
 })
 
-it('where the servers cannot be asked, nothing of them has passed', async () => {
-  const silent = () => Promise.reject(new Error('cts-auth did not answer within 5 s'))
+it('does not pass if the servers cannot be queried', async () => {
+  const failingLoader = () => Promise.reject(new Error('cts-auth did not answer within 5 s'))
   const reader = new FakeReader([agent('leaf01')])
   const { body, exit, warnings } = await show(
     { question: 'check-cluster', args: {} },
@@ -106,13 +106,13 @@ it('where the servers cannot be asked, nothing of them has passed', async () => 
     NOW,
     undefined,
     [],
-    silent,
+    failingLoader,
   )
   expect({ exit, codes: warnings.map(({ code }) => code) }).toEqual({ exit: 2, codes: ['servers-unknown'] })
   expect(body).toContain('There was nothing to judge.')
 })
 
-it('all checks of one host leave the servers out', async () => {
+it('netq check all omits the servers when hosts are selected', async () => {
   const { body } = await check({ status: serverStatuses.create('stale') }, 'all', { hostnames: 'leaf01' })
   expect(body).not.toContain('cluster')
 })

@@ -3,15 +3,12 @@ import { expect, it } from 'vitest'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 
-/**
- * Small random networks, in which each pair of nodes is looked at as a child would. A check that passes what
- * that finds wrong, or the other way round, is wrong itself.
- */
+/** Compares the checks with a brute-force oracle over all node pairs of small random networks. */
 const NODES = 4
 const nodes = Array.from({ length: NODES }, (_, i) => i)
 const pairs = nodes.flatMap((a) => nodes.filter((b) => b !== a).map((b) => [a, b] as const))
-const called = (node: number) => `node${node}`
-const vtepOf = (node: number) => `10.0.0.${node}`
+const toName = (node: number) => `node${node}`
+const toVtep = (node: number) => `10.0.0.${node}`
 
 const end = fc.record({
   mtu: fc.constantFrom(1500, 1500, 1500, 9216),
@@ -19,7 +16,7 @@ const end = fc.record({
   speed: fc.constantFrom('100G', '100G', '40G'),
   area: fc.constantFrom('0.0.0.0', '0.0.0.0', '0.0.0.1'),
 })
-/** What a node has towards each other one, if there is a cable: those of both ends, by the lower of them. */
+/** `cables` holds both ends of the link of each node pair, lower node first; null for no link. */
 const model = fc.record({
   silent: fc.subarray(nodes, { maxLength: 1 }),
   cables: fc.array(fc.option(fc.tuple(end, end)), { minLength: NODES ** 2, maxLength: NODES ** 2 }),
@@ -31,7 +28,7 @@ const model = fc.record({
     minLength: NODES,
     maxLength: NODES,
   }),
-  /** Where each of some hosts is, and where each node believes it to be. */
+  /** The actual location of each host, and the location in each node's FDB. */
   hosts: fc.array(
     fc.record({
       at: fc.constantFrom(...nodes),
@@ -42,66 +39,66 @@ const model = fc.record({
 })
 type Model = typeof model extends fc.Arbitrary<infer T> ? T : never
 
-/** The end of the cable from one node to another, on the side of the first. */
-function endOf({ cables }: Model, here: number, there: number) {
-  const both = cables[Math.min(here, there) * NODES + Math.max(here, there)]
-  return both?.[here < there ? 0 : 1]
+/** Returns the first node's end of the link between two nodes. */
+function getLinkEnd({ cables }: Model, local: number, remote: number) {
+  const both = cables[Math.min(local, remote) * NODES + Math.max(local, remote)]
+  return both?.[local < remote ? 0 : 1]
 }
 
-function networkOf(random: Model): FakeNetwork {
+function buildNetwork(random: Model): FakeNetwork {
   const network = new FakeNetwork()
-  for (const node of nodes) network.node(called(node))
-  for (const node of random.silent) network.silent(called(node))
+  for (const node of nodes) network.node(toName(node))
+  for (const node of random.silent) network.silent(toName(node))
   for (const [a, b] of pairs) {
-    const own = endOf(random, a, b)
-    if (!own) continue
-    network.link(called(a), `swp${b}`, { mtu: own.mtu, vlans: [own.vlans], pvid: 1 })
-    network.put('port', called(a), { interface: `swp${b}`, state: 'up', speed: own.speed })
-    network.put('ospf', called(a), { interface: `swp${b}`, daemon: 'ospfd', area: own.area })
-    network.put('lldp', called(a), {
-      ...{ interface: `swp${b}`, peerHostname: called(b), peerInterface: `swp${a}` },
+    const localEnd = getLinkEnd(random, a, b)
+    if (!localEnd) continue
+    network.link(toName(a), `swp${b}`, { mtu: localEnd.mtu, vlans: [localEnd.vlans], pvid: 1 })
+    network.put('port', toName(a), { interface: `swp${b}`, state: 'up', speed: localEnd.speed })
+    network.put('ospf', toName(a), { interface: `swp${b}`, daemon: 'ospfd', area: localEnd.area })
+    network.put('lldp', toName(a), {
+      ...{ interface: `swp${b}`, peerHostname: toName(b), peerInterface: `swp${a}` },
     })
   }
   for (const [node, { address, mac }] of random.gateways.entries()) {
-    network.link(called(node), 'vlan10', { macAddress: mac })
-    network.put('address', called(node), { address: `${address}/24`, interface: 'vlan10', vrf: 'default' })
+    network.link(toName(node), 'vlan10', { macAddress: mac })
+    network.put('address', toName(node), { address: `${address}/24`, interface: 'vlan10', vrf: 'default' })
   }
   for (const [node, list] of random.floods.entries()) {
     if (!list) continue
-    network.put('vxlan', called(node), {
-      ...{ vni: 10, interface: 'vni10', protocol: 'EVPN', vtepIp: vtepOf(node), vlan: 10 },
-      replicationList: list.map(vtepOf),
+    network.put('vxlan', toName(node), {
+      ...{ vni: 10, interface: 'vni10', protocol: 'EVPN', vtepIp: toVtep(node), vlan: 10 },
+      replicationList: list.map(toVtep),
     })
-    network.put('evpn', called(node), { vni: 10, type: 'L2', interface: 'vni10', svi: 'vlan10' })
-    network.link(called(node), 'vni10', { type: 'vxlan', master: 'bridge' })
+    network.put('evpn', toName(node), { vni: 10, type: 'L2', interface: 'vni10', svi: 'vlan10' })
+    network.link(toName(node), 'vni10', { type: 'vxlan', master: 'bridge' })
     for (const [i, host] of random.hosts.entries()) {
-      const behind = believedBy(host, node)
-      if (behind === node) network.learned(called(node), macOf(i), 'swp9')
+      const behind = getFdbLocation(host, node)
+      if (behind === node) network.learned(toName(node), toMac(i), 'swp9')
       else if (behind !== undefined)
-        network.learned(called(node), macOf(i), 'vni10', { vtep: vtepOf(behind), remote: true })
+        network.learned(toName(node), toMac(i), 'vni10', { vtep: toVtep(behind), remote: true })
     }
   }
   return network
 }
 
-const macOf = (host: number) => `02:00:00:00:01:0${host}`
-/** A node knows who is at its own ports, and of others what it was told. */
-const believedBy = ({ at, believed }: Model['hosts'][number], node: number) =>
+const toMac = (host: number) => `02:00:00:00:01:0${host}`
+/** A node is always right about its local hosts, but may be wrong about remote ones. */
+const getFdbLocation = ({ at, believed }: Model['hosts'][number], node: number) =>
   at === node ? node : believed[node] === node ? undefined : (believed[node] ?? undefined)
 
-/** What is wrong between two nodes, seen from the first. */
-type Wrong = (random: Model, here: number, there: number) => boolean
+/** The oracle: true if the first node should fail because of the second. */
+type Oracle = (random: Model, local: number, remote: number) => boolean
 const differs =
-  (field: 'mtu' | 'vlans' | 'speed' | 'area'): Wrong =>
+  (field: 'mtu' | 'vlans' | 'speed' | 'area'): Oracle =>
   (random, a, b) =>
-    endOf(random, a, b)?.[field] !== endOf(random, b, a)?.[field]
+    getLinkEnd(random, a, b)?.[field] !== getLinkEnd(random, b, a)?.[field]
 
-it.each<[check: string, tests: string, wrong: Wrong]>([
+it.each<[check: string, tests: string, wrong: Oracle]>([
   ['mtu', '0', differs('mtu')],
   ['vlan', '0', differs('vlans')],
   ['interfaces', '2', differs('speed')],
   ['ospf', '4', differs('area')],
-  // What several have with the same hardware address is a gateway that they share.
+  // The same IP and MAC address on several nodes is an anycast gateway.
   [
     'addresses',
     '0',
@@ -114,30 +111,27 @@ it.each<[check: string, tests: string, wrong: Wrong]>([
     '4',
     ({ floods, hosts }, a, b) => {
       if (!floods[a] || !floods[b]) return false
-      const there = hosts.filter(({ at }) => at === b).map((host) => believedBy(host, a))
-      const isNowhere = there.length > 0 && there.every((place) => place === undefined)
-      return isNowhere || there.some((place) => place !== undefined && place !== b)
+      const remote = hosts.filter(({ at }) => at === b).map((host) => getFdbLocation(host, a))
+      const isNowhere = remote.length > 0 && remote.every((location) => location === undefined)
+      return isNowhere || remote.some((location) => location !== undefined && location !== b)
     },
   ],
-])(
-  'check %s %s fails where a look at each pair of nodes finds something wrong, and only there',
-  async (name, tests, wrong) => {
-    await fc.assert(
-      fc.asyncProperty(model, async (random) => {
-        const asked = { question: `check-${name}`, args: { include: true, tests, json: true } as const }
-        const { body } = await show(asked, networkOf(random).reader(), NOW)
-        const { verdict, failedNodes } = JSON.parse(body) as {
-          verdict: string
-          failedNodes: { hostname: string }[]
-        }
-        const isHeard = (node: number) => !random.silent.includes(node)
-        const bad = pairs.filter(([a, b]) => isHeard(a) && isHeard(b) && wrong(random, a, b))
-        const expected = new Set(bad.map(([a]) => called(a)))
-        expect(new Set(failedNodes.map(({ hostname }) => hostname))).toEqual(expected)
-        if (expected.size > 0) expect(verdict).toBe('failed')
-        // Where one node is not heard, nobody knows that all is well.
-        else if (random.silent.length > 0) expect(verdict).toBe('unknown')
-      }),
-    )
-  },
-)
+])('check %s %s fails on exactly the nodes that a pairwise comparison finds', async (name, tests, oracle) => {
+  await fc.assert(
+    fc.asyncProperty(model, async (random) => {
+      const request = { question: `check-${name}`, args: { include: true, tests, json: true } as const }
+      const { body } = await show(request, buildNetwork(random).reader(), NOW)
+      const { verdict, failedNodes } = JSON.parse(body) as {
+        verdict: string
+        failedNodes: { hostname: string }[]
+      }
+      const isLive = (node: number) => !random.silent.includes(node)
+      const bad = pairs.filter(([a, b]) => isLive(a) && isLive(b) && oracle(random, a, b))
+      const expected = new Set(bad.map(([a]) => toName(a)))
+      expect(new Set(failedNodes.map(({ hostname }) => hostname))).toEqual(expected)
+      if (expected.size > 0) expect(verdict).toBe('failed')
+      // A check cannot pass while a node is silent.
+      else if (random.silent.length > 0) expect(verdict).toBe('unknown')
+    }),
+  )
+})

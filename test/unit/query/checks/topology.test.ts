@@ -2,8 +2,8 @@ import { expect, it } from 'vitest'
 import type { ExpectedCable } from '../../../../src/text/net/cable.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 
-const heard = (hostname: string, own: string, peerHostname: string, peerInterface: string) =>
-  stored(hostname, { interface: own, peerHostname, peerInterface })
+const neighbor = (hostname: string, localPort: string, peerHostname: string, peerInterface: string) =>
+  stored(hostname, { interface: localPort, peerHostname, peerInterface })
 const port = (hostname: string, name: string, macAddress: string) =>
   stored(hostname, { interface: name, macAddress })
 const cables: readonly ExpectedCable[] = [
@@ -13,7 +13,7 @@ const cables: readonly ExpectedCable[] = [
 ]
 
 async function check(
-  lldp: ReturnType<typeof heard>[],
+  lldp: ReturnType<typeof neighbor>[],
   blueprint: readonly ExpectedCable[] | null = cables,
   silent = '',
 ) {
@@ -36,22 +36,26 @@ async function check(
   return { ...JSON.parse(body), exit, codes: warnings.map(({ code }) => code) }
 }
 
-const right = [
-  heard('leaf01', 'swp51', 'spine01.example.com', 'swp1'),
-  heard('spine01', 'swp1', 'leaf01', 'swp51'),
-  heard('leaf02', 'swp51', 'SPINE01', '44:38:39:00:00:22'),
-  heard('spine01', 'swp2', 'leaf02', 'swp51'),
-  heard('leaf01', 'swp1', 'server01', '44:38:39:00:00:11'),
+const correct = [
+  neighbor('leaf01', 'swp51', 'spine01.example.com', 'swp1'),
+  neighbor('spine01', 'swp1', 'leaf01', 'swp51'),
+  neighbor('leaf02', 'swp51', 'SPINE01', '44:38:39:00:00:22'),
+  neighbor('spine01', 'swp2', 'leaf02', 'swp51'),
+  neighbor('leaf01', 'swp1', 'server01', '44:38:39:00:00:11'),
 ]
 
-it('cables that are where the blueprint has them have passed, by whatever names LLDP has for their ends', async () => {
-  expect(await check(right)).toMatchObject({ exit: 0, verdict: 'passed', summary: { totalLinkCount: 5 } })
+it('passes if the cabling matches the blueprint, however LLDP names the ends', async () => {
+  expect(await check(correct)).toMatchObject({ exit: 0, verdict: 'passed', summary: { totalLinkCount: 5 } })
 })
 
-it('swapped cables have failed at each end, with where they lead to', async () => {
+it('fails on every end of swapped cables, and shows the actual peer', async () => {
   const swapped = [
-    ...[heard('leaf01', 'swp51', 'spine01', 'swp2'), heard('spine01', 'swp2', 'leaf01', 'swp51')],
-    ...[heard('leaf02', 'swp51', 'spine01', 'swp1'), heard('spine01', 'swp1', 'leaf02', 'swp51'), right[4]!],
+    ...[neighbor('leaf01', 'swp51', 'spine01', 'swp2'), neighbor('spine01', 'swp2', 'leaf01', 'swp51')],
+    ...[
+      neighbor('leaf02', 'swp51', 'spine01', 'swp1'),
+      neighbor('spine01', 'swp1', 'leaf02', 'swp51'),
+      correct[4]!,
+    ],
   ]
   const { exit, failedNodes } = await check(swapped)
   expect(exit).toBe(1)
@@ -63,28 +67,28 @@ it('swapped cables have failed at each end, with where they lead to', async () =
   ])
 })
 
-it('a cable that is not there has failed, and one of which nobody can tell is not judged', async () => {
-  expect(await check(right.slice(2))).toMatchObject({
+it('fails for a missing cable, and is unknown if the cable cannot be verified', async () => {
+  expect(await check(correct.slice(2))).toMatchObject({
     failedNodes: [
       { hostname: 'leaf01', interface: 'swp51', reason: 'nobody is heard there by LLDP' },
       { hostname: 'spine01', interface: 'swp1' },
     ],
   })
-  // A server need not speak LLDP.
-  expect(await check(right.slice(0, 4))).toMatchObject({
+  // A server need not run LLDP.
+  expect(await check(correct.slice(0, 4))).toMatchObject({
     ...{ exit: 2, failedNodes: [] },
     unknownNodes: [{ hostname: 'leaf01', interface: 'swp1', peerHostname: 'server01' }],
   })
   const beyond: ExpectedCable = ['server02', 'eth0', 'server03', 'eth0']
-  expect(await check(right, [...cables, beyond])).toMatchObject({
+  expect(await check(correct, [...cables, beyond])).toMatchObject({
     exit: 2,
     unknownNodes: [{ hostname: 'server02', reason: 'no agent has this name' }],
   })
-  expect(await check(right.slice(0, 2), cables.slice(0, 1), 'spine01')).toMatchObject({
+  expect(await check(correct.slice(0, 2), cables.slice(0, 1), 'spine01')).toMatchObject({
     unknownNodes: [{ hostname: 'spine01' }],
   })
 })
 
-it('without a blueprint nothing has passed, and it is said how to add one', async () => {
-  expect(await check(right, null)).toMatchObject({ exit: 2, codes: ['no-blueprint'] })
+it('warns and does not pass without a blueprint', async () => {
+  expect(await check(correct, null)).toMatchObject({ exit: 2, codes: ['no-blueprint'] })
 })

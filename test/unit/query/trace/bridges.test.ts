@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
-import { macOf, overlay, trace, ways } from './helpers.ts'
+import { getMac, overlay, trace, tracePaths } from './helpers.ts'
 
 const [NEAR, FAR] = ['172.16.10.101', '172.16.10.102']
 
-it('the way of a silent host does not begin at its destination, which knows it as a neighbour', async () => {
+it('does not start at the destination when the source is silent', async () => {
   expect((await trace(overlay().silent('server01'), FAR, NEAR)).exit).toBe(2)
 })
 
-it('a gateway that is down routes nothing', async () => {
+it('drops at an SVI that is down', async () => {
   const network = overlay()
   const gateway = network.link('leaf01', 'vlan10', {
     type: 'vlan',
@@ -26,7 +26,7 @@ it('a gateway that is down routes nothing', async () => {
   })
 })
 
-it('peerlink.4094 is reached though the bridge of peerlink has no such VLAN', async () => {
+it('reaches peerlink.4094 although the bridge of peerlink lacks that VLAN', async () => {
   const network = overlay().cable('leaf01', 'peerlink', 'leaf02', 'peerlink')
   for (const i of [1, 2]) {
     network.link(`leaf0${i}`, 'peerlink', { master: 'bridge', vlans: ['1', '10'], pvid: 1 })
@@ -44,13 +44,13 @@ it('peerlink.4094 is reached though the bridge of peerlink has no such VLAN', as
 it.each([
   [['vni10'], 1500],
   [['swp51', 'swp52'], 1450],
-])('a tunnel is no wider than %j at its beginning', async (names, mtu) => {
+])('limits the tunnel MTU by %j on the ingress VTEP', async (names, mtu) => {
   const network = overlay()
   for (const name of names) network.change('leaf01', name, { mtu: 1500 })
   expect((await trace(network, FAR, 'server01')).lines).toContain(`Path MTU: ${mtu}`)
 })
 
-it('no frame comes in by a port that the spanning tree blocks', async () => {
+it('does not enter through a port blocked by STP', async () => {
   const network = new FakeNetwork()
   for (const [i, name] of ['a', 'b', 'c'].entries()) {
     network.node(name).link(name, 'br', { type: 'bridge' })
@@ -59,11 +59,11 @@ it('no frame comes in by a port that the spanning tree blocks', async () => {
   }
   network.cable('a', 'swp1', 'c', 'swp1').cable('a', 'swp2', 'b', 'swp1').cable('b', 'swp2', 'c', 'swp2')
   network.put('stp', 'c', { bridge: 'br', blocked: ['swp1'] })
-  network.neighbor('a', 'br', '10.9.0.3', macOf(network, 'c', 'br'))
-  expect((await ways(network, '10.9.0.3', 'a'))[0]).toBe('1  a -- a:swp2 -- b:swp2 -- c:br')
+  network.neighbor('a', 'br', '10.9.0.3', getMac(network, 'c', 'br'))
+  expect((await tracePaths(network, '10.9.0.3', 'a'))[0]).toBe('1  a -- a:swp2 -- b:swp2 -- c:br')
 })
 
-it('a flood into tunnels that cannot be read is not known, and no drop', async () => {
+it('reports a flood as incomplete, not dropped, if the VXLAN table is unreadable', async () => {
   const network = overlay()
     .drop('mac', () => true)
     .silent('leaf01', { vxlan: { since: 1, why: 'ip hangs' } })

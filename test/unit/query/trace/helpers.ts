@@ -4,38 +4,38 @@ import { NOW, show } from '../../../support/query/fake-reader.ts'
 
 export async function trace(network: FakeNetwork, to: string, from: string, args = {}, hostname?: string) {
   const destination = /^(..:){5}..$/.test(to) ? { mac: to, '1-4096': '10' } : { ip: to }
-  const asked = { question: 'trace', args: { ...destination, source: from, ...args } }
+  const request = { question: 'trace', args: { ...destination, source: from, ...args } }
   const { body, exit } = await show(
-    { ...asked, ...(hostname === undefined ? {} : { hostname }) },
+    { ...request, ...(hostname === undefined ? {} : { hostname }) },
     network.reader(),
     NOW,
   )
-  // As a terminal of 80 columns shows it.
+  // Wrapped for an 80-column terminal.
   return { lines: wrapText(body, 80).split('\n'), body, exit }
 }
 
-export async function traced(...[network, to, from, args = {}]: Parameters<typeof trace>) {
+export async function traceJson(...[network, to, from, args = {}]: Parameters<typeof trace>) {
   return JSON.parse((await trace(network, to, from, { ...args, json: true })).body)
 }
 
-/** The lines after the summary. */
-export async function ways(...asked: Parameters<typeof trace>) {
-  const { lines, exit } = await trace(...asked)
+/** Returns the lines after the summary, and the exit status. */
+export async function tracePaths(...request: Parameters<typeof trace>) {
+  const { lines, exit } = await trace(...request)
   return [...lines.slice(6, -1), `exit ${exit}`]
 }
 
-/** Two leaves with a server each, and two spines between them. */
+/** Two leaves with one server each, connected through two spines. */
 export function leafSpine(): FakeNetwork {
   const network = new FakeNetwork()
   for (const i of [1, 2]) {
     const [leaf, server, subnet] = [`leaf0${i}`, `server0${i}`, `10.1.${i}`]
     network.node(leaf, `10.0.0.1${i}`).node(`spine0${i}`, `10.0.0.2${i}`).node(server)
-    const [port, card] = [network.link(leaf, 'swp1'), network.link(server, 'eth1', { type: 'eth' })]
+    const [port, nic] = [network.link(leaf, 'swp1'), network.link(server, 'eth1', { type: 'eth' })]
     network.address(leaf, 'swp1', `${subnet}.1/24`).address(server, 'eth1', `${subnet}.101/24`)
-    network.neighbor(leaf, 'swp1', `${subnet}.101`, card).neighbor(server, 'eth1', `${subnet}.1`, port)
+    network.neighbor(leaf, 'swp1', `${subnet}.101`, nic).neighbor(server, 'eth1', `${subnet}.1`, port)
     network.cable(leaf, 'swp1', server, 'eth1').route(server, '0.0.0.0/0', [`${subnet}.1: eth1`])
   }
-  const via = (host: string, port: string, own: string) => `${linkLocal(host, port)}: ${own}`
+  const via = (host: string, port: string, localPort: string) => `${linkLocal(host, port)}: ${localPort}`
   for (const i of [1, 2])
     for (const j of [1, 2]) network.routed(`leaf0${i}`, `swp5${j}`, `spine0${j}`, `swp${i}`)
   for (const i of [1, 2]) {
@@ -50,10 +50,7 @@ export function leafSpine(): FakeNetwork {
   return network
 }
 
-/**
- * Two leaves that bridge VLAN 10, the second by its access port swp1 to server02; between them a VXLAN tunnel
- * through the spines.
- */
+/** The leaf-spine network with VLAN 10 on both access ports, stretched over a VXLAN tunnel. */
 export function overlay(): FakeNetwork {
   const network = leafSpine()
   for (const i of [1, 2]) {
@@ -71,17 +68,17 @@ export function overlay(): FakeNetwork {
     })
     network.address(server, 'eth1', `172.16.10.10${i}/24`)
   }
-  const [card1, card2] = [1, 2].map((i) => macOf(network, `server0${i}`, 'eth1')) as [string, string]
+  const [nic1, nic2] = [1, 2].map((i) => getMac(network, `server0${i}`, 'eth1')) as [string, string]
   network
-    .neighbor('server01', 'eth1', '172.16.10.102', card2)
-    .neighbor('server02', 'eth1', '172.16.10.101', card1)
-  network.learned('leaf01', card1, 'swp1').learned('leaf02', card2, 'swp1')
-  network.learned('leaf01', card2, 'vni10', { vtep: '10.0.0.12', remote: true })
-  return network.learned('leaf02', card1, 'vni10', { vtep: '10.0.0.11', remote: true })
+    .neighbor('server01', 'eth1', '172.16.10.102', nic2)
+    .neighbor('server02', 'eth1', '172.16.10.101', nic1)
+  network.learned('leaf01', nic1, 'swp1').learned('leaf02', nic2, 'swp1')
+  network.learned('leaf01', nic2, 'vni10', { vtep: '10.0.0.12', remote: true })
+  return network.learned('leaf02', nic1, 'vni10', { vtep: '10.0.0.11', remote: true })
 }
 
-export const macOf = (network: FakeNetwork, hostname: string, name: string) =>
+export const getMac = (network: FakeNetwork, hostname: string, name: string) =>
   String(
-    network.rows('link').find((one) => one.hostname === hostname && one.row.interface === name)!.row
+    network.rows('link').find((item) => item.hostname === hostname && item.row.interface === name)!.row
       .macAddress,
   )

@@ -2,8 +2,8 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 
-/** A host that tells of more ways to an address than can be gone: each VRF leads into two others. */
-function endless(): FakeNetwork {
+/** A host with exponentially many paths to one address: each VRF leaks into two others. */
+function createEndlessNetwork(): FakeNetwork {
   const network = new FakeNetwork()
   network.node('rogue', '10.0.0.1')
   const vtep = '10.9.9.9'
@@ -21,8 +21,8 @@ function endless(): FakeNetwork {
   return network.put('vxlan', 'rogue', { ...tunnel, replicationList: [vtep] })
 }
 
-it('a trace without an end is given up, and others are answered meanwhile', async () => {
-  const network = endless()
+it('truncates an endless trace, and serves other queries meanwhile', async () => {
+  const network = createEndlessNetwork()
   const args = {
     mac: '02:00:00:00:00:99',
     '1-4096': '10',
@@ -42,7 +42,7 @@ it('a trace without an end is given up, and others are answered meanwhile', asyn
   expect(exit).toBe(2)
 })
 
-it('a trace that has to wait for the processor of a busy machine is whole', async () => {
+it('completes a trace that is slow only because the machine is busy', async () => {
   const network = new FakeNetwork().node('leaf01', '10.0.0.1')
   const ports = Array.from({ length: 20 }, (_, i) => `swp${i + 1}`)
   for (const [i, port] of ports.entries()) {
@@ -51,33 +51,35 @@ it('a trace that has to wait for the processor of a busy machine is whole', asyn
   }
   const hops = ports.map((port, i) => `${linkLocal(`spine${i}`, 'swp1')}: ${port}`)
   network.route('leaf01', '10.0.0.9/32', hops)
-  // Whenever it looks, 100 ms have gone by.
+  // Every clock reading advances by 100 ms.
   let now = 0
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => (now += 100))
   onTestFinished(() => clock.mockRestore())
-  const asked = { question: 'trace', args: { ip: '10.0.0.9', source: 'leaf01', json: true as const } }
-  const { body } = await show(asked, network.reader(), NOW)
+  const request = { question: 'trace', args: { ip: '10.0.0.9', source: 'leaf01', json: true as const } }
+  const { body } = await show(request, network.reader(), NOW)
   expect(JSON.parse(body)).toMatchObject({ verdict: 'delivered', pathCount: 20, truncatedResult: false })
 })
 
-it('an address that is none is asked about in vain, whoever says it', async () => {
-  const network = endless()
+it('handles an invalid address from an agent or from the operator', async () => {
+  const network = createEndlessNetwork()
   network.drop('vxlan', () => true)
   const tunnel = { vni: 10, interface: 'vni10', protocol: 'EVPN', vtepIp: '10.0.0.1', vlan: 10 }
   network.put('vxlan', 'rogue', { ...tunnel, replicationList: ['nonsense'] })
-  const asked = (args: Record<string, string>) =>
+  const request = (args: Record<string, string>) =>
     show({ question: 'trace', args: { source: 'rogue', ...args } }, network.reader(), NOW)
-  const { body } = await asked({ mac: '02:00:00:00:00:99', '1-4096': '10' })
+  const { body } = await request({ mac: '02:00:00:00:00:99', '1-4096': '10' })
   expect(body).toContain('has not learned')
-  await expect(asked({ ip: 'nonsense' })).rejects.toThrow(
+  await expect(request({ ip: 'nonsense' })).rejects.toThrow(
     '"nonsense" is no IP address, so nothing was traced',
   )
 })
 
 it.each(['127.0.0.1', '0.0.0.0', '224.0.0.5', '255.255.255.255', '::1', 'fe80::1', 'ff02::1'])(
-  'no router is said to lack a route to %s, which is no address of one host',
+  'rejects the non-routable destination %s',
   async (ip) => {
-    const asked = { question: 'trace', args: { ip, source: 'rogue' } }
-    await expect(show(asked, endless().reader(), NOW)).rejects.toThrow('is no address of one host')
+    const request = { question: 'trace', args: { ip, source: 'rogue' } }
+    await expect(show(request, createEndlessNetwork().reader(), NOW)).rejects.toThrow(
+      'is no address of one host',
+    )
   },
 )

@@ -5,7 +5,7 @@ import { containsPrefix, parsePrefix } from '../../../../src/text/net/ip.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 
-interface Answered {
+interface TraceJson {
   readonly verdict: string
   readonly paths: readonly {
     readonly verdict: string
@@ -19,21 +19,21 @@ interface Answered {
   }[]
 }
 
-async function traced(network: FakeNetwork, args: Record<string, string>): Promise<Answered> {
-  const asked = { question: 'trace', args: { ...args, json: true as const } }
-  return JSON.parse((await show(asked, network.reader(), NOW)).body)
+async function traceJson(network: FakeNetwork, args: Record<string, string>): Promise<TraceJson> {
+  const request = { question: 'trace', args: { ...args, json: true as const } }
+  return JSON.parse((await show(request, network.reader(), NOW)).body)
 }
 
 const NODES = 5
 const nodes = Array.from({ length: NODES }, (_, i) => i)
-const called = (node: number) => `node${node}`
+const toName = (node: number) => `node${node}`
 const port = (to: number) => `swp${to}`
 const pairs = nodes.flatMap((a) => nodes.filter((b) => b > a).map((b) => [a, b] as const))
 const cable = fc.constantFrom('up', 'up', 'up', 'down', 'none')
-/** Where a route leads: to these nodes, or nowhere; undefined: there is none. */
+/** The next hops of a route. Empty is a blackhole; undefined is no route. */
 const routes = fc.option(fc.oneof(fc.constant([]), fc.subarray(nodes, { minLength: 1 })), { nil: undefined })
 
-/** Each node has a route to the one that is looked for, or to everywhere, or both. */
+/** Each node may have a host route to the destination, a default route, or both. */
 const routed = fc.record({
   cables: fc.array(cable, { minLength: pairs.length, maxLength: pairs.length }),
   exact: fc.array(routes, { minLength: NODES, maxLength: NODES }),
@@ -42,70 +42,70 @@ const routed = fc.record({
 })
 type Routed = typeof routed extends fc.Arbitrary<infer T> ? T : never
 
-/** The last node is looked for. */
+/** The destination is the last node. */
 const END = NODES - 1
-const cableOf = ({ cables }: Pick<Routed, 'cables'>, a: number, b: number) =>
-  cables[pairs.findIndex(([one, other]) => one === Math.min(a, b) && other === Math.max(a, b))] ?? 'none'
+const getCable = ({ cables }: Pick<Routed, 'cables'>, a: number, b: number) =>
+  cables[pairs.findIndex(([item, other]) => item === Math.min(a, b) && other === Math.max(a, b))] ?? 'none'
 
-/** A route has only ways where there is a cable. */
-function waysOf(model: Routed, node: number): readonly number[] | undefined {
-  const linked = (ways: readonly number[] | undefined) => {
-    const there = ways?.filter((to) => cableOf(model, node, to) !== 'none')
-    return ways && ways.length > 0 && there!.length === 0 ? undefined : there
+/** Next hops without a cable are ignored. */
+function getNextHops(model: Routed, node: number): readonly number[] | undefined {
+  const linked = (nextHops: readonly number[] | undefined) => {
+    const usable = nextHops?.filter((to) => getCable(model, node, to) !== 'none')
+    return nextHops && nextHops.length > 0 && usable!.length === 0 ? undefined : usable
   }
   return linked(model.exact[node]) ?? linked(model.general[node])
 }
 
-/** All ways of a packet as a child would find them: the nodes, and how it ends. */
-function walked(model: Routed, node: number, before: readonly number[]): string[] {
-  const way = [...before, node]
-  const ended = (how: string) => [`${way.join('>')} ${how}`]
+/** The oracle: returns every path as its nodes and its outcome. */
+function walk(model: Routed, node: number, before: readonly number[]): string[] {
+  const path = [...before, node]
+  const ended = (outcome: string) => [`${path.join('>')} ${outcome}`]
   if (before.includes(node)) return ended('routing-loop')
   if (node === END) return ended('delivered')
-  const ways = waysOf(model, node)
-  if (!ways) return ended('no-route')
-  if (ways.length === 0) return ended('route-to-nowhere')
-  return ways.flatMap((to) => {
-    if (cableOf(model, node, to) === 'down') return ended('interface-down')
-    return model.silent.includes(to) ? ended('no-agent') : walked(model, to, way)
+  const nextHops = getNextHops(model, node)
+  if (!nextHops) return ended('no-route')
+  if (nextHops.length === 0) return ended('route-to-nowhere')
+  return nextHops.flatMap((to) => {
+    if (getCable(model, node, to) === 'down') return ended('interface-down')
+    return model.silent.includes(to) ? ended('no-agent') : walk(model, to, path)
   })
 }
 
-function networkOf(model: Routed): FakeNetwork {
+function buildNetwork(model: Routed): FakeNetwork {
   const network = new FakeNetwork()
-  for (const node of nodes) network.node(called(node), `10.0.0.${node}`)
+  for (const node of nodes) network.node(toName(node), `10.0.0.${node}`)
   for (const [a, b] of pairs) {
-    const state = cableOf(model, a, b)
-    if (state !== 'none') network.routed(called(a), port(b), called(b), port(a), { state })
+    const state = getCable(model, a, b)
+    if (state !== 'none') network.routed(toName(a), port(b), toName(b), port(a), { state })
   }
   for (const [all, prefix] of [
     [model.exact, `10.0.0.${END}/32`],
     [model.general, '0.0.0.0/0'],
   ] as const)
     for (const node of nodes) {
-      const there = all[node]?.filter((to) => cableOf(model, node, to) !== 'none') ?? []
-      if (node === END || !all[node] || (all[node].length > 0 && there.length === 0)) continue
-      const ways = there.map((to) => `${linkLocal(called(to), port(node))}: ${port(to)}`)
-      network.route(called(node), prefix, ways, { type: ways.length > 0 ? 'unicast' : 'blackhole' })
+      const usable = all[node]?.filter((to) => getCable(model, node, to) !== 'none') ?? []
+      if (node === END || !all[node] || (all[node].length > 0 && usable.length === 0)) continue
+      const nextHops = usable.map((to) => `${linkLocal(toName(to), port(node))}: ${port(to)}`)
+      network.route(toName(node), prefix, nextHops, { type: nextHops.length > 0 ? 'unicast' : 'blackhole' })
     }
-  for (const node of model.silent) network.agents.delete(called(node))
+  for (const node of model.silent) network.agents.delete(toName(node))
   return network
 }
 
-it('finds the ways that a naive walk through any routes finds, and no others', async () => {
+it('finds exactly the paths of a naive walk through random routes', async () => {
   await fc.assert(
     fc.asyncProperty(routed, async (model) => {
-      const { paths } = await traced(networkOf(model), { ip: `10.0.0.${END}`, source: called(0) })
+      const { paths } = await traceJson(buildNetwork(model), { ip: `10.0.0.${END}`, source: toName(0) })
       const found = paths.map(({ hops, verdict, errors, unknown }) => {
-        const way = hops.map(({ hostname }) => hostname.replace('node', '')).join('>')
-        return `${way} ${[...errors, ...unknown][0]?.code ?? verdict}`
+        const path = hops.map(({ hostname }) => hostname.replace('node', '')).join('>')
+        return `${path} ${[...errors, ...unknown][0]?.code ?? verdict}`
       })
-      expect(found.sort()).toEqual(walked(model, 0, []).sort())
+      expect(found.sort()).toEqual(walk(model, 0, []).sort())
     }),
   )
 })
 
-/** Switches between which a trunk carries the VLAN, or another, or is down. Each has learned any port. */
+/** Switches whose trunks carry the VLAN, carry another, or are down. FDB entries point to random ports. */
 const bridged = fc.record({
   cables: fc.array(cable, { minLength: pairs.length, maxLength: pairs.length }),
   carries: fc.array(fc.boolean(), { minLength: pairs.length, maxLength: pairs.length }),
@@ -116,34 +116,38 @@ const bridged = fc.record({
   knows: fc.boolean(),
 })
 
-it('comes to an end through any bridges, and floods to whom there is a way in the VLAN', async () => {
+it('terminates on random bridges, and delivers a flood exactly if the VLAN is connected', async () => {
   await fc.assert(
     fc.asyncProperty(bridged, async (model) => {
       const network = new FakeNetwork()
       const trunk = { master: 'bridge', vlans: ['1', '10'], pvid: 1 }
       for (const node of nodes) {
-        network.node(called(node)).link(called(node), 'bridge', { type: 'bridge', vlans: ['1'], pvid: 1 })
+        network.node(toName(node)).link(toName(node), 'bridge', { type: 'bridge', vlans: ['1'], pvid: 1 })
         if (node === 0 || node === END) continue
         const to = model.learned[node]
         if (model.knows && to !== undefined && to !== node)
-          network.learned(called(node), '02:ff:00:00:00:01', port(to))
+          network.learned(toName(node), '02:ff:00:00:00:01', port(to))
       }
-      network.link(called(0), 'vlan10', { type: 'vlan', parent: 'bridge', vlans: ['10'] })
+      network.link(toName(0), 'vlan10', { type: 'vlan', parent: 'bridge', vlans: ['10'] })
       const macAddress = '02:ff:00:00:00:01'
-      network.link(called(END), 'vlan10', { type: 'vlan', parent: 'bridge', vlans: ['10'], macAddress })
+      network.link(toName(END), 'vlan10', { type: 'vlan', parent: 'bridge', vlans: ['10'], macAddress })
       const open = pairs.filter(([a, b], i) => {
-        const state = cableOf(model, a, b)
+        const state = getCable(model, a, b)
         const vlans = model.carries[i] ? trunk.vlans : ['1', '20']
         if (state !== 'none')
-          network.routed(called(a), port(b), called(b), port(a), { ...trunk, vlans, state })
+          network.routed(toName(a), port(b), toName(b), port(a), { ...trunk, vlans, state })
         return state === 'up' && model.carries[i]
       })
-      const { verdict, paths } = await traced(network, { mac: macAddress, '1-4096': '10', source: called(0) })
+      const { verdict, paths } = await traceJson(network, {
+        mac: macAddress,
+        '1-4096': '10',
+        source: toName(0),
+      })
       const isOpen = (a: string, b: string) =>
-        open.some((pair) => pair.map(called).includes(a) && pair.map(called).includes(b))
+        open.some((pair) => pair.map(toName).includes(a) && pair.map(toName).includes(b))
       for (const { hops, verdict: end } of paths)
         if (end === 'delivered') {
-          expect(hops.at(-1)!.hostname).toBe(called(END))
+          expect(hops.at(-1)!.hostname).toBe(toName(END))
           for (const [i, { hostname }] of hops.slice(1).entries())
             expect(isOpen(hops[i]!.hostname, hostname)).toBe(true)
         }
@@ -156,7 +160,7 @@ it('comes to an end through any bridges, and floods to whom there is a way in th
   )
 })
 
-/** Few networks, so that many of them have something to do with each other. */
+/** Few distinct values, so that prefixes often overlap. */
 const byte = fc.constantFrom(0, 1, 127, 128, 255)
 const ip = fc.oneof(
   fc.tuple(byte, byte).map(([a, b]) => `10.${a}.0.${b}`),
@@ -166,13 +170,13 @@ const prefix = fc
   .tuple(ip, fc.constantFrom(0, 1, 8, 15, 16, 24, 25, 31, 32, 64, 120, 127, 128))
   .map(([address, length]) => `${address}/${address.includes(':') ? length : Math.min(length, 32)}`)
 
-it('routes that lead to one of many addresses are told by their keys as by looking at each', () => {
+it('the route filter agrees with testing each address against each prefix', () => {
   fc.assert(
     fc.property(fc.array(ip), fc.array(fc.oneof(prefix, fc.constant('nonsense'))), (ips, prefixes) => {
       const leads = createRouteFilter([...ips, 'nonsense'])
       for (const text of [...prefixes, ...prefixes]) {
         const route = parsePrefix(text)
-        const expected = route !== undefined && ips.some((one) => containsPrefix(route, parsePrefix(one)!))
+        const expected = route !== undefined && ips.some((item) => containsPrefix(route, parsePrefix(item)!))
         expect(leads(`default ${text} unicast 20`), text).toBe(expected)
       }
     }),

@@ -3,12 +3,12 @@ import type { StoredRow } from '../../../../src/tables/core/table.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { HOUR, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
-import { leafSpine, macOf, overlay, trace, traced, ways } from './helpers.ts'
+import { getMac, leafSpine, overlay, trace, traceJson, tracePaths } from './helpers.ts'
 
 const FAR = '10.1.2.101'
 
 describe('netq trace', () => {
-  it('follows every way of a route, and names the nodes and their ports', async () => {
+  it('follows every ECMP path, and lists the nodes and ports', async () => {
     const { lines, exit } = await trace(leafSpine(), FAR, 'server01')
     expect(lines).toEqual([
       'Number of Paths: 2',
@@ -26,12 +26,12 @@ describe('netq trace', () => {
     expect(exit).toBe(0)
   })
 
-  it('has what is between the ports with pretty, and a row a node with detail', async () => {
-    expect((await ways(leafSpine(), FAR, 'server01', { pretty: true })).slice(0, 2)).toEqual([
+  it('shows both ports of each link with pretty, and one row per hop with detail', async () => {
+    expect((await tracePaths(leafSpine(), FAR, 'server01', { pretty: true })).slice(0, 2)).toEqual([
       '1  server01 eth1 -- swp1 leaf01 swp51 -- swp1 spine01 swp2 -- swp51 leaf02 swp1',
       '   -- eth1 server02',
     ])
-    expect((await ways(leafSpine(), FAR, 'server01', { detail: true })).slice(0, 5)).toEqual([
+    expect((await tracePaths(leafSpine(), FAR, 'server01', { detail: true })).slice(0, 5)).toEqual([
       'Id    Hop    Hostname    InPort    InRtrIf    OutRtrIf    OutPort',
       '----  -----  ----------  --------  ---------  ----------  ---------',
       '1     1      server01    -         -          eth1        eth1',
@@ -40,17 +40,17 @@ describe('netq trace', () => {
     ])
   })
 
-  it('begins at an address, too, and a host before it asks for the ways by that one', async () => {
-    expect(await ways(leafSpine(), FAR, '10.1.1.101', {}, 'spine02')).toEqual([
+  it('accepts a source address, and filters the paths by a host', async () => {
+    expect(await tracePaths(leafSpine(), FAR, '10.1.1.101', {}, 'spine02')).toEqual([
       '1  server01 -- server01:eth1 -- leaf01:swp52 -- spine02:swp2 -- leaf02:swp1 --',
       '   server02:eth1',
       'exit 0',
     ])
-    expect(await ways(leafSpine(), FAR, 'server01', {}, 'spine03')).toEqual(['exit 2'])
+    expect(await tracePaths(leafSpine(), FAR, 'server01', {}, 'spine03')).toEqual(['exit 2'])
   })
 
-  it('tells a program what each way is, and the way back', async () => {
-    const answer = await traced(leafSpine(), FAR, 'server01', { bidir: true })
+  it('returns the forward and return paths as JSON', async () => {
+    const answer = await traceJson(leafSpine(), FAR, 'server01', { bidir: true })
     expect(answer).toMatchObject({
       ...{ verdict: 'delivered', asOf: NOW / SECOND, from: 'server01', to: FAR, vrf: null, vlan: null },
       ...{ pathCount: 2, errorCount: 0, unknownCount: 0, warningCount: 0, pathMtu: 9216 },
@@ -65,19 +65,19 @@ describe('netq trace', () => {
     })
   })
 
-  it('takes an IPv6 address in any spelling', async () => {
+  it('accepts any spelling of an IPv6 address', async () => {
     const network = leafSpine().address('server02', 'eth1', 'fd00:2::101/64')
     const own = linkLocal('leaf02', 'swp51')
     network.route('spine01', 'fd00:2::/64', [`${own}: swp2`]).route('leaf02', 'fd00:2::/64', ['swp1'])
-    network.neighbor('leaf02', 'swp1', 'fd00:2::101', macOf(network, 'server02', 'eth1'))
+    network.neighbor('leaf02', 'swp1', 'fd00:2::101', getMac(network, 'server02', 'eth1'))
     for (const ip of ['fd00:2::101', 'FD00:2:0:0::0101'])
-      expect(await ways(network, ip, 'spine01')).toEqual([
+      expect(await tracePaths(network, ip, 'spine01')).toEqual([
         '1  spine01 -- spine01:swp2 -- leaf02:swp1 -- server02:eth1',
         'exit 0',
       ])
   })
 
-  it('shows the smallest MTU, and the cable whose ends differ', async () => {
+  it('shows the path MTU and warns of an MTU mismatch', async () => {
     const network = leafSpine().change('spine01', 'swp2', { mtu: 1500 })
     const { lines } = await trace(network, FAR, 'server01')
     expect(lines).toContain('Path MTU: 1500')
@@ -86,10 +86,10 @@ describe('netq trace', () => {
   })
 })
 
-describe('a way that ends before its end', () => {
+describe('a path that is not delivered', () => {
   const up = '1  server01 -- server01:eth1 -- leaf01:swp51 -- spine01'
-  const isRoute = (hostname: string, prefix: string) => (one: StoredRow) =>
-    one.hostname === hostname && one.row.prefix === prefix
+  const isRoute = (hostname: string, prefix: string) => (item: StoredRow) =>
+    item.hostname === hostname && item.row.prefix === prefix
 
   it.each<[string, (network: FakeNetwork) => FakeNetwork, string[], number]>([
     [
@@ -126,7 +126,7 @@ describe('a way that ends before its end', () => {
       1,
     ],
     [
-      'at a neighbour that has another MAC address',
+      'at a neighbor that has another MAC address',
       (network) => network.change('leaf02', 'swp51', { macAddress: '02:00:00:00:00:ff' }),
       [
         `${up}:swp2 -- leaf02`,
@@ -166,16 +166,16 @@ describe('a way that ends before its end', () => {
     ],
   ])('%s', async (_, change, lines, exit) => {
     const network = leafSpine()
-    const mac = macOf(network, 'leaf02', 'swp51')
-    const all = await ways(change(network), FAR, 'server01')
+    const mac = getMac(network, 'leaf02', 'swp51')
+    const all = await tracePaths(change(network), FAR, 'server01')
     expect(all.map((line) => line.replace(mac, 'MAC')).slice(0, lines.length)).toEqual(lines)
     expect(all.at(-1)).toBe(`exit ${exit}`)
-    // The other spine is as good as before.
+    // The path through the other spine is unaffected.
     expect(all.join('\n')).toContain('leaf01:swp52 -- spine02:swp2 -- leaf02:swp1')
   })
 
-  it('at an address that nobody is known to have', async () => {
-    expect(await ways(leafSpine(), '10.1.2.102', 'leaf02')).toEqual([
+  it('at an address without an ARP entry', async () => {
+    expect(await tracePaths(leafSpine(), '10.1.2.102', 'leaf02')).toEqual([
       '1  leaf02',
       '   not known further: leaf02 has no neighbour 10.1.2.102 on swp1: nobody has',
       '     that address, or it was not asked for',
@@ -183,91 +183,95 @@ describe('a way that ends before its end', () => {
     ])
   })
 
-  it('before it begins: a host, an address, a VRF that nobody has', async () => {
-    const why = async (from: string, args = {}) =>
-      (await ways(leafSpine(), FAR, from, args)).slice(1).join(' ')
-    expect(await why('server09')).toBe('   not known further: server09 has no agent exit 2')
-    expect(await why('10.9.9.9')).toMatch('no agent that is heard has 10.9.9.9')
-    expect(await why('leaf01', { vrf: 'red' })).toBe('   not known further: leaf01 has no VRF red exit 2')
+  it('with an unknown source host, address or VRF', async () => {
+    const traceFrom = async (from: string, args = {}) =>
+      (await tracePaths(leafSpine(), FAR, from, args)).slice(1).join(' ')
+    expect(await traceFrom('server09')).toBe('   not known further: server09 has no agent exit 2')
+    expect(await traceFrom('10.9.9.9')).toMatch('no agent that is heard has 10.9.9.9')
+    expect(await traceFrom('leaf01', { vrf: 'red' })).toBe(
+      '   not known further: leaf01 has no VRF red exit 2',
+    )
   })
 })
 
-it('a way that is longer than another has a warning', async () => {
+it('warns of paths of unequal length', async () => {
   const detour = ({ hostname, row }: StoredRow) => hostname === 'spine02' && row.prefix === '10.1.2.0/24'
   const network = leafSpine().drop('route', detour).routed('spine02', 'swp9', 'spine01', 'swp9')
   network.route('spine02', '10.1.2.0/24', [`${linkLocal('spine01', 'swp9')}: swp9`])
-  expect(await ways(network, FAR, 'server01')).toContain(
+  expect(await tracePaths(network, FAR, 'server01')).toContain(
     '  the ways are of unequal length: one has 6 nodes, the shortest 5',
   )
-  expect((await traced(network, FAR, 'server01')).warningCount).toBe(1)
+  expect((await traceJson(network, FAR, 'server01')).warningCount).toBe(1)
 })
 
 describe('VRFs', () => {
-  it('have routes of their own; what is not there is looked for in the default one', async () => {
+  it('use their own routes, and fall through to the default VRF', async () => {
     const network = leafSpine()
     network.link('leaf01', 'red', { type: 'vrf', vrf: 'red' })
-    expect((await ways(network, FAR, 'leaf01', { vrf: 'red' })).at(-1)).toBe('exit 0')
+    expect((await tracePaths(network, FAR, 'leaf01', { vrf: 'red' })).at(-1)).toBe('exit 0')
     network.route('leaf01', '0.0.0.0/0', [], { vrf: 'red', type: 'unreachable', metric: 4278198272 })
-    expect(await ways(network, FAR, 'leaf01', { vrf: 'red' })).toEqual([
+    expect(await tracePaths(network, FAR, 'leaf01', { vrf: 'red' })).toEqual([
       '1  leaf01',
       '   dropped: leaf01 in VRF red has a route to 0.0.0.0/0 that leads nowhere:',
       '     unreachable',
       'exit 1',
     ])
-    // A route that leaks into another VRF.
+    // A route leaked into another VRF.
     network.route('leaf01', '10.1.2.0/24', ['default'], { vrf: 'red' })
     network.link('leaf01', 'default', { type: 'vrf' })
-    expect((await ways(network, FAR, 'leaf01', { vrf: 'red' })).at(-1)).toBe('exit 0')
+    expect((await tracePaths(network, FAR, 'leaf01', { vrf: 'red' })).at(-1)).toBe('exit 0')
   })
 })
 
 describe('bridges', () => {
-  const card = (network: FakeNetwork) => macOf(network, 'server02', 'eth1')
+  const getServerMac = (network: FakeNetwork) => getMac(network, 'server02', 'eth1')
   const tunnel = '  packets of more than 9166 bytes do not pass the tunnel of VNI 10 in one piece'
 
-  it('carry it through a VXLAN tunnel, whose MTU is smaller', async () => {
-    expect(await ways(overlay(), '172.16.10.102', 'server01', { pretty: true })).toEqual([
+  it('forward through a VXLAN tunnel, which lowers the MTU', async () => {
+    expect(await tracePaths(overlay(), '172.16.10.102', 'server01', { pretty: true })).toEqual([
       '1  server01 eth1 -- swp1 leaf01 vni: 10 swp51 -- swp1 spine01 swp2 -- swp51 vni:',
       '   10 leaf02 swp1 -- eth1 server02',
       '2  server01 eth1 -- swp1 leaf01 vni: 10 swp52 -- swp1 spine02 swp2 -- swp52 vni:',
       '   10 leaf02 swp1 -- eth1 server02',
       ...['', 'Warnings:', tunnel, 'exit 0'],
     ])
-    expect((await traced(overlay(), '172.16.10.102', 'server01')).pathMtu).toBe(9166)
+    expect((await traceJson(overlay(), '172.16.10.102', 'server01')).pathMtu).toBe(9166)
   })
 
-  it('are followed to a MAC address as well, there and back', async () => {
+  it('are traced to a MAC address, in both directions', async () => {
     const network = overlay()
-    const { verdict, paths, back } = await traced(network, card(network), 'server01', { bidir: true })
+    const { verdict, paths, back } = await traceJson(network, getServerMac(network), 'server01', {
+      bidir: true,
+    })
     expect([verdict, paths.length, back.paths.length]).toEqual(['delivered', 2, 2])
-    expect(back.to).toBe(macOf(network, 'server01', 'eth1'))
+    expect(back.to).toBe(getMac(network, 'server01', 'eth1'))
   })
 
-  it('flood what they have not learned: it comes to who has the address, or to nobody', async () => {
+  it('flood unknown MAC addresses, and deliver only if a node owns the address', async () => {
     const network = overlay().drop('mac', () => true)
-    const floods = (leaf: string) => `  bridge of ${leaf} has not learned ${card(network)}: it floods`
-    expect(await ways(network, card(network), 'server01')).toEqual([
+    const floods = (leaf: string) => `  bridge of ${leaf} has not learned ${getServerMac(network)}: it floods`
+    expect(await tracePaths(network, getServerMac(network), 'server01')).toEqual([
       '1  server01 -- server01:eth1 -- leaf01:swp51 -- spine01:swp2 -- leaf02:swp1 --',
       '   server02:eth1',
       ...['', 'Warnings:', floods('leaf01'), tunnel, floods('leaf02'), 'exit 0'],
     ])
-    expect((await ways(network, '02:00:00:00:00:fe', 'server01')).slice(0, 3)).toEqual([
+    expect((await tracePaths(network, '02:00:00:00:00:fe', 'server01')).slice(0, 3)).toEqual([
       '1  server01 -- server01:eth1 -- leaf01',
       '   dropped: bridge of leaf01 has not learned 02:00:00:00:00:fe, and nobody to',
       '     whom it floods has it',
     ])
   })
 
-  it('drop what is in a VLAN or a VNI that is not there', async () => {
+  it('drop frames for a missing VLAN or VNI', async () => {
     const port = overlay().change('leaf02', 'swp1', { vlans: ['20'], pvid: 20 })
-    expect(await ways(port, '172.16.10.102', 'server01')).toContain(
+    expect(await tracePaths(port, '172.16.10.102', 'server01')).toContain(
       '   dropped: swp1 of leaf02 is not in VLAN 10',
     )
     const vni = overlay().drop('vxlan', ({ hostname }) => hostname === 'leaf02')
-    expect(await ways(vni, '172.16.10.102', 'server01')).toContain('   dropped: leaf02 has no VNI 10')
+    expect(await tracePaths(vni, '172.16.10.102', 'server01')).toContain('   dropped: leaf02 has no VNI 10')
   })
 
-  it('route between VLANs by a gateway that is on every leaf, and through an L3 VNI', async () => {
+  it('route between VLANs through an anycast gateway and an L3 VNI', async () => {
     const network = overlay()
     const gateway = '00:00:5e:00:01:0a'
     for (const i of [1, 2]) {
@@ -284,18 +288,18 @@ describe('bridges', () => {
       network.neighbor(`server0${i}`, 'eth1', '172.16.10.1', gateway)
       network.route(leaf, '192.0.2.0/24', i === 1 ? [`${other}: vlan4001`] : ['swp9'], { vrf: 'red' })
     }
-    const router = macOf(network, 'leaf02', 'vlan4001')
+    const router = getMac(network, 'leaf02', 'vlan4001')
     network.neighbor('leaf01', 'vlan4001', '10.0.0.12', router, true)
     network.learned('leaf01', router, 'vni4001', { vlan: 4001, vtep: '10.0.0.12', remote: true })
     network.node('exit01').routed('leaf02', 'swp9', 'exit01', 'swp1').change('leaf02', 'swp9', { vrf: 'red' })
     network.address('exit01', 'swp1', '192.0.2.9/24')
-    network.neighbor('leaf02', 'swp9', '192.0.2.9', macOf(network, 'exit01', 'swp1'))
-    expect((await ways(network, '192.0.2.9', 'server01', { pretty: true })).slice(0, 2)).toEqual([
+    network.neighbor('leaf02', 'swp9', '192.0.2.9', getMac(network, 'exit01', 'swp1'))
+    expect((await tracePaths(network, '192.0.2.9', 'server01', { pretty: true })).slice(0, 2)).toEqual([
       '1  server01 eth1 -- swp1 leaf01 <vlan10-v0> <vlan4001> vni: 4001 swp51 -- swp1',
       '   spine01 swp2 -- swp51 vni: 4001 leaf02 <vlan4001> swp9 -- swp1 exit01',
     ])
-    // The gateway that answers is the nearest.
-    expect(await ways(network, '172.16.10.1', 'server02')).toEqual([
+    // The nearest anycast gateway responds.
+    expect(await tracePaths(network, '172.16.10.1', 'server02')).toEqual([
       '1  server02 -- server02:eth1 -- leaf02:vlan10-v0',
       'exit 0',
     ])
@@ -303,7 +307,7 @@ describe('bridges', () => {
 })
 
 describe('a server with a bond to two switches', () => {
-  /** Each switch of an MLAG pair has one of the server's two links. */
+  /** An MLAG pair, with one link of the server on each switch. */
   function pair(): FakeNetwork {
     const network = new FakeNetwork().node('server01').node('leaf01').node('leaf02')
     const bond = network.link('server01', 'bond0', {
@@ -327,21 +331,21 @@ describe('a server with a bond to two switches', () => {
     return network.address('server01', 'bond0', '172.16.10.101/24')
   }
 
-  it('has a way by each', async () => {
-    expect(await ways(pair(), '172.16.10.1', 'server01')).toEqual([
+  it('has one path per switch', async () => {
+    expect(await tracePaths(pair(), '172.16.10.1', 'server01')).toEqual([
       '1  server01 -- server01:eth1 -- leaf01:br10',
       '2  server01 -- server01:eth2 -- leaf02:br10',
       'exit 0',
     ])
-    expect(await ways(pair(), '172.16.10.101', 'leaf02')).toEqual([
+    expect(await tracePaths(pair(), '172.16.10.101', 'leaf02')).toEqual([
       '1  leaf02 -- leaf02:swp1 -- server01:bond0',
       'exit 0',
     ])
   })
 
-  it('has a warning where one of its links, or the other switch, is missing', async () => {
+  it('warns if the bond is degraded or singly attached', async () => {
     const half = pair().change('server01', 'bond0', { active: ['eth2'] })
-    expect(await ways(half, '172.16.10.1', 'server01')).toEqual([
+    expect(await tracePaths(half, '172.16.10.1', 'server01')).toEqual([
       '1  server01 -- server01:eth2 -- leaf02:br10',
       '',
       'Warnings:',
@@ -349,9 +353,9 @@ describe('a server with a bond to two switches', () => {
       'exit 0',
     ])
     const waiting = half.change('server01', 'bond0', { mode: 'active-backup' })
-    expect(await ways(waiting, '172.16.10.1', 'server01')).not.toContain('Warnings:')
+    expect(await tracePaths(waiting, '172.16.10.1', 'server01')).not.toContain('Warnings:')
     const single = pair().put('clag', 'leaf02', { sysMac: 'a', peer: 'leaf01', single: ['bond1'] })
-    expect(await ways(single, '172.16.10.101', 'leaf02')).toEqual([
+    expect(await tracePaths(single, '172.16.10.101', 'leaf02')).toEqual([
       '1  leaf02 -- leaf02:swp1 -- server01:bond0',
       '',
       'Warnings:',
@@ -360,28 +364,28 @@ describe('a server with a bond to two switches', () => {
     ])
   })
 
-  it('is found without LLDP by who has the MAC address, which is said', async () => {
+  it('is inferred from MAC addresses without LLDP, with a warning', async () => {
     const network = pair().drop('lldp', () => true)
-    expect(await ways(network, '172.16.10.101', 'leaf02')).toEqual([
+    expect(await tracePaths(network, '172.16.10.101', 'leaf02')).toEqual([
       '1  leaf02 -- leaf02:swp1 -- server01:bond0',
       '',
       'Warnings:',
       '  nobody is heard by LLDP on swp1 of leaf02: who has the MAC address was taken',
       'exit 0',
     ])
-    expect((await ways(network, '172.16.10.1', 'server01', {}, 'leaf02')).at(0)).toBe(
+    expect((await tracePaths(network, '172.16.10.1', 'server01', {}, 'leaf02')).at(0)).toBe(
       '1  server01 -- server01:eth2 -- leaf02:br10',
     )
   })
 
-  it('is where a way begins if the server has no agent', async () => {
+  it('starts at the switches if the server has no agent', async () => {
     const network = pair()
     network.agents.delete('server01')
-    expect((await ways(network, '172.16.10.1', '172.16.10.101')).slice(0, 2)).toEqual([
+    expect((await tracePaths(network, '172.16.10.1', '172.16.10.101')).slice(0, 2)).toEqual([
       '1  leaf01 -- leaf01:br10',
       '2  leaf02 -- leaf02:br10',
     ])
-    expect(await ways(network, '172.16.10.101', 'leaf01')).toEqual([
+    expect(await tracePaths(network, '172.16.10.101', 'leaf01')).toEqual([
       '1  leaf01 -- leaf01:swp1',
       '   not known further: server01 has no agent',
       'exit 2',
@@ -389,40 +393,40 @@ describe('a server with a bond to two switches', () => {
   })
 })
 
-it('reads the nodes on the way, and of their routes those that lead there, and no others', async () => {
+it('loads only the nodes on the path, and only their matching routes', async () => {
   const network = leafSpine().node('leaf99', '10.0.0.99')
   const reader = network.reader()
   const read = vi.spyOn(reader, 'rows')
   const args = { ip: FAR, source: 'server01' }
   expect((await show({ question: 'trace', args }, reader, NOW)).exit).toBe(0)
-  const ofRoutes = read.mock.calls.flatMap(([tables, hosts], i) =>
+  const routeReads = read.mock.calls.flatMap(([tables, hosts], i) =>
     tables.includes('route') ? [{ hosts, rows: read.mock.results[i]!.value as Promise<StoredRow[][]> }] : [],
   )
-  const hosts = ofRoutes.flatMap((one) => one.hosts).sort()
+  const hosts = routeReads.flatMap((item) => item.hosts).sort()
   expect(hosts).toEqual(['leaf01', 'leaf02', 'server01', 'server02', 'spine01', 'spine02'])
-  const rows = (await Promise.all(ofRoutes.map((one) => one.rows))).flat(2)
+  const rows = (await Promise.all(routeReads.map((item) => item.rows))).flat(2)
   expect(new Set(rows.map(({ row }) => row.prefix))).toEqual(
     new Set(['0.0.0.0/0', '10.1.2.0/24', `${FAR}/32`]),
   )
 })
 
-it('goes where it went at a moment of the past', async () => {
-  const past = new HistoryFixture(NOW - HOUR)
-  onTestFinished(() => past.close())
+it('traces at a point in the history', async () => {
+  const history = new HistoryFixture(NOW - HOUR)
+  onTestFinished(() => history.close())
   const network = leafSpine()
   for (const host of network.agents.keys()) {
     const own = (name: string) => network.rows(name).filter(({ hostname }) => hostname === host)
     const tables = ['link', 'address', 'lldp', 'route', 'neighbor']
-    past.add(
+    history.add(
       NOW - HOUR,
       host,
       Object.fromEntries(tables.map((name) => [name, own(name).map(({ row }) => row)])),
     )
   }
-  past.add(NOW - HOUR / 2, 'leaf01', { route: `default 10.1.2.0/24 unicast 0` })
+  history.add(NOW - HOUR / 2, 'leaf01', { route: `default 10.1.2.0/24 unicast 0` })
   const at = async (time: number) => {
     const args = { ip: FAR, source: 'server01', json: true } as const
-    const { body } = await show({ question: 'trace', args }, past.history.openAt(time, NOW), time)
+    const { body } = await show({ question: 'trace', args }, history.history.openAt(time, NOW), time)
     return JSON.parse(body)
   }
   expect(await at(NOW - 40 * 60 * SECOND)).toMatchObject({ verdict: 'delivered', pathCount: 2 })
@@ -434,27 +438,31 @@ it('goes where it went at a moment of the past', async () => {
 
 describe('from a MAC address', () => {
   const MAC = '02:00:00:00:aa:01'
-  const withCard = () => {
+  const createNetworkWithMac = () => {
     const network = leafSpine()
     network.change('server01', 'eth1', { macAddress: MAC })
     return network
   }
 
-  it('is from its IP address, there and back', async () => {
-    const from = (source: string) => traced(withCard(), '10.1.2.101', source, { bidir: true })
+  it('starts at the IP address of that MAC address, in both directions', async () => {
+    const from = (source: string) => traceJson(createNetworkWithMac(), '10.1.2.101', source, { bidir: true })
     expect(await from(MAC.toUpperCase())).toEqual(await from('10.1.1.101'))
   })
 
-  it('of a host without an agent begins where that is a neighbour', async () => {
+  it('starts at the neighbor entry if the host has no agent', async () => {
     const network = leafSpine().neighbor('leaf01', 'swp1', '10.1.1.77', MAC)
-    expect(await traced(network, '10.1.2.101', MAC)).toMatchObject({
+    expect(await traceJson(network, '10.1.2.101', MAC)).toMatchObject({
       from: '10.1.1.77',
       verdict: 'delivered',
     })
   })
 
-  it('is not guessed where it has several addresses, or nobody knows it', async () => {
-    const several = await trace(withCard().address('server01', 'eth1', '10.1.1.102/24'), '10.1.2.101', MAC)
+  it('is incomplete if the MAC address is ambiguous or unknown', async () => {
+    const several = await trace(
+      createNetworkWithMac().address('server01', 'eth1', '10.1.1.102/24'),
+      '10.1.2.101',
+      MAC,
+    )
     expect(several).toMatchObject({
       exit: 2,
       body: expect.stringContaining('may be 10.1.1.101, 10.1.1.102: name'),
