@@ -11,7 +11,7 @@ import { parseLogEntry, type RawStreamEntry } from '../../../src/model/protocol/
 import { parseEntryTime } from '../../../src/model/protocol/entry-id.ts'
 import { createReaderConnection } from '../../../src/store/client/local-connection.ts'
 import { TestCluster } from '../../support/cluster.ts'
-import { corruptChunk } from '../../support/history/copies.ts'
+import { corruptChunk } from '../../support/history/backfill.ts'
 import { sample } from '../../support/thorough.ts'
 import { until } from '../../support/until.ts'
 

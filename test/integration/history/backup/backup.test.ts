@@ -25,7 +25,7 @@ import { isBackupInLocalHistory } from '../../../../src/server/api/cluster/resto
 import { findHistoryBackups, stageHistory } from '../../../../src/server/backup/history.ts'
 import { buildStoreKeys, computeStoreDigest } from '../../../../src/store/client/keys.ts'
 import { listBackupChains, sumFileSizes } from '../../../../src/store/history-backup.ts'
-import { corruptChunk, readRowsAt } from '../../../support/history/copies.ts'
+import { corruptChunk, readRowsAt } from '../../../support/history/backfill.ts'
 
 const PREFIX = `nq:${'ab'.repeat(12)}:`
 const RESTORE_ID = '10.0.0.5-1f'

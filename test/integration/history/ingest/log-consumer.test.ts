@@ -17,7 +17,7 @@ import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { batchLines } from '../../../../src/model/protocol/batch.ts'
 import { parseEntryTime } from '../../../../src/model/protocol/entry-id.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
-import { corruptChunk } from '../../../support/history/copies.ts'
+import { corruptChunk } from '../../../support/history/backfill.ts'
 import { startStore } from '../../../support/redis.ts'
 import { mountSmallDisk } from '../../../support/small-disk.ts'
 

@@ -4,7 +4,7 @@ import { FINALITY_DELAY_MS } from '../../../../src/history/ingest/compactor.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { findBackfillRange } from '../../../../src/history/sync/backfill.ts'
 import { readAvailability } from '../../../../src/history/sync/export.ts'
-import { backfillFrom, readChanges, readRowsAt } from '../../../support/history/copies.ts'
+import { backfillFrom, readChanges, readRowsAt } from '../../../support/history/backfill.ts'
 import { recordSteps, steps } from '../../../support/history/random.ts'
 
 const scenario = fc.tuple(steps, fc.nat(), fc.nat(), fc.constantFrom(1, 2 ** 20))

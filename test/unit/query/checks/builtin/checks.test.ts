@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import type { Row, StoredRow } from '../../../../src/tables/core/table.ts'
-import { linkTable } from '../../../../src/tables/link/link.ts'
-import { agent, FakeReader, HOUR, NOW, SECOND, show, stored } from '../../../support/query/fake-reader.ts'
+import type { Row, StoredRow } from '../../../../../src/tables/core/table.ts'
+import { linkTable } from '../../../../../src/tables/link/link.ts'
+import { agent, FakeReader, HOUR, NOW, SECOND, show, stored } from '../../../../support/query/fake-reader.ts'
 
 const MINUTE = 60 * SECOND
 const silent = { seen: NOW - 10 * MINUTE }

@@ -2,12 +2,12 @@ import { randomBytes } from 'node:crypto'
 import { zstdCompressSync } from 'node:zlib'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { compactHost } from '../../../src/history/ingest/compactor.ts'
-import { pruneBefore } from '../../../src/history/maintenance/time-retention.ts'
-import { readStateAt } from '../../../src/history/read/snapshot-reader.ts'
-import { decodeChunk, encodeChunk, type RowChange } from '../../../src/history/storage/chunk.ts'
-import { HistoryDb } from '../../../src/history/storage/history-db.ts'
-import { HOSTS, recordSteps, steps, TABLES } from '../../support/history/random.ts'
+import { compactHost } from '../../../../src/history/ingest/compactor.ts'
+import { pruneBefore } from '../../../../src/history/maintenance/time-retention.ts'
+import { readStateAt } from '../../../../src/history/read/snapshot-reader.ts'
+import { decodeChunk, encodeChunk, type RowChange } from '../../../../src/history/storage/chunk.ts'
+import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
+import { HOSTS, recordSteps, steps, TABLES } from '../../../support/history/random.ts'
 
 test('the state at every timestamp matches a replay of the log, however much is compacted', () => {
   fc.assert(

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { encodeChunk } from '../../../../src/history/storage/chunk.ts'
-import { agent, FakeReader, NOW, SECOND, show, stored } from '../../../support/query/fake-reader.ts'
-import { HistoryFixture } from '../../../support/query/history-fixture.ts'
+import { encodeChunk } from '../../../../../src/history/storage/chunk.ts'
+import { agent, FakeReader, NOW, SECOND, show, stored } from '../../../../support/query/fake-reader.ts'
+import { HistoryFixture } from '../../../../support/query/history-fixture.ts'
 
 const MINUTE = 60 * SECOND
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { FakeNetwork } from '../../../support/query/fake-network.ts'
-import { NOW, show } from '../../../support/query/fake-reader.ts'
+import { FakeNetwork } from '../../../../support/query/fake-network.ts'
+import { NOW, show } from '../../../../support/query/fake-reader.ts'
 
 /** Compares the checks with a brute-force oracle over all node pairs of small random networks. */
 const NODES = 4

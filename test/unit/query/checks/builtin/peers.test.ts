@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { FakeNetwork } from '../../../support/query/fake-network.ts'
-import { NOW, show } from '../../../support/query/fake-reader.ts'
+import { FakeNetwork } from '../../../../support/query/fake-network.ts'
+import { NOW, show } from '../../../../support/query/fake-reader.ts'
 
 /** Returns the reasons of the failed and unknown findings of leaf01. */
 async function listReasons(network: FakeNetwork, name: string): Promise<string[]> {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { serverStatuses } from '../../../../src/model/messages/server-status.ts'
-import type { ClusterView } from '../../../../src/model/protocol/local-api.ts'
+import { serverStatuses } from '../../../../../src/model/messages/server-status.ts'
+import type { ClusterView } from '../../../../../src/model/protocol/local-api.ts'
 import {
   agent,
   FakeReader,
@@ -9,7 +9,7 @@ import {
   NOW,
   SECOND,
   show,
-} from '../../../support/query/fake-reader.ts'
+} from '../../../../support/query/fake-reader.ts'
 
 const DAY = 24 * HOUR
 type Server = ClusterView['servers'][number]

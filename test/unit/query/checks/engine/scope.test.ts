@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { agent, FakeReader, NOW, show, stored } from '../../../support/query/fake-reader.ts'
+import { agent, FakeReader, NOW, show, stored } from '../../../../support/query/fake-reader.ts'
 
 const session = (hostname: string, state: string) =>
   stored(hostname, { vrf: 'default', peerName: 'swp51', peerHostname: 'spine01', state })
-/** One session that failed, and router ids that two nodes share. */
+/** One failed session and a duplicate router ID. */
 const reader = new FakeReader([agent('leaf01'), agent('leaf02'), agent('spine01')], {
   bgp: [session('leaf01', 'established'), session('leaf02', 'failed')],
   'bgp-details': ['leaf01', 'leaf02'].map((hostname) =>
@@ -13,7 +13,7 @@ const reader = new FakeReader([agent('leaf01'), agent('leaf02'), agent('spine01'
 const check = (args: Readonly<Record<string, string | true>>, question = 'check-bgp') =>
   show({ question, args }, reader, NOW)
 
-it('an answer has its tests by their numbers, and those that were left out as skipped', async () => {
+it('lists the tests by number, and marks unselected ones as skipped', async () => {
   const { body, exit } = await check({ include: true, tests: '1-2' })
   expect(body).toBe(`Total Nodes: 3, Failed Nodes: 0, Unknown Nodes: 0, Total Sessions: 2, Failed Sessions: 0
 
@@ -44,11 +44,11 @@ it.each([
   ['include', '6', 'There is no test 6, so nothing was judged. The tests are 0 Session Establishment, 1 '],
   ['exclude', '3-1', 'There is no test 3-1, so nothing was judged.'],
   ['exclude', '0-5', 'That leaves no test, so nothing was judged.'],
-])('%s %s is refused: there would be nothing to judge by', async (word, tests, sentence) => {
+])('rejects %s %s', async (word, tests, sentence) => {
   await expect(check({ [word]: true, tests })).rejects.toThrow(sentence)
 })
 
-it('of hosts that were not asked about it says how many they are', async () => {
+it('warns how many hosts were not selected', async () => {
   const { exit, warnings } = await check({ hostnames: 'leaf01,spine*' })
   expect({ exit, notes: warnings }).toEqual({
     exit: 1,
@@ -58,7 +58,7 @@ it('of hosts that were not asked about it says how many they are', async () => {
   expect(all.exit).toBe(0)
 })
 
-it('a name that no agent has is not judged, and so not all has passed', async () => {
+it('reports a hostname without an agent as unknown', async () => {
   const { body, exit } = await check({ hostnames: 'leaf01,leaf99' }, 'check-agents')
   expect(body).toMatch(/^Checked nodes: 2, Rotten nodes: 0, Unknown nodes: 1\n/)
   expect(body).toMatch(/^leaf99 +no agent has this name +-$/m)

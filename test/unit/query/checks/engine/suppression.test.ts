@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { Suppression } from '../../../../src/model/settings/suppression.ts'
+import type { Suppression } from '../../../../../src/model/settings/suppression.ts'
 import {
   agent,
   FakeReader,
@@ -9,7 +9,7 @@ import {
   SECOND,
   show,
   stored,
-} from '../../../support/query/fake-reader.ts'
+} from '../../../../support/query/fake-reader.ts'
 
 const session = (peerName: string, state: string) => ({
   ...{ vrf: 'default', peerName, peerHostname: 'spine01', asn: 65011, peerAsn: 65020, state },
@@ -35,7 +35,7 @@ async function check(rules: readonly Suppression[], name = 'bgp', args = {}) {
 }
 const onlySessions = { include: true, tests: '0' }
 
-it('failures that an operator suppressed do not count, and are named with by what', async () => {
+it('lists suppressed failures with their suppression, and does not count them', async () => {
   expect(await check([], 'bgp', onlySessions)).toMatchObject({ exit: 1, verdict: 'failed', codes: [] })
   const { exit, verdict, failedNodes, suppressedNodes, codes } = await check([rule()], 'bgp', onlySessions)
   expect({ exit, verdict, failedNodes, codes }).toEqual({
@@ -53,41 +53,41 @@ it('failures that an operator suppressed do not count, and are named with by wha
 })
 
 it.each<[string, Partial<Suppression>, number]>([
-  ['only what it is about', { about: 'swp51' }, 1],
+  ['only matching items', { about: 'swp51' }, 1],
   ['only on its hosts', { hostname: 'spine*' }, 2],
-  ['only by its tests', { tests: '1-3' }, 2],
-  ['by one of its tests', { tests: '0' }, 0],
-  ['only what has it in that column', { about: 'peerName=*52' }, 1],
-  ['nothing that has it in another column', { about: 'vrf=swp52' }, 2],
-  ['what a regular expression finds in a column', { about: 'peerName=/^swp(49|52)$/' }, 1],
-  ['or in any', { about: '/.*p5\\d/' }, 0],
+  ['only in its tests', { tests: '1-3' }, 2],
+  ['in one of its tests', { tests: '0' }, 0],
+  ['matches in the named column', { about: 'peerName=*52' }, 1],
+  ['no matches in another column', { about: 'vrf=swp52' }, 2],
+  ['regex matches in a column', { about: 'peerName=/^swp(49|52)$/' }, 1],
+  ['regex matches in any column', { about: '/.*p5\\d/' }, 0],
   ['only its check', { check: 'ospf' }, 2],
-  ['not after its end', { until: NOW - SECOND }, 2],
-  ['until its end, whatever changes', { until: NOW + HOUR, created: NOW - 2 * HOUR }, 0],
-  ['without an end, only what has not changed since it was made', { created: NOW - 2 * HOUR }, 2],
-])('it holds %s', async (_, changed, failed) => {
+  ['nothing after it expires', { until: NOW - SECOND }, 2],
+  ['changed failures until it expires', { until: NOW + HOUR, created: NOW - 2 * HOUR }, 0],
+  ['only unchanged failures if it has no expiry', { created: NOW - 2 * HOUR }, 2],
+])('suppresses %s', async (_, changed, failed) => {
   const { failedNodes, codes } = await check([rule(changed)], 'bgp', onlySessions)
   expect(failedNodes).toHaveLength(failed)
   const isOver = changed.created !== undefined && changed.until === undefined
   expect(codes.includes('suppression-over')).toBe(isOver)
 })
 
-it('all checks keep to it, too', async () => {
+it('applies to netq check all', async () => {
   const { checks } = await check([rule()], 'all')
   expect(checks).toContainEqual(expect.objectContaining({ check: 'bgp', failed: 0 }))
 })
 
-it('without an end it is over, and says so, once nothing fails of what it was made for', async () => {
+it('reports a suppression without expiry as ended once its failure has cleared', async () => {
   const other = rule({ name: 'spare', about: 'swp53' })
   expect((await check([other], 'bgp')).notes).toMatchObject([
     { code: 'suppression-ended', facts: { name: 'spare' } },
   ])
-  // Who asks for less cannot know.
+  // A scoped run cannot tell whether the failure has cleared.
   expect((await check([other], 'bgp', onlySessions)).codes).toEqual([])
   expect((await check([{ ...other, until: NOW + HOUR }], 'bgp')).codes).toEqual([])
 })
 
-it('its cause is not said to have ended by a test that was not made', async () => {
+it('does not report a suppression as ended if its test was skipped', async () => {
   const rules = [rule({ check: 'evpn', tests: '4' })]
   expect((await check(rules, 'evpn')).codes).toEqual([])
   expect((await check(rules, 'evpn', { 'mac-consistency': true })).codes).toEqual(['suppression-ended'])

@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, it, onTestFinished } from 'vitest'
-import type { ConfigError } from '../../../../src/config/yml-file.ts'
-import { CustomCheckLoader } from '../../../../src/query/checks/custom/loader.ts'
-import type { Row } from '../../../../src/tables/core/table.ts'
-import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
-import { HistoryFixture } from '../../../support/query/history-fixture.ts'
+import type { ConfigError } from '../../../../../src/config/yml-file.ts'
+import { CustomCheckLoader } from '../../../../../src/query/checks/custom/loader.ts'
+import type { Row } from '../../../../../src/tables/core/table.ts'
+import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../../support/query/fake-reader.ts'
+import { HistoryFixture } from '../../../../support/query/history-fixture.ts'
 
 let directory: string
 beforeEach(() => {
