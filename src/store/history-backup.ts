@@ -138,7 +138,7 @@ export function listStagedFiles(directory: string): { path: string; job: string;
     })
 }
 
-/** Whether netq-history has yet to finish with the files of a restore: of this one, or of any. */
+/** Checks whether netq-history still has staged files to import, for one restore or for any. */
 export const isImportPending = (directory: string, restoreId = ''): boolean =>
   listDirectory(directory).some((name) => name.startsWith(`restore_${restoreId}`))
 

@@ -14,22 +14,22 @@ import { openUntrustedFile, publishFile } from '../../platform/files.ts'
 import { AOF_DIRECTORY } from './format.ts'
 
 /**
- * Holes in Redis' append only file. When its disk is full, Redis (7.0.15, measured) takes back what it could
- * write of a part, but a file that it began since it was started is not opened for appending: it goes on
- * where that part had ended, and in between there are zeros. Nothing is missing, yet it refuses to load the
- * file when it is next started. A power loss can leave zeros at the end in the same way.
+ * Repairs zero-filled gaps (holes) in Redis' append-only file (AOF). When the disk is full, Redis (7.0.15,
+ * measured) truncates a partial write. A file created since Redis started is not opened in append mode, so
+ * the next write lands at the old offset and leaves zeros in between. No data is missing, but Redis refuses
+ * to load the file on its next start. A power loss can leave trailing zeros in the same way.
  */
 
 const CHUNK_BYTES = 1 << 20
 const [ARRAY_PREFIX, ANNOTATION_PREFIX, BULK_PREFIX, NEWLINE] = [42, 35, 36, 10]
-/** A longer line is none of the protocol's: `$<length>`, `*<count>`, or `#TS:<seconds>`. */
+/** Upper bound for a protocol header line: `$<length>`, `*<count>` or `#TS:<seconds>`. */
 const MAX_HEADER_LINE_BYTES = 64
 
 /**
- * Closes the holes in the increments of an append only file whose Redis does not run. Each file is replaced
- * whole.
- * @param dataDirectory Redis' `dir`
- * @returns how many zeros were taken out, in bytes
+ * Removes the holes from the incremental AOF files, replacing each file atomically. Redis must not be
+ * running.
+ * @param dataDirectory Redis' `dir` setting
+ * @returns the number of zero bytes removed
  */
 export async function repairAof(dataDirectory: string): Promise<number> {
   let removedBytes = 0
@@ -50,7 +50,7 @@ export async function repairAof(dataDirectory: string): Promise<number> {
   return removedBytes
 }
 
-/** The increments that have holes, with how many zeros that are, in bytes. */
+/** Yields the incremental AOF files that have holes. */
 export async function* findAofHoles(
   dataDirectory: string,
 ): AsyncGenerator<{ path: string; holeBytes: number }> {
@@ -62,7 +62,7 @@ export async function* findAofHoles(
     const file = openIncrementFile(path)
     if (file === undefined) continue
     try {
-      // Nearly always there is no zero at all, which is seen as fast as the file can be read.
+      // Fast path: most files contain no zero byte at all and need no parsing.
       const holeBytes = containsZeroByte(file)
         ? fstatSync(file).size - (await measureRepairedLength(path, file))
         : 0
@@ -73,7 +73,10 @@ export async function* findAofHoles(
   }
 }
 
-/** What is no file there is for Redis to refuse: root, who looks, waits for no pipe and follows no link. */
+/**
+ * Returns undefined for anything but a regular file, and leaves it to Redis to reject. This runs as root, so
+ * it must not follow links or block on a pipe.
+ */
 function openIncrementFile(path: string): number | undefined {
   try {
     return openUntrustedFile(path, true)
@@ -82,29 +85,25 @@ function openIncrementFile(path: string): number | undefined {
   }
 }
 
-/**
- * An increment of an append only file without the zeros between its commands; what is not one is left as it
- * is.
- */
+/** Strips the zeros between the commands of an incremental AOF. Unparsable data passes through unchanged. */
 export async function* stripAofHoles(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   const filter = new AofHoleFilter()
   for await (const chunk of chunks) yield* filter.filterChunk(chunk)
 }
 
 /**
- * Where in the commands of an append only file it is: each is `*<count>`, and so often `$<length>` and as
- * many bytes.
+ * Streaming AOF parser that drops zeros between commands. A command is `*<count>`, followed by that many
+ * arguments, each `$<length>` and its bytes.
  */
 class AofHoleFilter {
   private line = ''
-  /** Arguments of this command that are to come. */
   private remainingArgs = 0
-  /** Bytes of this argument, and of the end of its line, that are to come. */
+  /** Includes the argument's trailing CRLF. */
   private remainingArgBytes = 0
-  /** It is no append only file from here on. */
+  /** Set once the input is no longer a valid AOF. */
   private isUnparsable = false
 
-  /** What is left of the next bytes. */
+  /** Returns the parts of the chunk to keep. */
   filterChunk(chunk: Buffer): Buffer[] {
     const output: Buffer[] = []
     let [offset, outputStart] = [0, 0]

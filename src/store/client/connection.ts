@@ -9,31 +9,31 @@ interface RedisLogin {
   readonly password: string
 }
 
-/** Where a Redis or a Sentinel listens: on the network, or on a unix socket. */
 type RedisEndpoint = { readonly host: string; readonly port: number } | { readonly path: string }
 
 export type RedisConnectOptions = RedisEndpoint & ConnectionSettings
 
 interface ConnectionSettings {
-  /** Without it the connection is the network's unauthenticated user. */
+  /** If omitted, the connection uses the unauthenticated `default` user. */
   readonly login?: RedisLogin
-  /** The VRF that the connection is made in; the default one if left out. */
+  /** The VRF to connect in. If omitted, the default VRF. */
   readonly vrf?: string
   /**
-   * Over TLS: throws a sentence if what was shown in the handshake is not the server's; nothing is sent then.
+   * Enables TLS. Must throw if the certificate is not the expected server's; nothing is sent in that case.
    */
   readonly verifyCertificate?: (socket: TLSSocket) => void
-  /** Milliseconds until connecting is given up, and after it the handshake of TLS. */
+  /** Timeout for establishing the connection. */
   readonly connectMs?: number
-  /** Milliseconds until the answer to a command is given up, and with it the connection. */
+  /** Timeout for each command. */
   readonly commandMs?: number
 }
 
 /**
- * One connection that never heals itself: ioredis carries the protocol only. Its own reconnecting and
- * resending is off because both break promises: a WAIT that is sent again after a reconnect speaks of another
- * master, and its Sentinel mode left clients dead in 5-6 of 20 kills (measured). Resolves once connected and
- * logged in; rejects with one sentence. Any error later ends the connection, and every command on it rejects.
+ * Opens and authenticates a connection that never reconnects: ioredis only provides the protocol. Its
+ * reconnect and resend features are disabled because they break guarantees. A WAIT resent after a reconnect
+ * refers to a different master, and its Sentinel mode left clients dead in 5-6 of 20 master kills (measured).
+ * Any later error closes the connection and rejects all its commands.
+ * @throws RedisConnectError
  */
 export async function connectRedis(options: RedisConnectOptions): Promise<Redis> {
   const connectMs = options.connectMs ?? 500
@@ -51,15 +51,15 @@ export async function connectRedis(options: RedisConnectOptions): Promise<Redis>
     autoResendUnfulfilledCommands: false,
     enableOfflineQueue: false,
     enableReadyCheck: false,
-    // Redis 7.0 has no CLIENT SETINFO, and the network's user may not call it anyway.
+    // Redis 7.0 has no CLIENT SETINFO, and the `default` user may not call it anyway.
     disableClientInfo: true,
     keepAlive: 10_000,
     noDelay: true,
   })
   translateCommandErrors(redis, {
     closed: `${endpoint} closed the connection`,
-    late: `${endpoint} did not respond within ${commandMs / 1000} s`,
-    other: `${endpoint} sent a reply that is not in the Redis protocol: another program or a proxy is listening there`,
+    timedOut: `${endpoint} did not respond within ${commandMs / 1000} s`,
+    notRedis: `${endpoint} sent a reply that is not in the Redis protocol: another program or a proxy is listening there`,
   })
   let lastError: Error | undefined
   redis.on('error', (error: Error) => {
@@ -73,17 +73,17 @@ export async function connectRedis(options: RedisConnectOptions): Promise<Redis>
     const cause = lastError ?? (error as Error)
     const detail =
       cause instanceof CertificateRejectedError ? `: ${cause.message}` : ` ${describeConnectError(cause)}`
-    throw new RedisConnectError(`${endpoint}${detail}`, { cause: cause })
+    throw new RedisConnectError(`${endpoint}${detail}`, { cause })
   }
 }
 
 /**
- * A command that is answered late, never, or by something else than Redis ends with a sentence of ours.
- * "Command timed out." and "Unknown RESP type 72" were all that `netq` and the logs had to say of it.
+ * Replaces ioredis errors such as "Command timed out" and "Unknown RESP type 72" with messages that name the
+ * endpoint and the problem.
  */
 function translateCommandErrors(
   redis: Redis,
-  { closed, late: timedOut, other: notRedis }: Readonly<Record<'gone' | 'late' | 'other', string>>,
+  { closed, timedOut, notRedis }: Readonly<Record<'closed' | 'timedOut' | 'notRedis', string>>,
 ): void {
   const send = redis.sendCommand.bind(redis)
   redis.sendCommand = (command, stream) => {
@@ -98,10 +98,10 @@ function translateCommandErrors(
   }
 }
 
-/** How long a handshake may take that nobody gave another time, in milliseconds: a busy server signs it. */
+/** Generous, because a busy server has to sign the handshake. */
 const TLS_HANDSHAKE_TIMEOUT_MS = 800
 
-/** How ioredis is made to connect in a VRF or over TLS; it has no say in it otherwise. */
+/** Selects a custom ioredis connector for TLS or a VRF. Other connections use the built-in one. */
 function selectConnector(
   options: RedisConnectOptions,
   connectMs: number,
@@ -125,7 +125,7 @@ function selectConnector(
 function createConnectorClass(open: () => Promise<Socket>) {
   return class extends AbstractConnector {
     constructor() {
-      // How long an end that is not answered is waited for, in milliseconds: as ioredis has it.
+      // The disconnect timeout in milliseconds; same as the ioredis default.
       super(2000)
     }
 
@@ -136,19 +136,19 @@ function createConnectorClass(open: () => Promise<Socket>) {
       socket.once('error', (error) => {
         this.firstError = error
       })
-      // It was given up meanwhile.
+      // The connection was abandoned while it was being opened.
       if (!this.connecting) this.disconnect()
       return socket
     }
   }
 }
 
-/** What was shown in a handshake is not the server's. */
+/** The peer's TLS certificate failed verification. */
 class CertificateRejectedError extends Error {}
 
-/** There is no connection to a Redis; the message has its place and why. */
+/** Connecting to Redis failed. The message names the endpoint and the reason. */
 export class RedisConnectError extends Error {
-  /** Whether it is because no Redis runs there. */
+  /** True if nothing is listening at the endpoint. */
   get isNotRunning(): boolean {
     return isConnectionRefused(this.cause as Error)
   }
@@ -157,13 +157,13 @@ export class RedisConnectError extends Error {
 const isConnectionRefused = ({ code }: Error & { code?: string }) =>
   code === 'ECONNREFUSED' || code === 'ENOENT'
 
-/** In one failover the Sentinel that leads it, and another, may each tell a Redis its role. */
+/** In one failover, both the leading Sentinel and another one may assign a Redis its role. */
 const MAX_DISCONNECT_RETRIES = 2
 
 /**
- * Does once more, from its beginning, what Redis hung up on. A Sentinel that gives a Redis its role ends all
- * of its connections (CLIENT KILL TYPE normal), and that Redis answers again at once.
- * @param attempt changes nothing, and connects where it has no connection
+ * Reruns an operation if Redis closed the connection. When Sentinel assigns a role it closes all client
+ * connections (CLIENT KILL TYPE normal), and Redis accepts new ones immediately.
+ * @param attempt must be read-only, and must reconnect when needed
  */
 export async function retryOnDisconnect<T>(attempt: () => Promise<T>): Promise<T> {
   for (let retries = 0; ; retries++) {
@@ -175,14 +175,13 @@ export async function retryOnDisconnect<T>(attempt: () => Promise<T>): Promise<T
   }
 }
 
-/** Whether a command, or the log-in, failed because its connection ended. */
+/** Checks whether a command or the login failed because the connection was closed. */
 function isDisconnectError(error: Error & { code?: string }): boolean {
   if (error instanceof RedisConnectError) return isDisconnectError(error.cause as Error)
   const { code, message } = error
   return code === 'ECONNRESET' || code === 'EPIPE' || /^Connection is closed|^Stream isn't/.test(message)
 }
 
-/** What went wrong with a connection, in an operator's words. */
 function describeConnectError(error: Error & { code?: string }): string {
   if (isConnectionRefused(error)) return 'refused the connection (not running)'
   if (error.code === 'EHOSTUNREACH' || error.code === 'ENETUNREACH')

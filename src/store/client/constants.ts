@@ -1,13 +1,17 @@
-/** The ports of the page, the name under which the Sentinels watch the master, and the Redis users. */
+/** Standard ports, as documented in the NetQ 1.2 HA guide. */
 export const REDIS_PORT = 6379
 export const SENTINEL_PORT = 26379
-/** The same over TLS: a step beside them, so that an agent which is told another port finds it, too. */
+/** The TLS port is derived from the clear-text port, so that agents with a custom port can find it too. */
 export const toTlsPort = (port: number) => port + 1
 export const SENTINEL_MASTER_NAME = 'netq'
-/** The network's own user is Redis' `default`, without a password. */
-/** Whoever administers the Redis and the Sentinel of this server: cts-auth, over their unix sockets. */
+/**
+ * The Redis user for cts-auth, which administers the local Redis and Sentinel over their unix sockets.
+ * Clients on the network use Redis' `default` user, which has no password.
+ */
 export const ADMIN_USER = 'netq-local'
-/** The administrator of build f0105f5, with one password for the whole cluster, over the network. */
+/**
+ * The administrator in build f0105f5: reachable over the network, with one password for the whole cluster.
+ */
 export const LEGACY_ADMIN_USER = 'netq-admin'
 export const READER_USER = 'netq-reader'
 export const REPLICA_USER = 'netq-replica'

@@ -18,13 +18,13 @@ import settings from '../lua/settings.lua'
 import tableState from '../lua/table-state.lua'
 import { STORE_FORMAT_VERSION } from './keys.ts'
 
-/** One chunk to Lua: each part sees the locals of those before it. */
+/** Concatenated into one Lua chunk, so each module sees the locals of those before it. */
 const LUA_MODULES = [
   ...[prelude, admission, limits, agents, batchParse, tableState, batch, cluster, migrateHostnames],
   ...[restore, notifier, settings, decommission, enrollment],
 ]
 
-/** The library's text for this cluster. */
+/** Builds the source of the Redis function library for a cluster's key prefix. */
 export function buildLuaLibrary(prefix: string): string {
   const eventTables = tables.filter(({ toEvent }) => toEvent).map(({ name }) => `['${name}'] = true`)
   const tableNames = tables.map(({ name }) => `'${name}'`)
@@ -32,22 +32,22 @@ export function buildLuaLibrary(prefix: string): string {
     .replaceAll('@PREFIX@', prefix)
     .replace('@PROTOCOL@', String(PROTOCOL_VERSION))
     .replace('@FORMAT@', STORE_FORMAT_VERSION)
-    .replace('@TOLD@', eventTables.join(', '))
+    .replace('@EVENTS@', eventTables.join(', '))
     .replace('@TABLES@', tableNames.join(', '))
 }
 
 /**
- * Loads the function library into a master unless it has this very text. Replicas get it by replication. In
- * the same transaction hosts get their canonical names: an agent that said hello in between would begin
- * again.
- * @returns whether it had to be loaded
+ * Loads the function library into a master, unless the same source is already loaded. Replicas receive it
+ * through replication. Hostnames are migrated to their canonical form in the same transaction, because an
+ * agent that said hello in between would start over as a new host.
+ * @returns true if the library was loaded
  */
 export async function loadLuaLibrary(admin: Redis, prefix: string): Promise<boolean> {
   const source = buildLuaLibrary(prefix)
   const [loaded] = (await admin.call('FUNCTION', 'LIST', 'LIBRARYNAME', 'netq', 'WITHCODE')) as unknown[][]
   if (loaded && sha256(String(loaded[loaded.indexOf('library_code') + 1])) === sha256(source)) return false
-  // A store that is full refuses FUNCTION LOAD, and only the library makes room in it. All three are sent at
-  // once: the limit is back, whatever becomes of this process meanwhile.
+  // A full store rejects FUNCTION LOAD, and only the library can free memory, so lift maxmemory briefly. All
+  // three requests are sent together, so the limit is restored even if this process dies.
   const [, maxMemory = '0'] = (await admin.config('GET', 'maxmemory')) as string[]
   const [, replies] = await Promise.all([
     admin.config('SET', 'maxmemory', 0),

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto'
 import { FORMAT_VERSIONS, requireSupportedVersion } from '../../platform/storage-format.ts'
 
-/** What the store says of a server's role: "<role> <since>". */
+/** A server's role as stored in Redis: `<role> <since>`. */
 export interface StoredRole {
   readonly role: string
-  /** Since when, ms since the epoch. */
+  /** When the server took the role, in ms since the epoch. */
   readonly since: number
 }
 
@@ -13,7 +13,7 @@ export function parseStoredRole(text: string): StoredRole {
   return { role, since: Number(since) }
 }
 
-/** How the keys are laid out; lua/cluster.lua writes it into the store. */
+/** The version of the key layout. lua/cluster.lua records it in the store. */
 export const STORE_FORMAT_VERSION = String(FORMAT_VERSIONS.store)
 
 /** Throws NewerFormatError for the field `format` of a store that a later release has written. */
@@ -22,8 +22,7 @@ export function requireSupportedStore(format: string | null | undefined): void {
 }
 
 /**
- * The names of the keys that readers use; lua/prelude.lua, the beginning of the only writer, has the whole
- * list and what is in them.
+ * Builds the names of the Redis keys that readers use. lua/prelude.lua documents all keys and their contents.
  * @param prefix the cluster's secret key prefix (see config/secrets.ts)
  */
 export function buildStoreKeys(prefix: string) {
@@ -52,7 +51,7 @@ export function buildStoreKeys(prefix: string) {
     totals: `${prefix}d:totals`,
     enrolment: `${prefix}c:enrolment`,
     enrolmentTokens: `${prefix}c:enrolment-tokens`,
-    /** Keys of a backup that is being restored are behind this, by their names in the store. */
+    /** During a restore, the backup's keys are staged under this prefix. */
     staged: `${prefix}r:`,
   }
 }

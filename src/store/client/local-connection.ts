@@ -5,19 +5,15 @@ import { connectRedis, retryOnDisconnect } from './connection.ts'
 import { NOTIFIER_USER, READER_USER } from './constants.ts'
 import { buildStoreKeys } from './keys.ts'
 
-/**
- * A connection that was open when it was given out, and the keys of the cluster whose secrets it was opened
- * with.
- */
+/** A connection, open at the time it was handed out, and the key names of the cluster that it belongs to. */
 export interface StoreHandle {
   readonly redis: Redis
   readonly keys: ReturnType<typeof buildStoreKeys>
 }
 
 /**
- * A connection to the Redis (or the Sentinel) of this server. It is opened when it is first asked for, and
- * again once it has ended or the secrets have changed, as when this server joins a cluster. All who ask while
- * it is being opened get that one.
+ * A lazily opened connection to the local Redis or Sentinel. It is reopened after it closes or when the
+ * secrets change, as when this server joins a cluster. Concurrent callers share one connection attempt.
  */
 export class LocalRedisConnection<S extends { readonly prefix: string } = ServiceSecrets> {
   private readonly secrets: () => S
@@ -26,16 +22,16 @@ export class LocalRedisConnection<S extends { readonly prefix: string } = Servic
   private closed = false
 
   /**
-   * @param secrets those of now; throws a sentence if there are none. The prefix tells one cluster's from
-   * another's.
-   * @param open logs in with these; rejects with a sentence
+   * @param secrets returns the current secrets, or throws if there are none. The prefix identifies the
+   *   cluster.
+   * @param open connects and authenticates with the given secrets
    */
   constructor(secrets: () => S, open: (secrets: S) => Promise<Redis>) {
     this.secrets = secrets
     this.open = open
   }
 
-  /** Rejects with one sentence if Redis does not answer. */
+  /** Rejects if Redis is unreachable. */
   async get(): Promise<StoreHandle> {
     if (this.closed) throw new Error(CLOSED_MESSAGE)
     const secrets = this.secrets()
@@ -44,27 +40,27 @@ export class LocalRedisConnection<S extends { readonly prefix: string } = Servic
     return this.attempt.handle
   }
 
-  /** What `reading` finds, also through a change of role: see `despiteHangUps`. */
+  /** Runs a read-only operation, and retries it across a role change (see `retryOnDisconnect`). */
   read<T>(run: (handle: StoreHandle) => Promise<T>): Promise<T> {
     return retryOnDisconnect(() => this.get().then(run))
   }
 
   /**
-   * Closes what is open or being opened, for one on which nothing comes any more: who asks next gets another.
+   * Discards the current connection or attempt, for example when it hangs. The next caller gets a new one.
    */
   drop(): void {
     this.attempt?.abandon()
     this.attempt = undefined
   }
 
-  /** For good. */
+  /** Closes the connection permanently. */
   close(): void {
     this.closed = true
     this.drop()
   }
 }
 
-/** ioredis calls it ready for a moment longer than its socket can be written to. */
+/** ioredis still reports `ready` briefly after the socket has stopped being writable. */
 const isOpen = ({ status, stream }: Redis) => status === 'ready' && stream.writable
 
 const CLOSED_MESSAGE = 'the connection to Redis was closed by this process'
@@ -79,11 +75,11 @@ class ConnectAttempt {
   constructor(prefix: string, opening: Promise<Redis>) {
     this.prefix = prefix
     this.handle = this.finish(opening)
-    // Nobody may be waiting for it any more.
+    // Avoid an unhandled rejection when no caller is waiting anymore.
     this.handle.catch(() => {})
   }
 
-  /** Whether nothing comes of it, or what came of it has ended. */
+  /** True if the attempt failed, or its connection has since closed. */
   get isDead(): boolean {
     return this.hasFailed || (this.redis !== undefined && !isOpen(this.redis))
   }
@@ -106,36 +102,37 @@ class ConnectAttempt {
   }
 }
 
-/** Where a service finds the Redis of its server, and how long it waits for it. */
+/** The socket, secrets and timeouts with which a service connects to the local Redis. */
 export interface LocalRedisOptions {
   readonly paths: Pick<Paths, 'redisSocket'>
-  /** Those of now (see `serviceSecrets` in config/secrets.ts). */
+  /** Returns the current secrets (see config/secrets.ts). */
   readonly secrets: () => ServiceSecrets
-  /** Milliseconds: as in store/client/connection.ts. */
+  /** Timeouts, as in `RedisConnectOptions`. */
   readonly connectMs?: number
   readonly commandMs: number
 }
 
 type SocketOptions = Omit<LocalRedisOptions, 'secrets'>
 
-/** The Redis of this server for who reads it. */
+/** Creates a self-reopening, read-only connection to the local Redis. */
 export function createReaderConnection({ secrets, ...options }: LocalRedisOptions): LocalRedisConnection {
   return new LocalRedisConnection(secrets, ({ reader }) => connectAsReader(options, reader))
 }
 
-/** One connection for who reads once; the caller disconnects it. Rejects with one sentence. */
+/** Opens a one-off read-only connection to the local Redis. The caller must disconnect. */
 export function connectAsReader(options: SocketOptions, password: string): Promise<Redis> {
   return connectAsUser(options, READER_USER, password)
 }
 
-/** The Redis of this server for the notifier. */
+/** Creates a self-reopening connection to the local Redis with the notifier's permissions. */
 export function createNotifierConnection({ secrets, ...options }: LocalRedisOptions): LocalRedisConnection {
   return new LocalRedisConnection(secrets, ({ notifier }) => connectAsUser(options, NOTIFIER_USER, notifier))
 }
 
 /**
- * On the unix socket, never on the port: another program may have taken that, and only the configuration says
- * whether it speaks TLS, which has the log-ins of replication and is hidden from the services.
+ * Always uses the unix socket. Another program may have taken the TCP port, and only the Redis config says
+ * whether that port uses TLS. Services cannot read the config, because it contains the replication
+ * credentials.
  */
 function connectAsUser(
   { paths, ...timeouts }: SocketOptions,

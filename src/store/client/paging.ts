@@ -1,12 +1,12 @@
 import type { Redis } from 'ioredis'
 
-/** How many letters a portion should have: what is more, Redis and who reads have to hold at once. */
+/** Bounds how much Redis and the client hold in memory for one page. */
 const TARGET_PAGE_CHARS = 4 * 2 ** 20
 
 /**
- * How many entries of a stream, or of a hash, are read at once. Any host on the network can send entries of a
- * million letters: 500 of those are more than Redis gives out, and nobody would get past them. So the next
- * portion follows from the last, and what could not be read is tried in smaller parts.
+ * Adapts the number of stream or hash entries read per request. Any host on the network can send entries of a
+ * million characters, and 500 of those exceed Redis' output limit, which would block readers forever. So each
+ * page size is derived from the previous page, and a failed read is retried with a smaller page.
  */
 export class AdaptivePageSize {
   private readonly maxCount: number
@@ -17,7 +17,7 @@ export class AdaptivePageSize {
     this.nextCount = initialCount
   }
 
-  /** @returns what was read, and whether that is all there was; rejects as `read` does */
+  /** Reads the next page. Rejects if `read` does. */
   async read<T>(
     read: (count: number) => Promise<readonly T[]>,
     countChars: (entry: T) => number,
@@ -33,20 +33,20 @@ export class AdaptivePageSize {
 }
 
 /**
- * Rows asked for at a time: Redis answers nobody else meanwhile, its Sentinels and its replicas neither.
- * 5,000 rows of 200 bytes take it some 3 ms. Any host on the network can push 250,000.
+ * Redis blocks all other clients, including Sentinels and replicas, while it serves a page. 5,000 rows of 200
+ * bytes take about 3 ms; any host on the network can push 250,000.
  */
 const MAX_SCAN_COUNT = 5000
-/** Asked for first, as each may have a megabyte. */
+/** Start small, because each row may be a megabyte. */
 const INITIAL_SCAN_COUNT = 4
 
 /**
- * The fields of a hash with their values, in portions, so that Redis answers others in between. What is there
- * from beginning to end comes once.
+ * Iterates over a hash in pages, so that Redis can serve other clients in between. A field that exists
+ * throughout the scan is yielded exactly once.
  */
 export async function* scanHash(redis: Redis, key: string): AsyncGenerator<readonly [string, string]> {
   const pageSize = new AdaptivePageSize(MAX_SCAN_COUNT, INITIAL_SCAN_COUNT)
-  // One that grows or shrinks meanwhile is told of twice.
+  // HSCAN may return a field twice if the hash is resized during the scan.
   const seen = new Set<string>()
   let cursor = '0'
   const read = async (count: number) => {

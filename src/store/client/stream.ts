@@ -2,23 +2,23 @@ import type { RawStreamEntry } from '../../model/protocol/batch.ts'
 import { RedisInfo } from './info.ts'
 import type { StoreHandle } from './local-connection.ts'
 
-/** A part of one of the store's streams, as this server's copy has it. */
+/** A page of one of the store's streams, read from the local Redis. */
 export interface RedisStreamPage {
   /**
-   * Changes with every promotion of a master; the numbers of entries are one line only within one of them.
+   * The replication ID. It changes with every promotion, and entry IDs are only continuous within one value.
    */
   readonly replid: string
   readonly entries: readonly RawStreamEntry[]
   /**
-   * The oldest entry that is left, or the newest of those that are gone if none is; undefined while nothing
-   * was ever taken out of it.
+   * The ID of the oldest remaining entry, or of the newest trimmed entry if the stream is empty. Undefined if
+   * the stream has never been trimmed.
    */
   readonly oldestRetainedId?: string
 }
 
 /**
- * At most `count` entries from `start` on, in order: an id, or `(` and an id for what follows it. Rejects if
- * Redis does not answer.
+ * Reads up to `count` entries in order.
+ * @param start an entry ID (inclusive), or `(` followed by an ID (exclusive)
  */
 export async function readStreamPage(
   { redis }: StoreHandle,
@@ -27,8 +27,8 @@ export async function readStreamPage(
   count: number,
 ): Promise<RedisStreamPage> {
   const pipeline = redis.pipeline()
-  // In this order: what is read belongs to this replication id or a later one, and what was taken out before
-  // the entries were read is seen to be gone.
+  // The order matters: the entries belong to this replication ID or a later one, and any trimming that
+  // happened before they were read shows up in XINFO.
   pipeline.info('replication')
   pipeline.xrange(key, start, '+', 'COUNT', count)
   pipeline.xinfo('STREAM', key)
@@ -44,7 +44,7 @@ export async function readStreamPage(
   }
 }
 
-/** From the answer to XINFO STREAM. */
+/** Parses the reply to XINFO STREAM. */
 function parseOldestRetainedId(reply: unknown[]): string | undefined {
   const field = (name: string) => reply[reply.indexOf(name) + 1]
   if (Number(field('entries-added')) === Number(field('length'))) return undefined

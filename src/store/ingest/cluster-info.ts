@@ -4,18 +4,18 @@ import { validateWithSchema } from '../../model/schemas.ts'
 import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import type { DialedConnection } from './dial.ts'
 
-/** What the store said last: the agent's mark, and where the cluster's servers are. */
+/** The store's reply to an agent: its last applied batch, and the cluster's membership. */
 export interface ClusterInfo {
   readonly lastAppliedSeq: number
-  /** The cluster's servers in order; empty while the store belongs to no cluster yet (HA off). */
+  /** The cluster's servers, in order. Empty while HA is off. */
   readonly servers: readonly string[]
   readonly clusterId: string
   /**
-   * The servers' certificates, by address; said over TLS only, by a server that is known by its own, and by
-   * no server of before.
+   * Certificate fingerprints by server address. Only present over TLS with a pinned server; older releases do
+   * not send them.
    */
   readonly certificates?: ReadonlyMap<string, string>
-  /** The clusters that this store was of before HA was turned off, and on again; not said with a batch. */
+  /** The cluster IDs that this store had before HA was disabled and re-enabled. Absent in batch replies. */
   readonly previousClusterIds?: readonly string[]
 }
 
@@ -25,17 +25,14 @@ export const parseClusterInfo = ([, mark, servers, clusterId]: FunctionReply): C
   clusterId,
 })
 
-/** An answer with what it says of certificates, where that can be believed: `secure` is over TLS. */
+/** Parses a hello or heartbeat reply. Certificate pins are only trusted if `secure` (received over TLS). */
 export function parseClusterInfoWithPins(reply: FunctionReply, secure: boolean): ClusterInfo {
   const [, , , , , pins, previousIds = ''] = reply
   const info = { ...parseClusterInfo(reply), previousClusterIds: previousIds.split(' ') }
   return secure && pins ? { ...info, certificates: parseCertificatePins(pins) } : info
 }
 
-/**
- * What a server has of its cluster, replica or master, without a word of any agent. Rejects where it does not
- * say: build f0105f5 cannot.
- */
+/** Fetches cluster info from a master or a replica, without a hello. Build f0105f5 does not support this. */
 export async function fetchClusterInfo({ redis, secure }: DialedConnection): Promise<ClusterInfo> {
   const raw = await redis.call('FCALL', 'netq_vouched', '0')
   return parseClusterInfoWithPins(
@@ -44,7 +41,7 @@ export async function fetchClusterInfo({ redis, secure }: DialedConnection): Pro
   )
 }
 
-/** `<address> <fingerprint> <address> <fingerprint> ...`; anything else is no certificate. */
+/** Parses `<address> <fingerprint> <address> <fingerprint> ...`, skipping invalid pairs. */
 function parseCertificatePins(pins: string): ReadonlyMap<string, string> {
   const tokens = pins.split(' ')
   const pairs = tokens.flatMap((token, i) =>

@@ -6,17 +6,16 @@ import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import { connectRedis, retryOnDisconnect } from '../client/connection.ts'
 import { toTlsPort } from '../client/constants.ts'
 
-/** The servers' certificates as an agent knows them. */
+/** The server certificates that an agent has pinned. */
 export interface ServerPinStore {
   isPinned(address: string): boolean
   /**
-   * Throws one sentence if this is not the certificate by which the server is known. A server seen first is
-   * known from now on.
+   * Throws if the fingerprint differs from the server's pin. A server without a pin is pinned on first use.
    */
-  verify(address: string, fingerprint: string | undefined): void
+  verifyOrPin(address: string, fingerprint: string | undefined): void
 }
 
-/** A connection to a server, and whether it is over TLS, with the certificate by which it is known. */
+/** A connection to a server. `secure` means TLS with the server's pinned certificate. */
 export interface DialedConnection {
   readonly redis: Redis
   readonly secure: boolean
@@ -24,30 +23,30 @@ export interface DialedConnection {
 
 export type Dialer = (endpoint: { readonly host: string; readonly port: number }) => Promise<DialedConnection>
 
-/** How long a search waits for a connection and for the answer to a question, in milliseconds. */
+/** Timeouts for connecting and for each command during master discovery. */
 const DIAL_TIMEOUTS = { connectMs: 300, commandMs: 800 }
-/** How long TLS is not tried again where its port does not answer at all, in milliseconds. */
+/** How long to skip TLS after its port has stopped responding altogether. */
 const TLS_BACKOFF_MS = 60_000
 /**
- * How often it must be late until that is believed. A server that a whole fabric comes to at once is
- * late, too: an agent gave it its secret in clear text for one slow handshake.
+ * Number of TLS timeouts before falling back to clear text. A server is also slow when a whole fabric
+ * connects at once, and one slow handshake must not make an agent send its secret in clear text.
  */
 const MAX_TLS_TIMEOUTS = 3
 
-/** In clear text: for who is no agent. */
+/** Connects in clear text, for clients that are not agents. */
 export const dialPlaintext: Dialer = async (endpoint) => ({
   redis: await connectRedis({ ...endpoint, ...DIAL_TIMEOUTS }),
   secure: false,
 })
 
 /**
- * As an agent: over TLS wherever it is offered. A server that was ever known by its certificate is spoken
- * with over TLS only: whoever is in its place cannot talk an agent into clear text. One that was never seen
- * with TLS (build f0105f5, or a firewall that lets the page's ports through only) is spoken with as before.
- * It is its Redis that shows that first: in an upgrade a Sentinel has TLS before. Where clear text is
- * refused, TLS is on the page's port, and nothing on the one beside it.
- * @param redisPort where the Redis of the servers is in clear text
- * @param vrf the VRF in which the servers are; the default one if left out
+ * Creates the dialer for agents, which uses TLS wherever it is offered. A pinned server is only ever reached
+ * over TLS, so an impostor cannot downgrade the agent to clear text. A server that has never offered TLS
+ * (build f0105f5, or a firewall that allows only the standard ports) is reached in clear text. TLS support is
+ * detected on the Redis port only, because during an upgrade Sentinel gains TLS earlier. When clear text is
+ * refused, TLS is served on the standard port and the TLS port is closed.
+ * @param redisPort the clear-text port of the servers' Redis
+ * @param vrf the VRF that contains the servers; undefined for the default VRF
  */
 export function createAgentDialer(
   pins: ServerPinStore,
@@ -59,7 +58,7 @@ export function createAgentDialer(
   const tlsBackoffUntil = new Map<string, number>()
   const tlsTimeoutCounts = new Map<string, number>()
   const connectTls = async (host: string, port: number): Promise<DialedConnection> => {
-    const verifyCertificate = (socket: TLSSocket) => pins.verify(host, getSignerFingerprint(socket))
+    const verifyCertificate = (socket: TLSSocket) => pins.verifyOrPin(host, getSignerFingerprint(socket))
     return {
       redis: await connectRedis({ host, port, verifyCertificate: verifyCertificate, ...options }),
       secure: true,
@@ -68,10 +67,10 @@ export function createAgentDialer(
   const connectPlaintext = async (host: string, port: number): Promise<DialedConnection> => {
     const redis = await connectRedis({ host, port, ...options })
     try {
-      // Who speaks TLS only takes the connection, and ends it at the first word.
+      // A TLS-only server accepts the connection, then closes it on the first command.
       await redis.ping()
     } catch (error) {
-      // A refusal is a word, too.
+      // An error reply also proves that the server speaks clear text.
       if ((error as Error).name !== 'ReplyError') {
         redis.disconnect()
         throw new Error(`${host}:${port} closes clear-text connections (${errorMessage(error)})`)
@@ -81,8 +80,8 @@ export function createAgentDialer(
   }
   return async ({ host, port }) => {
     const endpoint = `${host}:${port}`
-    // A Redis that is promoted ends the connections that are being made. To try TLS on its port of clear text
-    // then cost 0.8 s, in a fifth of all failovers (measured).
+    // A Redis that is being promoted closes connections in progress, so retry. Falling back to TLS on its
+    // clear-text port instead cost 0.8 s in a fifth of all failovers (measured).
     const connectOnTlsPort = () => retryOnDisconnect(() => connectTls(host, toTlsPort(port)))
     const connectTlsOnPlainPort = () => connectTls(host, port)
     if (pins.isPinned(host)) return fallBackIfRefused(connectOnTlsPort, connectTlsOnPlainPort)
@@ -92,7 +91,7 @@ export function createAgentDialer(
       if (shouldTryTls) return await connectOnTlsPort()
     } catch (error) {
       if (pins.isPinned(host)) throw error
-      // Refused at once, it costs nothing to ask the next time, too.
+      // Only timeouts count: an immediate refusal is cheap to try again.
       if (performance.now() - startedMs >= DIAL_TIMEOUTS.connectMs) {
         tlsTimeoutCounts.set(endpoint, (tlsTimeoutCounts.get(endpoint) ?? 0) + 1)
         if (tlsTimeoutCounts.get(endpoint)! < MAX_TLS_TIMEOUTS) throw error
@@ -103,7 +102,7 @@ export function createAgentDialer(
   }
 }
 
-/** Whether the Redis of a server speaks TLS now; it is known by its certificate then. Never rejects. */
+/** Checks whether a server's Redis offers TLS, and pins its certificate if so. Never rejects. */
 export async function probeTlsSupport(
   pins: ServerPinStore,
   endpoint: Parameters<Dialer>[0],
@@ -115,8 +114,8 @@ export async function probeTlsSupport(
 }
 
 /**
- * The second way, if the first one was refused at once: what does not answer will not in another way either.
- * If neither goes, the first one says why.
+ * Tries `fallback` only if `primary` failed quickly: a host that times out would time out again. If both
+ * fail, rethrows the error of `primary`.
  */
 async function fallBackIfRefused<T>(primary: () => Promise<T>, fallback: () => Promise<T>): Promise<T> {
   const startedMs = performance.now()
@@ -131,8 +130,8 @@ async function fallBackIfRefused<T>(primary: () => Promise<T>, fallback: () => P
 }
 
 /**
- * The fingerprint of the server whose word this certificate has: the one that its operator sees, and that
- * 9001 shows. Throws a sentence if it is none of a telemetry server.
+ * Returns the fingerprint of the server certificate that signed this connection's certificate. That is the
+ * fingerprint shown to operators and served on port 9001. Throws if no telemetry server signed it.
  */
 export function getSignerFingerprint(socket: TLSSocket): string {
   const signer = getPeerIssuerFingerprint(socket, REDIS_CERT_SUBJECT)

@@ -6,10 +6,10 @@ import { errorMessage } from '../../platform/log.ts'
 import { SENTINEL_MASTER_NAME, SENTINEL_PORT } from '../client/constants.ts'
 import { type DialedConnection, type Dialer, dialPlaintext } from './dial.ts'
 
-/** What was learned of servers, by address: a sentence without a full stop, and when (ms since the epoch). */
+/** The latest result per server address: a message without a period, and its time in ms since the epoch. */
 export type DiscoveryAttempts = Readonly<Record<string, { readonly why: string; readonly at: number }>>
 
-/** No master was found; `tried` says of each server why. */
+/** No master was found. `tried` has the reason for each server. */
 export class MasterNotFoundError extends Error {
   readonly tried: DiscoveryAttempts
   constructor(tried: DiscoveryAttempts) {
@@ -22,7 +22,7 @@ export class MasterNotFoundError extends Error {
   }
 }
 
-/** The same while it is being learned. */
+/** Collects `DiscoveryAttempts` during a search. */
 class AttemptLog {
   readonly attempts: Record<string, { why: string; at: number }> = {}
 
@@ -38,32 +38,32 @@ class AttemptLog {
 export interface MasterConnection {
   readonly ip: string
   readonly redis: Redis
-  /** Over TLS, with the certificate by which the server is known. */
+  /** True if connected over TLS with the server's pinned certificate. */
   readonly secure: boolean
-  /** What was learned of the other servers on the way, e.g. that they do not answer. */
+  /** Results for the other servers, for example that they are unreachable. */
   readonly tried: DiscoveryAttempts
 }
 
-/** What a server answered when it was asked for its role: that it is the master, or what else. */
+/** The result of a ROLE query: a connection to the master, or the reason why the server is not the master. */
 interface RoleResult {
   readonly master?: Omit<MasterConnection, 'tried'>
   readonly why?: string
-  /** Whom a replica follows, if that is one of the servers. */
+  /** The master that a replica follows, if it is a known server. */
   readonly follows?: string | undefined
 }
 
 /**
- * How long the one that the Sentinels name has to answer before the others are asked, in milliseconds. A
- * Redis that was killed and started again takes connections at once, and says nothing while it loads: when a
- * search waited for it, 11 of 42 failovers took 1.1 to 3.9 s, the others 0.35 (measured).
+ * How long to wait for the master reported by the Sentinels before querying the other servers. A restarted
+ * Redis accepts connections immediately but is silent while it loads. Waiting for it made 11 of 42 failovers
+ * take 1.1 to 3.9 s instead of 0.35 s (measured).
  */
 const ROLE_REPLY_WAIT_MS = 100
 
 /**
- * Finds the master as the network's user does: asks all Sentinels side by side, believes what a majority of
- * them says, connects there and checks that it says so itself (ROLE). With one server and no Sentinel on it
- * (HA off), that server is the master. Connections are kept while the search goes on and closed when it ends:
- * thousands of agents search at the same time in a failover, and hold nothing at rest.
+ * Finds the master as an unauthenticated client: queries all Sentinels in parallel, connects to the server
+ * that a majority reports, and confirms its role with ROLE. A single server without a Sentinel (HA off) is
+ * the master. Connections are reused during a search and closed when it ends, because thousands of agents
+ * search at once in a failover and must not keep idle connections.
  */
 export class MasterFinder {
   private readonly servers: readonly string[]
@@ -71,14 +71,13 @@ export class MasterFinder {
   private readonly dial: Dialer
   private readonly allowStandalone: () => boolean
   private readonly connections = new Map<string, Promise<DialedConnection>>()
-  /** Those that were asked for their role and have not answered yet, by address: the next search goes on. */
+  /** Unanswered ROLE queries by address. The next search picks them up. */
   private readonly pendingRoleQueries = new Map<string, Promise<RoleResult>>()
 
   /**
-   * @param dial how a server is connected to
-   * @param allowStandalone whether, while no Sentinel watches anything, any of the servers is taken that says it
-   * is the master: HA was turned off, and it goes on alone. The other servers say the same of themselves
-   * then, so the caller has to know its cluster, and to look again where it has found a stranger.
+   * @param allowStandalone returns true to accept any server that claims to be the master while no Sentinel
+   *   monitors one, as after HA was disabled. Every former member then claims that, so the caller must verify
+   *   the cluster ID and search again on a mismatch.
    */
   constructor(
     servers: readonly string[],
@@ -92,13 +91,13 @@ export class MasterFinder {
     this.dial = dial
   }
 
-  /** One attempt. Rejects with NoMaster. */
+  /** Makes one attempt. Rejects with MasterNotFoundError. */
   async find(): Promise<MasterConnection> {
     const log = new AttemptLog()
     const { ip, noSentinelAnswered } = await this.pollSentinels(log)
     const candidate = ip ?? this.pickStandaloneCandidate(noSentinelAnswered)
     const first = await this.queryRole(candidate, log, noSentinelAnswered)
-    // In a switchover the former master knows its successor before the Sentinels do.
+    // In a switchover, the previous master knows its successor before the Sentinels do.
     const master =
       first.master ??
       (await this.queryRole(first.follows, log, noSentinelAnswered)).master ??
@@ -110,8 +109,8 @@ export class MasterFinder {
   }
 
   /**
-   * What the Sentinels of the other servers say now, for operators, and whether all of them name this master.
-   * Never rejects, ends within 1.1 s, and keeps no connection.
+   * Queries the Sentinels of the other servers for status output, and reports whether all agree on this
+   * master. Never rejects, completes within 1.1 s, and leaves no connection open.
    */
   async checkOtherSentinels(
     master: string,
@@ -124,9 +123,9 @@ export class MasterFinder {
   }
 
   /**
-   * One that says that it is the master and has a replica, while whom the Sentinels name is none. In a
-   * failover they read the roles once a second, and until then name the dead one. It is safe to believe it:
-   * what counts as acknowledged is what a replica has, and the replica can follow only one.
+   * Finds a server that claims to be the master and has a replica. During a failover the Sentinels poll roles
+   * once a second, and report the dead master until then. Trusting the claim is safe: a write is only
+   * acknowledged once a replica has it, and a replica follows only one master.
    */
   private async findPromotedReplica(excluded: string | undefined): Promise<RoleResult['master']> {
     const results = this.servers
@@ -140,9 +139,9 @@ export class MasterFinder {
   }
 
   /**
-   * Asks the server that should be the master. One that takes its time is asked no second time: its answer is
-   * taken by a later search.
-   * @param waitForReply there is nobody else to ask: it is waited for
+   * Queries the role of the presumed master. A slow server is not queried twice: a later search uses its
+   * reply.
+   * @param waitForReply true if there is no other server to query
    */
   private async queryRole(
     ip: string | undefined,
@@ -161,7 +160,7 @@ export class MasterFinder {
     return result
   }
 
-  /** @param minReplicas how many a master has to have */
+  /** @param minReplicas the number of replicas that a master must have to be accepted */
   private async fetchRole(ip: string, minReplicas = 0): Promise<RoleResult> {
     try {
       const { redis, secure, reply } = await this.sendCommand(ip, this.port, 'ROLE')
@@ -172,7 +171,7 @@ export class MasterFinder {
       )
       if (role === 'master' && rest.replicas < minReplicas) return { why: 'has no replica' }
       if (role === 'master') {
-        // It is the caller's now.
+        // The caller now owns this connection.
         this.connections.delete(`${ip}:${this.port}`)
         return { master: { ip, redis, secure } }
       }
@@ -186,7 +185,7 @@ export class MasterFinder {
     }
   }
 
-  /** @param keep the one connection that goes on, where there is one */
+  /** @param keep a connection to leave open */
   close(keep?: Redis): void {
     for (const connecting of this.connections.values()) disconnect(connecting)
     this.connections.clear()
@@ -195,16 +194,13 @@ export class MasterFinder {
     this.pendingRoleQueries.clear()
   }
 
-  /** The server to be asked without a Sentinel: of several another one every time. */
+  /** Picks the server to query when no Sentinel majority exists, at random if there are several. */
   private pickStandaloneCandidate(noSentinelAnswered: boolean): string | undefined {
     if (this.servers.length > 1 && !(noSentinelAnswered && this.allowStandalone())) return undefined
     return this.servers[Math.floor(Math.random() * this.servers.length)]
   }
 
-  /**
-   * Resolves as soon as a majority agrees, so that one server that does not answer costs no time. `silent`:
-   * no Sentinel named anybody.
-   */
+  /** Resolves as soon as a majority agrees, so that one unresponsive server causes no delay. */
   private pollSentinels(log: AttemptLog): Promise<{ ip?: string; noSentinelAnswered: boolean }> {
     const majority = Math.floor(this.servers.length / 2) + 1
     const votes = new Map<string, number>()
@@ -224,7 +220,7 @@ export class MasterFinder {
     })
   }
 
-  /** Whom the Sentinel of this server names; that, or why it does not answer, is noted. */
+  /** Returns the master that a server's Sentinel reports, and records the result or the failure. */
   private async querySentinel(server: string, log: AttemptLog): Promise<string | undefined> {
     const command = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', SENTINEL_MASTER_NAME] as const
     try {
@@ -249,8 +245,8 @@ export class MasterFinder {
   }
 
   /**
-   * One connection each, also while it is being opened: the next search does not wait for the answers of this
-   * one.
+   * Keeps one connection per endpoint, even while it is still connecting, because the next search may start
+   * before this one has all its replies.
    */
   private async sendCommand(
     server: string,
@@ -264,7 +260,7 @@ export class MasterFinder {
       const { redis, secure } = await connecting
       const reply = await redis.call(name, ...args).catch((error: unknown) => {
         const reason = errorMessage(error)
-        // Some say it themselves (store/client/connection.ts).
+        // Some errors already name the endpoint (store/client/connection.ts).
         throw new Error(reason.startsWith(key) ? reason : `${key}: ${reason}`)
       })
       return { redis, secure, reply }

@@ -9,7 +9,7 @@ import type { AgentInfo } from '../../model/queries/store-reader.ts'
 import { validateWithSchema } from '../../model/schemas.ts'
 import { type ClusterInfo, parseClusterInfo, parseClusterInfoWithPins } from './cluster-info.ts'
 
-/** The store will never take this batch; `reason` says why. Nothing of it was applied. */
+/** The store permanently rejected a batch. No part of it was applied. */
 export class BatchRejectedError extends Error {
   readonly seq: number
   readonly reason: string
@@ -20,12 +20,12 @@ export class BatchRejectedError extends Error {
   }
 }
 
-/** A backup is being restored there: it takes a while, and asking at once again is of no use. */
+/** The store is restoring a backup. That takes a while, so an immediate retry is pointless. */
 export class RestoreInProgressError extends Error {}
 
 /**
- * The store takes nothing of this agent now, and says when to try again, on the same connection. Nothing that
- * was sent with this call was applied.
+ * The store is throttling this agent: retry on the same connection after `waitMs`. Nothing in the request was
+ * applied.
  */
 export class RetryLaterError extends Error {
   readonly waitMs: number
@@ -35,34 +35,31 @@ export class RetryLaterError extends Error {
   }
 }
 
-/** Another agent has this host name. */
+/** Another agent owns this hostname. */
 export class HostnameConflictError extends Error {}
 
-/** An operator has to let this agent have its host name. */
+/** An operator must approve this agent before it can use its hostname. */
 export class ApprovalRequiredError extends HostnameConflictError {}
 
-/** What an agent presents to be let in (agent/identity/secret.ts). */
+/** The credentials that an agent presents in its hello (agent/identity/secret.ts). */
 export interface AgentCredentials {
   readonly secret?: string | undefined
-  /** Where new hosts are let in with a token. */
+  /** The enrollment token, if the servers require one for new hosts. */
   readonly token?: string | undefined
 }
 
-/**
- * How long a WAIT for the first replica may take; past it the master may be cut off, so the agent looks
- * again.
- */
+/** After this long without an acknowledgment the master may be partitioned, so the agent searches again. */
 const REPLICA_ACK_TIMEOUT_MS = 600
 
-/** How long to leave a master whose memory is full, in milliseconds: it makes room once a second. */
+/** A master whose memory is full prunes once a second. */
 const OUT_OF_MEMORY_RETRY_MS = 500
-/** An agent is sent away for no longer, in milliseconds, whatever who says so would have. */
+/** Caps the retry delay that a server can request. */
 const MAX_RETRY_DELAY_MS = 60_000
 
 /**
- * One agent's conversation with one master. Anything that rejects, other than BatchRefused, NotNow and
- * NameTaken, means that it is over: close it, find the master again, say hello, and go on from the mark that
- * it answers.
+ * One agent's session with one master. Any error other than BatchRejectedError, RetryLaterError and
+ * HostnameConflictError ends the session: close it, find the master again, say hello, and resume from the
+ * last applied batch in the reply.
  */
 export class IngestSession {
   readonly ip: string
@@ -75,7 +72,7 @@ export class IngestSession {
   /** The protocol version of the master, known after the hello. */
   private protocol: number = PROTOCOL.initial
 
-  /** @param secure whether the connection is over TLS, to a server that is known by its certificate */
+  /** @param secure true if connected over TLS with the server's pinned certificate */
   constructor(ip: string, redis: Redis, host: string, agent: string, secure = false) {
     this.ip = ip
     this.redis = redis
@@ -85,12 +82,12 @@ export class IngestSession {
   }
 
   /**
-   * Takes the host name, and proves that everything up to the answered mark is on a replica too: the hello is
-   * itself a write, so that the WAIT behind it on the same connection covers what came before (a WAIT as a
-   * connection's first command returned 2 at once for an unreplicated write, measured).
+   * Claims the hostname, and proves that all batches up to the returned sequence number are on a replica. The
+   * hello is itself a write, so the WAIT that follows it covers all earlier writes. As the first command on a
+   * connection, WAIT returned 2 immediately despite an unreplicated write (measured).
    */
   async hello(now: number, { secret, token }: AgentCredentials = {}): Promise<ClusterInfo> {
-    // Redis tells its functions nothing of a connection: where the agent is, it says itself.
+    // Redis functions cannot see the client's address, so the agent reports its own.
     const credentialArgs =
       secret === undefined ? [] : [secret, this.redis.stream?.localAddress ?? '', token ?? '']
     const hello = ['netq_hello', this.host, this.agent, this.id, String(now), ...credentialArgs]
@@ -105,11 +102,11 @@ export class IngestSession {
   }
 
   /**
-   * Applies batches in order, and resolves once they are acknowledged: applied, and on at least one replica
-   * (on the one server there is, where HA is off). A batch that was applied before is skipped by the store.
-   * The store may leave the last of them for another time: the answered mark says how far it came.
+   * Applies batches in order, and resolves once they are acknowledged: applied and, with HA on, on at least
+   * one replica. The store skips batches that it has already applied. It may also defer the last ones, so
+   * check `lastAppliedSeq` in the result.
    * @param batches at least one
-   * @param resentUpTo batches up to this number were sent before, on another connection
+   * @param resentUpTo batches up to this sequence number were already sent on another connection
    */
   async push(batches: readonly Batch[], resentUpTo: number): Promise<ClusterInfo> {
     const calls =
@@ -131,27 +128,26 @@ export class IngestSession {
       }
     }
     if (!this.highAvailability && cluster!.servers.length > 1) {
-      // The cluster was formed since the hello: from now on one replica has to confirm, beginning with this.
+      // The cluster has formed since the hello, so this and all later writes need a replica's acknowledgment.
       this.highAvailability = true
       this.requireReplicaAck(Number(await this.redis.call('WAIT', 1, REPLICA_ACK_TIMEOUT_MS)))
     } else this.requireReplicaAck(replicas)
     return cluster!
   }
 
-  /** "I live", with what the agent says of itself. */
   async sendHeartbeat(now: number, info: AgentInfo): Promise<ClusterInfo> {
     const [reply] = await this.runPipeline([
       ['netq_beat', this.host, this.id, String(now), JSON.stringify(info)],
     ])
     const cluster = parseClusterInfoWithPins(parseFunctionReply(reply), this.secure)
-    // The cluster may have been formed since the hello: what comes from now on has to be confirmed.
+    // If the cluster has formed since the hello, later writes need a replica's acknowledgment.
     this.highAvailability ||= cluster.servers.length > 1
     return cluster
   }
 
   /**
-   * Whether everything that was sent so far is known to be on two replicas. It waits for nothing, and has
-   * nobody asked: the replicas say each second how far they are, and whenever anybody waits.
+   * Checks whether everything sent so far is known to be on two replicas. This neither blocks nor polls the
+   * replicas: they report their offset every second, and whenever any client runs WAIT.
    */
   async isOnTwoReplicas(): Promise<boolean> {
     return this.highAvailability && Number(await this.redis.call('WAIT', 0, 1)) >= 2
@@ -161,7 +157,7 @@ export class IngestSession {
     this.redis.disconnect()
   }
 
-  /** Resolves when the connection has ended, by whatever cause. */
+  /** Resolves when the connection has closed, for any reason. */
   waitForClose(): Promise<void> {
     if (this.redis.status === 'end') return Promise.resolve()
     return new Promise((resolve) => this.redis.once('end', () => resolve()))
@@ -182,7 +178,8 @@ export class IngestSession {
   }
 
   /**
-   * The calls and, with `replicas`, a WAIT for them, in one write; replies in order (errors in their place).
+   * Sends the calls in one pipeline, followed by a WAIT if `replicas` is positive. Returns the replies in
+   * order, with an Error in place of each failed one.
    */
   private async runPipeline(calls: readonly string[][], replicas = 0): Promise<unknown[]> {
     const pipeline = this.redis.pipeline()
@@ -199,8 +196,8 @@ export class IngestSession {
 }
 
 /**
- * What a function answers. Throws what its refusal means to the agent.
- * @param batch the batch that it was given, where it was one
+ * Parses a Lua function's reply. An error reply is thrown as the matching error class.
+ * @param batch the batch in the call, if it had exactly one
  */
 function parseFunctionReply(reply: unknown, batch?: Batch): FunctionReply {
   if (!(reply instanceof Error))
@@ -223,7 +220,7 @@ function parseFunctionReply(reply: unknown, batch?: Batch): FunctionReply {
   throw new Error(describeRedisError(message))
 }
 
-/** What netq_push says of a malformed batch; it is one of those that it was given. */
+/** Converts the REFUSED reply of netq_push, which names one of the submitted batches, to an error. */
 function toRejectionError(
   [, , , , , rejectedSeq, reason = '']: FunctionReply,
   batches: readonly Batch[],
@@ -240,7 +237,7 @@ function describeQuota(code: string, limit: number): string {
   return `the servers are rejecting updates from this host: ${reason}`
 }
 
-/** Redis' own refusals in an operator's words. */
+/** Translates Redis' built-in error replies for operators. */
 function describeRedisError(message: string): string {
   if (message.startsWith('READONLY')) return 'the server is now a replica'
   const reason = explainWriteRejection(message)

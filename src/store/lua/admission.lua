@@ -1,26 +1,27 @@
--- Who may have a host name: its owner, by a secret of which the SHA-1 is kept;
+-- Hostname ownership. A name belongs to the agent whose secret matches the stored SHA-1. See
 -- docs/decisions/25-agents-secret.md.
 
--- How often an agent says that it lives, if it does not say how often.
-local HEARTBEAT_MS = 30000
--- Among agents without a secret, one that takes over a host name from another must wait until the other has
--- missed three heartbeats, and been silent for this long at least (model/protocol/heartbeat.ts).
-local SILENT_MS = 90000
--- So many agents may ask for names that they may not have, one for each name. One that has not asked again
--- for a minute gives way to others; after ten it is forgotten (model/settings/enrollment.ts). An agent asks again every
--- 10 s, and that it does is written down after 5 s: a flood of hellos is not a flood of writes. The list is
--- looked through once in 10 s: 1.2 ms for 1,000 (a hello takes 17 us, also one that is refused).
-local MAX_ASKING, GIVES_WAY_MS, FORGOTTEN_MS, AGAIN_MS, SWEEP_MS = 1000, 60000, 600000, 5000, 10000
-local ASKING, ASKING_N, OWNERS = DATA .. 'asking', DATA .. 'asking-n', DATA .. 'owners'
+-- Assumed for agents that do not report their heartbeat interval.
+local DEFAULT_HEARTBEAT_MS = 30000
+-- An agent without a secret can take over a hostname only after its holder has missed three heartbeats and
+-- been silent for at least this long (model/protocol/heartbeat.ts).
+local MIN_SILENCE_MS = 90000
+-- Limits on the list of agents pending approval, which has one entry per hostname. An entry that has not
+-- retried for a minute can be evicted, and it expires after ten (model/settings/enrollment.ts). Agents retry
+-- every 10 s; an entry is rewritten at most every 5 s, so that a flood of hellos is not a flood of writes.
+-- The list is swept at most every 10 s, which takes 1.2 ms for 1,000 entries (a hello takes 17 us, even a
+-- rejected one).
+local MAX_PENDING, EVICTABLE_MS, EXPIRY_MS, REFRESH_MS, SWEEP_INTERVAL_MS = 1000, 60000, 600000, 5000, 10000
+local PENDING, PENDING_COUNT, OWNERS = DATA .. 'asking', DATA .. 'asking-n', DATA .. 'owners'
 
--- From how long a silence on an agent is not there (model/protocol/heartbeat.ts), in milliseconds.
-local function silent_after(heartbeat)
-  return max(SILENT_MS, 3 * (heartbeat or HEARTBEAT_MS))
+-- Returns the silence in ms after which an agent counts as dead (model/protocol/heartbeat.ts).
+local function silence_threshold(heartbeat)
+  return max(MIN_SILENCE_MS, 3 * (heartbeat or DEFAULT_HEARTBEAT_MS))
 end
 
--- What an agent says of itself to be let in; or nil and what is wrong with it. Redis has no SHA-256 for
--- functions; of 256 random bits nobody finds another text with this SHA-1 either.
-local function asker_in(id, secret, address, token)
+-- Validates the identity in a hello. Returns it, or nil and the problem. Redis functions have no SHA-256, but
+-- a SHA-1 preimage of a random 256-bit secret is equally infeasible.
+local function parse_identity(id, secret, address, token)
   if secret and (#secret < 32 or #secret > 128 or not match(secret, '^[%w_%-]+$')) then
     return nil, 'the secret is not one'
   end
@@ -29,58 +30,58 @@ local function asker_in(id, secret, address, token)
   return { id = id, digest = digest or '-', address = address, token = token }
 end
 
--- An entry of the list of who asks: since when, when last, id, digest.
-local function entry_of(host)
-  local text = call('HGET', ASKING, host)
+-- Reads a host's pending entry: the first and latest attempt, the agent ID and the digest.
+local function read_pending(host)
+  local text = call('HGET', PENDING, host)
   if not text then return nil end
-  local since, asked, id, digest = match(text, '^(%d+) (%d+) (%S+) (%S+)')
-  return { since = tonumber(since), asked = tonumber(asked), id = id, digest = digest }
+  local since, last_attempt, id, digest = match(text, '^(%d+) (%d+) (%S+) (%S+)')
+  return { since = tonumber(since), last_attempt = tonumber(last_attempt), id = id, digest = digest }
 end
 
-local function forget_asking(host)
-  if call('HDEL', ASKING, host) == 1 then
-    call('HSET', ASKING_N, 'n', int(max(0, tonumber(call('HGET', ASKING_N, 'n') or 0) - 1)))
+local function remove_pending(host)
+  if call('HDEL', PENDING, host) == 1 then
+    call('HSET', PENDING_COUNT, 'n', int(max(0, tonumber(call('HGET', PENDING_COUNT, 'n') or 0) - 1)))
   end
 end
 
--- How many ask, without those that ask no more.
-local function still_asking(now)
-  local known = call('HMGET', ASKING_N, 'n', 'swept')
-  if known[2] and now - known[2] < SWEEP_MS then return tonumber(known[1]) end
-  local hosts, gone = call('HKEYS', ASKING), {}
-  local after = #hosts >= MAX_ASKING and GIVES_WAY_MS or FORGOTTEN_MS
+-- Returns the number of pending agents, removing expired entries if a sweep is due.
+local function count_pending(now)
+  local fields = call('HMGET', PENDING_COUNT, 'n', 'swept')
+  if fields[2] and now - fields[2] < SWEEP_INTERVAL_MS then return tonumber(fields[1]) end
+  local hosts, expired = call('HKEYS', PENDING), {}
+  local max_age = #hosts >= MAX_PENDING and EVICTABLE_MS or EXPIRY_MS
   if #hosts > 0 then
-    for i, text in ipairs(call('HMGET', ASKING, unpack(hosts))) do
-      if now - match(text, '^%d+ (%d+)') >= after then gone[#gone + 1] = hosts[i] end
+    for i, text in ipairs(call('HMGET', PENDING, unpack(hosts))) do
+      if now - match(text, '^%d+ (%d+)') >= max_age then expired[#expired + 1] = hosts[i] end
     end
   end
-  if #gone > 0 then call('HDEL', ASKING, unpack(gone)) end
-  call('HSET', ASKING_N, 'n', int(#hosts - #gone), 'swept', int(now))
-  return #hosts - #gone
+  if #expired > 0 then call('HDEL', PENDING, unpack(expired)) end
+  call('HSET', PENDING_COUNT, 'n', int(#hosts - #expired), 'swept', int(now))
+  return #hosts - #expired
 end
 
--- Writes down that this agent asks for this name. Whoever asks first is shown for as long as it goes on: what
--- an operator has looked at is not exchanged for another.
-local function note_asking(host, asker, now)
-  local entry, since = entry_of(host), now
-  if entry and entry.id == asker.id and entry.digest == asker.digest then
-    if now - entry.asked < AGAIN_MS then return end
+-- Records that an agent is requesting a hostname. The first requester keeps the entry for as long as it
+-- retries, so that the entry an operator has reviewed cannot be swapped for another.
+local function record_pending(host, identity, now)
+  local entry, since = read_pending(host), now
+  if entry and entry.id == identity.id and entry.digest == identity.digest then
+    if now - entry.last_attempt < REFRESH_MS then return end
     since = entry.since
   elseif entry then
-    if now - entry.asked < GIVES_WAY_MS then return end
+    if now - entry.last_attempt < EVICTABLE_MS then return end
   else
-    local n = still_asking(now)
-    if n >= MAX_ASKING then return end
-    call('HSET', ASKING_N, 'n', int(n + 1))
+    local n = count_pending(now)
+    if n >= MAX_PENDING then return end
+    call('HSET', PENDING_COUNT, 'n', int(n + 1))
   end
-  call('HSET', ASKING, host, concat({ int(since), int(now), asker.id, asker.digest, asker.address }, ' '))
+  call('HSET', PENDING, host, concat({ int(since), int(now), identity.id, identity.digest, identity.address }, ' '))
 end
 
--- Why an agent may not have a name that is not known yet; nil if it may.
-local function not_enrolled(host, token)
-  local choice = call('HGET', CONTROL .. 'enrolment', 'choice')
-  if not choice or choice == 'open' then return nil end
-  if choice == 'token' then
+-- Returns the reason why a new host may not enroll, or nil if it may.
+local function check_enrollment(host, token)
+  local mode = call('HGET', CONTROL .. 'enrolment', 'choice')
+  if not mode or mode == 'open' then return nil end
+  if mode == 'token' then
     if token and token ~= '' and call('HGET', CONTROL .. 'enrolment-tokens', redis.sha1hex(token)) then return nil end
     return 'the servers do not know ' .. host .. ', and take new hosts with a token only: netq config add server '
       .. '<servers> token <token>'
@@ -88,36 +89,37 @@ local function not_enrolled(host, token)
   return 'the servers do not know ' .. host .. ', and new hosts wait until an operator lets them in'
 end
 
--- Why this agent may not have this name; nil if it may.
-local function why_not(host, asker, known, owner, now)
+-- Returns the reason why an agent may not use a hostname, or nil if it may.
+local function check_ownership(host, identity, previous, owner, now)
   if owner then
-    if sub(asker.digest, 1, #owner) == owner then return nil end
+    if sub(identity.digest, 1, #owner) == owner then return nil end
     return host .. ' belongs to another agent'
-  elseif not known.id then
-    return not_enrolled(host, asker.token)
-  elseif known.id == asker.id then
+  elseif not previous.id then
+    return check_enrollment(host, identity.token)
+  elseif previous.id == identity.id then
     return nil
-  elseif asker.digest ~= '-' then
+  elseif identity.digest ~= '-' then
     return host .. ' belongs to another agent'
-  elseif known.seen and now - known.seen < silent_after(known.heartbeat) then
-    return 'another agent calls itself ' .. host .. ' and was heard of ' .. floor((now - known.seen) / 1000) .. ' s ago'
+  elseif previous.seen and now - previous.seen < silence_threshold(previous.heartbeat) then
+    return 'another agent calls itself ' .. host .. ' and was heard of '
+      .. floor((now - previous.seen) / 1000) .. ' s ago'
   end
 end
 
--- Gives a name to an agent that may have it, and returns nil; or returns what it is answered, and it is shown
--- as asking. The first secret that is presented by the agent that has the name is its owner's. An agent of
--- build f0105f5 knows the answer NAMEINUSE.
--- known: the agent that wrote for this host last, if any did (id, seen, heartbeat).
-local function admit(host, asker, known, now)
+-- Grants a hostname and returns nil, or records the agent as pending and returns the error reply. The first
+-- secret presented by the name's current holder becomes the owner's. Agents of build f0105f5 have no secret
+-- and understand only NAMEINUSE.
+-- previous: the agent that last wrote for this host, if any (id, seen, heartbeat).
+local function admit(host, identity, previous, now)
   local owner = call('HGET', OWNERS, host)
-  local why = why_not(host, asker, known, owner, now)
-  if why then
-    note_asking(host, asker, now)
-    local code = asker.digest == '-' and 'NAMEINUSE ' or 'NOTADMITTED '
-    return redis.error_reply(code .. why .. '. If it is to be this one, on a telemetry server: netq config ts accept agent '
+  local reason = check_ownership(host, identity, previous, owner, now)
+  if reason then
+    record_pending(host, identity, now)
+    local code = identity.digest == '-' and 'NAMEINUSE ' or 'NOTADMITTED '
+    return redis.error_reply(code .. reason .. '. If it is to be this one, on a telemetry server: netq config ts accept agent '
       .. host)
   end
-  if asker.digest ~= '-' and owner ~= asker.digest then call('HSET', OWNERS, host, asker.digest) end
-  local entry = entry_of(host)
-  if entry and entry.id == asker.id and entry.digest == asker.digest then forget_asking(host) end
+  if identity.digest ~= '-' and owner ~= identity.digest then call('HSET', OWNERS, host, identity.digest) end
+  local entry = read_pending(host)
+  if entry and entry.id == identity.id and entry.digest == identity.digest then remove_pending(host) end
 end

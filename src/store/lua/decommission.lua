@@ -1,29 +1,29 @@
--- For cts-auth: what is stored of a host that is gone.
+-- Removes hosts. Called by cts-auth on the master.
 
--- netq_decommission host [table]...                                     (cts-auth of the master) Removes a
--- host with the rows of these tables, all that it has, from what is so now. The log keeps what was, and gets
--- an entry with a line "X", by which those who follow it know the same. Its name is anybody's. Returns OK;
--- HEARD: its agent was not silent for as long as it takes to be taken for gone; UNKNOWN: there is no such
--- host.
--- netq_purge host [table]...                                        The same, whether it is heard or not.
-local function remove_host(args, though_heard)
+-- netq_decommission host [table]...
+-- Removes a host and its rows from the current state; the caller lists all its tables. The log keeps its
+-- history and gets an "X" line, which tells log consumers about the removal. The hostname becomes free.
+-- Returns OK, HEARD (its agent has not been silent long enough) or UNKNOWN (no such host).
+-- netq_purge host [table]...
+-- Like netq_decommission, but also removes a host whose agent is alive.
+local function remove_host(args, force)
   local host = args[1]
   local key = agent_key(host)
-  local known = call('HMGET', key, 'seen', 'heartbeat', 'mark')
-  if not known[1] and call('SISMEMBER', DATA .. 'hosts', host) == 0 and not call('HGET', OWNERS, host) then
+  local fields = call('HMGET', key, 'seen', 'heartbeat', 'mark')
+  if not fields[1] and call('SISMEMBER', DATA .. 'hosts', host) == 0 and not call('HGET', OWNERS, host) then
     return 'UNKNOWN'
   end
   local now = now_ms()
-  if not though_heard and known[1] and now - known[1] < silent_after(known[2]) then return 'HEARD' end
+  if not force and fields[1] and now - fields[1] < silence_threshold(fields[2]) then return 'HEARD' end
   for i = 2, #args do
     call('UNLINK', DATA .. 's:' .. args[i] .. ':' .. host, DATA .. 'sync:' .. args[i] .. ':' .. host)
   end
   call('UNLINK', key, DATA .. 'reading:' .. host)
   call('SREM', DATA .. 'hosts', host)
   call('HDEL', OWNERS, host)
-  forget_asking(host)
-  forget_held(host)
-  log_changes(host, known[3] or '0', '0', int(now), 'X\tdecommissioned', {})
+  remove_pending(host)
+  reset_usage(host)
+  log_changes(host, fields[3] or '0', '0', int(now), 'X\tdecommissioned', {})
   return 'OK'
 end
 

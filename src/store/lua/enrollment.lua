@@ -1,33 +1,33 @@
--- For cts-auth: what operators say of who may have which host name.
+-- Agent approval and the enrollment mode. Called by cts-auth on the master.
 
--- netq_accept host digest               (cts-auth of the master) Gives the host name to the agent whose
--- secret has this digest (its whole SHA-1, or its first 16 digits at least), whether it asks now or comes
--- later; or, with -, to the one without a secret that asks. Who wrote for the host before does so no more,
--- and the next batch is numbered as before. Returns OK; CHANGED: the one that asks has a secret, or there is
--- none.
+-- netq_accept host digest
+-- Assigns a hostname to the agent whose secret has this SHA-1 (at least its first 16 digits), whether it is
+-- pending now or connects later. The digest '-' selects a pending agent that has no secret. The previous
+-- writer loses its session, and batch numbering continues. Returns OK, or CHANGED if the digest is '-' and no
+-- agent without a secret is pending.
 local function accept(_, args)
-  local host, wanted = args[1], args[2]
-  local key, entry = agent_key(host), entry_of(host)
-  local known = call('HMGET', key, 'id', 'seen')
-  local is_it = entry and sub(entry.digest, 1, #wanted) == wanted
-  if not is_it and wanted == '-' then return 'CHANGED' end
-  if is_it then
-    call('HSET', key, 'id', entry.id, 'seen', int(max(tonumber(known[2] or 0), entry.asked)))
+  local host, digest = args[1], args[2]
+  local key, entry = agent_key(host), read_pending(host)
+  local fields = call('HMGET', key, 'id', 'seen')
+  local is_match = entry and sub(entry.digest, 1, #digest) == digest
+  if not is_match and digest == '-' then return 'CHANGED' end
+  if is_match then
+    call('HSET', key, 'id', entry.id, 'seen', int(max(tonumber(fields[2] or 0), entry.last_attempt)))
     call('SADD', DATA .. 'hosts', host)
-    wanted = entry.digest
+    digest = entry.digest
   end
-  if wanted == '-' then call('HDEL', OWNERS, host) else call('HSET', OWNERS, host, wanted) end
+  if digest == '-' then call('HDEL', OWNERS, host) else call('HSET', OWNERS, host, digest) end
   call('HDEL', key, 'session')
-  forget_asking(host)
+  remove_pending(host)
   return 'OK'
 end
 
--- netq_enrolment open|token|approve                   (cts-auth of the master) How hosts that are not known
--- yet are let in from now on. Those that are known stay.
-local function enrolment(_, args)
+-- netq_enrolment open|token|approve
+-- Sets how new hosts are admitted. Existing hosts are not affected.
+local function set_enrollment(_, args)
   call('HSET', CONTROL .. 'enrolment', 'choice', args[1])
   return 'OK'
 end
 
 register_for_servers('netq_accept', accept, 'allow-oom')
-register_for_servers('netq_enrolment', enrolment, 'allow-oom')
+register_for_servers('netq_enrolment', set_enrollment, 'allow-oom')

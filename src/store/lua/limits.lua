@@ -1,52 +1,50 @@
--- What one host may have, and all together (docs/decisions/26-limits-and-retention.md). The limits in force
--- are one text in the hash of the cluster, which every call reads anyway; netq_tend writes it each second.
--- Nothing is limited without it.
---
--- What counts is kept in the memory of this library, on the master: a batch costs no call more (kept in the
--- agent's hash it cost 9 us of 28). HSET says how many rows are new, HDEL how many are gone. How many bytes a
--- row had that is replaced, nobody knows without reading it, which costs as much as all the rest: `size` is
--- what was measured last and all that came since. Each second some hosts are measured, and those first for
--- which it matters; the agent's hash has that, for the next master and for who looks.
+-- Per-host and global quotas (docs/decisions/26-limits-and-retention.md). The limits in effect are one string
+-- in the cluster hash, which every call reads anyway. netq_tend writes it every second; without it nothing is
+-- limited.
+-- Usage is tracked in this library's memory on the master, so a batch needs no extra command (keeping it in
+-- the agent's hash cost 9 of 28 us). Row counts come from the replies to HSET and HDEL. Reading the size of a
+-- replaced row would double the cost, so `size` is an upper bound: the last measurement plus everything
+-- received since. Some hosts are measured every second, those near a limit first. The result is saved in the
+-- agent's hash, for the next master and for readers.
 
--- Both buckets hold what a minute brings: a full reading comes at once.
+-- Both token buckets hold one minute's allowance, because a full sync arrives as a burst.
 local BURST_MS = 60000
--- So long a host waits at most because it took more of the log than its share before that was short of room.
-local MOST_DEBT_MS = 120000
--- When to try again, where time alone does not help.
-local AGAIN_MS = 5000
-local MAX_TABLE_NAME = 40
--- A host that is limited is said to be so for this long after it was last refused.
-local LIMITED_MS = 60000
--- Hosts that are measured in one call because it matters, and others by turns; and how many rows are looked
--- at in a table.
-local MEASURED_AT_ONCE, BY_CHANCE, SAMPLES = 40, 10, 100
--- Rows of more bytes can hide among small ones from who looks at 100: in a table that got one, all rows are
--- looked at. Of tables with more than FEW_ROWS that is done for one host a call.
-local LARGE_ROW, FEW_ROWS = 8192, 1000
--- A server that did not tend for so long was not the master meanwhile: what it remembers is of before.
-local NOT_MASTER_MS = 5000
--- A clock that goes back by less holds nobody up for longer than that.
-local SET_BACK_MS = 1000
--- The end of a full reading goes over all rows of a table, and may delete them: a second for the most that a
--- host may have, in which the master does nothing else. Where several hosts end theirs together, it would be
--- taken for lost. So of hosts with so many rows others wait once they took more of its time than this, until
--- it was there for the rest for twice as long. By the clock, and by what it takes on a machine that is idle:
--- us a row.
-local MANY_ROWS, MOST_READING_MS, LONGEST_REST_MS, LOOKED_US, DELETED_US = 1000, 1000, 10000, 0.5, 4
+-- Caps how long a host is throttled for exceeding its fair share of the log before memory ran low.
+local MAX_DEBT_MS = 120000
+-- The retry delay for limits that waiting alone does not lift.
+local RETRY_MS = 5000
+local MAX_TABLE_NAME_BYTES = 40
+-- A rejection within this time of the previous one continues the same throttling period.
+local THROTTLE_PERIOD_MS = 60000
+-- Hosts measured per call (queued ones, plus a random selection), and rows sampled per table.
+local MAX_QUEUED_MEASUREMENTS, RANDOM_MEASUREMENTS, SAMPLED_ROWS = 40, 10, 100
+-- A sample of 100 rows can miss rows above LARGE_ROW_BYTES, so a table that received one is measured in full.
+-- Above SMALL_TABLE_ROWS, that is done for only one host per call.
+local LARGE_ROW_BYTES, SMALL_TABLE_ROWS = 8192, 1000
+-- After this long without netq_tend, this server was not the master and its usage data is outdated.
+local USAGE_EXPIRY_MS = 5000
+-- A smaller backward clock step is ignored: it delays hosts by no more than this.
+local CLOCK_STEP_MS = 1000
+-- Ending a full sync scans all rows of a table and may delete them, which blocks the master for up to a
+-- second at the row limit. Several in a row would trigger a failover. So once hosts above LARGE_HOST_ROWS
+-- have used up the time budget, further ones wait until the master has been free for twice the time spent.
+-- The time is the larger of the measured duration and an estimate from the per-row costs on an idle machine.
+local LARGE_HOST_ROWS, SYNC_BUDGET_MS, MAX_SYNC_REST_MS, SCAN_US_PER_ROW, DELETE_US_PER_ROW = 1000, 1000, 10000, 0.5, 4
 local TABLES = { @TABLES@ }
 local TOTALS = DATA .. 'totals'
 
--- Since the last netq_tend: bytes of the log and of the statistics, hosts that had to come later, and why.
-local since = { logged = 0, sampled = 0, refused = 0 }
--- By host: rows, size, tables ("link route "), when its buckets will be full again (spent, paced), and the
--- tables that got a large row, as keys (uneven).
-local held = {}
--- Hosts to be measured, as keys; when the bucket of new hosts will be full again; when this was tended last;
--- until when the master makes up for ends of readings; the time when any of this was last looked at.
-local to_measure, arrived, tended, reading_until, looked_at = {}, 0, 0, 0, 0
+-- Counters since the last netq_tend: bytes of log and statistics, and rejected new hosts with the latest
+-- reason.
+local counters = { logged = 0, sampled = 0, refused = 0 }
+-- Usage by host: rows, size, tables ("link route "), when its two buckets will be full again
+-- (changes_full_at, pace_full_at), and the set of tables that received a large row (large_row_tables).
+local usage_by_host = {}
+-- The set of hosts to measure; when the new-host bucket will be full again; the time of the last netq_tend;
+-- the end of the rest period after full syncs; and the latest clock reading.
+local to_measure, arrivals_full_at, last_tend_at, sync_rest_until, last_clock = {}, 0, 0, 0, 0
 
 local limits_text, limits
-local function limits_of(cluster)
+local function parse_limits(cluster)
   local text = cluster[5] or ''
   if text ~= limits_text then
     limits_text, limits = text, {}
@@ -55,50 +53,51 @@ local function limits_of(cluster)
   return limits
 end
 
--- A bucket is the time at which it will be full again: this much later for what is taken out now.
+-- A token bucket is represented by the time at which it will be full again. Returns that time after a
+-- withdrawal.
 local function spend(full_at, now, amount, rate)
   return max(full_at, now) + amount * 1000 / rate
 end
 
--- Nothing is remembered any more: of a host that is gone, or of all.
-local function forget_held(host)
-  if host then held[host] = nil else held, arrived, reading_until = {}, 0, 0 end
+-- Resets the usage data of one host, or of all hosts if `host` is nil.
+local function reset_usage(host)
+  if host then usage_by_host[host] = nil else usage_by_host, arrivals_full_at, sync_rest_until = {}, 0, 0 end
 end
 
--- By what is remembered, everybody would wait until the clock of this server is again where it was before it
--- was set back: an hour for an hour.
-local function notice_clock(now)
-  if now < looked_at - SET_BACK_MS then forget_held() end
-  looked_at = now
+-- Resets usage if the clock stepped back. Otherwise a step of one hour would throttle every host for an hour.
+local function check_clock_step(now)
+  if now < last_clock - CLOCK_STEP_MS then reset_usage() end
+  last_clock = now
 end
 
--- What is remembered of a host; of one that comes to this master for the first time, what was measured last.
-local function held_of(host, now)
-  notice_clock(now)
-  local h = held[host]
-  if h then return h end
-  local known = call('HMGET', agent_key(host), 'rows', 'size', 'tables')
-  h = { rows = tonumber(known[1] or 0), size = tonumber(known[2] or 0), tables = known[3] or '', spent = 0, paced = 0 }
-  h.uneven = {}
-  held[host], to_measure[host] = h, true
-  return h
+-- Returns a host's usage. On its first call to this master, starts from the last saved measurement.
+local function load_usage(host, now)
+  check_clock_step(now)
+  local usage = usage_by_host[host]
+  if usage then return usage end
+  local fields = call('HMGET', agent_key(host), 'rows', 'size', 'tables')
+  usage = { rows = tonumber(fields[1] or 0), size = tonumber(fields[2] or 0), tables = fields[3] or '',
+    changes_full_at = 0, pace_full_at = 0 }
+  usage.large_row_tables = {}
+  usage_by_host[host], to_measure[host] = usage, true
+  return usage
 end
 
--- How many of the rows that the changes put are not stored yet. Read only near the limit.
-local function new_rows(host, changes)
-  local named, new = {}, 0
+-- Counts the rows that a batch would add. Only called near the limit, because it reads from Redis.
+local function count_new_rows(host, changes)
+  local keys_by_table, new = {}, 0
   for i = 1, #changes, 4 do
     local op, tbl, key = changes[i], changes[i + 1], changes[i + 2]
     if op == 'P' or op == 'S' then
-      local keys = named[tbl] or {}
-      named[tbl] = keys
+      local keys = keys_by_table[tbl] or {}
+      keys_by_table[tbl] = keys
       if not keys[key] then
         keys[key] = true
         keys[#keys + 1] = key
       end
     end
   end
-  for tbl, keys in pairs(named) do
+  for tbl, keys in pairs(keys_by_table) do
     for _, stored in ipairs(call('HMGET', DATA .. 's:' .. tbl .. ':' .. host, unpack(keys))) do
       if not stored then new = new + 1 end
     end
@@ -106,8 +105,8 @@ local function new_rows(host, changes)
   return new
 end
 
--- The names of tables among these that are not among the known ones ("link route "), and how many they are.
-local function new_tables(known, names)
+-- Returns the table names that are not in `known` ("link route "), in the same format, and their count.
+local function find_new_tables(known, names)
   local new, n = '', 0
   for name in pairs(names) do
     if not find(' ' .. known, ' ' .. name .. ' ', 1, true) then new, n = new .. name .. ' ', n + 1 end
@@ -115,156 +114,164 @@ local function new_tables(known, names)
   return new, n
 end
 
--- Which limit a batch would exceed, that limit, and when to try again (ms); nil if none. `w` is the writer.
-local function excess(w, changes, bytes)
-  local l, h, now = limits_of(w.cluster), w.held, w.now
-  if l.changes and h.spent - now > BURST_MS then return 'changes', l.changes, h.spent - now - BURST_MS end
-  if l.pace and h.paced - now > BURST_MS then return 'pace', l.pace, h.paced - now - BURST_MS end
-  if l.rows and changes.ends and h.rows > MANY_ROWS and reading_until - now > MOST_READING_MS then
-    return 'readings', MANY_ROWS, reading_until - now - MOST_READING_MS
+-- Returns the code and value of the limit that a batch would exceed, and the retry delay in ms; nil if none.
+local function find_exceeded_limit(writer, changes, bytes)
+  local quotas, usage, now = parse_limits(writer.cluster), writer.usage, writer.now
+  if quotas.changes and usage.changes_full_at - now > BURST_MS then
+    return 'changes', quotas.changes, usage.changes_full_at - now - BURST_MS
   end
-  if changes.puts == 0 and not changes.begins then return end
-  local new, n = new_tables(h.tables, changes.tables)
+  if quotas.pace and usage.pace_full_at - now > BURST_MS then
+    return 'pace', quotas.pace, usage.pace_full_at - now - BURST_MS
+  end
+  if quotas.rows and changes.ends_sync and usage.rows > LARGE_HOST_ROWS and sync_rest_until - now > SYNC_BUDGET_MS then
+    return 'readings', LARGE_HOST_ROWS, sync_rest_until - now - SYNC_BUDGET_MS
+  end
+  if changes.puts == 0 and not changes.begins_sync then return end
+  local new, n = find_new_tables(usage.tables, changes.tables)
   if n > 0 then
-    if l.tables and n + select(2, string.gsub(h.tables, ' ', '')) > l.tables then
-      return 'tables', l.tables, AGAIN_MS
+    if quotas.tables and n + select(2, string.gsub(usage.tables, ' ', '')) > quotas.tables then
+      return 'tables', quotas.tables, RETRY_MS
     end
-    h.tables = h.tables .. new
-    call('HSET', agent_key(w.host), 'tables', h.tables)
+    usage.tables = usage.tables .. new
+    call('HSET', agent_key(writer.host), 'tables', usage.tables)
   end
-  if l.rows and h.rows + changes.puts > l.rows and h.rows + new_rows(w.host, changes) > l.rows then
-    return 'rows', l.rows, AGAIN_MS
+  if quotas.rows and usage.rows + changes.puts > quotas.rows
+    and usage.rows + count_new_rows(writer.host, changes) > quotas.rows then
+    return 'rows', quotas.rows, RETRY_MS
   end
-  if l.bytes and 2 * (h.size + bytes) > l.bytes then
-    to_measure[w.host] = true
-    if h.size + bytes > l.bytes then return 'bytes', l.bytes, AGAIN_MS end
+  if quotas.bytes and 2 * (usage.size + bytes) > quotas.bytes then
+    to_measure[writer.host] = true
+    if usage.size + bytes > quotas.bytes then return 'bytes', quotas.bytes, RETRY_MS end
   end
 end
 
--- Counts what a batch was and did. `work` is lines, rows that the end of a reading looked at, and KiB;
--- `added` the rows that are more now.
-local function count_in(w, changes, bytes, work, added, logged, sampled)
-  local l, h = limits_of(w.cluster), w.held
-  if l.changes then h.spent = spend(h.spent, w.now, work, l.changes) end
-  -- Also while there is room: who took most of it is the first who waits when it is short.
-  if l.fair then h.paced = min(spend(h.paced, w.now, logged + sampled, l.fair), w.now + BURST_MS + MOST_DEBT_MS) end
-  h.rows = max(0, h.rows + added)
-  if changes.puts > 0 then h.size = h.size + bytes end
-  for _, name in ipairs(changes.large) do h.uneven[name] = true end
-  since.logged, since.sampled = since.logged + logged, since.sampled + sampled
+-- Charges an applied batch to its host. `work` is in the units of MAX_WORK (batch.lua), and `added` is the
+-- net number of rows added.
+local function charge_batch(writer, changes, bytes, work, added, logged, sampled)
+  local quotas, usage = parse_limits(writer.cluster), writer.usage
+  if quotas.changes then usage.changes_full_at = spend(usage.changes_full_at, writer.now, work, quotas.changes) end
+  -- Charge even while memory is plentiful, so that the heaviest writers are throttled first when it runs low.
+  if quotas.fair then
+    usage.pace_full_at = min(spend(usage.pace_full_at, writer.now, logged + sampled, quotas.fair),
+      writer.now + BURST_MS + MAX_DEBT_MS)
+  end
+  usage.rows = max(0, usage.rows + added)
+  if changes.puts > 0 then usage.size = usage.size + bytes end
+  for _, name in ipairs(changes.large) do usage.large_row_tables[name] = true end
+  counters.logged, counters.sampled = counters.logged + logged, counters.sampled + sampled
 end
 
--- Counts the time that the end of a reading took.
-local function count_reading(begun, looked, added)
-  if looked <= MANY_ROWS then return end
+-- Charges the time spent on ending a full sync.
+local function charge_full_sync(started, scanned, added)
+  if scanned <= LARGE_HOST_ROWS then return end
   local now = now_ms()
-  local took = max(now - begun, (looked * LOOKED_US - min(0, added) * DELETED_US) / 1000)
+  local duration = max(now - started, (scanned * SCAN_US_PER_ROW - min(0, added) * DELETE_US_PER_ROW) / 1000)
   -- Redis 8 and Valkey freeze TIME during a function, so there the end is estimated too.
-  local ended = now > begun and now or begun + took
-  reading_until = min(max(reading_until, ended) + 2 * took, now + LONGEST_REST_MS)
+  local ended = now > started and now or started + duration
+  sync_rest_until = min(max(sync_rest_until, ended) + 2 * duration, now + MAX_SYNC_REST_MS)
 end
 
--- Refuses a batch for a limit, and writes down that, for who looks. Its agent keeps it and tries again.
-local function limited(w, code, limit, wait)
-  -- Whose turn comes in a second has reached nothing that anybody has to look at.
+-- Returns the LIMITED error for a batch, and records it for operators. The agent keeps the batch and retries.
+local function limited_error(writer, code, limit, wait)
+  -- A brief wait to end a full sync needs no operator attention.
   if code ~= 'readings' then
-    local key = agent_key(w.host)
-    local was, first, last = match(call('HGET', key, 'limited') or '', '^(%l+) %d+ (%d+) (%d+)$')
-    if was ~= code or w.now - last > LIMITED_MS then first = int(w.now) end
-    call('HSET', key, 'limited', code .. ' ' .. int(limit) .. ' ' .. first .. ' ' .. int(w.now))
+    local key = agent_key(writer.host)
+    local previous_code, first, last = match(call('HGET', key, 'limited') or '', '^(%l+) %d+ (%d+) (%d+)$')
+    if previous_code ~= code or writer.now - last > THROTTLE_PERIOD_MS then first = int(writer.now) end
+    call('HSET', key, 'limited', code .. ' ' .. int(limit) .. ' ' .. first .. ' ' .. int(writer.now))
   end
   return redis.error_reply(format('LIMITED %s %d %d this host has reached its limit', code, limit, max(1, wait)))
 end
 
--- Whether a host that is not known has to come later; then what it is told. Who makes up hosts must not fill
--- the lists of those who look.
-local function has_to_come_later(cluster, now)
-  notice_clock(now)
-  local l = limits_of(cluster)
+-- Returns a LIMITED error if a new host must retry later, or nil. This stops a client from flooding the host
+-- list with fake names.
+local function check_new_host_limits(cluster, now)
+  check_clock_step(now)
+  local quotas = parse_limits(cluster)
   local hosts = tonumber(call('HGET', TOTALS, 'hosts') or 0)
-  local code = l.hosts and hosts >= l.hosts and 'hosts'
-    or l.arrivals and spend(arrived, now, 60, l.arrivals) - now > BURST_MS and 'arrivals'
+  local code = quotas.hosts and hosts >= quotas.hosts and 'hosts'
+    or quotas.arrivals and spend(arrivals_full_at, now, 60, quotas.arrivals) - now > BURST_MS and 'arrivals'
   if not code then return end
-  since.refused, since.late = since.refused + 1, code .. ' ' .. int(now)
-  return redis.error_reply(format('LIMITED %s %d %d no new host is taken now', code, l[code], AGAIN_MS))
+  counters.refused, counters.last_rejection = counters.refused + 1, code .. ' ' .. int(now)
+  return redis.error_reply(format('LIMITED %s %d %d no new host is taken now', code, quotas[code], RETRY_MS))
 end
 
--- Counts a host that was not known and is now; who only asks to be let in is none.
-local function count_host(cluster, now)
-  local l = limits_of(cluster)
-  if l.arrivals then arrived = spend(arrived, now, 60, l.arrivals) end
+-- Counts a newly admitted host. Agents that are pending approval do not count.
+local function count_new_host(cluster, now)
+  local quotas = parse_limits(cluster)
+  if quotas.arrivals then arrivals_full_at = spend(arrivals_full_at, now, 60, quotas.arrivals) end
   call('HSET', TOTALS, 'hosts', int((call('HGET', TOTALS, 'hosts') or 0) + 1))
 end
 
--- How many rows a host has, and what they take.
+-- Measures a host's row count and memory use.
 local function measure(host)
   local key = agent_key(host)
-  local known = call('HMGET', key, 'id', 'tables', 'rows', 'size')
-  if not known[1] then return end
+  local fields = call('HMGET', key, 'id', 'tables', 'rows', 'size')
+  if not fields[1] then return end
   local names, rows, size = {}, 0, 0
   for _, name in ipairs(TABLES) do names[name] = true end
-  for name in string.gmatch(known[2] or '', '%S+') do names[name] = true end
+  for name in string.gmatch(fields[2] or '', '%S+') do names[name] = true end
   for name in pairs(names) do
     local state = DATA .. 's:' .. name .. ':' .. host
     local n = call('HLEN', state)
     if n > 0 then
-      local is_uneven = held[host] and held[host].uneven[name]
-      if is_uneven and n > FEW_ROWS then
-        -- Until its turn, what was counted stands, which is never too little.
-        if (since.thorough or host) ~= host then return end
-        since.thorough = host
+      local has_large_row = usage_by_host[host] and usage_by_host[host].large_row_tables[name]
+      if has_large_row and n > SMALL_TABLE_ROWS then
+        -- Another host already had this call's full measurement. Keep the estimate, which is an upper bound.
+        if (counters.fully_measured_host or host) ~= host then return end
+        counters.fully_measured_host = host
       end
       rows = rows + n
-      size = size + (call('MEMORY', 'USAGE', state, 'SAMPLES', is_uneven and 0 or SAMPLES) or 0)
-        + (call('MEMORY', 'USAGE', DATA .. 'sync:' .. name .. ':' .. host, 'SAMPLES', SAMPLES) or 0)
+      size = size + (call('MEMORY', 'USAGE', state, 'SAMPLES', has_large_row and 0 or SAMPLED_ROWS) or 0)
+        + (call('MEMORY', 'USAGE', DATA .. 'sync:' .. name .. ':' .. host, 'SAMPLES', SAMPLED_ROWS) or 0)
     end
   end
-  if held[host] then held[host].rows, held[host].size = rows, size end
-  if known[3] ~= int(rows) or known[4] ~= int(size) then call('HSET', key, 'rows', int(rows), 'size', int(size)) end
+  if usage_by_host[host] then usage_by_host[host].rows, usage_by_host[host].size = rows, size end
+  if fields[3] ~= int(rows) or fields[4] ~= int(size) then call('HSET', key, 'rows', int(rows), 'size', int(size)) end
 end
 
--- netq_tend limits                                            (cts-auth of the master, every second) Puts
--- these limits ("rows=100 changes=50 ...") in force, and measures hosts. Returns how many bytes were written
--- to the log and to the statistics since the last time, and how many hosts there are.
+-- netq_tend limits
+-- Called every second by the master's cts-auth. Activates the limits ("rows=100 changes=50 ...") and measures
+-- hosts. Returns the bytes written to the log and to the statistics since the last call, and the host count.
 local function tend(_, args)
   local hosts, now = call('SCARD', DATA .. 'hosts'), now_ms()
-  if now - tended > NOT_MASTER_MS then forget_held() end
-  tended = now
+  if now - last_tend_at > USAGE_EXPIRY_MS then reset_usage() end
+  last_tend_at = now
   if call('HGET', CONTROL .. 'cluster', 'limits') ~= args[1] then
     call('HSET', CONTROL .. 'cluster', 'limits', args[1])
   end
-  -- Who raises a limit does not wait for what was taken out of the bucket before.
-  local before = limits or {}
-  local after = limits_of({ false, false, false, false, args[1] })
-  if before.arrivals ~= after.arrivals then arrived = 0 end
-  if before.changes ~= after.changes then
-    for _, h in pairs(held) do h.spent = 0 end
+  -- Refill a bucket when its limit changes, so that raising a limit takes effect immediately.
+  local old_limits = limits or {}
+  local new_limits = parse_limits({ false, false, false, false, args[1] })
+  if old_limits.arrivals ~= new_limits.arrivals then arrivals_full_at = 0 end
+  if old_limits.changes ~= new_limits.changes then
+    for _, usage in pairs(usage_by_host) do usage.changes_full_at = 0 end
   end
   call('HSET', TOTALS, 'hosts', int(hosts))
-  if since.refused > 0 then
+  if counters.refused > 0 then
     local refused = tonumber(call('HGET', TOTALS, 'refused') or 0)
-    call('HSET', TOTALS, 'refused', int(refused + since.refused), 'late', since.late)
+    call('HSET', TOTALS, 'refused', int(refused + counters.refused), 'late', counters.last_rejection)
   end
   local n = 0
   for host in pairs(to_measure) do
     n = n + 1
-    if n > MEASURED_AT_ONCE then break end
+    if n > MAX_QUEUED_MEASUREMENTS then break end
     measure(host)
     to_measure[host] = nil
   end
-  for _, host in ipairs(call('SRANDMEMBER', DATA .. 'hosts', BY_CHANCE)) do measure(host) end
-  local said = { int(since.logged), int(since.sampled), int(hosts) }
-  since = { logged = 0, sampled = 0, refused = 0 }
-  return said
+  for _, host in ipairs(call('SRANDMEMBER', DATA .. 'hosts', RANDOM_MEASUREMENTS)) do measure(host) end
+  local reply = { int(counters.logged), int(counters.sampled), int(hosts) }
+  counters = { logged = 0, sampled = 0, refused = 0 }
+  return reply
 end
 
--- netq_limit name amount           (cts-auth of the master) Sets a limit; '' has the one that the software
--- has.
-local function limit(_, args)
+-- netq_limit name amount
+-- Overrides a limit. An empty amount restores the default.
+local function set_limit(_, args)
   if args[2] == '' then call('HDEL', CONTROL .. 'limits', args[1])
   else call('HSET', CONTROL .. 'limits', args[1], args[2]) end
   return 'OK'
 end
 
 register_for_servers('netq_tend', tend, 'allow-oom')
-register_for_servers('netq_limit', limit, 'allow-oom')
+register_for_servers('netq_limit', set_limit, 'allow-oom')

@@ -1,21 +1,21 @@
--- For cts-auth: hosts that are stored under another spelling than their canonical one (host_in). Version
--- f0105f5 took names letter by letter, and so have its backups.
+-- Migrates hosts that are stored under a non-canonical name (see canonical_host). Build f0105f5 stored names
+-- verbatim, and so do its backups.
 
--- Renames one, with all that it has. Of two hosts that are one now, that stays which was heard last; the
--- other is decommissioned, and its agent, if it lives, is refused.
-local function rename_host(from, to, keys_of)
+-- Renames a host and all its keys. If two hosts map to the same name, the one seen last wins. The other is
+-- decommissioned, and its agent is rejected if it is still running.
+local function rename_host(from, to, keys_by_host)
   local hosts = DATA .. 'hosts'
   if call('SISMEMBER', hosts, to) == 1 then
     local function seen(host) return tonumber(call('HGET', agent_key(host), 'seen') or 0) end
     local loser = seen(to) > seen(from) and from or to
-    local mark = call('HGET', agent_key(loser), 'mark') or '0'
-    for _, key in ipairs(keys_of[loser] or {}) do call('UNLINK', key) end
-    log_changes(loser, mark, '0', int(now_ms()), 'X\tdecommissioned', {})
+    local last_seq = call('HGET', agent_key(loser), 'mark') or '0'
+    for _, key in ipairs(keys_by_host[loser] or {}) do call('UNLINK', key) end
+    log_changes(loser, last_seq, '0', int(now_ms()), 'X\tdecommissioned', {})
     if loser == from then return end
   end
-  for _, key in ipairs(keys_of[from] or {}) do call('RENAME', key, sub(key, 1, #key - #from) .. to) end
+  for _, key in ipairs(keys_by_host[from] or {}) do call('RENAME', key, sub(key, 1, #key - #from) .. to) end
   call('SADD', hosts, to)
-  -- What the notifier knows of it: it is not gone, and not new.
+  -- Move the notifier's observations too, so that it reports neither a removed nor a new host.
   local observed = CONTROL .. 'observed'
   for _, field in ipairs(call('HKEYS', observed)) do
     local tbl, host, key = match(field, '^([^\t]*)\t([^\t]*)\t(.*)$')
@@ -26,33 +26,32 @@ local function rename_host(from, to, keys_of)
   end
 end
 
--- Gives all hosts their canonical names.
-local function name_hosts()
-  local wrong = {}
+local function migrate_hostnames()
+  local non_canonical = {}
   for _, host in ipairs(call('SMEMBERS', DATA .. 'hosts')) do
-    if host_in(host) ~= host then wrong[#wrong + 1] = host end
+    if canonical_host(host) ~= host then non_canonical[#non_canonical + 1] = host end
   end
-  if #wrong == 0 then return 0 end
-  local keys_of = {}
+  if #non_canonical == 0 then return 0 end
+  local keys_by_host = {}
   for _, key in ipairs(call('KEYS', DATA .. '*:*')) do
     local host = match(key, ':([^:]+)$')
-    keys_of[host] = keys_of[host] or {}
-    keys_of[host][#keys_of[host] + 1] = key
+    keys_by_host[host] = keys_by_host[host] or {}
+    keys_by_host[host][#keys_by_host[host] + 1] = key
   end
-  table.sort(wrong)
-  for _, from in ipairs(wrong) do
-    local to = host_in(from)
+  table.sort(non_canonical)
+  for _, from in ipairs(non_canonical) do
+    local to = canonical_host(from)
     call('SREM', DATA .. 'hosts', from)
     if to then
-      rename_host(from, to, keys_of)
-      keys_of[to] = {}
-      for _, key in ipairs(call('KEYS', DATA .. '*:' .. to)) do keys_of[to][#keys_of[to] + 1] = key end
+      rename_host(from, to, keys_by_host)
+      keys_by_host[to] = {}
+      for _, key in ipairs(call('KEYS', DATA .. '*:' .. to)) do keys_by_host[to][#keys_by_host[to] + 1] = key end
     end
   end
-  return #wrong
+  return #non_canonical
 end
 
--- netq_names                            (cts-auth of the master, in one transaction with the library's load)
--- Gives all hosts their canonical names, before an agent can say hello under one. Returns how many had
--- another.
-register_for_servers('netq_names', name_hosts, 'allow-oom')
+-- netq_names
+-- Gives all hosts their canonical names, and returns the number renamed. The master's cts-auth calls it in
+-- the transaction that loads the library, before any agent can say hello.
+register_for_servers('netq_names', migrate_hostnames, 'allow-oom')

@@ -1,16 +1,17 @@
--- For the notifier: what the servers see themselves, what was told, and its settings.
+-- The notifier's state: server-side observations, delivery cursors and records, and its settings.
 
--- netq_observe [table host key row]...                              (the notifier of the master) What the
--- servers themselves see of the agents and of each other; a row '' is gone. What differs from the last time
--- goes to the log, as a change with the batch number 0. Returns how many did.
+-- netq_observe [table host key row]...
+-- Records what the servers observe about agents and each other; an empty row is a deletion. Each difference
+-- from the last observation is logged as a change with batch number 0. Returns the number of differences.
+-- Called by the master's notifier.
 local function observe(_, args)
-  local now, differing = int(now_ms()), 0
+  local now, changed_count = int(now_ms()), 0
   for i = 1, #args, 4 do
     local tbl, host, key, row = args[i], args[i + 1], args[i + 2], args[i + 3]
     local field = tbl .. '\t' .. host .. '\t' .. key
     local old = call('HGET', CONTROL .. 'observed', field) or ''
     if old ~= row then
-      differing = differing + 1
+      changed_count = changed_count + 1
       local line = tbl .. '\t' .. key
       if row == '' then
         call('HDEL', CONTROL .. 'observed', field)
@@ -22,13 +23,13 @@ local function observe(_, args)
       log_changes(host, '0', '0', now, line, { old })
     end
   end
-  return differing
+  return changed_count
 end
 
--- netq_notified integration cursor [record]...                         (the notifier of the master) This
--- integration was told of all up to the cursor. Without records nothing new was sent: a proof that the master
--- can still be written to.
-local function notified(_, args)
+-- netq_notified integration cursor [record]...
+-- Advances an integration's cursor and appends its delivery records. Without records, the call only proves
+-- that the master is still writable. Called by the master's notifier.
+local function record_delivery(_, args)
   call('HSET', CONTROL .. 'cursors', args[1], args[2])
   for i = 3, #args do
     call('XADD', CONTROL .. 'notifications', 'MAXLEN', '~', '10000', '*', 'n', args[i])
@@ -36,54 +37,54 @@ local function notified(_, args)
   return 'OK'
 end
 
--- Whether two ids are of one event. Every server that tells of a stop of writes names it by the last mark
--- that it saw itself (<word>-<ms>...), and they look at different moments; two stops are further apart than
--- they are told after, 8 s.
-local function same_event(a, b)
+-- Checks whether two IDs name the same event. Each server identifies a write outage by the last master
+-- heartbeat that it saw (<word>-<ms>...), and they poll at different times. Distinct outages are further
+-- apart than the 8 s after which they are reported.
+local function is_same_event(a, b)
   if a == b then return true end
   local word, ms, rest = match(a, '^(%a+)%-(%d+)(.*)$')
   local other, other_ms, other_rest = match(b, '^(%a+)%-(%d+)(.*)$')
   return word ~= nil and word == other and rest == other_rest and abs(ms - other_ms) <= 5000
 end
 
--- netq_record [integration event record]...                          (the notifier of any server, after a
--- stop of writes) What was sent while nothing could be written. Several servers may have told of the same
--- event, and one may record it twice: it is there once.
-local function record(_, args)
+-- netq_record [integration event record]...
+-- Records notifications that were sent during a write outage. Any server's notifier may call it. Duplicates
+-- are dropped, because several servers may report the same event, and one may retry.
+local function record_outage_notifications(_, args)
   for i = 1, #args, 3 do
-    local known = false
+    local is_duplicate = false
     for _, entry in ipairs(call('XREVRANGE', CONTROL .. 'notifications', '+', '-', 'COUNT', 1000)) do
-      local one = decode(entry[2][2])
-      known = known or one.integration == args[i] and same_event(one.event.id, args[i + 1])
+      local entry = decode(entry[2][2])
+      is_duplicate = is_duplicate or entry.integration == args[i] and is_same_event(entry.event.id, args[i + 1])
     end
-    if not known then
+    if not is_duplicate then
       call('XADD', CONTROL .. 'notifications', 'MAXLEN', '~', '10000', '*', 'n', args[i + 2])
     end
   end
   return 'OK'
 end
 
--- netq_settings version text [integration]...                         (cts-auth of a server where they were
--- edited) The notifier's settings, made from those of this version; STALE if that is not the newest. Returns
--- the new version. An integration that is new is told of what is in the log from this moment on; how far one
--- was told that is no more, is forgotten.
-local function settings(_, args)
-  local known = call('HGET', CONTROL .. 'settings', 'version') or '0'
-  if known ~= args[1] then
-    return redis.error_reply('STALE the settings of the notifier have been changed meanwhile, to version ' .. known)
+-- netq_settings version text [integration]...
+-- Saves the notifier's settings, and returns the new version. Fails with STALE unless `version`, on which the
+-- edit is based, is the latest. A new integration starts at the current end of the log, and the cursor of a
+-- removed one is deleted. Called on behalf of the server where the settings were edited.
+local function save_settings(_, args)
+  local version = call('HGET', CONTROL .. 'settings', 'version') or '0'
+  if version ~= args[1] then
+    return redis.error_reply('STALE the settings of the notifier have been changed meanwhile, to version ' .. version)
   end
-  call('HSET', CONTROL .. 'settings', 'version', int(tonumber(known) + 1), 'text', args[2])
-  local named, cursors = {}, CONTROL .. 'cursors'
-  for i = 3, #args do named[args[i]] = true end
+  call('HSET', CONTROL .. 'settings', 'version', int(tonumber(version) + 1), 'text', args[2])
+  local integrations, cursors = {}, CONTROL .. 'cursors'
+  for i = 3, #args do integrations[args[i]] = true end
   for _, name in ipairs(call('HKEYS', cursors)) do
-    if named[name] then named[name] = nil else call('HDEL', cursors, name) end
+    if integrations[name] then integrations[name] = nil else call('HDEL', cursors, name) end
   end
   local last = call('XREVRANGE', DATA .. 'log', '+', '-', 'COUNT', 1)[1]
-  for name in pairs(named) do call('HSET', cursors, name, last and last[1] or '0-0') end
-  return tonumber(known) + 1
+  for name in pairs(integrations) do call('HSET', cursors, name, last and last[1] or '0-0') end
+  return tonumber(version) + 1
 end
 
 register_for_servers('netq_observe', observe, 'allow-oom')
-register_for_servers('netq_notified', notified, 'allow-oom')
-register_for_servers('netq_record', record, 'allow-oom')
-register_for_servers('netq_settings', settings, 'allow-oom')
+register_for_servers('netq_notified', record_delivery, 'allow-oom')
+register_for_servers('netq_record', record_outage_notifications, 'allow-oom')
+register_for_servers('netq_settings', save_settings, 'allow-oom')

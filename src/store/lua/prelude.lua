@@ -1,74 +1,79 @@
 #!lua name=netq
--- The only way to write to the store. Loaded on the master, replicated to the others. This is the beginning
--- of one text, which functions.ts makes of the files here: what is local in this one is known in those that
--- follow.
+-- The netq function library: the only way to write to the store. It is loaded on the master and replicated.
+-- store/client/functions.ts concatenates the files of this directory into one chunk, starting with this one,
+-- so a local is visible in all later files.
 --
--- Every key begins with a secret of the cluster. Redis checks a script's commands against the *caller's*
--- rights (measured on 7.0.15), so the network's user must hold the rights to HSET, XADD ...; it holds them
--- for DATA* only, cannot list keys or read this source, and so can use them through these functions alone.
--- CONTROL* it may only read, and by that the functions for the servers know it (register_for_servers).
+-- Every key starts with a secret prefix. Redis checks a function's commands against the *caller's* ACL
+-- (measured on 7.0.15), so the network's `default` user needs HSET, XADD and so on. It has them for DATA*
+-- only, and can neither list keys nor read this source, so it can use them only through these functions.
+-- It has read-only access to CONTROL*, which is how register_for_servers tells it from a server.
 --
--- KEYS: none (the store is not a Redis Cluster; keys follow from the arguments). Times are milliseconds.
--- Keys:  DATA hosts             SET     host names that ever said hello
---        DATA agent:<host>      HASH    id session mark seen skew shift connected initialized info heartbeat; rows size
---                                       tables limited ("<which> <limit> <since> <last>"; limits.lua)
---                                       heard (how many marks the master had made when it was seen)
---        DATA owners            HASH    host -> SHA-1 of the secret of its agent, or the beginning of it that an operator named
---        DATA asking            HASH    host -> "<since> <asked> <id> <SHA-1 or -> <address or ->": the agent that asks for it
---        DATA asking-n          HASH    n: how many ask; swept: when it was last looked who does not any more
---        DATA s:<table>:<host>  HASH    key -> "<taken> <changed> <row>": when the master took it, and when the agent
---                                       saw it, both by the master's clock; the row as the agent sent it, unread
---        DATA reading:<host>    SET     tables of which a full reading is under way
---        DATA sync:<table>:<host>  SET  keys seen so far by the full reading under way
---        DATA log               STREAM  h host, p prev, q seq, t agent time, d lines; r 1 if it was sent before; o, where a
---                                       row of TOLD was changed or deleted: per line of d the row before, or nothing
---        DATA stats             STREAM  h host, t time of the samples by the servers' clock, d per line an interface and
---                                       its counters; one entry a batch with samples
---        DATA totals            HASH    hosts; refused: how many hosts had to come later, late: why and when last (limits.lua)
---        DATA applied           STRING  how many batches were ever applied
---        CONTROL cluster        HASH    id servers alone generation format marker-epoch marker-n marker-time writable-since log-lost
---                                       changed (when the master or the list of servers changed last)
---                                       former (ids before) certificates (netq_vouch) clear-text (netq_clear_text)
---                                       staged staged-at ready fence restored (netq_restore says more)
---        CONTROL events         STREAM  one entry a change of master: from, to, epoch, why, last (the mark before, ms)
+-- Functions take no KEYS (this is not a Redis Cluster). Times are in milliseconds.
+--
+-- Keys:  DATA hosts             SET     all admitted hostnames
+--        DATA agent:<host>      HASH    id session seen skew shift connected initialized info heartbeat
+--                                       mark: the last applied sequence number
+--                                       heard: the master's heartbeat count when the agent was last seen
+--                                       rows size tables limited ("<code> <limit> <since> <last>"): see limits.lua
+--        DATA owners            HASH    host -> SHA-1 of its agent's secret, or a prefix given by an operator
+--        DATA asking            HASH    host -> "<since> <last attempt> <id> <SHA-1 or -> <address or ->" of a pending agent
+--        DATA asking-n          HASH    n: the number of pending agents; swept: the time of the last sweep
+--        DATA s:<table>:<host>  HASH    key -> "<received> <changed> <row>": both times by the master's clock, and
+--                                       the row as the agent sent it, unparsed
+--        DATA reading:<host>    SET     tables with a full sync in progress
+--        DATA sync:<table>:<host>  SET  keys seen so far in that full sync
+--        DATA log               STREAM  h host, p prev, q seq, t agent time, c corrected time, d lines, r 1 if resent,
+--                                       o the previous row for each line of d (EVENT_TABLES only)
+--        DATA stats             STREAM  one entry per batch with samples: h host, t time by the master's clock,
+--                                       d one line per interface with its counters
+--        DATA totals            HASH    hosts; refused: new hosts rejected by a limit; late: the latest code and time
+--        DATA applied           STRING  the total number of batches applied
+--        CONTROL cluster        HASH    id servers alone generation format writable-since log-lost limits
+--                                       marker-epoch marker-n marker-time: the master's heartbeat
+--                                       changed: when the master or the server list last changed
+--                                       former (previous IDs) certificates (netq_vouch) clear-text (netq_clear_text)
+--                                       staged staged-at ready fence restored: see netq_restore
+--        CONTROL events         STREAM  one entry per change of master: from, to, epoch, why, last (previous heartbeat)
 --        CONTROL roles          HASH    <ip> -> "<role> <since>"
---        CONTROL observed       HASH    "<table> <host> <key>" -> what the servers saw last, a row as JSON
---        CONTROL cursors        HASH    <integration> -> the last line of the log that it was told of, "<entry>.<line>"
---        CONTROL notifications  STREAM  n what was sent where, as JSON (model/events/notifications.ts)
---        CONTROL settings       HASH    version text: the notifier's sections of netq.yml
---        CONTROL limits         HASH    <name> -> what an operator has set (model/settings/limits.ts)
---        CONTROL tokens         HASH    <SHA-256 of a token> -> whose it is, as JSON (model/settings/api-token.ts)
---        CONTROL moments        HASH    <name> -> a time that an operator has named, as JSON (model/settings/named-snapshot.ts)
---        CONTROL suppressions   HASH    <name> -> failures that checks do not count, as JSON (model/settings/suppression.ts)
---        CONTROL validations    HASH    <name> -> a check that is made again and again, as JSON (model/settings/validation.ts)
---        CONTROL checks         HASH    what checks judge by, as JSON: blueprint, own <ip> (store/settings/checks.ts)
---        CONTROL enrolment      HASH    choice: how hosts that are not known are let in (open, token, approve; open if absent)
---        CONTROL enrolment-tokens  HASH  <SHA-1 of a token> -> whose it is, as JSON
+--        CONTROL observed       HASH    "<table> <host> <key>" -> the servers' latest observation, as a JSON row
+--        CONTROL cursors        HASH    <integration> -> the last log line delivered, "<entry>.<line>"
+--        CONTROL notifications  STREAM  n a delivery record, as JSON (model/events/notifications.ts)
+--        CONTROL settings       HASH    version, text: the notifier's sections of netq.yml
+--        CONTROL limits         HASH    <name> -> an operator's override (model/settings/limits.ts)
+--        CONTROL tokens         HASH    <SHA-256 of an API token> -> its metadata, as JSON
+--        CONTROL moments        HASH    <name> -> a named snapshot, as JSON
+--        CONTROL suppressions   HASH    <name> -> a suppression of check failures, as JSON
+--        CONTROL validations    HASH    <name> -> a scheduled check, as JSON
+--        CONTROL checks         HASH    blueprint, own <ip>: the expected cabling and each server's custom checks
+--        CONTROL enrolment      HASH    choice: how new hosts are admitted (open, token, approve; default open)
+--        CONTROL enrolment-tokens  HASH  <SHA-1 of an enrollment token> -> its metadata, as JSON
 local DATA = '@PREFIX@d:'
 local CONTROL = '@PREFIX@c:'
--- Where the keys of a backup are put until they take the place of those above, under their names there.
+-- During a restore, the backup's keys are staged under this prefix until the swap.
 local STAGED = '@PREFIX@r:'
-local NAME = '^[%w][%w%._%-]*$'
--- The tables of whose changes the notifier tells: only for those does the log have the rows before.
-local TOLD = { @TOLD@ }
+local HOSTNAME_PATTERN = '^[%w][%w%._%-]*$'
+-- The tables that produce events. Only for these does the log include previous rows.
+local EVENT_TABLES = { @EVENTS@ }
 
--- What an entry of a stream takes besides its texts, in bytes (measured: 40 to 60).
-local ENTRY_BYTES = 48
+-- The memory that a stream entry uses beyond its text (measured: 40 to 60 bytes).
+local ENTRY_OVERHEAD_BYTES = 48
 
--- Redis guards its globals: to look up one of them takes 0.3 us, as much as the search that is then made
--- (measured). So they are looked up once. This function is above the locals that are called like them.
-local function globals()
+-- Redis guards its globals, so each lookup costs 0.3 us, as much as a string search (measured). They are
+-- therefore cached in locals. This function must stay above the locals that shadow them.
+local function lookup_globals()
   cjson.decode_invalid_numbers(false)
   return redis.call, cjson.decode, string.byte, string.char, string.find, string.format, string.match, string.sub,
     string.lower, table.concat, math.abs, math.floor, math.max, math.min, ipairs, pairs, pcall, tonumber, type, unpack
 end
-local call, decode, byte, char, find, format, match, sub, lower, concat, abs, floor, max, min, ipairs, pairs, pcall, tonumber, type,
+local call, decode, byte, char, find, format, match, sub, lower, concat, abs, floor, max, min, ipairs, pairs,
+  pcall, tonumber, type,
   unpack
 
-local function prepare()
+local function cache_globals()
   if call then return end
-  call, decode, byte, char, find, format, match, sub, lower, concat, abs, floor, max, min, ipairs, pairs, pcall, tonumber, type,
-    unpack = globals()
+  call, decode, byte, char, find, format, match, sub, lower, concat, abs, floor, max, min, ipairs, pairs,
+    pcall, tonumber, type,
+    unpack = lookup_globals()
 end
 
 local function now_ms()
@@ -76,43 +81,43 @@ local function now_ms()
   return t[1] * 1000 + floor(t[2] / 1000)
 end
 
--- 1795446667087 and not 1.795446667087e+12, as Lua would print it.
+-- Formats 1795446667087 as such, where Lua would print 1.795446667087e+12.
 local function int(n)
   return format('%d', n)
 end
 
--- JSON as every reader takes it: cjson alone, told not to take NaN and hexadecimal numbers, takes raw control
--- characters.
+-- Checks for JSON that every reader accepts. cjson is configured to reject NaN and hexadecimal numbers, but
+-- it still accepts raw control characters.
 local function is_json(text)
   return not find(text, '%c') and (pcall(decode, text))
 end
 
-local function refuse(reason)
+local function refused_error(reason)
   return redis.error_reply('REFUSED ' .. reason)
 end
 
--- Its text goes into the log as it came, and is not counted there: so it has no megabyte of zeros.
-local function whole(text)
+-- Parses a safe unsigned integer, or returns nil. The length is limited because the text is logged verbatim
+-- and counts against no quota, so a megabyte of leading zeros must not pass.
+local function parse_uint(text)
   local n = text and #text <= 16 and match(text, '^%d+$') and tonumber(text)
   return n and n < 9007199254740992 and n or nil
 end
 
--- A host name as it is known here, whatever its case and with or without a last dot (`VM.` is vm); nil if it
--- is none.
-local function host_in(text)
+-- Returns a hostname in lowercase and without trailing dots (`VM.` becomes `vm`), or nil if it is invalid.
+local function canonical_host(text)
   if not text or #text > 254 then return nil end
   local host = lower(text)
   while byte(host, -1) == 46 do host = sub(host, 1, -2) end
-  return #host <= 253 and match(host, NAME) and host or nil
+  return #host <= 253 and match(host, HOSTNAME_PATTERN) and host or nil
 end
 
 local function agent_key(host)
   return DATA .. 'agent:' .. host
 end
 
--- Appends to the log what was changed; nothing if nothing was. Returns how many bytes that were. `changed` is
--- the agent's time by the master's clock, where the two differ.
-local function log_changes(host, prev, seq, time, text, before, resent, changed)
+-- Appends changes to the log, if there are any, and returns the bytes written. `changed` is the agent's time
+-- corrected to the master's clock, and is logged only if it differs.
+local function log_changes(host, prev, seq, time, text, previous_rows, resent, changed)
   if text == '' then return 0 end
   local entry = { 'h', host, 'p', prev, 'q', seq, 't', time, 'd', text }
   if changed and changed ~= time then
@@ -123,32 +128,32 @@ local function log_changes(host, prev, seq, time, text, before, resent, changed)
     entry[#entry + 1] = 'r'
     entry[#entry + 1] = '1'
   end
-  local olds = concat(before, '\n')
-  if find(olds, '{', 1, true) then
+  local previous_text = concat(previous_rows, '\n')
+  if find(previous_text, '{', 1, true) then
     entry[#entry + 1] = 'o'
-    entry[#entry + 1] = olds
+    entry[#entry + 1] = previous_text
   end
   call('XADD', DATA .. 'log', '*', unpack(entry))
-  return #host + #text + #olds + ENTRY_BYTES
+  return #host + #text + #previous_text + ENTRY_OVERHEAD_BYTES
 end
 
--- prepare() first: what it takes is not there yet while the library is loaded. `flag` is 'allow-oom' for
--- whatever is small, and has to work when the memory is full: without it Redis refuses the function itself,
--- also one that would make room. What brings rows, and so fills the memory, has none.
+-- Registers a function. Globals are cached on the first call, because they are unavailable while the library
+-- loads. Pass the flag 'allow-oom' for small writes that must work when memory is full: without it, Redis
+-- rejects even a function that would free memory. Functions that add rows must not have it.
 local function register(name, run, flag)
   redis.register_function{
     function_name = name,
     callback = function(keys, args)
-      prepare()
+      cache_globals()
       return run(keys, args)
     end,
     flags = { flag },
   }
 end
 
--- The same for what only the servers call. Everybody on the network may call every function: one that writes
--- what is not theirs would fail at that, and what it reads before costs as much as there is (5,000 hosts: 20
--- ms, for a call of 35 bytes).
+-- Registers a function that only servers may call. Any client on the network can call any function. Its
+-- writes would fail the ACL check, but the reads before them can be expensive (20 ms with 5,000 hosts, for a
+-- 35-byte request), so check first.
 local function register_for_servers(name, run, flag)
   register(name, function(keys, args)
     if not redis.acl_check_cmd('HSET', CONTROL .. 'cursors', '', '') then

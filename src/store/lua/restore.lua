@@ -1,4 +1,4 @@
--- For cts-auth: a backup takes the place of what is stored.
+-- Restores a backup. Called by cts-auth.
 
 local function last_id(stream)
   if call('EXISTS', stream) == 0 then return '0-0' end
@@ -8,7 +8,7 @@ local function last_id(stream)
   end
 end
 
--- Whether the id a of a stream's entry is after b.
+-- Checks whether stream entry ID a is later than b.
 local function is_after(a, b)
   local a_ms, a_n = match(a, '^(%d+)%-(%d+)$')
   local b_ms, b_n = match(b, '^(%d+)%-(%d+)$')
@@ -20,30 +20,30 @@ local function unlink_all(pattern)
   for _, key in ipairs(call('KEYS', pattern)) do call('UNLINK', key) end
 end
 
--- Puts the staged keys in the place of the agents' data and of what the servers saw. The cluster, its
--- history, the settings and the cursors of the notifier stay as they are; where there are none, those of the
--- backup are taken. So do the samples, which the InfluxDBs here have read already, and what says who is let
--- in, of which none is ever taken from a backup: tokens, the choice of enrolment, and the owners of the hosts
--- that are known now. Nothing goes back that orders copies or entries of the log.
+-- Replaces the agents' data and the servers' observations with the staged keys. Existing membership, failover
+-- history, settings and notifier cursors are kept; the backup's are used only where none exist. The same goes
+-- for the statistics, which the InfluxDBs have already consumed. Access control is never restored: tokens,
+-- the enrollment mode, and the owners of currently known hosts. Counters and log IDs never move backward.
 local function swap(id, name)
   local log = last_id(DATA .. 'log')
   local applied = tonumber(call('GET', DATA .. 'applied') or 0)
-  local samples = call('EXISTS', DATA .. 'stats') == 1
+  local has_stats = call('EXISTS', DATA .. 'stats') == 1
   local hosts, owners = call('SMEMBERS', DATA .. 'hosts'), call('HGETALL', OWNERS)
-  forget_held()
+  reset_usage()
   for _, key in ipairs(call('KEYS', DATA .. '*')) do
     if key ~= DATA .. 'stats' then call('UNLINK', key) end
   end
   call('UNLINK', CONTROL .. 'observed')
-  -- A token that was deleted since then would let somebody in again. Who asks for a name asks again.
+  -- Restoring a token that has since been deleted would grant access again. Pending agents retry on their
+  -- own.
   for _, name in ipairs({ 'c:tokens', 'c:enrolment', 'c:enrolment-tokens', 'd:asking', 'd:asking-n' }) do
     call('UNLINK', STAGED .. name)
   end
   for _, key in ipairs(call('KEYS', STAGED .. '*')) do
-    local place = '@PREFIX@' .. sub(key, #STAGED + 1)
-    if call('EXISTS', place) == 1 then call('UNLINK', key) else call('RENAME', key, place) end
+    local target = '@PREFIX@' .. sub(key, #STAGED + 1)
+    if call('EXISTS', target) == 1 then call('UNLINK', key) else call('RENAME', key, target) end
   end
-  name_hosts()
+  migrate_hostnames()
   for _, host in ipairs(hosts) do call('HDEL', OWNERS, host) end
   for i = 1, #owners, 2 do call('HSET', OWNERS, owners[i], owners[i + 1]) end
   if call('EXISTS', DATA .. 'log') == 1 and is_after(log, last_id(DATA .. 'log')) then
@@ -55,11 +55,14 @@ local function swap(id, name)
   call('HINCRBY', CONTROL .. 'cluster', 'marker-n', 1)
 end
 
--- netq_restore begin|stage|ready|fence|drop|swap id [name]        (cts-auth; docs/decisions/13-backup.md) The
--- steps of a restore. begin: what was staged before is dropped, and `id` is staged from now on; stage: that
--- goes on; ready: all of it is there (a replica that has this has all that came before); fence: nothing of an
--- agent is taken any more; drop: it is given up, and all is as it was; swap: what is staged takes its place,
--- at once. STALE if another restore is staged.
+-- netq_restore begin|stage|ready|fence|drop|swap id [name]
+-- Runs one step of a restore (docs/decisions/13-backup.md). Fails with STALE if another restore is staged.
+-- - begin: discards any staged keys, and starts staging `id`
+-- - stage: records that staging is still in progress
+-- - ready: marks staging as complete; a replica that has this mark has all staged keys
+-- - fence: rejects agent writes from now on
+-- - drop: aborts, leaving the store unchanged
+-- - swap: atomically replaces the data with the staged keys
 local function restore(_, args)
   local step, id = args[1], args[2]
   local cluster = CONTROL .. 'cluster'

@@ -1,39 +1,44 @@
--- For cts-auth: who may ask over the REST API, who may enrol a new host, which moments have a name, what
--- checks do not count, and which are made again and again.
+-- Named settings: API tokens, enrollment tokens, snapshots, suppressions and validations. Called by cts-auth
+-- on the master.
 
--- More than these, and nobody knows any more what each is for.
-local MAX_TOKENS = 100
+-- Per kind of setting. Operators could not keep track of more.
+local MAX_ENTRIES = 100
 
--- netq_token tokens|enrolment-tokens|moments|suppressions|validations add name digest record | del name
--- (cts-auth of the master) Keeps the digest of a token, or the name of what has one, with what is known of
--- it as JSON, or deletes the one of this name. Returns OK; TAKEN: there is one of this name; FULL; UNKNOWN:
--- there is none. netq_token checks set name text keeps what checks judge by, in the place of what was there.
-local function token(_, args)
-  local tokens, step, name = CONTROL .. args[1], args[2], args[3]
-  if step == 'set' then
-    if args[4] == '' then call('HDEL', tokens, name) else call('HSET', tokens, name, args[4]) end
+-- netq_token <hash> add name field record
+-- netq_token <hash> del name
+-- Adds or deletes a named JSON record in one of the hashes tokens, enrolment-tokens, moments, suppressions
+-- and validations. `field` is a token's digest, or otherwise the name. Returns OK, TAKEN (the name exists),
+-- FULL or UNKNOWN (no such name).
+-- netq_token checks set field text
+-- Replaces the blueprint or a server's custom checks. Empty text deletes the field.
+local function edit_setting(_, args)
+  local hash, action, name = CONTROL .. args[1], args[2], args[3]
+  if action == 'set' then
+    if args[4] == '' then call('HDEL', hash, name) else call('HSET', hash, name, args[4]) end
     return 'OK'
   end
-  local known = call('HGETALL', tokens)
-  -- A suppression that is over stays for questions of the past, until its name or its place is needed.
-  local digest, over
-  for i = 1, #known, 2 do
-    local one = decode(known[i + 1])
-    if one.name == name then digest = known[i] end
-    if one['until'] and one['until'] <= now_ms() and (one.name == name or not over) then over = known[i] end
+  local fields = call('HGETALL', hash)
+  -- An expired suppression is kept for history queries until its name or its slot is needed.
+  local field, expired
+  for i = 1, #fields, 2 do
+    local entry = decode(fields[i + 1])
+    if entry.name == name then field = fields[i] end
+    if entry['until'] and entry['until'] <= now_ms() and (entry.name == name or not expired) then
+      expired = fields[i]
+    end
   end
-  if step == 'del' then
-    if not digest then return 'UNKNOWN' end
-    call('HDEL', tokens, digest)
+  if action == 'del' then
+    if not field then return 'UNKNOWN' end
+    call('HDEL', hash, field)
     return 'OK'
   end
-  if digest and digest ~= over then return 'TAKEN' end
-  if #known >= 2 * MAX_TOKENS then
-    if not over then return 'FULL' end
-    call('HDEL', tokens, over)
+  if field and field ~= expired then return 'TAKEN' end
+  if #fields >= 2 * MAX_ENTRIES then
+    if not expired then return 'FULL' end
+    call('HDEL', hash, expired)
   end
-  call('HSET', tokens, args[4], args[5])
+  call('HSET', hash, args[4], args[5])
   return 'OK'
 end
 
-register_for_servers('netq_token', token, 'allow-oom')
+register_for_servers('netq_token', edit_setting, 'allow-oom')

@@ -1,40 +1,39 @@
--- The rows of one table of a host, while a batch is carried out: docs/architecture.md, "The batch".
+-- Buffered access to one table of one host while a batch is applied.
 
--- A row as the agent wrote it, from what is stored; '' if nothing is.
-local function row_of(stored)
+-- Strips the timestamps from a stored value, and returns the row as the agent sent it; '' if there is none.
+local function strip_timestamps(stored)
   if not stored then return '' end
   local first = find(stored, ' ', 1, true)
   return sub(stored, find(stored, ' ', first + 1, true) + 1)
 end
 
--- Calls a command on a key with any number of arguments: unpack takes 8000 at most. Returns the sum of what
--- it answers.
-local AT_ONCE = 4000
-local function call_with_all(command, key, all)
+-- call_chunked runs a command with any number of arguments, although unpack handles at most 8000, and returns
+-- the sum of the replies.
+local MAX_UNPACK_ARGS = 4000
+local function call_chunked(command, key, values)
   local sum = 0
-  for from = 1, #all, AT_ONCE do
-    sum = sum + call(command, key, unpack(all, from, min(from + AT_ONCE - 1, #all)))
+  for from = 1, #values, MAX_UNPACK_ARGS do
+    sum = sum + call(command, key, unpack(values, from, min(from + MAX_UNPACK_ARGS - 1, #values)))
   end
   return sum
 end
 
--- A table that a batch is about, while the batch is carried out. Puts and deletions are gathered, each kind
--- by itself, so that a run of them is one call: `set` or `gone` waits to be written, never both. `rows` is
--- what is stored under the keys that the batch names (false: nothing), nil where nobody needs it: only full
--- readings compare, and only the notifier is told rows before. `seen` are the keys of the full reading to
--- note.
+-- Opens a table for the duration of a batch. Consecutive puts or deletions are buffered and written in one
+-- command, so at most one of `puts` and `deletes` is non-empty. `rows` caches the stored values of the keys
+-- in the batch (false if absent). It is nil unless needed, for comparing in a full sync or for logging
+-- previous rows for events. `synced_keys` buffers the keys to add to the full sync's set.
 local function open_table(host, tbl, changes)
   local t = {
     state = DATA .. 's:' .. tbl .. ':' .. host,
     sync = DATA .. 'sync:' .. tbl .. ':' .. host,
-    told = TOLD[tbl],
-    set = {},
-    gone = {},
-    seen = {},
+    has_events = EVENT_TABLES[tbl],
+    puts = {},
+    deletes = {},
+    synced_keys = {},
     added = 0,
   }
-  t.reading = changes.readings[tbl]
-  if not t.told and not changes.compared then return t end
+  t.is_syncing = changes.active_syncs[tbl]
+  if not t.has_events and not changes.has_sync_rows then return t end
   t.rows = {}
   local keys = {}
   for i = 1, #changes, 4 do
@@ -50,38 +49,37 @@ local function open_table(host, tbl, changes)
   return t
 end
 
-local function write_puts(t)
-  if #t.set == 0 then return end
-  t.added = t.added + call_with_all('HSET', t.state, t.set)
-  t.set = {}
+local function flush_puts(t)
+  if #t.puts == 0 then return end
+  t.added = t.added + call_chunked('HSET', t.state, t.puts)
+  t.puts = {}
 end
 
-local function write_table(t)
-  write_puts(t)
-  t.added = t.added - call_with_all('HDEL', t.state, t.gone)
-  -- What is gone is not kept among what was seen: rows that come and go during a reading would make a set of
-  -- any size.
-  if t.reading then call_with_all('SREM', t.sync, t.gone) end
-  call_with_all('SADD', t.sync, t.seen)
-  t.gone, t.seen = {}, {}
+local function flush_table(t)
+  flush_puts(t)
+  t.added = t.added - call_chunked('HDEL', t.state, t.deletes)
+  -- Remove deleted keys from the sync set, or rows that come and go during a sync would grow it without
+  -- bound.
+  if t.is_syncing then call_chunked('SREM', t.sync, t.deletes) end
+  call_chunked('SADD', t.sync, t.synced_keys)
+  t.deletes, t.synced_keys = {}, {}
 end
 
 local function put(t, key, stored)
-  if #t.gone > 0 then write_table(t) end
-  local n = #t.set
-  t.set[n + 1], t.set[n + 2] = key, stored
+  if #t.deletes > 0 then flush_table(t) end
+  local n = #t.puts
+  t.puts[n + 1], t.puts[n + 2] = key, stored
   if t.rows then t.rows[key] = stored end
 end
 
 local function delete(t, key)
-  if t.reading and #t.seen > 0 then write_table(t) else write_puts(t) end
-  t.gone[#t.gone + 1] = key
+  if t.is_syncing and #t.synced_keys > 0 then flush_table(t) else flush_puts(t) end
+  t.deletes[#t.deletes + 1] = key
   if t.rows then t.rows[key] = false end
 end
 
--- The keys that are stored and were not in the full reading, which is whole; and how many keys were looked
--- at.
-local function missing_in_reading(t)
+-- Returns the stored keys that a completed full sync did not list, and the number of keys scanned.
+local function find_missing_keys(t)
   local present, missing = {}, {}
   for _, key in ipairs(call('SMEMBERS', t.sync)) do present[key] = true end
   local stored = call('HKEYS', t.state)

@@ -23,26 +23,22 @@ import { readValidationResults } from '../settings/validations.ts'
 import { RowBuffer } from './row-buffer.ts'
 import { parseUntrustedObject } from './stored-row.ts'
 
-/**
- * Commands in one pipeline: bounds what is in memory at a time without costing round trips that matter.
- */
+/** Bounds memory use without adding significant round trips. */
 const MAX_PIPELINE_COMMANDS = 100
 /**
- * What Redis has for the tables of which all rows are asked for in one pipeline, at most, in bytes: for 5,000
- * usual rows, which take it some 3 ms. Meanwhile it answers nobody else.
+ * The total size of the tables read in one pipeline. This is about 5,000 typical rows, which block Redis for
+ * about 3 ms.
  */
 const MAX_PIPELINE_BYTES = 1_500_000
-/** Rows of a table at which Redis looks to say how large it is: all of most tables. */
+/** Rows that MEMORY USAGE samples per table. Most tables have fewer, and are measured exactly. */
 const MEMORY_USAGE_SAMPLES = 500
-/** What an agent that does not say it has: a heartbeat every so many milliseconds. */
+/** Assumed for agents that do not report their heartbeat interval. */
 const DEFAULT_HEARTBEAT_MS = 30_000
-/** Notifications shown at most. */
 const MAX_NOTIFICATIONS = 1000
 
 /**
- * How netqd reads: from the Redis of its own server, over the connection that there is when the first thing
- * is read. One reader is for one question: what it reads is of one cluster, whatever this server joins
- * meanwhile.
+ * Reads the current state from the local Redis, for netqd. A reader serves one query and keeps its first
+ * connection, so all its data comes from one cluster even if this server joins another meanwhile.
  */
 export class LocalStoreReader implements StoreReader {
   private readonly connection: Pick<LocalRedisConnection, 'get'>
@@ -84,7 +80,7 @@ export class LocalStoreReader implements StoreReader {
       locations.map((location, i) => ({ ...location, bytes: sizes[i] ?? 0 })),
     )) {
       const [first] = batch as [SizedTable]
-      // Who comes now has more than the one that had to give way.
+      // Hosts are sorted by size, so these are larger than the one that was already dropped.
       if (buffer.isFull) for (const { host } of batch) buffer.skipHost(host)
       else if (first.bytes > MAX_PIPELINE_BYTES)
         for await (const [key, text] of scanHash(redis, first.key)) {
@@ -140,7 +136,7 @@ export class LocalStoreReader implements StoreReader {
     return this.handle
   }
 
-  /** The rows of each that have such keys. Redis gives out all keys for that, and no other row. */
+  /** Reads only the rows whose keys match. Redis returns all keys, but no other rows. */
   private async readMatchingRows(
     locations: readonly TableLocation[],
     isWanted: (key: string) => boolean,
@@ -157,12 +153,12 @@ export class LocalStoreReader implements StoreReader {
       (pipeline, { key, fields }) => pipeline.hmget(key, ...fields),
     )
     const texts = locations.map((): string[] => [])
-    // One may have gone in between.
+    // A row may have been deleted between the two reads.
     for (const [n, { i }] of matching.entries()) texts[i] = values[n]!.filter((text) => text !== null)
     return texts
   }
 
-  /** What the command of each answers, in their order. */
+  /** Runs one command per item, and returns the replies in order. */
   private async runPipelined<Item, T>(
     items: readonly Item[],
     command: (pipeline: ChainableCommander, item: Item) => void,
@@ -181,7 +177,7 @@ export class LocalStoreReader implements StoreReader {
   }
 }
 
-/** Where the rows of a table of a host are; the table by its place among those that are asked for. */
+/** The Redis key of one host's table. `table` is the index into the requested tables. */
 interface TableLocation {
   readonly host: string
   readonly table: number
@@ -193,8 +189,8 @@ interface SizedTable extends TableLocation {
 }
 
 /**
- * What is asked for together, at most BYTES_AT_ONCE; a table that has more is by itself. Hosts with few rows
- * come first: where the room ends, it ends for who has most.
+ * Groups tables into batches of at most MAX_PIPELINE_BYTES; a larger table gets its own batch. Small hosts
+ * come first, so that the largest hosts are the ones dropped when the buffer fills.
  */
 function groupIntoBatches(locations: readonly SizedTable[]): SizedTable[][] {
   const totals = new Map<string, number>()
@@ -213,7 +209,7 @@ function groupIntoBatches(locations: readonly SizedTable[]): SizedTable[][] {
   return batches
 }
 
-/** The list of who asks, as lua/admission.lua writes it. */
+/** Parses the hash of agents pending approval, as written by lua/admission.lua. */
 export function parsePendingAgents(hash: Readonly<Record<string, string>>): PendingAgent[] {
   const agents = Object.entries(hash).map(([hostname, text]) => {
     const [since, asked, , digest, address] = text.split(' ')
@@ -242,7 +238,7 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
     agentStart: number('agentStart'),
     spooledBatches: number('spooledBatches'),
     spooledBytes: number('spooledBytes'),
-    // Not what the agent said, but what the store took it for.
+    // Use the interval as clamped by the store, not the one that the agent reported.
     heartbeatMs: Number(hash.heartbeat ?? DEFAULT_HEARTBEAT_MS),
     ...(unreadable === undefined ? {} : { unreadable }),
     ...(leftOut.length === 0 ? {} : { leftOut: Object.fromEntries(leftOut) as Record<string, number> }),
@@ -262,14 +258,14 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
   }
 }
 
-/** "<which> <limit> <since> <last>", as lua/limits.lua writes it. */
+/** Parses `<code> <limit> <since> <last>`, as written by lua/limits.lua. */
 function parseQuotaState(text: string | undefined): Pick<AgentRecord, 'limited'> {
   const [code = '', limit, since, last] = text?.split(' ') ?? []
   const limitation = parseQuotaReason(code, Number(limit))
   return limitation ? { limited: { limitation, since: Number(since), last: Number(last) } } : {}
 }
 
-/** Only what has the shape of it: what the store takes now, an older one may have taken unseen. */
+/** Skips malformed entries: older releases stored this field without validating it. */
 function parseUnreadableTables(reported: unknown): Record<string, CollectionFailure> | undefined {
   if (typeof reported !== 'object' || reported === null) return undefined
   const entries = Object.entries(reported as Record<string, Partial<CollectionFailure> | null>)

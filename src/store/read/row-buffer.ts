@@ -3,19 +3,19 @@ import type { MissingRowsCallback } from '../../model/queries/store-reader.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { parseStoredRow } from './stored-row.ts'
 
-/** Letters of the rows that are read for an answer, at most; in memory they take some eight times as much. */
+/** The limit on row text per query. Parsed rows use about eight times as much memory. */
 const MAX_BUFFERED_CHARS = 64 * 2 ** 20
 
 interface HostRows {
-  /** By the place of their table among those that were asked for. */
+  /** Indexed like the requested tables. */
   readonly rows: readonly StoredRow[][]
   chars: number
 }
 
 /**
- * The rows of many hosts, as long as there is room for them. Then the host that has most gives way, with all
- * of its rows: any may push a quarter of a gigabyte, and whoever asks is to be shown the others. One that is
- * asked for alone keeps what there is room for.
+ * Bounded buffer for the rows of many hosts. On overflow it drops all rows of the largest host: any host can
+ * push a quarter of a gigabyte, and that must not hide the others. A host that is alone in the buffer keeps
+ * the rows that fit.
  */
 export class RowBuffer {
   private readonly tableCount: number
@@ -29,12 +29,12 @@ export class RowBuffer {
     this.onMissing = onMissing
   }
 
-  /** Whether a host had to give way. */
+  /** True once a host has been dropped or truncated. */
   get isFull(): boolean {
     return this.droppedHosts.size > 0
   }
 
-  /** @param tableIndex its place among those that were asked for */
+  /** @param tableIndex the index into the requested tables */
   add(hostname: string, tableIndex: number, stored: StoredRowText): void {
     if (this.droppedHosts.has(hostname)) return
     const row = parseStoredRow(hostname, stored)
@@ -49,12 +49,12 @@ export class RowBuffer {
     if (this.chars > MAX_BUFFERED_CHARS) this.evictLargestHost()
   }
 
-  /** Its rows are not looked at, as there would be no room for them. */
+  /** Reports a host as dropped without reading its rows. */
   skipHost(hostname: string): void {
     if (!this.droppedHosts.has(hostname)) this.markDropped(hostname)
   }
 
-  /** By their tables; those of each host together, in this order. */
+  /** Returns the rows of each table, grouped by host in the given order. */
   collect(hostnames: readonly string[]): StoredRow[][] {
     return Array.from({ length: this.tableCount }, (_, tableIndex) =>
       hostnames.flatMap((hostname) => this.hosts.get(hostname)?.rows[tableIndex] ?? []),
@@ -62,7 +62,7 @@ export class RowBuffer {
   }
 
   private addHost(hostname: string): HostRows {
-    const hostRows = { rows: Array.from({ length: this.tableCount }, () => []), letters: 0 }
+    const hostRows = { rows: Array.from({ length: this.tableCount }, () => []), chars: 0 }
     this.hosts.set(hostname, hostRows)
     return hostRows
   }

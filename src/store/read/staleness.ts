@@ -5,15 +5,12 @@ import { MASTER_HEARTBEAT_STALE_MS } from '../client/replication.ts'
 
 type ReplicaState = Pick<StoreHealth, 'isMaster' | 'markerTime' | 'past'>
 
-/**
- * Whether this server's copy is too old to be taken for the state of now. Times in milliseconds since the
- * epoch.
- */
+/** Checks whether the local replica is too old to count as current. Times are in ms since the epoch. */
 export function isReplicaStale(replica: Pick<ReplicaState, 'markerTime'>, now: number): boolean {
   return now - replica.markerTime > MASTER_HEARTBEAT_STALE_MS
 }
 
-/** What an operator has to know before believing the answer, of this server's copy and its clock. */
+/** Builds the warnings about the local replica and its clock that accompany a query result. */
 export function buildReplicaWarnings(replica: ReplicaState, now: number): Warning[] {
   return [
     ...(replica.past ? buildHistoryWarnings(replica.past) : []),
@@ -34,7 +31,7 @@ function buildHistoryWarnings({ at, server, gap }: NonNullable<ReplicaState['pas
   ]
 }
 
-/** Of that, only whether the copy reaches up to this moment. */
+/** Builds the warning, if any, that the local replica is not up to date at `now`. */
 export function buildStalenessWarnings(replica: ReplicaState, now: number): Warning[] {
   const seconds = (now - replica.markerTime) / 1000
   if (replica.isMaster && isReplicaStale(replica, now))

@@ -2,8 +2,8 @@ import type { StoredRowText } from '../../model/protocol/batch.ts'
 import type { FieldValue, Row, StoredRow } from '../../tables/core/table.ts'
 
 /**
- * A row as it is shown; undefined if what is stored is none. The store does not look into
- * rows, anybody on the network can push one, and one that is none must not hide all the others.
+ * Parses a stored row, or returns undefined if it is malformed. The store does not validate rows and any host
+ * on the network can push one, so one bad row must not hide the others.
  */
 export function parseStoredRow(
   hostname: string,
@@ -19,7 +19,7 @@ export function parseStoredRow(
   }
 }
 
-/** The object in a text of anybody; undefined if that is none. */
+/** Returns undefined unless the text is a JSON object or array. */
 export function parseUntrustedObject(json: string): Record<string, unknown> | undefined {
   try {
     const value: unknown = JSON.parse(json)

@@ -6,36 +6,31 @@ import { waitForReplicaAck } from '../client/replication.ts'
 
 const API_TOKEN_PATTERN = /^netq_[\w-]{43}$/
 
-/** A token that nobody can guess: 32 bytes by chance. */
+/** Generates an API token from 32 random bytes. */
 export const generateApiToken = () => `netq_${randomBytes(32).toString('base64url')}`
 
 /**
- * What the servers keep of a token. No salt and no slow hash, as for passwords: there are 2^256 of them, and
- * nobody chose it.
+ * Computes the digest that the servers store instead of the token. A random 256-bit token needs neither a
+ * salt nor a slow hash.
  */
 export const hashApiToken = (token: string) => createHash('sha256').update(token).digest('hex')
 
-/**
- * The token as this copy has it; undefined: it is none, or it was deleted. Rejects if Redis does not answer.
- */
+/** Looks up a token in the local replica. Resolves to undefined if it is invalid or was deleted. */
 export async function readApiToken(
   { redis, keys }: StoreHandle,
   token: string,
 ): Promise<ApiToken | undefined> {
-  // It is looked up by its digest: how long that takes says nothing of it.
+  // The lookup is by digest, so its timing reveals nothing about the token.
   const text = API_TOKEN_PATTERN.test(token) ? await redis.hget(keys.tokens, hashApiToken(token)) : null
   return text === null ? undefined : (JSON.parse(text) as ApiToken)
 }
 
-/** All, without what would let anybody in. */
+/** Reads the metadata of all API tokens. The tokens themselves are not stored. */
 export async function readApiTokens({ redis, keys }: StoreHandle): Promise<ApiToken[]> {
   return (await redis.hvals(keys.tokens)).map((text) => JSON.parse(text) as ApiToken)
 }
 
-/**
- * Carries out an edit on the master, and returns once a replica has it, where there are any. Rejects if that
- * cannot be proven.
- */
+/** Applies an edit on the master and, with HA on, waits for a replica. Rejects if none acknowledges it. */
 export async function applySettingEdit(
   redis: Redis,
   clusterSize: number,
@@ -50,7 +45,6 @@ export async function applySettingEdit(
   return outcome
 }
 
-/** How each kind is shown. */
 const SHOWN = {
   ...{ tokens: 'api-token', moments: 'snapshot' },
   ...{ suppressions: 'suppression', validations: 'validation', checks: 'checks' },
@@ -62,7 +56,6 @@ function argumentsOf(edit: TokenEdit): [kind: keyof typeof SHOWN, ...args: strin
       return ['tokens', 'add', edit.token.name, edit.digest, JSON.stringify(edit.token)]
     case 'del':
       return ['tokens', 'del', edit.name]
-    // It has no text to hide: it is found by its name.
     case 'add-moment':
       return ['moments', 'add', edit.moment.name, edit.moment.name, JSON.stringify(edit.moment)]
     case 'del-moment':

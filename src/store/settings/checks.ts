@@ -2,20 +2,19 @@ import type { CustomCheck } from '../../model/settings/custom-check.ts'
 import type { ExpectedCable } from '../../text/net/cable.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
-/** Under which names there is what checks judge by: the blueprint, and the checks of each server's folder. */
+/** Fields of the `checks` hash: one for the blueprint, and one for each server's custom checks. */
 export const BLUEPRINT_FIELD = 'blueprint'
 export const formatCustomChecksField = (server: string) => `own ${server}`
 
-/** How the cables should be; undefined: nobody has said it. Rejects if Redis does not answer. */
+/** Reads the expected cabling. Resolves to undefined if no blueprint is configured. */
 export async function readBlueprint({ redis, keys }: StoreHandle): Promise<ExpectedCable[] | undefined> {
   const text = await redis.hget(keys.checks, BLUEPRINT_FIELD)
   return text === null ? undefined : (JSON.parse(text) as ExpectedCable[])
 }
 
 /**
- * The checks that operators have written, on whichever server. One that is the same on several is there once;
- * of others with its name each says whose it is. Those of a server that has left the cluster do not count.
- * Rejects like `blueprintIn`.
+ * Reads the custom checks of all current members. Identical checks are merged. If different checks share a
+ * name, the later ones get their server's address appended.
  */
 export async function readCustomChecks({ redis, keys }: StoreHandle): Promise<CustomCheck[]> {
   const [fields, serverList] = await Promise.all([

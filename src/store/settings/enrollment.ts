@@ -10,13 +10,13 @@ import {
 import type { StoreHandle } from '../client/local-connection.ts'
 import { waitForReplicaAck } from '../client/replication.ts'
 
-/** A token that lets new hosts in; nobody can guess it: 32 bytes by chance. */
+/** Generates an enrollment token from 32 random bytes. */
 export const generateEnrollmentToken = () => `enrol_${randomBytes(32).toString('base64url')}`
 
-/** What the store keeps of one: its functions can make no other digest. */
+/** Computes the digest that is stored. SHA-1 is the only hash available to Redis functions. */
 export const hashEnrollmentToken = (token: string) => createHash('sha1').update(token).digest('hex')
 
-/** How new hosts are let in, as this copy has it, and with which tokens. Rejects if Redis does not answer. */
+/** Reads the enrollment mode and the metadata of the enrollment tokens. */
 export async function readEnrollmentSettings({
   redis,
   keys,
@@ -29,10 +29,7 @@ export async function readEnrollmentSettings({
   return { choice, tokens: tokens.map((text) => JSON.parse(text) as ApiToken) }
 }
 
-/**
- * Carries an edit out on the master, and returns once a replica has it, where there are any. Rejects if that
- * cannot be proven.
- */
+/** Applies an edit on the master and, with HA on, waits for a replica. Rejects if none acknowledges it. */
 export async function applyEnrollmentEdit(
   redis: Redis,
   clusterSize: number,

@@ -2,13 +2,10 @@ import type { Redis } from 'ioredis'
 import type { DecommissionPeerResponse } from '../../model/protocol/peer.ts'
 import { waitForReplicaAck } from '../client/replication.ts'
 
-/** Keys that are looked at in one call: Redis answers others in between. */
+/** Keys per SCAN call. Redis serves other clients between calls. */
 const SCAN_COUNT = 1000
 
-/**
- * Removes hosts from the store of a master, and returns once a replica has that, where there are any. Rejects
- * if that cannot be proven.
- */
+/** Removes hosts on the master and, with HA on, waits for a replica. Rejects if none acknowledges it. */
 export async function removeHosts(
   redis: Redis,
   prefix: string,
@@ -30,9 +27,7 @@ export async function removeHosts(
   return { gone, heard }
 }
 
-/**
- * The tables of each of these hosts, whatever their names: anybody on the network could push one of any name.
- */
+/** Finds each host's tables by scanning keys, because a host can push tables with arbitrary names. */
 async function scanHostTables(
   redis: Redis,
   prefix: string,

@@ -7,17 +7,17 @@ import {
 } from '../../model/settings/validation.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
-/** The field of what the servers have observed last that has what came of this one. */
+/** Returns the field of the `observed` hash that holds a validation's latest result. */
 export const formatValidationResultField = (name: string) =>
   `cluster\tcluster\t${VALIDATION_KEY_PREFIX}${name}`
 
-/** Those of the operators, the oldest first. Rejects if Redis does not answer. */
+/** Reads the user-defined validations, oldest first. */
 export async function readValidations({ redis, keys }: StoreHandle): Promise<Validation[]> {
   const all = (await redis.hvals(keys.validations)).map((text) => JSON.parse(text) as Validation)
   return all.sort((a, b) => a.created - b.created)
 }
 
-/** All that are made, with what came of them the last time. Rejects like `validationsIn`. */
+/** Reads all validations, including the built-in ones, each with its latest result. */
 export async function readValidationResults(store: StoreHandle): Promise<ValidationStatus[]> {
   const all = withBuiltinValidations(await readValidations(store))
   const { redis, keys } = store

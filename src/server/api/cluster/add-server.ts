@@ -16,13 +16,13 @@ import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
 import { dryRunServerList } from './dry-run.ts'
 import { type ProposalRequest, proposeChange } from './propose.ts'
 
-/** How long this server may take to leave, in milliseconds: its Redis and its Sentinel have to end. */
+/** Leaving includes stopping the local Redis and Sentinel. */
 const LEAVE_TIMEOUT_MS = 10_000
 
 /**
- * Waits while this server has still to leave a cluster that has ended, or goes on without it, by the word of
- * another server. A list that is typed meanwhile is for the time after that: it was taken for the list that
- * is there already, and forgotten with it. Throws Declined where it takes too long.
+ * Waits until this server has left a cluster that, according to a peer, was dissolved or has removed it. A
+ * server list submitted before then would be mistaken for the existing list and discarded with it. Throws
+ * ApiError on timeout.
  */
 export async function waitForPendingLeave(deps: CommandDeps): Promise<void> {
   const { self, controller, state } = deps
@@ -37,27 +37,27 @@ export async function waitForPendingLeave(deps: CommandDeps): Promise<void> {
   throw new ApiError(apiErrors.create('still-leaving'))
 }
 
-/** How long nothing new may be told until the command ends; the servers go on by themselves. Milliseconds. */
+/** The command returns after this long without a new step. The servers continue in the background. */
 const IDLE_TIMEOUT_MS = 60_000
-/** How long a server that cannot be reached is waited for, in milliseconds. */
+/** How long to wait for an unreachable server. */
 const ABSENT_GRACE_MS = 5000
 /**
- * How long nobody must have seen that a new server was told, in milliseconds: the master may have looked just
- * before.
+ * How long a new server must appear unconfigured before that is reported: the master's last probe may predate
+ * its configuration.
  */
 const UNCONFIGURED_GRACE_MS = 1500
 
-/** What became of an operator's list. */
+/** The effect of a server list that an operator submitted. */
 export type ServerListChange =
-  /** `self` is the one of the list that is this server. */
+  /** `self` is this server's address in the list. */
   | { readonly kind: 'formation'; readonly order: readonly string[]; readonly self: string }
   | { readonly kind: 'same'; readonly order: readonly string[] }
   | { readonly kind: 'plan'; readonly order: readonly string[] }
   | { readonly kind: 'change'; readonly request: ProposalRequest; readonly from: readonly string[] }
 
 /**
- * Tells the operator what is done and how it goes on, each step once, and ends when there is nothing more to
- * do on this server. @returns the exit status of the command
+ * Runs `netq config ts add server`, and reports each step once until nothing is left to do on this server.
+ * @returns the exit status of the command
  */
 export async function applyServerList(
   deps: CommandDeps,
@@ -91,7 +91,7 @@ export async function applyServerList(
   return trackChange(deps, proposed.proposal, progress)
 }
 
-/** What a list would change. */
+/** Describes what a new server list would change. */
 function buildPlan(
   from: readonly string[] | undefined,
   to: readonly string[],
@@ -147,7 +147,7 @@ async function trackChange(
       }
       if (isApplied) {
         const absent = listAbsentServers(order, reports)
-        // One report that is late makes no server absent, however long ago the change was made.
+        // Absence is timed per server, so a single late report never marks a server as absent.
         absentSince = new Map(absent.map((ip) => [ip, absentSince.get(ip) ?? now]))
         gap = findConvergenceGap(reports, order, absent)
         if ([...absentSince.values()].every((since) => now - since > ABSENT_GRACE_MS) && !gap) {
@@ -195,7 +195,7 @@ async function trackFormation(
     progress: progress,
     shouldContinue: () => progress.msSinceLastStep < IDLE_TIMEOUT_MS,
     onPoll(poll) {
-      // A server that is late may well have the list: the operator would be sent there for nothing.
+      // A slow server may already have the list, so do not send the operator there yet.
       const finalStatus =
         isInGracePeriod() && hasSlowPeer(poll) ? undefined : reportFormation(deps, order, poll, emit)
       if (finalStatus === undefined)
@@ -216,7 +216,7 @@ async function trackFormation(
 const hasSlowPeer = ({ peers }: ClusterPoll) =>
   [...peers.values()].some((probe) => 'unreachable' in probe && probe.unreachable.code === 'no-answer')
 
-/** @returns the exit status of the command, if it ends here */
+/** @returns the exit status if the command is finished */
 function reportFormation(
   { self, state }: CommandDeps,
   order: readonly string[],
@@ -252,7 +252,10 @@ function reportFormation(
   return undefined
 }
 
-/** What is left to do where not all servers were told of the list. @returns the exit status of the command */
+/**
+ * Tells the operator which servers still need the list.
+ * @returns the exit status of the command
+ */
 function reportUnconfiguredServers(
   order: readonly string[],
   missing: readonly string[],
@@ -277,8 +280,8 @@ function reportUnconfiguredServers(
 }
 
 /**
- * Says what servers do not believe each other by their certificates: this server one of them, or one of them
- * this server. @returns whether there are any
+ * Reports the peers with a certificate mismatch, in either direction.
+ * @returns true if there are any
  */
 function reportUntrustedPeers(peers: ClusterPoll['peers'], emit: EmitProgress): boolean {
   let found = false

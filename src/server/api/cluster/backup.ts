@@ -6,10 +6,13 @@ import { listBackups } from '../../backup/files.ts'
 import { triggerBackup } from '../../backup/service.ts'
 import { ProgressReporter } from '../core/progress.ts'
 
-/** How often it is looked whether it has to be said that it goes on, in milliseconds. */
+/** How often to check whether a progress reminder is due. */
 const PROGRESS_INTERVAL_MS = 1000
 
-/** One more backup of the store of this server. @returns the exit status of the command */
+/**
+ * Runs an on-demand backup of this server's store and history.
+ * @returns the exit status of the command
+ */
 export async function createBackupNow(
   { paths }: { readonly paths: Paths },
   emit: EmitProgress,

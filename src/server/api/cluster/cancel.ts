@@ -9,20 +9,20 @@ import { formatProposalCommand, listPendingChanges, type PendingChange } from '.
 import { createDeadlineCheck, pollCluster, pollClusterWhile } from '../core/poll.ts'
 import { ProgressReporter } from '../core/progress.ts'
 
-/** How long the command stays for the master to agree; it goes on without it. Milliseconds. */
+/** How long to wait for the master to confirm. The cancellation continues in the background. */
 const CONFIRM_TIMEOUT_MS = 20_000
 
 /**
- * `netq config ts cancel`: takes back every change that is not made yet, wherever it was asked for. The
- * master decides between the two, as it alone makes changes: one that is taken back it refuses, unless it has
- * written it down already.
+ * Runs `netq config ts cancel`: cancels every pending change, on whichever server it was requested. Only the
+ * master applies changes, so it resolves the race: it rejects a canceled change unless it has already
+ * committed it.
  * @returns the exit status of the command
  */
 export async function cancelPendingChanges(deps: CommandDeps, output: EmitProgress): Promise<number> {
   const progress = new ProgressReporter(output)
   const { emit } = progress
   const { mine: localReport, peers, reports } = await pollCluster(deps)
-  // A server of no list may still be asked for a moment: nothing waits on it.
+  // A removed server may still be probed briefly, but it cannot hold a pending change.
   const unreachableServers = (localReport.desired?.order ?? []).filter((ip) => {
     const probe = peers.get(ip)
     return probe && 'unreachable' in probe
@@ -57,7 +57,7 @@ async function cancelChange(
       emit(progressSteps.create('not-taken-back', { problem }))
       return EXIT.negative
     }
-    // An answer that is lost, or late, is none that says no.
+    // A lost or late response does not mean that the cancellation failed.
     emit(progressSteps.create('taking-back-unconfirmed', { server: origin, problem }))
     return EXIT.indeterminate
   }
@@ -92,6 +92,6 @@ async function cancelChange(
   return EXIT.indeterminate
 }
 
-/** Whether the master was changed for it, which is the first half of a change, and undone by nobody. */
+/** Checks whether the change already caused a switchover. That is its first half, and is not rolled back. */
 const hasSwitchedOver = ({ ip, desired }: ServerReport, { order, restore }: Proposal) =>
   restore === undefined && order.length > 1 && order[0] === ip && desired?.order[0] !== ip

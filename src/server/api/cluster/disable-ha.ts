@@ -8,12 +8,12 @@ import { pollCluster } from '../core/poll.ts'
 import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
 import { proposeChange } from './propose.ts'
 
-/** How long nothing new may be told until the command ends; the servers go on by themselves. Milliseconds. */
+/** The command returns after this long without a new step. The servers continue in the background. */
 const IDLE_TIMEOUT_MS = 60_000
 
 /**
- * `del server`: HA off. The master goes on as a single server with all data; the others become empty single
- * servers.
+ * Runs `netq config ts del server`. The master becomes a standalone server with all the data, and the others
+ * become empty standalone servers.
  */
 export async function disableHa(
   deps: CommandDeps,

@@ -4,7 +4,10 @@ import type { CommandDeps } from '../core/deps.ts'
 import { pollCluster } from '../core/poll.ts'
 import { findChangeBlocker, findConflictingChange } from './propose.ts'
 
-/** Says what would keep a list from coming true now. @returns whether it could begin at once */
+/**
+ * Reports anything that would block a new server list.
+ * @returns true if the change could start immediately
+ */
 export async function dryRunServerList(
   deps: CommandDeps,
   order: readonly string[],
@@ -30,7 +33,7 @@ export async function dryRunServerList(
   return blocker === undefined && notReadyCount === 0
 }
 
-/** Whether a server is there, and was told of the list where that is needed. */
+/** Checks that a server is reachable and, if it is new, already configured with the list. */
 function checkServerReadiness(
   server: string,
   probe: PeerObservation | undefined,
@@ -41,7 +44,7 @@ function checkServerReadiness(
     const isUnconfigured = probe.stranger === true && !member
     if (isUnconfigured)
       return { step: progressSteps.create('reachable-stranger', { server, order }), ready: false }
-    // Of the members only the next master is needed.
+    // Among current members, only the next master has to be reachable.
     const isRequired = !member || server === order[0]
     const step = progressSteps.create(isRequired ? 'unreachable' : 'member-away', {
       server,

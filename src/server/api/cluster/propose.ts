@@ -6,25 +6,22 @@ import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
 import { formatProposalCommand, listPendingChanges } from '../core/pending.ts'
 import { type ClusterPoll, createDeadlineCheck, pollClusterWhile } from '../core/poll.ts'
 
-/**
- * How long a change that cannot begin is tried again before it is refused, in milliseconds: a server may be
- * starting.
- */
+/** How long to retry a blocked change before rejecting it, because a server may be starting. */
 const BLOCKER_TIMEOUT_MS = 5000
 
-/** A list for a formed cluster, and the generation that its operator saw. */
+/** A new server list for a formed cluster, and the generation that it is based on. */
 export type ProposalRequest = Pick<Proposal, 'order' | 'base'>
 
-/** A change that is carried out from now on, and how the servers were when it was asked for. */
+/** A recorded proposal, and the servers' reports at the time of the request. */
 interface AcceptedProposal {
   readonly proposal: Proposal
   readonly reports: ClusterPoll['reports']
 }
 
 /**
- * Asks for a change of the cluster that this server is in, once nothing keeps it from beginning. From then on
- * it is carried out, whatever dies meanwhile, until it is made, overtaken by another one, or given up.
- * @returns the proposal, or why there is none; nothing was changed then
+ * Proposes a change to this server's cluster once nothing blocks it. The proposal survives crashes, and is
+ * pursued until it is applied, superseded or canceled.
+ * @returns the proposal, or the blocker, in which case nothing was changed
  */
 export async function proposeChange(
   deps: CommandDeps,
@@ -44,7 +41,7 @@ export async function proposeChange(
   if (blocker !== undefined) return { blocker: blocker }
   if (!isClientConnected()) return { blocker: changeBlockers.create('asker-left') }
   const { proposal: before } = state
-  // The command was typed again: it follows what it asked for the first time.
+  // The command was repeated: track the original proposal.
   if (
     before &&
     before.base === request.base &&
@@ -58,7 +55,7 @@ export async function proposeChange(
   return { proposal, reports }
 }
 
-/** Another change that was asked for and is not made yet: it stands before this one. */
+/** Finds a different pending change, which must complete first. */
 export function findConflictingChange(
   order: readonly string[],
   reports: ClusterPoll['reports'],
@@ -73,7 +70,7 @@ export function findConflictingChange(
   })
 }
 
-/** What keeps a change from beginning now; a change that has begun only waits for the same. */
+/** Finds what prevents a change from starting. A change in progress waits on the same conditions. */
 export function findChangeBlocker(
   order: readonly string[],
   { reports, peers }: Pick<ClusterPoll, 'reports' | 'peers'>,

@@ -4,9 +4,8 @@ import { LocalStagingArea, STAGING_REPLICA_TIMEOUT_MS } from '../../backup/stage
 import type { PeerClient } from '../../peers/client.ts'
 import type { AdminConnections } from '../../redis/admin-connections.ts'
 
-/** How much is asked of the master's cts-auth at once, in bytes; a single write may be larger. */
+/** A single write that is larger is sent in a request of its own. */
 const MAX_REQUEST_BYTES = 1 << 20
-/** How long its answer may take, in milliseconds. */
 const REQUEST_TIMEOUT_MS = STAGING_REPLICA_TIMEOUT_MS + 5000
 
 type EncodedWrite = [name: StageWrite[0], key: string, ...args: string[]]
@@ -18,8 +17,8 @@ interface QueuedWrite {
 }
 
 /**
- * The stage of a master that is another server: its cts-auth is asked. One request at a time, so that its
- * loop goes on.
+ * Stages a backup on a remote master through its cts-auth. Sends one request at a time, so that the master's
+ * control loop keeps running.
  */
 export class RemoteRestoreStage implements RestoreStage {
   private readonly peers: PeerClient
@@ -76,7 +75,7 @@ export class RemoteRestoreStage implements RestoreStage {
   }
 }
 
-/** The part of the master: does what another member's PeerStage asks. Rejects with a sentence. */
+/** Handles, on the master, a request from another member's `RemoteRestoreStage`. */
 export async function handleStageRequest(
   body: StagePeerRequest,
   local: AdminConnections,

@@ -15,14 +15,14 @@ interface ResetDeps extends CommandDeps {
   renewSentinel(master: string, epoch: number): Promise<void>
 }
 
-/** How long a Sentinel that was restarted may take to know the others, in milliseconds. */
+/** How long a restarted Sentinel may take to discover the others. */
 const SENTINEL_DISCOVERY_TIMEOUT_MS = 15_000
 
 /**
- * `reset-cluster`: the Sentinels' state is made again from the operator's list, one server after the other;
- * data are never touched. Everything else that could be wrong (a second master, a stale list) the servers put
- * right by themselves, and what they are doing about it is told.
- * @param confirmed false: only say what would be done
+ * Runs `reset-cluster`: rebuilds each Sentinel's state from the configured server list, one server at a time.
+ * Data is never touched. The servers fix other problems (a second master, a stale list) on their own; this
+ * command only reports them.
+ * @param confirmed if false, only prints the plan
  * @returns the exit status of the command
  */
 export async function resetCluster(deps: ResetDeps, confirmed: boolean, emit: EmitProgress): Promise<number> {
@@ -79,7 +79,6 @@ export async function resetCluster(deps: ResetDeps, confirmed: boolean, emit: Em
   return EXIT.success
 }
 
-/** What is not as it should be on a server. */
 function diagnoseServer(
   server: string,
   report: ServerReport | undefined,

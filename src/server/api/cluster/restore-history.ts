@@ -79,7 +79,10 @@ export class HistoryRestore {
   }
 }
 
-/** Whether a backup, which may have gigabytes, is of the local database, and that has lost nothing since. */
+/**
+ * Checks whether a backup, which may be gigabytes, was made from the local history database and that database
+ * has lost nothing since.
+ */
 export function isBackupInLocalHistory(
   local: HistoryStats | undefined,
   { databaseId, manifest }: HistoryBackup,

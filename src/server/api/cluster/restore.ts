@@ -25,15 +25,15 @@ import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
 import { RemoteRestoreStage } from './remote-staging.ts'
 import { HistoryRestore } from './restore-history.ts'
 
-/** How long the command stays to tell how it goes on; the servers go on by themselves. Milliseconds. */
+/** How long the command reports progress. The restore continues in the background. */
 const RESTORE_TIMEOUT_MS = 10 * 60_000
-/** How long servers may take to have what the master has, once it has it; milliseconds. */
+/** How long to wait for the restored data to reach the replicas. */
 const REPLICATION_TIMEOUT_MS = 10_000
-/** Whoever reads a backup says so this often, with room to spare; milliseconds. */
+/** A restore in progress refreshes its staging timestamp well within this interval. */
 const STAGING_ACTIVE_MS = 3000
-/** What a backup may take in memory, as a multiple of its size unpacked: short rows take most. */
+/** Worst-case memory use of a loaded backup, which is reached with short rows. */
 const MEMORY_PER_UNPACKED_BYTE = 3
-/** The share of maxmemory up to which the store is filled with what is staged. */
+/** The fraction of maxmemory that the current and the staged data may use together. */
 const MAX_MEMORY_FRACTION = 0.95
 
 interface RestoreDeps extends CommandDeps {
@@ -41,9 +41,8 @@ interface RestoreDeps extends CommandDeps {
 }
 
 /**
- * `netq config ts restore <file> [yes]`: reads the backup whole, says what it would do, stages it in the
- * store of the master and asks the master, by a proposal like any other change, to put it in the place of
- * what is there. Rejects with a sentence; nothing was changed then.
+ * Runs `netq config ts restore <file> [yes]`: verifies the backup, prints the plan, stages the data on the
+ * master, and proposes the swap like any other cluster change. If it throws ApiError, nothing was changed.
  * @returns the exit status of the command
  */
 export async function restoreBackup(
@@ -78,7 +77,9 @@ export async function restoreBackup(
   return trackRestore(deps, id, name, history, emit)
 }
 
-/** The server that takes writes now. */
+/**
+ * Returns the master's report. Throws ApiError if there is no master, or a change or restore is in progress.
+ */
 async function requireIdleMaster(deps: RestoreDeps): Promise<ServerReport> {
   const poll = await pollCluster(deps)
   if (deps.state.proposal) throw new ApiError(apiErrors.create('change-under-way'))
@@ -105,7 +106,6 @@ async function loadBackup(tempRedis: TempRedis, path: string): Promise<Redis> {
   return tempRedis.load(path)
 }
 
-/** What a restore would do, a line each. */
 function buildPlan(
   { state }: RestoreDeps,
   { clusterId, appliedByHost, markerTime, applied }: StoreSummary,
@@ -136,7 +136,6 @@ interface StagingJob {
   readonly name: string
 }
 
-/** Stages the backup on the master, and asks for its restore. */
 async function stageAndPropose(
   deps: RestoreDeps,
   job: StagingJob,
@@ -153,15 +152,15 @@ async function stageAndPropose(
     id,
   })
   emit(progressSteps.create('brought', { keys, server: master.ip }))
-  // Reading and bringing took 25 s on a busy machine: the data of an operator who had given up were replaced
-  // later.
+  // Loading and staging can take 25 s on a busy machine. Do not replace the data if the operator has given
+  // up.
   if (!isClientConnected()) throw new Error(changeBlockers.format(changeBlockers.create('asker-left')))
   const { order, generation } = state.desired?.formed ? state.desired : { order: [master.ip], generation: 0 }
   state.propose({ id, order, base: generation, at: Date.now(), restore: name })
   controller.wakeUp()
 }
 
-/** Where the master takes what is staged: here, or of its cts-auth. */
+/** Opens the master's staging area: directly if this server is the master, otherwise through its cts-auth. */
 async function openStage(
   { self, local, peers, state, controller }: RestoreDeps,
   { ip, protocol }: ServerReport,
@@ -175,12 +174,12 @@ async function openStage(
   return new RemoteRestoreStage(peers!, ip)
 }
 
-/** What is in memory of a Redis, in bytes. */
+/** Returns a Redis instance's memory use in bytes. */
 async function fetchMemoryUsed(redis: Redis): Promise<number> {
   return new RedisInfo(await redis.info('memory')).requireNumber('used_memory')
 }
 
-/** Both states are in memory for a moment, so that there is never none. */
+/** The old and the restored data are briefly in memory together, so that the store is never empty. */
 function requireMemory(backupBytes: number, { ip, redis }: ServerReport): void {
   const { memoryUsed, memoryMax } = redis!.load!
   const needed = memoryUsed + backupBytes
@@ -224,7 +223,7 @@ async function trackRestore(
   return EXIT.indeterminate
 }
 
-/** Waits until every server that answers has it, and says who has not. */
+/** Waits until every server has the restored data, and reports those that do not. */
 async function awaitReplication(
   deps: RestoreDeps,
   id: string,

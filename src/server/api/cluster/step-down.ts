@@ -8,22 +8,17 @@ import type { CommandDeps } from '../core/deps.ts'
 import { pollCluster, pollClusterWhile } from '../core/poll.ts'
 
 /**
- * How long handing over may take, in milliseconds: 1.5-3 s of it are the Sentinels', and whoever stops this
- * server waits (systemd for 20 s). On two cores with four clusters under test 8 s were once not enough until
- * all agreed.
+ * The Sentinels need 1.5-3 s of this, and systemd waits 20 s for the server to stop. 8 s proved too short on
+ * two cores shared by four clusters.
  */
 const SWITCHOVER_TIMEOUT_MS = 12_000
-/**
- * For how long after it was asked others are preferred to this server, in milliseconds: it is about to be
- * stopped.
- */
+/** How long other servers are preferred as master after a step-down, since this one is about to stop. */
 const AVOID_AS_MASTER_MS = 30_000
 
 /**
- * Hands the master's role over to the next server of the list that is in step, as a change of master does,
- * but for the list, which stays: after it this server may be stopped, and costs no failover. Ends within
- * HAND_OVER_MS, whatever the others do.
- * @returns the exit status of the command: `EXIT.done` if this server is not the master (any more)
+ * Switches the master role over to the next in-sync server without changing the server list, so that this
+ * server can be stopped without a failover. Gives up after SWITCHOVER_TIMEOUT_MS.
+ * @returns the exit status of the command: `EXIT.done` if this server is not, or no longer, the master
  */
 export async function stepDown(deps: CommandDeps, emit: EmitProgress): Promise<number> {
   const { self, controller, state, peers } = deps
@@ -39,7 +34,7 @@ export async function stepDown(deps: CommandDeps, emit: EmitProgress): Promise<n
     return EXIT.success
   }
   const candidates = order.filter((ip) => ip !== self && isInSync(ip, localReport, reports))
-  // Where several servers are stopped at once, rather one that stays; but better any than none.
+  // If several servers are stopping at once, prefer one that is not, but accept any.
   const to = candidates.find((ip) => !reports.some((r) => r.ip === ip && r.stepsDown)) ?? candidates[0]
   if (to === undefined) {
     emit(progressSteps.create('none-in-step'))
@@ -89,7 +84,7 @@ async function trackSwitchover(
   return isDemoted ? EXIT.success : EXIT.indeterminate
 }
 
-/** Whether a server could take over at once. */
+/** Checks whether a replica could be promoted immediately. */
 function isInSync(ip: string, localReport: ServerReport, reports: readonly ServerReport[]): boolean {
   const report = reports.find((r) => r.ip === ip)
   const online = localReport.redis?.replicas.some(

@@ -11,12 +11,12 @@ import type { CommandDeps } from '../core/deps.ts'
 
 interface TrustTarget {
   readonly server: string
-  /** In capitals: its first pairs at least. */
+  /** The fingerprint or its first pairs, in uppercase. */
   readonly fingerprintPrefix: string
   readonly peers: PeerClient
 }
 
-/** What an operator asks for. Throws Declined if it cannot be; then nothing has changed. */
+/** Validates a `trust server` request. Throws ApiError if it is invalid. */
 export function parseTrustRequest(
   { self, controller, state, peers }: CommandDeps,
   request: TrustRequest,
@@ -32,8 +32,8 @@ export function parseTrustRequest(
 }
 
 /**
- * `netq config ts trust server`: believes the certificate that a server shows now, if it is the one that the
- * operator names, and has the other members believe it.
+ * Runs `netq config ts trust server`: pins the certificate that a server presents if it matches the
+ * operator's fingerprint, and distributes the pin to the other members.
  * @returns the exit status of the command
  */
 export async function trustServer(
@@ -66,7 +66,7 @@ export async function trustServer(
     controller.wakeUp()
     emit(progressSteps.create('certificate-believed', { server }))
   }
-  // Also where it was known here: the last time one of them may have been down.
+  // Do this even if the pin was already known here: a member may have been down last time.
   const others = (state.desired?.formed ? state.desired.order : []).filter(
     (ip) => ip !== self && ip !== server,
   )

@@ -2,14 +2,14 @@ import type { PeerObservation, ServerReport } from '../../../model/cluster/repor
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 
-/** The servers of the list that did not answer. */
+/** Lists the servers that sent no report. */
 export function listAbsentServers(order: readonly string[], reports: readonly ServerReport[]): string[] {
   return order.filter((ip) => !reports.some((r) => r.ip === ip))
 }
 
 /**
- * What the servers of the list, but for those `absent`, are not agreed on yet; undefined if they run, agree
- * on the master, and know each other and nobody else.
+ * Finds the first reason why the listed servers, except the `absent` ones, have not converged. Returns
+ * undefined if all are running, agree on the master, and know exactly each other.
  */
 export function findConvergenceGap(
   reports: readonly ServerReport[],
@@ -57,10 +57,7 @@ function findServerGap(
   return sentinel.quorum ? undefined : controllerReasons.create('sentinel-quorum', { server })
 }
 
-/**
- * Who is what after a change that is complete; of those that cannot be reached only that they will learn of
- * it.
- */
+/** Builds the final step of a completed change: the master, the replicas, and the servers yet to catch up. */
 export function buildConvergedStep(
   reports: readonly ServerReport[],
   order: readonly string[],
@@ -74,8 +71,8 @@ export function buildConvergedStep(
 }
 
 /**
- * Whether a new server has no such list yet: by its own word, or because it does not speak with the servers
- * that it was not told of. A member whom it believes may say otherwise; what cannot be reached may have it.
+ * Checks whether a joining server still lacks the server list: it reports a different one, or it rejects this
+ * server as unknown. Returns false if it is unreachable, or if it already talks to another member.
  */
 export function isAwaitingServerList(
   joiningServer: string,

@@ -4,19 +4,19 @@ import type { ClusterState } from '../../peers/cluster-state.ts'
 import type { AdminConnections } from '../../redis/admin-connections.ts'
 
 /**
- * Whether whoever typed a command still listens. Who ends it with Ctrl-C, or loses the session, before a
- * change of the cluster was asked for, has changed nothing; after that the servers go on by themselves.
+ * Returns true while the client that issued a command is connected. Ctrl-C or a lost session before a cluster
+ * change is proposed changes nothing; after that, the servers continue on their own.
  */
 export type ClientConnectedCheck = () => boolean
 
-/** What the commands of a server work with. */
+/** The dependencies shared by the `netq config ts` commands. */
 export interface CommandDeps {
-  /** The address of this server. */
+  /** This server's address. */
   readonly self: string
   readonly controller: ClusterController
-  /** To its own Redis and Sentinel. */
+  /** Connections to the local Redis and Sentinel. */
   readonly local: AdminConnections
   readonly state: ClusterState
-  /** The others; undefined while this server knows no address of its own. */
+  /** The client for the other servers. Undefined until this server has an address. */
   readonly peers: PeerClient | undefined
 }

@@ -9,18 +9,18 @@ import type { PeerClient } from '../../peers/client.ts'
 import type { CommandDeps } from './deps.ts'
 
 /**
- * What operators set for all servers (tokens, enrolment, limits, clear text) is kept in the store: the master
- * writes it, and every server shows its own copy.
+ * Cluster-wide settings live in the store. Writes are forwarded to the master, and reads use the local
+ * replica.
  */
 
-/** The store, as the server that writes or shows it has it. */
+/** The dependencies for reading or writing the local store. */
 export type LocalStoreDeps = Pick<CommandDeps, 'controller' | 'local'>
 
 export interface MasterForwardDeps extends LocalStoreDeps, Pick<CommandDeps, 'self' | 'peers'> {
   view(): Promise<ClusterView>
 }
 
-/** Has this master do it: here if it is this server, else through its cts-auth. Rejects with a sentence. */
+/** Runs an operation on `master`: directly if it is this server, otherwise through its cts-auth. */
 export function runOnServer<T>(
   { self, peers }: Pick<MasterForwardDeps, 'self' | 'peers'>,
   master: string,
@@ -30,7 +30,7 @@ export function runOnServer<T>(
   return master === self || !peers ? runLocally() : runRemotely(peers, master)
 }
 
-/** The same of the master that there is now. Throws Declined if there is none. */
+/** Runs an operation on the current master. Throws ApiError if there is none. */
 export async function runOnMaster<T>(
   deps: MasterForwardDeps,
   runLocally: () => Promise<T>,
@@ -42,18 +42,18 @@ export async function runOnMaster<T>(
   return runOnServer(deps, master, runLocally, runRemotely)
 }
 
-/** How many servers are to have what the master keeps: one of the others has to confirm it. */
+/** Returns the number of servers in the cluster, or 1 with HA off. */
 export async function fetchClusterSize({ controller }: Pick<LocalStoreDeps, 'controller'>): Promise<number> {
   const { desired } = await controller.report()
   return desired?.formed ? desired.order.length : 1
 }
 
-/** This server's copy of the store. Rejects if its Redis does not answer. */
+/** Returns a handle to the local Redis. Rejects if it is unreachable. */
 export async function openLocalStore({ local, controller }: LocalStoreDeps): Promise<StoreHandle> {
   return { redis: await local.redis(), keys: buildStoreKeys(controller.secrets.prefix) }
 }
 
-/** Answers from this server's copy, and says so where that is too old to be believed. */
+/** Sends a result read from the local replica as JSON or text, with a warning if the replica is stale. */
 export async function replyFromLocalStore(
   { controller }: Pick<LocalStoreDeps, 'controller'>,
   reply: FastifyReply,

@@ -4,20 +4,17 @@ import { formatAge } from '../../../text/format/duration.ts'
 import { toPrintable } from '../../../text/format/table.ts'
 import { findMasterReport } from '../../control/decide/cluster-facts.ts'
 
-/** A change that was asked for and is neither made nor refused. */
+/** A proposed change that has been neither applied nor rejected. */
 export interface PendingChange {
   readonly proposal: Proposal
-  /** The server where it was asked for, and which keeps it. */
+  /** The server on which the change was requested, and which stores the proposal. */
   readonly origin: string
-  /** What the clock there says, ms since the epoch; undefined: build f0105f5. */
+  /** The origin's clock, in ms since the epoch. Build f0105f5 does not report it. */
   readonly clock: number | undefined
   readonly waitsFor: WaitReason
 }
 
-/**
- * The changes that are asked for on the servers that answer, the oldest first: in this order the master takes
- * them.
- */
+/** Lists the pending changes of all reachable servers, oldest first, which is the order the master uses. */
 export function listPendingChanges(reports: readonly ServerReport[]): PendingChange[] {
   const rejectedIds = new Set(reports.flatMap((r) => (r.refusal ? [r.refusal.id] : [])))
   const changes = reports
@@ -48,13 +45,13 @@ function describeCurrentWait(reports: readonly ServerReport[]): WaitReason {
     : waitReasons.create('doing', { server, reason })
 }
 
-/** What a change asks for, as the operator typed it. */
+/** Formats a proposal as the command that the operator typed. */
 export function formatProposalCommand({ order, restore }: Proposal): string {
   if (restore !== undefined) return `restore ${toPrintable(restore)}`
   return order.length === 1 ? 'del server' : `add server ${order.join(' ')}`
 }
 
-/** A line for each change and what to type, for below a table; '' for none. */
+/** Formats pending changes as a table footer. Returns '' if there are none. */
 export function formatPendingChanges(pending: readonly PendingChange[], now: number): string {
   if (pending.length === 0) return ''
   const lines = pending.map(({ proposal, origin, clock, waitsFor }) => {
@@ -65,10 +62,7 @@ export function formatPendingChanges(pending: readonly PendingChange[], now: num
   return `\n${lines.join('')}To cancel, run: netq config ts cancel\n`
 }
 
-/**
- * The same for JSON: times are seconds since the epoch; `waits` is the value of which `waitsFor` is the
- * sentence.
- */
+/** Times are in seconds since the epoch. `waitsFor` is the message, and `waits` its code and details. */
 export function toPendingChangesJson(pending: readonly PendingChange[]): object[] {
   return pending.map(({ proposal, origin, waitsFor }) => ({
     servers: proposal.order,

@@ -3,7 +3,7 @@ import type { ClusterController } from '../../control/controller.ts'
 import { collectReports, findMasterReport } from '../../control/decide/cluster-facts.ts'
 
 /**
- * What all the servers say: this one, the others or why they do not answer, and the reports of all that did.
+ * One poll of the cluster: the local report, each peer's probe result, and all reports that were received.
  */
 export interface ClusterPoll {
   readonly mine: ServerReport
@@ -11,10 +11,8 @@ export interface ClusterPoll {
   readonly reports: ServerReport[]
 }
 
-/** How long it takes until they are looked at again, in milliseconds. */
 const POLL_INTERVAL_MS = 150
 
-/** What all the servers say now. */
 export async function pollCluster({
   controller,
 }: {
@@ -24,7 +22,7 @@ export async function pollCluster({
   return { mine: localReport, peers, reports: [...collectReports({ mine: localReport, peers }).values()] }
 }
 
-/** What all the servers say, again and again: once at least, and as long as `goesOn`. */
+/** Polls the cluster at least once, and then for as long as `shouldContinue` returns true. */
 export async function* pollClusterWhile(
   deps: { readonly controller: ClusterController },
   shouldContinue: () => boolean,
@@ -35,12 +33,12 @@ export async function* pollClusterWhile(
   } while (shouldContinue())
 }
 
-/** Goes on for so many milliseconds from now. */
+/** Returns a function that is true until `ms` milliseconds have passed. */
 export function createDeadlineCheck(ms: number): () => boolean {
   const deadlineMs = performance.now() + ms
   return () => performance.now() < deadlineMs
 }
 
-/** The server that takes what is stored, as all of them see it: the master, or this one where HA is off. */
+/** Finds the server that accepts writes: the master, or this server if HA is off. */
 export const findWritableServer = ({ mine: localReport, reports }: ClusterPoll): ServerReport | undefined =>
   localReport.desired?.formed ? findMasterReport(reports) : localReport

@@ -7,23 +7,20 @@ import { type ClusterPoll, pollClusterWhile } from './poll.ts'
 
 interface AwaitOutcomeOptions {
   readonly controller: ClusterController
-  /** The proposal whose end is looked for; undefined: there is none. */
+  /** The proposal to wait for, if any. */
   readonly proposalId?: string
   readonly progress: ProgressReporter
-  /** Whether to look once more. */
   shouldContinue(): boolean
   /**
-   * What is told of a look at the servers.
-   * @param isApplied whether the change is made
-   * @returns the exit status of the command, if it ends here
+   * Reports progress after each poll.
+   * @returns the exit status if the command is finished
    */
   onPoll(poll: ClusterPoll, isApplied: boolean): number | undefined
 }
 
 /**
- * Looks at the servers again and again until a command has nothing more to follow: it says so, or the change
- * has ended otherwise, which is told here.
- * @returns the exit status of the command; undefined if it is over before that
+ * Polls the cluster until `onPoll` returns an exit status, or the proposal fails, which is reported here.
+ * @returns the exit status, or undefined if `shouldContinue` ended the wait
  */
 export async function awaitChangeOutcome({
   controller,
@@ -44,15 +41,13 @@ export async function awaitChangeOutcome({
   return undefined
 }
 
-/** How long a command that waits may be silent, in milliseconds. */
 const REMINDER_INTERVAL_MS = 10_000
 
-/** A step of waiting: the seconds that it has lasted are left out where it begins. */
+/** Builds a waiting step. `seconds` is the elapsed time, and is omitted the first time. */
 type WaitingStepBuilder = (elapsed: { readonly seconds?: number }) => ProgressStep
 
 /**
- * What a command that follows a change says: each step once, and where it waits, every 10 s that it still
- * does.
+ * Prints the progress of a long-running command: each step once, and a reminder every 10 s while it waits.
  */
 export class ProgressReporter {
   private readonly output: EmitProgress
@@ -74,21 +69,18 @@ export class ProgressReporter {
     this.output(step)
   }
 
-  /**
-   * For how long nothing new was said, in milliseconds: as long as there is something, the others are at
-   * work.
-   */
+  /** Reminders do not count: only a new step shows that the servers are making progress. */
   get msSinceLastStep(): number {
     return performance.now() - this.lastStepMs
   }
 
-  /** What is waited for, or done, now. */
+  /** Reports the current activity once, and then as reminders. */
   reportWaiting(buildStep: WaitingStepBuilder): void {
     this.emit(buildStep({}))
     this.remindIfQuiet(buildStep)
   }
 
-  /** The same, said only where nothing else was for a while. */
+  /** Prints a reminder if there has been no output for REMINDER_INTERVAL_MS. */
   remindIfQuiet(buildStep: WaitingStepBuilder): void {
     const now = performance.now()
     if (now - this.lastOutputMs < REMINDER_INTERVAL_MS) return
@@ -96,7 +88,7 @@ export class ProgressReporter {
     this.output(buildStep({ seconds: Math.round((now - this.startedMs) / 1000) }))
   }
 
-  /** What the master, which makes the changes, says that it does or waits for. */
+  /** Reports what the master, which applies all changes, is doing or waiting for. */
   reportMasterActivity(reports: readonly ServerReport[]): void {
     const master = findMasterReport(reports)
     if (!master) this.reportWaiting((elapsed) => progressSteps.create('waiting-for-master', elapsed))

@@ -18,10 +18,10 @@ import type { ExpectedCable } from '../../../text/net/cable.ts'
 import { type MasterForwardDeps, openLocalStore, replyFromLocalStore } from '../core/master-forward.ts'
 import { writeSetting } from './api-tokens.ts'
 
-/** How often the folder of checks is looked at, in milliseconds. */
+/** How often the custom checks directory is read. */
 const POLL_INTERVAL_MS = 5000
 
-/** What operators have checks judge by: `netq config ts add|show|del blueprint`, and `show checks`. */
+/** Registers the routes of `netq config ts add|show|del blueprint` and `netq config ts show checks`. */
 export function registerCheckInputRoutes(
   server: FastifyInstance,
   deps: MasterForwardDeps,
@@ -67,22 +67,22 @@ export function registerCheckInputRoutes(
   })
 }
 
-/** Keeps the checks in this server's folder in the store, from where all servers have them. */
+/** Publishes the checks in this server's custom checks directory to the store, which replicates them. */
 export class CustomCheckPublisher {
   private readonly deps: MasterForwardDeps
   private readonly loadChecks: () => Promise<readonly CustomCheck[]>
   private readonly log: Log
-  /** What is wrong in the folder, a line each: what was there before stays in force. */
+  /** Validation errors in the directory, one per line. The last valid checks stay in effect. */
   mistakes: readonly string[] = []
 
-  /** @param loadChecks rejects with ConfigMistakes if they make no sense */
+  /** @param loadChecks rejects with a configuration error if the checks are invalid */
   constructor(deps: MasterForwardDeps, loadChecks: () => Promise<readonly CustomCheck[]>, log: Log) {
     this.deps = deps
     this.loadChecks = loadChecks
     this.log = log
   }
 
-  /** @returns the milliseconds until the next look */
+  /** @returns the delay until the next poll, in milliseconds */
   async poll(): Promise<number> {
     const checks = await this.loadValidChecks()
     const store = await openLocalStore(this.deps).catch(() => undefined)

@@ -19,15 +19,15 @@ import type { CommandDeps } from '../core/deps.ts'
 import { runOnServer } from '../core/master-forward.ts'
 import { findWritableServer, pollCluster } from '../core/poll.ts'
 
-/** So many are named of many. */
 const MAX_LISTED_HOSTS = 20
 
 type KnownHost = Pick<AgentRecord, 'hostname' | 'seen'> & { readonly info: Pick<AgentInfo, 'heartbeatMs'> }
 
 /**
- * `netq decommission`: hosts that are gone are so on every screen. Only those whose agents are silent: a host
- * that is heard would be back with its next batch. But who has filled the memory need not fall silent: one
- * host that is named in full goes then in any case, and has its share only when it is back.
+ * Runs `netq decommission`: removes hosts from the current state. Only silent hosts are removed, because a
+ * live agent would reappear with its next batch. The exception is a full store: the host that filled it may
+ * never go silent, so a host given by its exact name is removed anyway, and is held to its quota when it
+ * returns.
  * @returns the exit status of the command
  */
 export async function decommissionHosts(
@@ -74,7 +74,7 @@ export async function decommissionHosts(
   return revived.length > 0 || alive.length > 0 ? EXIT.negative : EXIT.success
 }
 
-/** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
+/** Removes hosts on this server, which must be the master. */
 export async function removeHostsLocally(
   { local, controller }: Pick<CommandDeps, 'local' | 'controller'>,
   { hosts, thoughHeard = false }: DecommissionPeerRequest,
@@ -99,12 +99,12 @@ function removeOnMaster(
   )
 }
 
-/** What a copy of the store knows of the agents whose names fit. */
+/** Reads the records of the agents whose hostnames match. */
 export function readAgentRecords(redis: Redis, prefix: string, matches?: (hostname: string) => boolean) {
   return new LocalStoreReader({ get: async () => ({ redis, keys: buildStoreKeys(prefix) }) }).agents(matches)
 }
 
-/** Those of this server's copy whose names fit; also who was accepted and never came. */
+/** Finds matching hosts in the local replica, including approved ones that never connected. */
 async function findKnownHosts({ local, controller }: CommandDeps, hostname: string): Promise<KnownHost[]> {
   const keys = buildStoreKeys(controller.secrets.prefix)
   const redis = await local.redis()
@@ -118,7 +118,7 @@ async function findKnownHosts({ local, controller }: CommandDeps, hostname: stri
   return [...agents, ...expected].sort((a, b) => naturalCompare(a.hostname, b.hostname))
 }
 
-/** The first of many, and how many more there are. */
+/** Returns the first few hosts and the number omitted. */
 export const truncateHostList = (hosts: readonly string[]) => ({
   hosts: hosts.slice(0, MAX_LISTED_HOSTS),
   more: Math.max(0, hosts.length - MAX_LISTED_HOSTS),

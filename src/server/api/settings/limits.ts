@@ -26,7 +26,7 @@ import {
   runOnMaster,
 } from '../core/master-forward.ts'
 
-/** `netq config ts set limit`, `netq config ts show limits`. */
+/** Registers the routes of `netq config ts set limit` and `netq config ts show limits`. */
 export function registerLimitRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
   server.post<{ Body: JsonRequest & { name?: unknown; amount?: unknown; table?: unknown } }>(
     '/v1/limits/set',
@@ -61,12 +61,12 @@ export function registerLimitRoutes(server: FastifyInstance, deps: MasterForward
   })
 }
 
-/** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
+/** Sets a limit on this server, which must be the master. */
 export async function writeLimitLocally(deps: LocalStoreDeps, edit: LimitEdit): Promise<void> {
   await writeLimit(await deps.local.redisWithLongTimeout(), await fetchClusterSize(deps), edit)
 }
 
-/** Throws Declined if this limit is none of single tables, or there is no such table. */
+/** Throws ApiError if the limit cannot be set per table, or the table does not exist. */
 function requireLimitTable(limit: LimitName, requested: unknown): string {
   const table = historyTableNames.find((item) => item === requested)
   if (table === undefined || !PER_TABLE_LIMITS.some((item) => item === limit))

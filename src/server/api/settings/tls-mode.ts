@@ -16,10 +16,9 @@ import {
 } from '../core/master-forward.ts'
 import { pollCluster } from '../core/poll.ts'
 
-/** How many addresses are named that speak clear text. */
 const MAX_LISTED_CLIENTS = 10
 
-/** `netq config ts set|show clear-text`. */
+/** Registers the routes of `netq config ts set|show clear-text`. */
 export function registerClearTextRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
   server.post<{ Body: JsonRequest & { refused?: unknown } }>('/v1/clear-text/set', async (request, reply) => {
     const refused = request.body?.refused
@@ -45,7 +44,7 @@ export function registerClearTextRoutes(server: FastifyInstance, deps: MasterFor
   })
 }
 
-/** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
+/** Stores the clear-text mode on this server, which must be the master. */
 export async function writeClearTextModeLocally(deps: LocalStoreDeps, refused: boolean): Promise<void> {
   const redis = await deps.local.redisWithLongTimeout()
   await redis.call('FCALL', 'netq_clear_text', 0, refused ? 'refused' : 'allowed')
@@ -56,7 +55,7 @@ export async function writeClearTextModeLocally(deps: LocalStoreDeps, refused: b
   deps.controller.wakeUp()
 }
 
-/** Throws Declined if a server is not in order, or is of before TLS: it would be shut out. */
+/** Throws ApiError if any server is unhealthy or lacks TLS support, because it would be locked out. */
 async function requireTlsReady(deps: MasterForwardDeps): Promise<void> {
   const { servers } = await deps.view()
   const { reports } = await pollCluster(deps)
@@ -73,11 +72,11 @@ async function requireTlsReady(deps: MasterForwardDeps): Promise<void> {
 }
 
 interface ClearTextStatus {
-  /** As this server's copy has it. */
+  /** The configured mode, according to the local replica. */
   readonly clearText: 'allowed' | 'refused'
-  /** What each server does now; null where it does not say. */
+  /** The mode in effect on each server; null if unknown. */
   readonly servers: readonly { readonly server: string; readonly clearText: string | null }[]
-  /** Who is connected to the Redis of this server in clear text and is no server. */
+  /** Addresses of the clients, other than servers, connected to the local Redis in clear text. */
   readonly speakers: readonly string[]
 }
 
@@ -108,7 +107,7 @@ async function fetchClearTextStatus(deps: MasterForwardDeps): Promise<ClearTextS
   }
 }
 
-/** Of CLIENT LIST: whether the connection came to the port of clear text. */
+/** Checks whether a CLIENT LIST line is a connection to the clear-text port. */
 const isOnClearTextPort = (line: string) => new RegExp(` laddr=\\S+:${REDIS_PORT} `).test(line)
 
 function formatClearTextStatus({ clearText, servers, speakers: addresses }: ClearTextStatus): string {

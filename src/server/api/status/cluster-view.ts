@@ -6,7 +6,7 @@ import { parseValidity } from '../../pki/x509.ts'
 import type { CommandDeps } from '../core/deps.ts'
 import { pollCluster } from '../core/poll.ts'
 
-/** For the other daemons of this server. */
+/** Builds the cluster status that the other daemons on this server consume. */
 export async function fetchClusterView({
   controller,
   local,
@@ -45,7 +45,7 @@ export async function fetchClusterView({
   }
 }
 
-/** The view as it is told to another process, which may be of a former version. */
+/** Converts a view to its wire format, which processes of an older release can also read. */
 export function serializeClusterView({ servers, ...rest }: ClusterView): object {
   return {
     ...rest,

@@ -3,16 +3,16 @@ import { type ControllerReason, controllerReasons } from '../../../model/message
 import { type UnreachableReason, unreachableReasons } from '../../../model/messages/unreachable.ts'
 import { formatTable } from '../../../text/format/table.ts'
 
-/** One line of `netq config ts show server config`: what was asked for, against what is. */
+/** One row of `netq config ts show server config`: a server's desired and actual state. */
 export interface ServerConfigRow {
   readonly server: string
   readonly configured: readonly string[]
   readonly generation: number | null
   readonly actual: string
   readonly sentinel: string
-  /** What the server's control loop is doing about the difference, or that there is none. */
+  /** The control loop's current activity, as a message. */
   readonly doing: string
-  /** The value of which `doing` is the sentence; or why the server could not be asked. */
+  /** The code and details behind `doing`, or the reason why the server is unreachable. */
   readonly reason: ControllerReason | UnreachableReason
 }
 

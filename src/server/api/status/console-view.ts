@@ -7,7 +7,7 @@ import type { ServerRow } from '../../control/observe/server-status.ts'
 import { pollCluster } from '../core/poll.ts'
 import { type AgentSummary, readServerStatusRows, type ServerStatusDeps } from './show-servers.ts'
 
-/** What the console shows first: `show server`, the verdict of `check`, and what is behind the two. */
+/** Builds the console's overview: the data of `show server` and `check`, with supporting details. */
 export async function fetchConsoleOverview(
   deps: ServerStatusDeps & { check(): ClusterHealth },
 ): Promise<ConsoleCluster> {
@@ -28,7 +28,7 @@ export async function fetchConsoleOverview(
   }
 }
 
-/** One that cannot be asked agrees with nobody, as far as is known here. */
+/** Counts the Sentinels that agree on a master. An unreachable Sentinel counts as not agreeing. */
 function summarizeSentinels(reports: readonly ServerReport[], { length: all }: readonly string[]) {
   const reportedMasters = reports.flatMap(({ sentinel }) => sentinel?.master ?? [])
   const agree = Math.max(

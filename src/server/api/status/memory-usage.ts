@@ -3,12 +3,11 @@ import type { AgentRecord } from '../../../model/queries/store-reader.ts'
 import { toPrintable } from '../../../text/format/table.ts'
 import { formatBytes } from '../../../text/format/units.ts'
 
-/** Past this share of the room it is said what fills it: the log is shortened from here on. */
+/** Above this fraction of capacity the log is trimmed, and `show server` prints a memory breakdown. */
 const LOW_MEMORY_FRACTION = 0.75
-/** Hosts that are named. */
 const MAX_LISTED_HOSTS = 3
 
-/** What fills the room for the data, in bytes; undefined: the master does not say. */
+/** A breakdown of the master's store memory in bytes. The property names are JSON keys of `show server`. */
 export interface StoreMemoryUsage {
   readonly server: string
   readonly taken: number
@@ -16,19 +15,21 @@ export interface StoreMemoryUsage {
   readonly log: number
   readonly statistics: number
   readonly rows: number
-  /** Whether it takes rows no more. */
+  /** True if the master is rejecting new rows. */
   readonly full: boolean
-  /** Those whose rows take most; none while there is room. */
+  /** The hosts with the most data. Empty unless memory is low. */
   readonly most: readonly { readonly hostname: string; readonly bytes: number }[]
 }
 
-/** Whether a master has so little room, or none, that it is to be said. */
 export function isLowOnMemory(master: ServerReport | undefined): boolean {
   const { filled, memoryFull } = master?.redis ?? {}
   return memoryFull === true || (filled !== undefined && filled.taken >= LOW_MEMORY_FRACTION * filled.most)
 }
 
-/** @param agents whose rows may take most */
+/**
+ * Returns undefined if the master does not report its memory use.
+ * @param agents candidates for the list of the largest hosts
+ */
 export function computeMemoryUsage(
   master: ServerReport | undefined,
   agents: readonly AgentRecord[],
@@ -53,7 +54,7 @@ export function computeMemoryUsage(
   }
 }
 
-/** For below the table: what fills the memory, and what to do; '' while there is room. */
+/** Formats the memory breakdown and advice as a table footer. Returns '' unless memory is low. */
 export function formatMemoryUsage(usage: StoreMemoryUsage | undefined): string {
   if (!usage || usage.most.length === 0) return ''
   const { server, taken: usedBytes, room: capacityBytes, log, statistics, rows, most: largestHosts } = usage
@@ -62,7 +63,7 @@ export function formatMemoryUsage(usage: StoreMemoryUsage | undefined): string {
     .map(({ hostname, bytes }) => `${toPrintable(hostname)} (${formatBytes(bytes)})`)
     .join(', ')
   return [
-    `\nThe data take ${percent} % of their room on ${server}: the log of changes ${formatBytes(log)}, the ` +
+    `\nThe store on ${server} is ${percent}% full: change log ${formatBytes(log)}, ` +
       `statistics ${formatBytes(statistics)}, current state ${formatBytes(rows)}, capacity ${formatBytes(capacityBytes)}.`,
     'The oldest statistics are pruned automatically, then the oldest changes. Current state is never pruned.',
     ...(hosts === '' ? [] : [`Hosts with the most data: ${hosts}.`]),

@@ -24,18 +24,18 @@ import {
 } from './memory-usage.ts'
 
 export interface ServerStatusDeps extends CommandDeps {
-  /** Undefined while the store does not answer. */
+  /** Resolves to undefined while the store is unreachable. */
   agents(): Promise<AgentSummary | undefined>
 }
 
 export interface AgentSummary {
-  /** How they are. */
+  /** A one-line summary of agent health. */
   readonly description: string
-  /** How many report to the master of now. */
+  /** The number of agents reporting to the current master. */
   readonly reporting: number
 }
 
-/** The screen of all servers, or of one of them. Throws Declined for one that is in no list. */
+/** Renders `netq config ts show server` for all servers or one. Throws ApiError for an unknown server. */
 export async function renderServerStatus(
   deps: ServerStatusDeps,
   request: ShowServersRequest,
@@ -77,7 +77,10 @@ export async function renderServerStatus(
   return { text: detail.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`).join('') }
 }
 
-/** A line for each server, with since when it is so. @param now ms since the epoch */
+/**
+ * Builds one status row per server, with the time of its last change.
+ * @param now ms since the epoch
+ */
 export async function readServerStatusRows(
   { controller, local }: ServerStatusDeps,
   { mine: localReport, peers }: ClusterPoll,
@@ -87,7 +90,7 @@ export async function readServerStatusRows(
   return controller.statusAges.update(buildServerRows({ mine: localReport, peers, roles, now }), now)
 }
 
-/** What fills the memory of the master, with the hosts whose rows take most, as the copy here has it. */
+/** Computes the master's memory breakdown. The largest hosts are read from the local replica. */
 async function readMemoryUsage(
   { local, controller }: ServerStatusDeps,
   rows: readonly ServerRow[],
@@ -102,8 +105,8 @@ async function readMemoryUsage(
 }
 
 /**
- * When the master or the list changed last, and the roles since then, from the local copy; empty when it
- * cannot be read.
+ * Reads each server's role, and the time of the last change of master or membership, from the local replica.
+ * Returns an empty map if the replica cannot be read.
  */
 async function readRoles(local: AdminConnections, prefix: string): Promise<StoredRoles> {
   const keys = buildStoreKeys(prefix)
@@ -116,7 +119,7 @@ async function readRoles(local: AdminConnections, prefix: string): Promise<Store
     return new Map(
       Object.entries(hash).map(([ip, text]) => {
         const { role, since } = parseStoredRole(text)
-        // A store of a version that did not write it down has the time of the role.
+        // Older releases did not record `changed`, so fall back to the role's own timestamp.
         return [ip, { role, since: Number(changed ?? since) }]
       }),
     )

@@ -20,7 +20,7 @@ test('an agent whose handshake is cut off, as by a promotion, comes to the same 
   await once(way.listen({ host, port }), 'listening')
   // The agent's own timeouts would make this a test of the machine's speed.
   const dial = createAgentDialer(
-    { isPinned: () => true, verify: () => {} },
+    { isPinned: () => true, verifyOrPin: () => {} },
     REDIS_PORT,
     undefined,
     LAB_TIMEOUTS,
