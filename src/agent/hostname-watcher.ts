@@ -1,10 +1,10 @@
 import { errorMessage, type Log } from '../platform/log.ts'
 import { normalizeHostname } from '../text/net/hostname.ts'
 
-/** Names that say nothing: of a machine that DHCP or its administrator has not named yet. */
+/** Hostnames of machines that DHCP or an administrator has not named yet. */
 const DEFAULT_HOSTNAMES = /^(localhost\d?(\.localdomain\d?|\.local)?|debian|cumulus|linux|sonic|switch)$/i
 
-/** Whether others may be called so as well, until they are named. */
+/** Default hostnames are not unique: other unnamed nodes may have the same one. */
 export const isDefaultHostname = (name: string) => DEFAULT_HOSTNAMES.test(name)
 
 interface Startable {
@@ -13,19 +13,18 @@ interface Startable {
 }
 
 export interface HostnameWatcherOptions {
-  /** The name of this node as it is now; '' or '(none)' where it has none yet. */
+  /** Returns the current hostname; '' or '(none)' if it is not set. */
   readonly readHostname: () => string
   readonly createAgent: (name: string) => Startable
   readonly log: Log
-  /** Called every so often while there is no name: the process is alive, though it does nothing. */
+  /** Called periodically while there is no hostname, to show that the idle process is alive. */
   readonly onWaiting?: () => void
   readonly intervalMs?: number
 }
 
 /**
- * An agent under the name that its node has. A switch that is installed by ZTP is called `localhost` for a
- * while: when the name changes, the agent goes on under the new one, with everything that it reads; without a
- * name it waits for one.
+ * Runs an agent under the node's current hostname, and restarts it when the name changes. A switch installed
+ * by ZTP is called `localhost` at first. Without a hostname, no agent runs.
  */
 export class HostnameWatcher {
   private readonly options: HostnameWatcherOptions
@@ -38,7 +37,7 @@ export class HostnameWatcher {
     this.options = options
   }
 
-  /** Throws one sentence if the agent cannot run here at all. */
+  /** Throws if the agent cannot start. */
   start(): void {
     this.startAgent(normalizeHostname(this.options.readHostname()))
     const { intervalMs = 5_000 } = this.options

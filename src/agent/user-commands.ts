@@ -3,13 +3,13 @@ import { readFileIfExists, replaceFile } from '../platform/files.ts'
 import { errorMessage, type Log } from '../platform/log.ts'
 import { execCommand } from './sources/exec.ts'
 
-/** How long a command may run, in seconds; one that is due more often, only until it is due again. */
+/** A command with a shorter period is killed just before its next run. */
 const MAX_RUN_SECONDS = 30
 
-/** The mode of the file: a command may have a password in it. */
+/** Commands may contain passwords. */
 const OWNER_ONLY_MODE = 0o600
 
-/** How a command does; `since`: when the first of its runs that ended so did, seconds since the epoch. */
+/** `since` is when the command entered this status, in seconds since the Unix epoch. */
 interface CommandStatus {
   readonly status: 'ok' | 'error'
   readonly since: number
@@ -17,15 +17,15 @@ interface CommandStatus {
 
 interface UserCommandRunnerOptions {
   readonly commands: readonly UserCommand[]
-  /** Says what runs and how it does, for operators and for the table of services. */
+  /** Status file, read by operators and by the services table. */
   readonly file: string
   readonly server: string
   readonly log: Log
 }
 
 /**
- * Runs an operator's commands, each once in its period and never twice at a time, as the agent's user and
- * with its restrictions. What they print is thrown away: whether they succeed is what is told.
+ * Runs operator-defined commands periodically, with the agent's user and restrictions. Runs of one command
+ * never overlap. Output is discarded; only success or failure is reported.
  */
 export class UserCommandRunner {
   private readonly options: UserCommandRunnerOptions
@@ -36,7 +36,7 @@ export class UserCommandRunner {
 
   constructor(options: UserCommandRunnerOptions) {
     this.options = options
-    // Until a command has run again, what it did before the agent was restarted is what is known.
+    // Report the results from before the restart until each command has run again.
     this.results = readPreviousResults(options.file)
   }
 
@@ -45,7 +45,7 @@ export class UserCommandRunner {
     for (const command of this.options.commands) this.schedule(command)
   }
 
-  /** Resolves when no command runs any more. */
+  /** Resolves when all commands have exited. */
   async stop(): Promise<void> {
     this.abortController.abort()
     for (const timer of this.timers.values()) clearTimeout(timer)
@@ -114,7 +114,7 @@ function readPreviousResults(file: string): Map<string, CommandStatus> {
       ),
     )
   } catch {
-    // A damaged file says nothing; it is rewritten.
+    // A corrupt file is ignored and rewritten.
     return new Map()
   }
 }

@@ -11,13 +11,13 @@ import {
 const NAME = String.raw`(?:"([^"]+)"|([\w.-]+))`
 const ENDPOINT = String.raw`${NAME}\s*:\s*${NAME}`
 const EDGE = new RegExp(`^${ENDPOINT}\\s*--\\s*${ENDPOINT}$`)
-/** What else a graph has: how it is called, its nodes, and how all is drawn. */
+/** DOT statements that are ignored: the graph header, nodes and attributes. */
 const NON_EDGE_STATEMENT = new RegExp(`^((strict\\s+)?graph(\\s+${NAME})?|${NAME}|\\w+\\s*=.*)$`)
 
 /**
- * The cables of a blueprint: a graph in DOT with edges such as `"leaf01":"swp51" -- "spine01":"swp1"`, or
+ * Parses the expected topology: a DOT graph with edges such as `"leaf01":"swp51" -- "spine01":"swp1"`, or
  * JSON whose `links` are pairs of {node, interface}.
- * @throws ConfigMistakes with all that is wrong
+ * @throws ConfigError with all issues
  */
 export async function parseBlueprint(path: string, text: string): Promise<ExpectedCable[]> {
   const parsed = text.trimStart().startsWith('{') ? await parseJson(path, text) : parseDot(path, text)
@@ -40,14 +40,14 @@ interface ParsedLinks {
 
 interface LocatedLink {
   readonly cable: ExpectedCable
-  /** A mistake where it stands. */
+  /** Creates an issue at this link's position in the file. */
   toIssue(message: string): ConfigIssue
 }
 
 function parseDot(path: string, text: string): ParsedLinks {
   const cables: LocatedLink[] = []
   const issues: ConfigIssue[] = []
-  // Attributes and comments say nothing of cables; their lines still count.
+  // Blank out attributes and comments, but keep their newlines so that line numbers stay correct.
   const stripped = text.replace(/\/\*[\s\S]*?\*\/|(\/\/|^\s*#).*|\[[^\]]*\]/gm, (text) =>
     text.replace(/[^\n]/g, ' '),
   )
@@ -93,12 +93,12 @@ async function parseJson(path: string, text: string): Promise<ParsedLinks> {
     issues: [],
     cables: pairs.map(([local, remote], i) => ({
       cable: [local.node, local.interface, remote.node, remote.interface],
-      at: (message) => createConfigIssue(file, [...keyPath, i], message),
+      toIssue: (message) => createConfigIssue(file, [...keyPath, i], message),
     })),
   }
 }
 
-/** An interface has one cable. */
+/** An interface may appear in only one link. */
 function findDuplicateEndpoints(cables: readonly LocatedLink[]): ConfigIssue[] {
   const seen = new Set<string>()
   return cables.flatMap(({ cable: [node, port, peer, peerPort], toIssue }) =>

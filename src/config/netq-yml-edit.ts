@@ -4,9 +4,7 @@ import type { LogLevel } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import { ConfigError, parseYamlFile } from './yml-file.ts'
 
-/**
- * Which servers an agent reports to. A key that is absent takes its default, whatever the file said before.
- */
+/** The servers that an agent reports to. An omitted key is reset to its default. */
 export interface AgentServers {
   readonly servers?: readonly string[]
   readonly port?: number
@@ -15,27 +13,25 @@ export interface AgentServers {
 
 const AGENT_SECTION = 'netq-agent'
 
-/** Writes which servers the agent reports to (see writeAgentKeys). */
 export function writeAgentServers(paths: Paths, { servers, port, vrf }: AgentServers): Promise<boolean> {
   return writeAgentKeys(paths, { servers, port, vrf })
 }
 
-/** Writes whether the agent samples the counters of its interfaces (see writeAgentKeys). */
+/** Enables or disables the sampling of interface counters. */
 export function writeAgentStats(paths: Paths, enabled: boolean): Promise<boolean> {
   return writeAgentKeys(paths, { stats: enabled ? true : undefined })
 }
 
-/** Writes from which level on the agent logs; undefined: the default (see writeAgentKeys). */
+/** Passing undefined restores the default level. */
 export function writeAgentLogLevel(paths: Paths, level: LogLevel | undefined): Promise<boolean> {
   return writeAgentKeys(paths, { log_level: level })
 }
 
 /**
- * Writes these keys of the agent into netq.yml, or takes them out of it; everything else in it, comments too,
- * stays. The file is replaced whole.
- * @returns whether the file had to be changed
- * @throws ConfigMistakes if the file is no valid YAML, and what the file system throws; the file is then as
- * it was
+ * Sets keys of the agent section in netq.yml, or removes those that are undefined. Preserves everything else,
+ * including comments, and replaces the file atomically.
+ * @returns true if the file changed
+ * @throws ConfigError for invalid YAML, or a file system error; the file is then unchanged
  */
 async function writeAgentKeys(paths: Paths, values: Readonly<Record<string, unknown>>): Promise<boolean> {
   const text = readFileIfExists(paths.netqConfig)

@@ -22,49 +22,47 @@ import {
 /** netq.yml and config.d/*.yml, merged, with defaults. */
 export interface NetqConfig {
   readonly agent: {
-    /** One IPv4 address, or the three of a cluster. */
+    /** One IPv4 address, or the three addresses of a cluster. */
     readonly servers: readonly string[]
     readonly port: number
     readonly vrf: string
     readonly heartbeatSeconds: number
     readonly logLevel: LogLevel
-    /** What this node calls itself; absent: the system's host name. */
+    /** Overrides the system hostname. */
     readonly hostname?: string
-    /** Whether it samples the counters of its interfaces. */
+    /** Enables the sampling of interface counters. */
     readonly stats: boolean
-    /** How many rows of a table it collects at most. */
+    /** Maximum number of rows collected per table. */
     readonly rowsPerTable: number
   }
-  /** Of the interface statistics on a telemetry server. */
+  /** Interface statistics on a telemetry server. */
   readonly stats: {
-    /** How long a server's InfluxDB keeps them, in days. */
+    /** Retention in the server's InfluxDB. */
     readonly retentionDays: number
   }
   readonly backup: BackupSettings
-  /** What the agent runs besides, to be shown as services. */
+  /** Operator-defined commands that the agent runs and reports as services. */
   readonly userCommands: readonly UserCommand[]
 }
 
-/** When cts-backup makes a backup on a telemetry server, and how long it keeps them. */
+/** Schedule and retention of cts-backup on a telemetry server. */
 export interface BackupSettings {
   readonly intervalMs: number
-  /** On every server, or on the master only. */
+  /** Back up on every server, or only on the master. */
   readonly on: 'all' | 'master'
-  /** How many are kept at most, and for how long, in milliseconds. */
+  /** Maximum number of backups to retain. */
   readonly keep: number
   readonly maxAgeMs: number
 }
 
-/** As often as the unit's timer looks, in milliseconds. */
+/** The period of the cts-backup systemd timer. */
 const MIN_BACKUP_INTERVAL_MS = 5 * 60_000
 
 /**
- * Reads /etc/netq/netq.yml and then /etc/netq/config.d/*.yml in the order of their names: a key of a later
- * file takes the place of the same key of an earlier one. Files that are not there are not missed. The
- * notifier's sections are not looked into (notifier/config/parse.ts does), but may stand in netq.yml only: it is
- * the one that the servers share.
- * @throws ConfigMistakes with the mistakes of all files together; what the file system throws, if one cannot
- * be read
+ * Reads /etc/netq/netq.yml, then /etc/netq/config.d/*.yml in name order. Later files override earlier ones
+ * key by key, and missing files are ignored. The notifier sections are validated by notifier/config/parse.ts,
+ * and are allowed only in netq.yml, the file that the servers share.
+ * @throws ConfigError with the issues of all files, or a file system error
  */
 export async function readNetqConfig(paths: Paths): Promise<NetqConfig> {
   const { z } = await import('zod')
@@ -111,7 +109,7 @@ export async function readNetqConfig(paths: Paths): Promise<NetqConfig> {
   }
 }
 
-/** The files that are read, in order; the last one that has a key decides. */
+/** Lists the config files in order of increasing precedence. */
 export function listConfigFiles(paths: Paths): string[] {
   return [
     paths.netqConfig,
@@ -139,7 +137,7 @@ function findMisplacedSections(file: ParsedYamlFile, netqConfig: string): Config
 }
 
 const DAY_MS = 86_400_000
-/** How many days a span is; not a whole number where it is none. */
+/** Returns 0 for an invalid duration. */
 const parseDays = (text: string) => (parseDuration(text) ?? 0) / DAY_MS
 
 function toBackupSettings({
@@ -222,7 +220,7 @@ function backupSchema(zod: typeof z) {
   ).partial()
 }
 
-/** What a VRF may be called: the kernel's rule for the names of interfaces. */
+/** The kernel's rule for interface names, which also applies to VRFs. */
 export const VRF_NAME_PATTERN = /^[^\s/:]{1,15}$/
 
 function integerSchema(number: typeof z.number, key: string, min: number, max: number) {

@@ -12,10 +12,7 @@ import {
 import type { Paths } from '../platform/paths.ts'
 import { parseJsonObject, readVersionedFile } from '../platform/versioned-files.ts'
 
-/**
- * Everything secret that a cluster has, from one key: log-ins of the Redis and Sentinel users, and the key
- * prefix.
- */
+/** The Redis and Sentinel passwords and the Redis key prefix of a cluster, all derived from one key. */
 export interface ClusterSecrets {
   readonly key: string
   readonly prefix: string
@@ -23,16 +20,16 @@ export interface ClusterSecrets {
   readonly notifier: string
   readonly replica: string
   readonly sentinel: string
-  /** Of build f0105f5, where every server administered every other's Redis with it. */
+  /** Cluster-wide admin password of build f0105f5, in which every server administered its peers' Redis. */
   readonly legacyAdmin: string
 }
 
 /**
- * What the services of a server need: not what lets a server in, nor what replicates, watches or administers.
+ * The secrets that unprivileged services need. They cannot be used to join, replicate, monitor or administer.
  */
 export type ServiceSecrets = Pick<ClusterSecrets, 'prefix' | 'reader' | 'notifier'>
 
-/** Is told what was damaged and is rewritten. */
+/** Reports that a corrupt file is being rewritten. */
 type Warn = (message: string) => void
 
 export function deriveSecrets(key: string): ClusterSecrets {
@@ -48,25 +45,25 @@ export function deriveSecrets(key: string): ClusterSecrets {
   }
 }
 
-/** The secrets of this server, made at its first start. Throws a sentence if the file is damaged. */
+/** Reads this server's secrets, generating them on the first start. Throws if the file is corrupt. */
 export function ensureSecrets(paths: Paths, warn: Warn = () => {}): ClusterSecrets {
   const secrets = readSecrets(paths)
   if (!secrets) return generateSecrets(paths, warn)
-  // Build f0105f5 had none for the services; and it may have ended between the two files.
+  // The services' file may be missing (build f0105f5) or outdated (a crash between the two writes).
   const stored = parseServiceSecrets(readVersionedFile('service-secrets', paths.serviceSecrets))
   if (!stored || formatServiceSecrets(stored) !== formatServiceSecrets(secrets))
     writeServiceSecrets(paths, secrets, warn)
   return secrets
 }
 
-/** Other secrets than before, if there were some. */
+/** Generates and stores new secrets, replacing any existing ones. */
 export function generateSecrets(paths: Paths, warn?: Warn): ClusterSecrets {
   const key = randomBytes(32).toString('hex')
   writeSecrets(paths, key, warn)
   return deriveSecrets(key)
 }
 
-/** The secrets of this server; undefined before its first start. Throws a sentence if the file is damaged. */
+/** Returns undefined before the server's first start. Throws if the file is corrupt. */
 export function readSecrets(paths: Paths): ClusterSecrets | undefined {
   const text = readVersionedFile('secrets', paths.secrets, readFileIfExists)
   if (text === undefined) return undefined
@@ -82,7 +79,10 @@ const KEY_PATTERN = /^[0-9a-f]{64}$/
 const PASSWORD_PATTERN = /^[0-9a-f]{40}$/
 const PREFIX_PATTERN = /^nq:[0-9a-f]{24}:$/
 
-/** One field of a JSON file, if it has this form. Other fields are ignored: a later release may add some. */
+/**
+ * Returns a JSON field if it matches the pattern. Other fields are ignored, because a later release may add
+ * some.
+ */
 function parseField(text: string | undefined, name: string, pattern: RegExp): string | undefined {
   const value = parseJsonObject(text)?.[name]
   return typeof value === 'string' && pattern.test(value) ? value : undefined
@@ -91,8 +91,8 @@ function parseField(text: string | undefined, name: string, pattern: RegExp): st
 const parseKey = (text: string | undefined) => parseField(text, 'key', KEY_PATTERN)
 
 /**
- * Mends a damaged file of secrets from its copy, if there is one: without the key nobody finds what a single
- * server has stored, and a member joins its cluster again.
+ * Restores a corrupt secrets file from its recovery copy. Without the key, a standalone server cannot find
+ * its stored data, and a cluster member has to rejoin.
  */
 export function repairSecrets(paths: Paths, warn: Warn): void {
   const { secrets, secretsCopy } = paths
@@ -109,9 +109,9 @@ export function repairSecrets(paths: Paths, warn: Warn): void {
   }
 }
 
-/** The key is for root alone; what the services need of it is for them, too. */
+/** Writes the key, readable only by root, and the derived service secrets. */
 export function writeSecrets(paths: Paths, key: string, warn?: Warn): void {
-  // The copy first, so that it is never that of another cluster.
+  // Write the copy first, so that it never holds the key of a previous cluster.
   const text = `{"key":"${key}"}\n`
   writeRecoveryCopy(paths.secretsCopy, text)
   replaceFile(paths.secrets, text, 0o600)
@@ -127,10 +127,7 @@ function parseServiceSecrets(text: string | undefined): ServiceSecrets | undefin
   return prefix && reader && notifier ? { prefix, reader, notifier } : undefined
 }
 
-/**
- * What the services of this server need; undefined before the first start of cts-auth. Throws a sentence if
- * it is damaged.
- */
+/** Returns undefined before the first start of cts-auth. Throws if the file is corrupt. */
 export function readServiceSecrets(paths: Paths): ServiceSecrets | undefined {
   const text = readVersionedFile('service-secrets', paths.serviceSecrets, readFileIfExists)
   if (text === undefined) return undefined
@@ -140,7 +137,7 @@ export function readServiceSecrets(paths: Paths): ServiceSecrets | undefined {
   return secrets
 }
 
-/** The same of a server that has to have them: throws a sentence where cts-auth has not made them yet. */
+/** Like readServiceSecrets, but throws if cts-auth has not created the secrets yet. */
 export function requireServiceSecrets(paths: Paths): ServiceSecrets {
   const secrets = readServiceSecrets(paths)
   if (!secrets) throw new Error('this server is not set up yet: cts-auth has not run on it')
@@ -162,9 +159,8 @@ const formatServiceSecrets = ({ prefix, reader, notifier }: ServiceSecrets) =>
   `${JSON.stringify({ prefix, reader, notifier })}\n`
 
 /**
- * The password of the administrator of this server's Redis and Sentinel; undefined if there is none (any
- * more). It is made by chance, by this server and for it alone: it follows from nothing that another server
- * knows, and never leaves it.
+ * Reads the admin password of the local Redis and Sentinel; undefined if it is missing or corrupt. The
+ * password is random, is not derived from the cluster key, and never leaves this server.
  */
 export function readAdminPassword(paths: Paths): string | undefined {
   return parseField(readVersionedFile('admin-password', paths.adminPassword), 'password', PASSWORD_PATTERN)

@@ -2,7 +2,7 @@ import { isIPv4, isIPv6 } from 'node:net'
 import { toPrintable } from '../text/format/table.ts'
 
 /**
- * Which command's servers: those of the cluster (exactly three), or those that an agent reports to (one or
+ * `ts`: the members of a cluster (exactly three). `agent`: the servers that an agent reports to (one or
  * three).
  */
 export type ServerListKind = 'ts' | 'agent'
@@ -13,8 +13,8 @@ const USAGE: Readonly<Record<ServerListKind, string>> = {
 }
 
 /**
- * The addresses of telemetry servers as an operator typed them: IPv4 only, all different, as many as are
- * needed. A problem is one text for the operator: what was wrong, that nothing was changed, and what to type.
+ * Validates server addresses from the command line: IPv4 only, distinct, and the right number. `problem` is a
+ * complete message for the operator, including the usage.
  */
 export function validateServers(
   addresses: readonly string[],
@@ -25,7 +25,7 @@ export function validateServers(
   return { problem: `${problem}. Nothing was changed. Usage: ${USAGE[kind]}` }
 }
 
-/** What is wrong with the addresses, as a sentence without its full stop; undefined if nothing is. */
+/** Describes the first problem, without a final period. Returns undefined if the list is valid. */
 export function findServerListProblem(
   addresses: readonly string[],
   kind: ServerListKind,

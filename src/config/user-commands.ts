@@ -1,24 +1,24 @@
 import type { z } from 'zod'
 import { sectionSchema } from './yml-file.ts'
 
-/** A command that an operator has the agent run every so often, and that is shown as a service. */
+/** An operator-defined command that the agent runs periodically and reports as a service. */
 export interface UserCommand {
   readonly service: string
   readonly key: string
   readonly periodSeconds: number
-  /** As it is typed in a shell. */
+  /** Shell command line. */
   readonly command: string
-  /** Whether it runs also while systemd has no such service running. */
+  /** Run even while the systemd service is inactive. */
   readonly always: boolean
 }
 
-/** Commands of no service in particular. */
+/** Service name for commands that belong to no systemd service. */
 const NO_SERVICE = 'misc'
 const NAME_PATTERN = /^[\w.@-]{1,64}$/
 
 /**
- * The section `user-commands`: periods in seconds, also as texts; a command is a line for the shell, or a
- * list of words that stand for themselves.
+ * Schema of the `user-commands` section. A period is in seconds, as a number or a string. A command is a
+ * shell command line or a list of literal arguments.
  */
 export function userCommandsSchema(zod: typeof z) {
   const { string, array, union, number, literal } = zod
@@ -65,7 +65,7 @@ export function userCommandsSchema(zod: typeof z) {
   )
 }
 
-/** The commands of a section that is valid. */
+/** Flattens a validated `user-commands` section. */
 export function toUserCommands(
   services: z.infer<ReturnType<typeof userCommandsSchema>>,
 ): readonly UserCommand[] {
@@ -80,7 +80,7 @@ export function toUserCommands(
   )
 }
 
-/** One text is a line of its own, also where it stands in a list: the manual of NetQ has it so. */
+/** As in the NetQ manual, a list with a single string is a shell command line, not a literal argument. */
 function toCommandLine(command: string | readonly string[]): string {
   if (typeof command === 'string') return command
   if (command.length === 1) return command[0]!

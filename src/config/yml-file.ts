@@ -8,13 +8,13 @@ const NOTIFIER_SECTIONS = [
   'notifier-silences',
 ] as const
 
-/** The sections of netq.yml that say what the notifier does: the same on all the servers of a cluster. */
+/** The notifier's sections of netq.yml, which are identical on all servers of a cluster. */
 export type NotifierSection = (typeof NOTIFIER_SECTIONS)[number]
 
 export const isNotifierSection = (name: string): name is NotifierSection =>
   NOTIFIER_SECTIONS.some((known) => known === name)
 
-/** A file of sections: these are validated, the other known ones are left to whom they concern. */
+/** Schema of a config file that validates the given sections and accepts the other known ones unchecked. */
 export function configFileSchema<Shape extends z.core.$ZodLooseShape>(zod: typeof z, validated: Shape) {
   const known = Object.fromEntries(
     ['netq-agent', ...NOTIFIER_SECTIONS, 'netq-stats', 'netq-backup', 'user-commands'].map((name) => [
@@ -25,15 +25,15 @@ export function configFileSchema<Shape extends z.core.$ZodLooseShape>(zod: typeo
   return sectionSchema(zod, { ...known, ...validated } as Shape, 'expected sections such as `netq-agent:`')
 }
 
-/** What is wrong at one place of a configuration. */
+/** A validation error at one location in a config file. */
 export interface ConfigIssue {
   readonly path: string
-  /** Absent: it is about the file. */
+  /** Absent if the issue concerns the whole file. */
   readonly line?: number
   readonly message: string
 }
 
-/** All that is wrong with the configuration. */
+/** Carries all issues found in the configuration. */
 export class ConfigError extends Error {
   readonly issues: readonly ConfigIssue[]
 
@@ -42,7 +42,7 @@ export class ConfigError extends Error {
     this.issues = issues
   }
 
-  /** One line a mistake, each with its file and line. */
+  /** One line per issue, with its file and line number. */
   get lines(): string[] {
     return this.issues.map(formatIssue)
   }
@@ -52,16 +52,16 @@ function formatIssue({ path, line, message }: ConfigIssue): string {
   return `${path}${line === undefined ? '' : `, line ${line}`}: ${message}`
 }
 
-/** A configuration file, parsed and not yet validated. */
+/** A config file that is parsed but not yet validated. */
 export interface ParsedYamlFile {
   readonly path: string
   readonly document: Document.Parsed
   readonly lines: LineCounter
-  /** What the document says, as plain values; no section: {}. */
+  /** The document as plain values; {} for an empty file. */
   readonly value: Record<string, unknown>
 }
 
-/** @throws ConfigMistakes if the text is no YAML, or not one map of sections */
+/** @throws ConfigError if the text is not valid YAML or not a mapping of sections */
 export async function parseYamlFile(path: string, text: string): Promise<ParsedYamlFile> {
   const { isMap, LineCounter, parseDocument } = await import('yaml')
   const lines = new LineCounter()
@@ -81,14 +81,14 @@ export async function parseYamlFile(path: string, text: string): Promise<ParsedY
   try {
     return { path, document, lines, value: document.toJS() ?? {} }
   } catch (error) {
-    // An alias of nothing, or aliases that multiply to more than the library is willing to build.
+    // An unresolved alias, or alias expansion beyond the library's limit.
     throw new ConfigError([
       createIssueAtOffset(path, lines, 0, `not valid YAML (${(error as Error).message})`),
     ])
   }
 }
 
-/** A mistake at this key or entry of a list. */
+/** Creates an issue located at the given key or list entry. */
 export function createConfigIssue(
   file: ParsedYamlFile,
   keys: readonly PropertyKey[],
@@ -97,10 +97,7 @@ export function createConfigIssue(
   return createIssueAtOffset(file.path, file.lines, findKeyOffset(file.document, keys), message)
 }
 
-/**
- * What a schema found wrong; a key that is not known is named with those that are (`section` below says
- * them).
- */
+/** Converts a schema issue. For an unknown key, the message lists the valid ones (see sectionSchema). */
 export function toConfigIssues(issue: z.core.$ZodIssue, file: ParsedYamlFile): ConfigIssue[] {
   if (issue.code !== 'unrecognized_keys') return [createConfigIssue(file, issue.path, issue.message)]
   return issue.keys.map((key) =>
@@ -109,8 +106,7 @@ export function toConfigIssues(issue: z.core.$ZodIssue, file: ParsedYamlFile): C
 }
 
 /**
- * A map of exactly these keys.
- * @param typeMessage the sentence for what is no map
+ * Schema of a mapping that allows only these keys. `typeMessage` is the error for any other type of value.
  */
 export function sectionSchema<Shape extends z.core.$ZodLooseShape>(
   { strictObject }: typeof z,
@@ -121,10 +117,7 @@ export function sectionSchema<Shape extends z.core.$ZodLooseShape>(
   return strictObject(shape, { error: ({ code }) => (code === 'unrecognized_keys' ? known : typeMessage) })
 }
 
-/**
- * Where a key stands; for an entry of a list, where the entry stands. What is missing stands where its map
- * does.
- */
+/** Returns the source offset of a key or list entry. A missing key is located at its parent. */
 function findKeyOffset(document: Document.Parsed, path: readonly PropertyKey[]): number {
   let node = document.contents as Node | null
   let offset = node?.range?.[0] ?? 0

@@ -13,43 +13,37 @@ import { dirname, join } from 'node:path'
 import { type FileOwner, readFileIfExists } from './files.ts'
 import type { Paths } from './paths.ts'
 
-/** Its members may administer, as root may; the packages make it. */
+/** Members of this group have the same administrative rights as root. The packages create it. */
 const ADMIN_GROUP = 'netq'
-/**
- * What the programs of a server that need no root run as, user and group; the packages make them. It may not
- * administer.
- */
+/** Unprivileged user and group of the server daemons that do not need root. The packages create them. */
 const SERVICE_USER = 'netqd'
 
-/** Whether a user with this number and these groups may administer the server or node of these paths. */
+/** Returns true for root and for members of the admin group. */
 export function isAdministrator(uid: number, groups: readonly number[], paths: Paths): boolean {
   if (uid === 0) return true
   const [adminGid] = readAccountIds(ADMIN_GROUP, paths.groups) ?? []
   return adminGid !== undefined && groups.includes(adminGid)
 }
 
-/** The group of those who may administer, by number; undefined where there is none. */
+/** Returns undefined if the group does not exist or this process is not root. */
 export function readAdminGroupId(paths: Paths): number | undefined {
   return isRoot() ? readAccountIds(ADMIN_GROUP, paths.groups)?.[0] : undefined
 }
 
-/** The services' user and group; undefined where they run as whoever started them, as in a checkout. */
+/** Returns undefined if the services run as the user who started them, as in a checkout. */
 export function readServiceAccount(paths: Paths): FileOwner | undefined {
   const [uid, gid] = (isRoot() && readAccountIds(SERVICE_USER, paths.users)) || []
   return uid === undefined || gid === undefined ? undefined : { uid, gid }
 }
 
-/**
- * What is put before a command so that the services' user carries it out: nothing where it is this process's
- * anyway.
- */
+/** Returns the argv prefix that runs a command as the service user; empty if no switch is needed. */
 export function serviceUserCommandPrefix(paths: Paths): string[] {
   const account = readServiceAccount(paths)
   if (!account) return []
   return ['setpriv', `--reuid=${account.uid}`, `--regid=${account.gid}`, '--clear-groups', '--no-new-privs']
 }
 
-/** Makes a log that the services' user writes in a folder of root's, if it is gone: it could not itself. */
+/** Creates a missing log file for the service user, who cannot create files in the root-owned directory. */
 export function ensureServiceLogFile(paths: Paths, path: string): void {
   mkdirSync(dirname(path), { recursive: true })
   const account = readServiceAccount(paths)
@@ -63,22 +57,22 @@ export function ensureServiceLogFile(paths: Paths, path: string): void {
 }
 
 /**
- * Removes a folder that is in one of root's, with what the services' user has in it, who could put a link in
- * the way of root that removes it: that user removes it. What cannot be removed now is by the next.
+ * Removes a directory whose parent is owned by root and whose contents belong to the service user. That user
+ * deletes the contents, because it could plant a symlink for root to follow. Leftovers go with the next call.
  */
 export function removeAsServiceUser(paths: Paths, directory: string): void {
   const [command = '', ...args] = [...serviceUserCommandPrefix(paths), 'rm', '-rf', '--', directory]
   spawnSync(command, args, { stdio: 'ignore' })
   try {
-    // What is left is root's: names in this folder, and this one itself, in folders that nobody can exchange.
+    // Only root's entries remain. The service user cannot replace this directory or its parents.
     for (const name of readdirSync(directory)) unlinkSync(join(directory, name))
     rmdirSync(directory)
   } catch {
-    // It is gone.
+    // Already removed.
   }
 }
 
-/** The name of a user of this machine, or, where no file has it, its number: `uid 1000`. */
+/** Falls back to `uid 1000` if the passwd file has no entry. */
 export function readUserName(uid: number, paths: Paths): string {
   const lines = readFileIfExists(paths.users)?.split('\n') ?? []
   const line = lines.find((entry) => entry.split(':')[2] === String(uid))
@@ -87,7 +81,7 @@ export function readUserName(uid: number, paths: Paths): string {
 
 const isRoot = () => process.getuid?.() === 0
 
-/** The numbers in the line of a user or a group, by the file of these: `<name>:x:<number>[:<number>]:...`. */
+/** Reads the IDs from a passwd or group line: `<name>:x:<id>[:<id>]:...`. */
 function readAccountIds(name: string, file: string): number[] | undefined {
   const line = readFileIfExists(file)
     ?.split('\n')

@@ -19,24 +19,22 @@ import { basename, dirname, join } from 'node:path'
 
 const { O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants
 
-/** A user and a group, by number. */
 export interface FileOwner {
   readonly uid: number
   readonly gid: number
 }
 
 /**
- * Replaces a file whole: the new text is on the disk under another name before it takes the old one's place,
- * and the folder is synced after, so that a power loss leaves either the old text or the new one. The mode is
- * the one that is given, whatever the umask. What root replaces keeps its owner, unless another is given.
- * Root does so in folders of others, too: nobody can know the other name before, and what has it is not
- * opened. Throws what the file system throws (ENOSPC, EACCES ...); the old file is then as it was, and
- * nothing is left beside it. What a killed writer has left goes with a later call.
+ * Replaces a file atomically and durably (write a temp file, fsync, rename, fsync the directory), so a power
+ * loss leaves either the old or the new content. `mode` ignores the umask. When root replaces a file, the
+ * owner is preserved unless `owner` is given. Safe in other users' directories: the temp name is random and
+ * opened exclusively. On a file system error, the old file is unchanged and the temp file is removed. Temp
+ * files of a killed writer are removed by a later call.
  */
 export function replaceFile(path: string, text: string | Uint8Array, mode = 0o644, owner?: FileOwner): void {
   mkdirSync(dirname(path), { recursive: true })
-  // Two processes may write the same file: each has its own name, or one would rename the other's half.
-  // By the global, which is loaded when it is used: node:crypto was a tenth of the time of every command.
+  // The random name keeps concurrent writers apart. The global `crypto` loads lazily, whereas importing
+  // node:crypto costs a tenth of the run time of every CLI command.
   const tempPath = `${path}.${Buffer.from(crypto.getRandomValues(new Uint8Array(8))).toString('hex')}.new`
   const isRoot = process.getuid?.() === 0
   const existing = lstatSync(path, { throwIfNoEntry: false })
@@ -45,8 +43,7 @@ export function replaceFile(path: string, text: string | Uint8Array, mode = 0o64
   const fd = openSync(tempPath, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW, 0o600)
   try {
     try {
-      // Not writeSync, which may write a part and say how much: on a full disk that part took the place of a
-      // whole file.
+      // writeSync could write only part of the data on a full disk without throwing.
       writeFileSync(fd, text)
       if (newOwner) fchownSync(fd, newOwner.uid, newOwner.gid)
       fchmodSync(fd, mode)
@@ -63,10 +60,10 @@ export function replaceFile(path: string, text: string | Uint8Array, mode = 0o64
   removeStaleTempFiles(path)
 }
 
-/** Nobody writes a file for so long, in milliseconds. */
+/** No live writer holds a temp file this long. */
 const STALE_TEMP_FILE_MS = 600_000
 
-/** What a process left that was killed while it replaced this file: it may be a copy of secrets. */
+/** Removes temp files left by a killed writer, because they may contain secrets. */
 function removeStaleTempFiles(path: string): void {
   const fileName = basename(path)
   for (const name of listDirectory(dirname(path))) {
@@ -75,12 +72,12 @@ function removeStaleTempFiles(path: string): void {
     try {
       if (Date.now() - lstatSync(tempPath).mtimeMs > STALE_TEMP_FILE_MS) unlinkSync(tempPath)
     } catch {
-      // Its writer has renamed it meanwhile, or it is not this user's to remove: the file itself is written.
+      // Already renamed by its writer, or owned by another user. The target file is written either way.
     }
   }
 }
 
-/** What is in a folder, by name; nothing where it cannot be read. */
+/** Returns an empty list if the directory cannot be read. */
 export function listDirectory(directory: string): string[] {
   try {
     return readdirSync(directory)
@@ -90,8 +87,8 @@ export function listDirectory(directory: string): string[] {
 }
 
 /**
- * Gives a file that is complete its name, for good: its bytes are on the disk before, and the folder's after.
- * Throws what the file system throws; what had the name has it still, and `fresh` is where it was.
+ * Durably renames a complete temp file to `path`. If the file cannot be synced or renamed, both paths are
+ * left unchanged.
  */
 export function publishFile(tempPath: string, path: string): void {
   fsyncPath(tempPath)
@@ -99,7 +96,7 @@ export function publishFile(tempPath: string, path: string): void {
   syncDirectory(dirname(path))
 }
 
-/** Has the disk know the names in a folder: without it, a power loss undoes a rename. */
+/** Persists directory entries. Without it, a power loss can undo a rename. */
 export function syncDirectory(directory: string): void {
   fsyncPath(directory)
 }
@@ -114,26 +111,24 @@ function fsyncPath(path: string): void {
 }
 
 /**
- * No file; a path through what is no folder (`/sys/class/net/bonding_masters/...`); a process that has ended
- * meanwhile.
+ * ENOTDIR: e.g. `/sys/class/net/bonding_masters/...`. ESRCH: a /proc file of a process that has just exited.
  */
 const NOT_FOUND_CODES: readonly unknown[] = ['ENOENT', 'ENOTDIR', 'ESRCH']
 
-/** What is in the place of a file is not what belongs there. */
+/** A file has invalid content or the wrong type. */
 export class DamagedFileError extends Error {}
 
-/** Not even a file. */
 class NotAFileError extends DamagedFileError {
   constructor(path: string) {
     super(`${path} is not a regular file. It was left unchanged: move it away, or restore the file`)
   }
 }
 
-/** The text of a file, or undefined where there is none. Other errors are thrown. */
+/** Returns undefined if the file does not exist. Throws on other errors. */
 export function readFileIfExists(path: string): string | undefined {
   let fd: number
   try {
-    // A pipe that somebody put there would hold up whoever opens it, for ever.
+    // Without O_NONBLOCK, a FIFO at this path would block forever.
     fd = openSync(path, O_RDONLY | O_NONBLOCK)
   } catch (error) {
     return ignoreNotFound(error)
@@ -152,7 +147,9 @@ function ignoreNotFound(error: unknown): undefined {
   if (!NOT_FOUND_CODES.includes((error as NodeJS.ErrnoException).code)) throw error
 }
 
-/** The same of a file that is rewritten where it is damaged: nothing, too, where it is no file. */
+/**
+ * Like readFileIfExists, but also returns undefined for a non-regular file. For files that get regenerated.
+ */
 export function readIfRegularFile(path: string): string | undefined {
   try {
     return readFileIfExists(path)
@@ -162,15 +159,15 @@ export function readIfRegularFile(path: string): string | undefined {
   }
 }
 
-/** Makes room for a file where a folder is: it gets another name, and stays whole. */
+/** Moves away a directory that is in the place of a file, keeping its contents. */
 export function quarantineIfDirectory(path: string, warn: (message: string) => void): void {
   if (!lstatSync(path, { throwIfNoEntry: false })?.isDirectory()) return
   warn(`${path} was a directory; recreating the file. The directory was moved to ${quarantineFile(path)}`)
 }
 
 /**
- * Writes the copy from which a file is mended. Where that is not possible there is none rather than an old
- * one, and all goes on without.
+ * Writes the copy from which a corrupt file can be repaired. On failure, removes the copy so that it is never
+ * outdated.
  */
 export function writeRecoveryCopy(path: string, text: string): void {
   try {
@@ -181,7 +178,7 @@ export function writeRecoveryCopy(path: string, text: string): void {
   }
 }
 
-/** Gives what is damaged another name beside its own. @returns that name */
+/** Renames a corrupt file to `<path>.damaged-<time>` and returns the new path. */
 export function quarantineFile(path: string): string {
   const quarantinePath = `${path}.damaged-${new Date().toISOString().replace(/[-:.]/g, '')}`
   renameSync(path, quarantinePath)
@@ -190,10 +187,10 @@ export function quarantineFile(path: string): string {
 }
 
 /**
- * Opens a file in a folder of another user's for reading: no link and no pipe that this one put in the way of
- * root, whose reading may be to that one's advantage. Throws what the file system throws, or a sentence.
- * @param isDirectoryUntrusted the folder itself is in one of that user's
- * @returns the descriptor of the file, which is the caller's to close
+ * Opens a regular file in another user's directory for reading. Rejects symlinks and FIFOs, which that user
+ * could plant to abuse root's privileges.
+ * @param isDirectoryUntrusted the other user also controls the parent, so the directory must not be a symlink
+ * @returns a file descriptor, which the caller must close
  */
 export function openUntrustedFile(path: string, isDirectoryUntrusted = false): number {
   const directoryFd = openSync(dirname(path), O_DIRECTORY | (isDirectoryUntrusted ? O_NOFOLLOW : 0))

@@ -1,9 +1,9 @@
-/** How this copy of netq was installed, and what follows from that for the demo. */
+/** Detects how this copy of netq was installed, and derives the demo's directory and command from that. */
 import { accessSync, constants, existsSync, lstatSync, realpathSync } from 'node:fs'
 import { basename, delimiter, dirname, isAbsolute, join } from 'node:path'
 
 const moduleDir = import.meta.dirname
-/** The bundled programs: this directory once bundled, the checkout's `dist` when run from source. */
+/** Directory of the bundled programs: this one once bundled, the checkout's `dist` when run from source. */
 export const BUNDLE_DIR = basename(moduleDir) === 'platform' ? join(moduleDir, '../../dist') : moduleDir
 
 /** The checkout or npm package that contains `bin` and `dist`. */
@@ -19,7 +19,7 @@ export const INSTALLATION_KIND: 'checkout' | 'npm' | 'debian' =
  */
 const MAX_DEMO_DIRECTORY_BYTES = 44
 
-/** Whether all unix sockets of a demo fit below this directory. */
+/** Returns true if all unix socket paths of a demo fit under this directory. */
 export const fitsDemoSockets = (directory: string): boolean =>
   Buffer.byteLength(directory) <= MAX_DEMO_DIRECTORY_BYTES
 
@@ -46,7 +46,7 @@ export function belongsToAnotherUser(path: string): boolean {
   return entry !== undefined && entry.uid !== process.getuid?.()
 }
 
-/** Whether this user can write to the directory, or create it. */
+/** Returns true if this user can write to the directory or create it. */
 function isWritable(directory: string): boolean {
   if (!existsSync(directory)) return isWritable(dirname(directory))
   try {
@@ -57,7 +57,7 @@ function isWritable(directory: string): boolean {
   }
 }
 
-/** What a user types to run this `netq` in another terminal. */
+/** Returns the command that runs this `netq` from another terminal. */
 export function findNetqCommand(env: NodeJS.ProcessEnv): string {
   if (INSTALLATION_KIND === 'checkout') return 'bin/netq'
   const launcher = join(PACKAGE_ROOT, 'bin/netq')
@@ -70,7 +70,7 @@ export function findNetqCommand(env: NodeJS.ProcessEnv): string {
   return first !== undefined && realpathSync(first) === launcher ? 'netq' : quoteForShell(launcher)
 }
 
-/** What a user types to run the demo with these options. */
+/** Returns the command that runs the demo with these options. */
 export function formatDemoCommand(env: NodeJS.ProcessEnv, options = ''): string {
   if (INSTALLATION_KIND === 'npm') return `${findNetqCommand(env)} demo ${options}`.trimEnd()
   return options === '' ? 'npm run demo' : `npm run demo -- ${options}`

@@ -4,18 +4,18 @@ import { readFileIfExists } from './files.ts'
 import type { Log } from './log.ts'
 import { errorMessage } from './log.ts'
 
-/** Whose folder it is, for the sentences. */
+/** Wording for lock errors. */
 export interface LockDescription {
-  /** What the folder is called, e.g. `the spool folder`. */
+  /** E.g. `the spool directory`. */
   readonly label: string
-  /** What to do where another process has it. */
+  /** Advice for the operator when another process holds the lock. */
   readonly advice: string
 }
 
 /**
- * Makes this process the only owner of a folder, by a file `lock` that names the process: its pid, when it
- * was started and in which boot, because pids come again. A lock whose process is gone is taken over. Throws
- * one sentence if a living process (this one, too) has the folder. Returns how to release it.
+ * Locks a directory for this process and returns the unlock function. The `lock` file holds the pid, start
+ * time and boot ID, because pids are reused. A stale lock is taken over. Throws if a live process, including
+ * this one, holds the lock.
  */
 export function lockDirectory(directory: string, log: Log, description: LockDescription): () => void {
   const path = join(directory, 'lock')
@@ -25,7 +25,7 @@ export function lockDirectory(directory: string, log: Log, description: LockDesc
     writeFileSync(tempPath, lockText)
   } catch (error) {
     rmSync(tempPath, { force: true })
-    // A full or read-only disk is no reason to go blind: whoever holds the folder is known without writing.
+    // A full or read-only disk must not stop the caller, and an existing lock can still be checked.
     throwIfHeld(directory, readFileIfExists(path), description)
     log.warning(
       `cannot write the lock file in ${directory}, so a second process is not locked out: ${errorMessage(error)}`,
@@ -33,7 +33,7 @@ export function lockDirectory(directory: string, log: Log, description: LockDesc
     return () => {}
   }
   try {
-    // A link appears with its content, so nobody ever reads a lock that is half written.
+    // A hard link appears with its full content, so no reader sees a partially written lock.
     for (let attempts = 0; !tryLink(tempPath, path); attempts++) {
       const holder = readFileIfExists(path)
       throwIfHeld(directory, holder, description)
@@ -51,7 +51,7 @@ export function lockDirectory(directory: string, log: Log, description: LockDesc
   }
 }
 
-/** Moves the lock away first and looks again: another process may have replaced the stale one in between. */
+/** Renames the lock and checks it again, because another process may just have replaced the stale one. */
 function removeStale(directory: string, path: string, stalePath: string, description: LockDescription): void {
   try {
     renameSync(path, stalePath)
@@ -88,11 +88,10 @@ function throwIfHeld(directory: string, text: string | undefined, description: L
   )
 }
 
-/** When a process was started, in clock ticks since the boot; empty if there is no such process. */
+/** Returns the start time in clock ticks since boot, or '' if the process does not exist. */
 function readStartTime(pid: number): string {
   try {
-    // The second field is the program's name in parentheses and may hold anything; the rest is counted from
-    // its end.
+    // The command name (field 2, in parentheses) may contain any character, so count from its end.
     const fields = readFileSync(`/proc/${pid}/stat`, 'latin1').split(') ').at(-1)!.split(' ')
     return fields[0] === 'Z' || fields[0] === 'X' ? '' : (fields[19] ?? '')
   } catch {

@@ -11,10 +11,7 @@ export interface Log {
   error(message: string): void
 }
 
-/**
- * How the journal is told the level of a line: sd-daemon(3). It takes this off the line, and off that of the
- * log file.
- */
+/** Level prefixes from sd-daemon(3). The journal strips them, so they do not reach the log file. */
 const JOURNAL_PRIORITIES: Readonly<Record<LogLevel, string>> = {
   debug: '<7>',
   info: '<6>',
@@ -23,12 +20,11 @@ const JOURNAL_PRIORITIES: Readonly<Record<LogLevel, string>> = {
 }
 
 /**
- * One line a sentence, in the form that operators grep:
- * `2026-11-23T15:04:05.123Z netq-agent[812]: INFO: sentence`. Written to standard error; whoever starts the
- * process (systemd, or the child-process platform) keeps it in the log file. What goes to the journal has a
- * priority before it, so that `journalctl -p err` finds it.
- * @param threshold what is less than this is left out; a function is asked each time, where it can change
- * @param onLine is given each line too, for a program that nobody keeps the lines of
+ * Creates a logger that writes one line per message to stderr, in the format that operators grep:
+ * `2026-11-23T15:04:05.123Z netq-agent[812]: INFO: message`. The supervisor routes stderr to the log file.
+ * Lines for the journal get a priority prefix, so that `journalctl -p err` works.
+ * @param threshold minimum level; pass a function if it can change at run time
+ * @param onLine also receives each line, for programs whose stderr is not captured
  */
 export function createLog(
   program: string,
@@ -51,17 +47,14 @@ export function createLog(
   }
 }
 
-/**
- * Whether standard error goes to the journal: its socket is the one that systemd has named, not what a shell
- * put in its place.
- */
+/** Compares stderr with the socket that systemd named, because a shell may have redirected it. */
 export function isStderrJournal({ JOURNAL_STREAM: journalStream }: NodeJS.ProcessEnv = process.env): boolean {
   if (journalStream === undefined) return false
   const { dev, ino } = fstatSync(2)
   return journalStream === `${dev}:${ino}`
 }
 
-/** The message of anything that was thrown, on one line. */
+/** Returns the message of any thrown value, on one line. */
 export function errorMessage(error: unknown): string {
   return (error instanceof Error ? error.message : String(error)).replace(/\s*\n\s*/g, '; ')
 }

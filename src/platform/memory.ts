@@ -2,19 +2,14 @@ import { totalmem } from 'node:os'
 import { join } from 'node:path'
 import { readFileIfExists } from './files.ts'
 
-/**
- * What a control group's files are called that say how much memory it may use: version 2 (the second
- * throttles), 1.
- */
+/** cgroup v2 hard limit, cgroup v2 throttling limit, cgroup v1 limit. */
 const CGROUP_LIMIT_FILES = ['memory.max', 'memory.high', 'memory.limit_in_bytes']
 
 /**
- * How many bytes of memory the programs of this server can use: those of the machine, or fewer where a
- * control group bounds them. A container and systemd's MemoryMax do: the kernel kills there what takes more,
- * whatever the machine has. Each group bounds those in it, so the whole way up counts; in a container the way
- * that the kernel tells may begin above what the container sees, and then what it sees as the top is its own
- * group.
- * @param root the folder in which /proc and /sys are
+ * Returns the physical memory, or the lowest cgroup limit (container, systemd MemoryMax) if that is smaller.
+ * Limits are inherited, so all ancestors are checked. In a container, the path from the kernel may start
+ * above the visible hierarchy, whose root is then the container's own cgroup.
+ * @param root directory that contains /proc and /sys
  */
 export function readUsableMemoryBytes(root = '/', physicalBytes = totalmem()): number {
   const lines = (readFileIfExists(join(root, 'proc/self/cgroup')) ?? '').split('\n')
@@ -37,7 +32,7 @@ function readAncestorLimits(root: string, mount: string, path: string): number[]
   )
 }
 
-/** `max`, and in version 1 a number that no machine has, are no limits. */
+/** `max` means no limit. cgroup v1 uses a huge number instead, which exceeds the physical memory. */
 function parseLimit(text: string | undefined): number[] {
   const bytes = /^\d+$/.test(text?.trim() ?? '') ? Number(text) : 0
   return bytes > 0 ? [bytes] : []

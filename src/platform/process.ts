@@ -1,15 +1,15 @@
 import { readdirSync, readFileSync } from 'node:fs'
 
-/** What identifies a process for good: its number alone is used again by the kernel. */
+/** Identifies a process uniquely. The pid alone does not, because the kernel reuses pids. */
 export interface ProcessIdentity {
   pid: number
-  /** Field 22 of /proc/<pid>/stat: when it started, in clock ticks since boot. */
+  /** Start time in clock ticks since boot (field 22 of /proc/<pid>/stat). */
   started: string
 }
 
 /**
- * A live process as the kernel has it; undefined when there is none. A zombie is none once its threads are
- * gone, too: until then it holds its ports, for seconds on a busy machine.
+ * Returns undefined if the process has exited. A zombie counts as live until its threads are gone, because it
+ * holds its ports until then, which takes seconds on a busy machine.
  */
 export function readLiveProcess(pid: number): ProcessIdentity | undefined {
   try {
@@ -21,9 +21,9 @@ export function readLiveProcess(pid: number): ProcessIdentity | undefined {
   }
 }
 
-/** A line of /proc/<pid>/stat; undefined if it is not one. */
+/** Parses /proc/<pid>/stat; returns undefined if the text is malformed. */
 export function parseProcStat(text: string | undefined): ProcessIdentity | undefined {
-  // The command name, in parentheses, may itself hold spaces and parentheses: fields count from the last ')'.
+  // The command name may contain spaces and parentheses, so fields are counted from the last ')'.
   const [, pid, rest] = /^(\d+) \(.*\) (.*)$/s.exec(text ?? '') ?? []
   const started = rest?.split(' ')[19]
   return pid && started ? { pid: Number(pid), started } : undefined

@@ -1,29 +1,27 @@
 /**
- * What is to be known of a program that runs all the time: units, packages, paths, the support archive and
- * the lab follow.
+ * Declares a long-running service. Units, packages, paths, the support archive and the lab derive from it.
  */
 interface ServiceDeclaration {
-  /** The package that it comes with, and its unit: `<unit>.service`. */
   readonly package: 'netq-agent' | 'netq-ts'
   readonly unit: string
-  /** Where its log is, below the root folder. */
+  /** Log file, relative to the root directory. */
   readonly log: string
-  /** It writes that file itself; of the others systemd takes what they say, and rsyslog writes it. */
+  /** The service writes its log file directly. Other services log through the journal and rsyslog. */
   readonly writesOwnLog?: true
-  /** cts-auth starts it, and starts it again; the others run by themselves. */
+  /** cts-auth starts and restarts the service. */
   readonly supervisedByCtsAuth?: true
-  /** What it is run with where it is no program of src/cmd: files are named as in paths.ts. */
+  /** Command line of a third-party program (one not in src/cmd). `file` is a key of Paths. */
   readonly command?: readonly (
     | string
     | { readonly file: 'redisConfig' | 'sentinelConfig' | 'influxConfig' }
   )[]
-  /** A telemetry server can be without it. */
+  /** A telemetry server works without this service. */
   readonly optional?: true
-  /** `netq-appliance` neither starts nor stops it, as the page has it. */
+  /** As in NetQ, `netq-appliance` neither starts nor stops this service. */
   readonly standalone?: true
 }
 
-/** All of them, each after those that it works with: the order of starting. */
+/** All services in start order: each comes after its dependencies. */
 export const SERVICE_CATALOG = {
   redis: {
     package: 'netq-ts',
@@ -43,10 +41,7 @@ export const SERVICE_CATALOG = {
   },
   'cts-auth': { package: 'netq-ts', unit: 'cts-auth', log: 'var/log/cts/cts-auth.log' },
   netqd: { package: 'netq-agent', unit: 'netqd', log: 'var/log/netqd.log' },
-  /**
-   * What the process says of itself; the page's log of the notifier, a line a notification, is another
-   * (paths.ts).
-   */
+  /** This is the process log. The notification log is `notifierLog` in paths.ts. */
   'netq-notifier': {
     package: 'netq-ts',
     unit: 'netq-notifier',
@@ -84,20 +79,16 @@ export const SERVICE_CATALOG = {
 
 export type ServiceName = keyof typeof SERVICE_CATALOG
 
-/** What there is to know of one of them. */
 export const getServiceDeclaration = (name: ServiceName): ServiceDeclaration => SERVICE_CATALOG[name]
 
-/** The names of those of which this is so, in the order of starting. */
+/** Returns the names of the matching services, in start order. */
 export function filterServices(predicate: (declaration: ServiceDeclaration) => boolean): ServiceName[] {
   return (Object.keys(SERVICE_CATALOG) as ServiceName[]).filter((name) =>
     predicate(getServiceDeclaration(name)),
   )
 }
 
-/**
- * Those of a telemetry server in the order of stopping: who starts others again first, who works with another
- * before that one.
- */
+/** Lists a telemetry server's services with supervisors first, and clients before their dependencies. */
 export function listServicesInStopOrder(): ServiceName[] {
   const [supervised, optional] = [
     filterServices(({ supervisedByCtsAuth }) => supervisedByCtsAuth === true),
@@ -107,21 +98,22 @@ export function listServicesInStopOrder(): ServiceName[] {
   return [...rest.filter((name) => name !== 'netq-agent'), ...optional.reverse(), ...supervised.reverse()]
 }
 
-/** Starting and stopping the processes of one server or node. Only this knows how they are run. */
+/** Starts and stops the services of one server or node, and hides how they are run. */
 export interface ServiceSupervisor {
-  /** Starts it unless it runs. Rejects with a sentence if it cannot be started at all. */
+  /** Does nothing if the service is running. Rejects if it cannot be started. */
   start(name: ServiceName): Promise<void>
   /**
-   * Ends it (SIGTERM, after `graceMs` SIGKILL) and waits until it is gone. Nothing to do if it does not run.
+   * Sends SIGTERM, then SIGKILL after `graceMs`, and waits for the exit. Does nothing if the service is
+   * stopped.
    */
   stop(name: ServiceName, graceMs?: number): Promise<void>
   restart(name: ServiceName): Promise<void>
   running(name: ServiceName): Promise<{ pid: number } | undefined>
-  /** Ends it at once, as a crash would (SIGKILL). */
+  /** Sends SIGKILL, which simulates a crash. */
   kill(name: ServiceName): Promise<void>
   /**
-   * How many bytes of memory it was configured to use at most; undefined: as many as there are. Absent:
-   * nobody limits it.
+   * Returns the configured limit in bytes, or undefined if unlimited. Absent if the supervisor sets no
+   * limits.
    */
   memoryLimit?(name: ServiceName): Promise<number | undefined>
 }

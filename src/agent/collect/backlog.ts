@@ -1,52 +1,52 @@
-/** So much goes into the spool at a time, in characters: 60 ms of what a server takes from an address. */
+/** Amount released to the spool at a time. A server accepts this much from one address in 60 ms. */
 const RELEASE_CHARS = 128 * 1024
-/** The next portion is due while fewer batches than these wait for the store. */
+/** More is released only while fewer batches than this are unacknowledged. */
 const MAX_UNACKNOWLEDGED_BATCHES = 3
-/** So much may wait, in characters: 100,000 routes are 18 million. */
+/** For scale, 100,000 routes are 18 million characters. */
 const MAX_BACKLOG_CHARS = 48 * 2 ** 20
-/** For how long no portion may be due until all goes into the spool, in milliseconds. */
+/** Everything is flushed to the spool if nothing could be released for this long. */
 const STALL_TIMEOUT_MS = 10_000
-/** The same for how long anything waits, however steadily the store takes it. */
+/** Everything is flushed once the oldest payload reaches this age, even if the store is making progress. */
 const MAX_AGE_MS = 60_000
 
 interface QueuedPayload {
   readonly table: string
   readonly payload: string
-  /** When it was seen, by performance.now(). */
+  /** In performance.now() time. */
   readonly queuedAt: number
 }
 
 /**
- * Lets much of one table into the spool as fast as the store takes it, so that other tables can go between.
- * The spool has one order: behind 100,000 routes the loss of a link waited for 7 s, and for 124 s on a busy
- * machine. What is of one table keeps its order. What waits here is in memory only, and so for a minute at
- * most. Of an agent that is killed meanwhile, the next full reading has how things are; what came and went
- * is not told, as of the time in which no agent ran.
+ * Paces large table updates into the spool at the rate that the store accepts them, so that other tables can
+ * interleave. The spool is strictly ordered: without pacing, a link-down event waits 7 s behind 100,000
+ * routes (124 s on a busy machine). Order within a table is preserved.
+ *
+ * Queued payloads are in memory only, for at most a minute. If the agent is killed, the next full sync
+ * restores the current state, but intermediate changes are lost, as they are while no agent runs.
  */
 export class Backlog {
   private readonly spool: (payload: string, ageMs: number) => void
   private readonly queue: QueuedPayload[] = []
   private readonly countByTable = new Map<string, number>()
   private timer: NodeJS.Timeout | undefined
-  /** Of all that waits, in characters. */
+  /** Total characters queued. */
   size = 0
 
-  /** @param spool takes a payload, and how many milliseconds ago it was seen */
+  /** @param spool receives each released payload with the time it spent queued */
   constructor(spool: (payload: string, ageMs: number) => void) {
     this.spool = spool
   }
 
-  /** How many payloads wait. */
   get count(): number {
     return this.queue.length
   }
 
-  /** The tables of which something waits. */
+  /** Names of the tables with queued payloads. */
   get tables(): string[] {
     return [...this.countByTable.keys()]
   }
 
-  /** Takes what changed in a table. Little goes into the spool at once, unless some of that table waits. */
+  /** A small update goes straight to the spool, unless the table already has queued payloads. */
   add(table: string, payloads: readonly string[]): void {
     const size = payloads.reduce((sum, { length }) => sum + length, 0)
     const queuedCount = this.countByTable.get(table) ?? 0
@@ -62,12 +62,11 @@ export class Backlog {
     else if (wasEmpty) this.release(RELEASE_CHARS)
   }
 
-  /** The store has taken something, and so many batches of the spool it has not. */
+  /** Releases more data if the store has nearly caught up with the spool. */
   onAcknowledged(unacknowledged: number): void {
     if (unacknowledged < MAX_UNACKNOWLEDGED_BATCHES) this.release(RELEASE_CHARS)
   }
 
-  /** All that waits goes into the spool. */
   flush(): void {
     this.release(this.size)
   }

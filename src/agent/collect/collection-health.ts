@@ -3,48 +3,43 @@ import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 
-/**
- * A heartbeat has room for so many bytes of it: an older server takes 4096 of everything that an agent says.
- */
+/** Budget for the unreadable tables. Older servers accept 4096 bytes for the whole heartbeat. */
 const MAX_HEARTBEAT_BYTES = 3000
-/** Lengths of a reason that are tried, in characters, until there is room for all of them. */
+/** Maximum reason lengths, tried in order until the list fits the budget. */
 const REASON_LENGTHS = [120, 60, 20, 0]
-/** A clock that was set by more than this since the last look tells other times, in milliseconds. */
+/** A larger jump of the wall clock changes the reported timestamps. */
 const CLOCK_STEP_THRESHOLD_MS = 1000
 const NOT_COLLECTED_YET = 'not collected yet since the agent started'
 
-/** What is known of the readings of one table. Times are milliseconds of performance.now(). */
+/** Times are in performance.now() milliseconds. */
 interface TableHealth {
-  /** When the last reading that succeeded began; undefined: none has. */
+  /** Start of the last successful poll, if any. */
   lastSuccessAt?: number
-  /** When the first of the failed readings after it began, and why the last of them failed. */
+  /** Start of the first failed poll since then, and the reason for the latest failure. */
   failing?: { readonly since: number; readonly reason: string }
-  /** How many rows the last reading had no room for. */
+  /** Rows over the row limit. */
   droppedRows?: number
 }
 
 /**
- * Which tables cannot be read, since when and why. A table is unreadable from the start of the agent until it
- * has been read, and from the first reading that fails until the next that succeeds: what the store has of it
- * is then from before, and may be anything by now.
+ * Tracks which tables cannot be collected, since when and why. A table is unreadable from agent startup until
+ * its first successful poll, and from a failed poll until the next successful one. The store's rows for it
+ * are stale during that time.
  */
 export class CollectionHealth {
   private readonly startedAt = performance.now()
   private readonly tables: ReadonlyMap<string, TableHealth>
   private readonly onChange: () => void
-  /** The time of day when performance.now() was 0. It stays as it is while the clocks only drift apart. */
+  /** Wall-clock time at performance.now() = 0. Updated on clock steps, not on drift. */
   private wallClockOffset = Date.now() - performance.now()
 
-  /** @param onChange called when another table is unreadable, or for another reason, than before */
+  /** @param onChange called when the set of unreadable tables or one of the reasons changes */
   constructor(tables: readonly Table[], onChange: () => void) {
     this.tables = new Map(tables.map(({ name }) => [name, {}]))
     this.onChange = onChange
   }
 
-  /**
-   * A reading of the table that began then (performance.now()) succeeded, and was taken.
-   * @param droppedRows how many of its rows there was no room for
-   */
+  /** @param startedAt start of the poll, in performance.now() time */
   recordSuccess(table: Table, startedAt: number, droppedRows = 0): void {
     const health = this.tables.get(table.name)!
     const hasChanged = health.lastSuccessAt === undefined || health.failing !== undefined
@@ -53,12 +48,11 @@ export class CollectionHealth {
     if (setDroppedRows(health, droppedRows) || hasChanged) this.onChange()
   }
 
-  /** There is no room for so many of its rows now, by what the kernel said since it was read. */
+  /** Updates the number of rows over the limit after netlink events. */
   recordDropped(table: Table, droppedRows: number): void {
     if (setDroppedRows(this.tables.get(table.name)!, droppedRows)) this.onChange()
   }
 
-  /** A reading of the table that began then failed; `why` in one sentence. */
   recordFailure(table: Table, startedAt: number, reason: string): void {
     const health = this.tables.get(table.name)!
     const previous = health.failing
@@ -66,7 +60,7 @@ export class CollectionHealth {
     if (previous?.reason !== reason) this.onChange()
   }
 
-  /** How many rows of each table are not collected, as there are more than an agent takes. */
+  /** Number of rows over the row limit, per table. */
   get leftOut(): Readonly<Record<string, number>> {
     return Object.fromEntries(
       [...this.tables].flatMap(([name, { droppedRows }]) =>
@@ -76,8 +70,8 @@ export class CollectionHealth {
   }
 
   /**
-   * As the heartbeat says it, by the names of the tables that operators know: a table that only completes
-   * another one is told of as that one. Times are by the clock of now, however it was set since.
+   * The unreadable tables as sent in the heartbeat, keyed by display name: an auxiliary table is reported as
+   * the table it completes. Timestamps follow the current wall clock, even after a step.
    */
   get unreadable(): Readonly<Record<string, CollectionFailure>> {
     const wallClockOffset = Date.now() - performance.now()
@@ -97,14 +91,14 @@ export class CollectionHealth {
   }
 }
 
-/** @returns whether that is news: that rows are left out is, and not how many */
+/** Returns true if the table started or stopped dropping rows. A different count alone is not a change. */
 function setDroppedRows(health: TableHealth, droppedRows: number): boolean {
   const hasChanged = !health.droppedRows !== !droppedRows
   health.droppedRows = droppedRows
   return hasChanged
 }
 
-/** With reasons so short that a heartbeat has room for all. */
+/** Shortens the reasons until all entries fit in a heartbeat. */
 export function truncateToFitHeartbeat(
   unreadable: Readonly<Record<string, CollectionFailure>>,
 ): Readonly<Record<string, CollectionFailure>> {

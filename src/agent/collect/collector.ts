@@ -14,31 +14,30 @@ import { ThrottledLog } from './throttled-log.ts'
 export interface CollectorOptions {
   readonly tables: readonly Table[]
   /**
-   * A complete reading of one table, changed or not. What it throws is logged (the same sentence once an
-   * hour), and the table is offered again with its next reading.
+   * Receives every complete snapshot of a table, changed or not. If it throws, the error is logged (once an
+   * hour per message) and the table is offered again after the next poll.
    */
   onRows(table: Table, rows: Row[]): void
-  /** Takes the tables that follow what the kernel says; what it throws is treated alike. */
+  /** Receives incremental tables. Errors are handled as for `onRows`. */
   readonly sink: RowSink
-  /** Told when the tables that cannot be read, or the reasons for it, are others than before. */
+  /** Called when the set of unreadable tables or one of the reasons changes. */
   onHealthChange?(): void
   readonly log: Log
-  /** Every program is read this often even if nothing seems to have changed; default 15000 ms. */
+  /** Interval of the periodic poll; default 15 s. */
   readonly periodMs?: number
-  /** How long a program may run, default 10000 ms. */
+  /** Timeout per source; default 10 s. */
   readonly timeoutMs?: number
-  /** How many rows of a table are collected at most, default 100,000. */
+  /** Row limit per table; default 100,000. */
   readonly maxRows?: number
-  /** How much of what it says the kernel keeps until it is fetched, in bytes; default 32 MB. */
+  /** Default 32 MB. */
   readonly netlinkBufferBytes?: number
 }
 
 /**
- * Reads the tables' programs: all of them every 15 s (costly ones more rarely), and those concerned at once
- * when the kernel, or a daemon that is asked, says that something changed. Of tables that may be large it
- * makes again only the rows that the kernel says have changed (incremental-table.ts). A program that fails, hangs, or
- * is missing after it was there leaves its tables as they were, and they are unreadable; one that was never
- * installed has no rows.
+ * Polls all sources every 15 s (expensive ones less often), and the affected sources immediately when netlink
+ * or a watched daemon reports a change. Large tables are updated from netlink events (incremental-table.ts).
+ * If a source fails, hangs or disappears, its tables keep their rows and become unreadable. A source that was
+ * never installed yields no rows.
  */
 export class Collector {
   private readonly options: CollectorOptions
@@ -53,7 +52,7 @@ export class Collector {
     this.health = new CollectionHealth(options.tables, () => options.onHealthChange?.())
   }
 
-  /** Throws one sentence if a table names a trigger that does not exist; nothing is then started. */
+  /** Throws, without starting anything, if a table declares an unknown trigger. */
   start(): void {
     const {
       tables,
@@ -109,27 +108,26 @@ export class Collector {
       for (const group of this.groups) group.pollPeriodic()
       for (const watch of this.watches) watch.ensureStarted()
     }, periodMs)
-    // The first reading waits until the kernel is heard, so that nothing falls in between.
+    // Subscribe to netlink before the first poll, so that no change is missed in between.
     if (triggers.size === 0) this.readAll()
     else void netlink.start().then(() => this.readAll())
   }
 
-  /** The tables that cannot be read, by name. */
   get unreadable(): Readonly<Record<string, CollectionFailure>> {
     return this.health.unreadable
   }
 
-  /** How many rows of each table are not collected, by name. */
+  /** Number of rows over the row limit, per table. */
   get leftOut(): Readonly<Record<string, number>> {
     return this.health.leftOut
   }
 
-  /** Reads everything now, or right after the reading that is going on. */
+  /** Polls everything now, or right after the current poll. */
   readAll(): void {
     for (const group of this.groups) group.pollAll()
   }
 
-  /** Resolves when no program of the collector's runs any more; nothing is given to onRows after the call. */
+  /** Resolves when all subprocesses have exited. No rows are emitted after the call. */
   async stop(): Promise<void> {
     clearInterval(this.pollTimer)
     const { groups } = this
@@ -152,7 +150,7 @@ export class Collector {
   }
 }
 
-/** Tables that share a program, directly or through others, are one group. A followed one is by itself. */
+/** Groups tables that share a source, directly or transitively. Each incremental table is its own group. */
 function groupBySharedSources(tables: readonly Table[]): Table[][] {
   let groups: Table[][] = []
   for (const table of tables.filter(({ incremental }) => !incremental)) {

@@ -1,11 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { batchLines } from '../../model/protocol/batch.ts'
 
-/** How often the counters are read, in milliseconds. */
 export const COUNTER_SAMPLE_INTERVAL_MS = 15_000
 
-/** Where the counters are in a line of /proc/net/dev, counted from behind the interface's name. */
-const COUNTER_COLUMNS: readonly (readonly [counter: string, place: number])[] = [
+/** Column of each counter in /proc/net/dev, counted after the interface name. */
+const COUNTER_COLUMNS: readonly (readonly [counter: string, column: number])[] = [
   ['rx_bytes', 0],
   ['rx_packets', 1],
   ['rx_errs', 2],
@@ -20,23 +19,23 @@ const COUNTER_COLUMNS: readonly (readonly [counter: string, place: number])[] = 
   ['tx_carrier', 14],
 ]
 
-/** A switch port or breakout port, and the one interface of a container. */
+/** A switch port, a breakout port, or a container's interface. */
 const PORT_NAME = /^(swp\d+(s\d+)?|eth\d+)$/
-/** What the store takes as the name of an interface. Physical ones are never called anything else. */
+/** Interface names that the store accepts. Physical interfaces always match. */
 const VALID_INTERFACE_NAME = /^[\w.@+-]{1,64}$/
 
 /**
- * Whether an interface counts as physical: the kernel knows a device behind it (PCI, virtio, USB ...), or it
- * is called like a port. Names are needed because the ports of some ASICs are tun devices, and a container's
- * eth0 is one end of a veth pair, whose other end, on the host, is called anything but a port.
+ * An interface is physical if it has a backing device (PCI, virtio, USB, ...) or is named like a port. The
+ * name rule covers ASICs whose ports are tun devices, and a container's eth0, whose veth peer on the host is
+ * not named like a port.
  */
 export function isPhysicalInterface(name: string, hasDevice: (name: string) => boolean): boolean {
   return VALID_INTERFACE_NAME.test(name) && (PORT_NAME.test(name) || hasDevice(name))
 }
 
 /**
- * The lines of a batch (docs/architecture.md) for one reading of /proc/net/dev. Counters are copied digit for
- * digit, as 64 bits are more than a JavaScript number holds; those at 0, which most are, are left out.
+ * Converts /proc/net/dev to batch lines (docs/architecture.md). Counters are copied as text because 64-bit
+ * values do not fit a JavaScript number. Zero counters, the majority, are omitted.
  */
 export function toCounterSampleLines(procNetDev: string, shouldSample: (name: string) => boolean): string[] {
   return procNetDev.split('\n').flatMap((line) => {
@@ -50,7 +49,7 @@ export function toCounterSampleLines(procNetDev: string, shouldSample: (name: st
   })
 }
 
-/** One sample of every physical interface of this node (of this network namespace). */
+/** Samples every physical interface in this network namespace. */
 export function readCounterSample(): string[] {
   return toCounterSampleLines(readFileSync('/proc/net/dev', 'utf8'), (name) =>
     isPhysicalInterface(name, (ifname) => existsSync(`/sys/class/net/${ifname}/device`)),

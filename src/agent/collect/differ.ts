@@ -3,21 +3,21 @@ import type { Row, Table } from '../../tables/core/table.ts'
 import { formatRowKey } from '../../tables/core/table.ts'
 
 /**
- * Turns readings into payloads of batches (model/protocol/batch.ts). Keeps, per table, the last row of each key as
- * JSON text and nothing else: some 250 bytes of memory for a route (measured).
+ * Turns table snapshots into batch payloads (model/protocol/batch.ts). Stores only the JSON text of each
+ * key's latest row, about 250 bytes per route.
  *
- * A reading with the same key twice counts its last row. A row that does not have exactly the declared fields
- * makes a method throw one sentence; what was known of the table is then unchanged.
+ * For duplicate keys, the last row wins. Methods throw, leaving the stored table unchanged, if a row does not
+ * have exactly the declared fields.
  */
 export class RowDiffer {
   private readonly rowsByTable = new Map<string, Map<string, string>>()
 
-  /** The names of the tables that were read so far. */
+  /** Names of the tables seen so far. */
   tables(): string[] {
     return [...this.rowsByTable.keys()]
   }
 
-  /** The payloads of a full reading of the table, in the order in which they must be sent; at least one. */
+  /** Returns the payloads of a full sync, at least one, in sending order. */
   full(table: Table, rows: readonly Row[]): string[] {
     const snapshot = this.beginSnapshot(table)
     snapshot.add(rows)
@@ -25,8 +25,7 @@ export class RowDiffer {
   }
 
   /**
-   * The payloads of what is different from the last reading; none if nothing is. The first reading of a table
-   * has nothing to be compared with, so it is a full one.
+   * Returns the payloads of the changes since the previous snapshot. A table's first snapshot is a full sync.
    */
   changes(table: Table, rows: readonly Row[]): string[] {
     const snapshot = this.beginSnapshot(table)
@@ -34,7 +33,7 @@ export class RowDiffer {
     return snapshot.changes()
   }
 
-  /** The same of a reading that comes by and by. Nothing is known of it before one of its ends is called. */
+  /** Starts a snapshot that arrives in slices. Nothing is stored until `full` or `changes` is called. */
   beginSnapshot(table: Table): { add(rows: readonly Row[]): void; full(): string[]; changes(): string[] } {
     const previous = this.rowsByTable.get(table.name)
     const current = new Map<string, string>()
@@ -50,7 +49,7 @@ export class RowDiffer {
       add: (rows) => {
         for (const row of rows) {
           const [key, text] = [toValidKey(table, row), serializeRow(table, row)]
-          // The text that is known already, so that this one is soon no memory any more.
+          // Reuse the stored string, so that the new one is garbage collected early.
           const previousText = previous?.get(key)
           current.set(key, previousText === text ? previousText : text)
         }
@@ -75,8 +74,8 @@ export class RowDiffer {
   }
 
   /**
-   * The payloads of what became of some rows of a table that was read; the others are as they were.
-   * @param before of which only the keys count
+   * Returns the payloads for a partial update. Other rows of the table are unaffected.
+   * @param before previous rows; only their keys are used
    */
   diffRows(table: Table, before: readonly Row[], after: readonly Row[]): string[] {
     const storedRows = this.rowsByTable.get(table.name)
@@ -95,7 +94,7 @@ export class RowDiffer {
   }
 }
 
-/** Whether two rows differ by no more than numbers do that were worked out from an age. */
+/** Returns true if the rows differ only by jitter in fields that are computed from an age. */
 function isWithinTolerance({ tolerances }: Table, previousText: string, text: string): boolean {
   if (!tolerances) return false
   const previous = JSON.parse(previousText) as Row
@@ -137,6 +136,6 @@ function serializeRow(table: Table, row: Row): string {
         `a row of table ${table.name} has the undeclared field ${field}; the table was not updated`,
       )
   }
-  // JSON text has no tab and no line end: inside of strings they are escaped.
+  // The result is safe in a batch line, because JSON escapes tabs and newlines.
   return JSON.stringify(isInFieldOrder ? row : Object.fromEntries(fields.map((field) => [field, row[field]])))
 }

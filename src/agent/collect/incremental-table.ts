@@ -10,47 +10,46 @@ import type {
 } from '../../tables/core/table.ts'
 import type { OutputSink, SourceResult } from '../sources/exec.ts'
 
-/** Takes what is known of a followed table in parts, so that nothing else has to wait for all of it. */
+/** Receives a large table in slices, so that it does not block other work. */
 export interface RowSink {
-  /** A complete reading of the table: its rows by and by, and their end. */
+  /** Starts a complete snapshot: call `add` for each slice, then `end`. */
   beginSnapshot(table: Table): { add(rows: readonly Row[]): void; end(): void }
-  /** How some rows were and how they are now; those that are not named are as before. */
+  /** Replaces the rows `before` with the rows `after`. Other rows are unaffected. */
   update(table: Table, before: readonly Row[], after: readonly Row[]): void
 }
 
-/** Names whose rows are made at once, in some 10 ms; then others have their turn. */
+/** A slice takes about 10 ms, after which the event loop gets a turn. */
 const NAMES_PER_SLICE = 1000
-/** Objects that were left out are looked for when so much of the room is free again. */
+/** Dump again to pick up dropped objects once this fraction of the limit is free. */
 const REDUMP_FREE_FRACTION = 0.1
 
-/** Objects by their names, as JSON text: a third of the memory of the objects themselves. */
+/** Objects are stored as JSON text, which needs a third of the memory of parsed objects. */
 type ObjectsByName = Map<string, string>
 
-/** The objects of a followed table, as a program listed them and the kernel changed them since. */
+/** Holds the kernel objects of a large table: a dump, kept current by netlink events. */
 export class IncrementalTable {
   private readonly table: Table
   private readonly sink: RowSink
   private readonly maxNames: number
   private readonly objectsByKind = new Map<KernelObjectKind, ObjectsByName>()
-  /** How many objects there was no room for. */
+  /** Number of objects over the limit. */
   private readonly droppedByKind = new Map<KernelObjectKind, number>()
   private toRows: ((name: string, items: readonly JsonObject[]) => Row[]) | undefined
 
-  /** @param maxNames how many names are kept at most; there is always room for what is the host's own */
+  /** @param maxNames limit on stored object names; the host's own objects are exempt */
   constructor(table: Table, rowSink: RowSink, maxNames: number) {
     this.table = table
     this.sink = rowSink
     this.maxNames = maxNames
   }
 
-  /** How many objects are not in the rows, as there was no room for them. */
   get droppedCount(): number {
     return [...this.droppedByKind.values()].reduce((sum, n) => sum + n, 0)
   }
 
   /**
-   * Lists the objects of a source again; they stay as they were if that fails.
-   * @param run runs its program
+   * Replaces the objects of a source with a new dump. They are left unchanged if the dump fails.
+   * @param run executes the source's command
    */
   async dump(
     { argv, lists }: TableSource,
@@ -61,10 +60,10 @@ export class IncrementalTable {
     const previous = this.objectsByKind.get(kind)
     const objects: ObjectsByName = new Map()
     let dropped = 0
-    // Joined at the end: the address of a port is there once for each of 4,000 VLANs.
+    // Objects that share a name are joined once, at the end: a port's MAC address may appear in 4,000 VLANs.
     const sharedNames = new Map<string, string[]>()
     const store = (name: string, text: string) => {
-      // The text that is known already, so that this one is soon no memory any more.
+      // Reuse the stored string, so that the new one is garbage collected early.
       const previousText = previous?.get(name)
       objects.set(name, previousText === text ? previousText : text)
     }
@@ -89,7 +88,7 @@ export class IncrementalTable {
     return result
   }
 
-  /** Gives all rows, made with these outputs of the other sources (in their places). */
+  /** Emits all rows. `outputs` has the output of each of the table's other sources, by source index. */
   async emitSnapshot(outputs: readonly (string | undefined)[], signal: AbortSignal): Promise<void> {
     const toRows = this.table.incremental!.createRowBuilder(outputs, [])
     const snapshot = this.sink.beginSnapshot(this.table)
@@ -111,8 +110,8 @@ export class IncrementalTable {
   }
 
   /**
-   * Follows the news, in their order, and gives the rows that are others now.
-   * @returns of which kinds the objects must be listed again, as the news do not say how they are
+   * Applies netlink events in order and emits the affected rows.
+   * @returns the kinds that need a new dump because the events do not determine their state
    */
   applyEvents(events: readonly KernelEvent[]): ReadonlySet<KernelObjectKind> {
     const needsDump = new Set<KernelObjectKind>()
@@ -134,7 +133,7 @@ export class IncrementalTable {
     return needsDump
   }
 
-  /** Returns whether it is known how the objects of the name are now. */
+  /** Returns false if a new dump is needed. */
   private applyEvent(name: string, event: KernelEvent): boolean {
     const { kind, op, item } = event
     const objects = this.objectsByKind.get(kind)
@@ -159,7 +158,7 @@ export class IncrementalTable {
     return this.countNames(size, kind) < this.maxNames || this.table.incremental!.isEssential?.(item) === true
   }
 
-  /** How many names there are, if so many are of this kind. */
+  /** Total number of names, given `size` names of this kind. */
   private countNames(size: number, kind: KernelObjectKind): number {
     let total = size
     for (const [otherKind, objects] of this.objectsByKind) if (otherKind !== kind) total += objects.size

@@ -12,36 +12,36 @@ export interface PollGroupOptions {
   readonly timeoutMs: number
   readonly log: ThrottledLog
   readonly health: CollectionHealth
-  /** How many rows of a table are collected at most. */
   readonly maxRows: number
   emit(table: Table, rows: Row[]): void
-  /** Takes followed tables. */
+  /** Receives incremental tables. */
   readonly sink: RowSink
   readonly netlink: Pick<NetlinkMonitor, 'isListening' | 'drain'>
   readonly ordering: { waitForDependency(table: Table): Promise<void> }
 }
 
 /**
- * A triggered reading that took T is not repeated for this many T: at most a fifth of one processor. After a
- * periodic one nothing has to wait: on a busy machine the news of a link was 4 s late for that.
+ * After a triggered poll that took T, the next one waits this many T, which limits CPU use to a fifth of a
+ * core. Periodic polls have no cooldown, because it would delay link events by 4 s on a busy machine.
  */
 const COOLDOWN_FACTOR = 4
-/** News that may wait for a reading; if there are more, the table is read once more instead. */
+/** Beyond this, the queued events are dropped and the table is dumped again. */
 const MAX_QUEUED_EVENTS = 50_000
 
 /**
- * Tables that share programs, and these programs. Groups are independent, so that a routing daemon that hangs
- * for ten seconds does not delay the news of a link.
+ * Schedules the polls of tables that share sources. Groups are independent, so a routing daemon that hangs
+ * for ten seconds does not delay a link change.
  *
- * IDLE. A trigger makes its programs due; a timer waits for quiet (50 ms without an event, 250 ms at most)
- * and for the program's rest. READING: the due programs run side by side, and each table of theirs is parsed
- * and emitted once its own have ended, if all are known: the news of a link waits for nobody else. What
- * becomes due meanwhile is read after, never at the same time. readAll() needs no wait. STOPPED: programs are
- * killed, nothing is emitted any more.
+ * - Idle: a trigger marks sources as due. A timer waits for the debounce (50 ms of quiet, 250 ms at most) and
+ *   for the source's cooldown. pollAll() does not wait.
+ * - Polling: the due sources run concurrently. Each table is parsed and emitted as soon as its own sources
+ *   have finished, provided all of them have an output. Sources that become due meanwhile are polled
+ *   afterwards.
+ * - Stopped: subprocesses are killed and nothing more is emitted.
  *
- * A followed table is a group of its own. What the kernel says of its objects changes their rows at once. It
- * waits only for a reading that goes on, and for one that is due of what rows are made with: a route may name
- * an interface that is new. What was listed already is then said once more, and the last word counts.
+ * An incremental table is a group by itself, and netlink events update its rows directly. Events wait for a
+ * running poll, and for a due poll of the context that rows are built from (a route may name a new
+ * interface). Events that a dump already reflects are replayed, and the latest one wins.
  */
 export class PollGroup {
   readonly tables: readonly Table[]
@@ -51,8 +51,8 @@ export class PollGroup {
   private readonly abortController = new AbortController()
   private timer: NodeJS.Timeout | undefined
   private running: Promise<void> | undefined
-  /** Whether everything is to be read, or those programs whose turn it is. */
-  private requestedPoll: 'all' | 'turn' | undefined
+  /** `periodic` selects only the sources that are scheduled for this cycle. */
+  private requestedPoll: 'all' | 'periodic' | undefined
   private cycle = 0
   private queuedEvents: KernelEvent[] = []
   private dependencyWait: Promise<void> | undefined
@@ -66,30 +66,30 @@ export class PollGroup {
     this.incremental = table?.incremental && new IncrementalTable(table, options.sink, options.maxRows)
   }
 
-  /** Reads every program soon, absent ones too. */
+  /** Polls every source soon, including those that were not installed. */
   pollAll(): void {
     this.requestedPoll = 'all'
     this.schedule()
   }
 
-  /** Reads the programs whose turn it is. */
+  /** Polls the sources that are scheduled for this cycle. */
   pollPeriodic(): void {
-    this.requestedPoll ??= 'turn'
+    this.requestedPoll ??= 'periodic'
     this.schedule()
   }
 
-  /** Reads the sources that something concerns, when the burst is over. */
+  /** Polls the affected sources after the debounce. */
   markDue(isAffected: (source: TableSource) => boolean): void {
     for (const state of this.sources.values()) if (isAffected(state.source)) state.markDue()
     this.schedule()
   }
 
-  /** The same for those that one of these triggers concerns. */
+  /** Polls the sources that subscribe to one of these triggers, after the debounce. */
   trigger(triggers: ReadonlySet<string>): void {
     this.markDue((source) => source.triggers.some((name) => triggers.has(name)))
   }
 
-  /** Whether something has happened to a table that it was not told for yet. */
+  /** Returns true if the table was triggered and has not been emitted since. */
   hasPendingChanges(table: Table): boolean {
     return (
       this.tables.includes(table) &&
@@ -97,7 +97,7 @@ export class PollGroup {
     )
   }
 
-  /** Reads what hangs on this table, whose changes have been told, once the programs have acted on them. */
+  /** Polls the sources that depend on a changed table, after giving their daemons time to react. */
   pollDependents(table: string): void {
     for (const state of this.sources.values()) {
       const { dependsOn } = state.source
@@ -106,7 +106,7 @@ export class PollGroup {
     this.schedule()
   }
 
-  /** The same, where the news of these kinds are not known: their objects are listed again, too. */
+  /** Like trigger(), but also dumps the objects again, because their events were lost or not understood. */
   resync(triggers: ReadonlySet<string>): void {
     this.markDue(
       ({ triggers: names, lists }) =>
@@ -115,7 +115,7 @@ export class PollGroup {
     )
   }
 
-  /** What the kernel said of single objects, in its order. */
+  /** Queues netlink events for the incremental table, in kernel order. */
   enqueueEvents(events: readonly KernelEvent[]): void {
     if (!this.incremental) return
     const kinds = this.tables[0]!.sources.map(({ lists }) => lists?.kind)
@@ -145,9 +145,9 @@ export class PollGroup {
   }
 
   /**
-   * When a reading that is due may begin. Programs of the same triggers, such as those of IPv4 and IPv6
-   * routes, begin together, after the longer rest: each by itself, their table was parsed twice as often,
-   * which was half of a processor for 10,000 routes that change (measured).
+   * Returns when a due source may start. Sources with the same triggers, such as IPv4 and IPv6 routes, start
+   * together after the longer cooldown. Run separately, they would parse their table twice as often, which
+   * costs half a core for 10,000 changing routes.
    */
   private getStartTime({ isDue, source }: SourceState): number {
     if (!isDue) return Number.POSITIVE_INFINITY
@@ -163,28 +163,29 @@ export class PollGroup {
   private startPoll(): void {
     const now = performance.now()
     const { requestedPoll } = this
-    const netlinkMode = this.options.netlink.isListening && (this.incremental ? 'followed' : 'heard')
+    const netlinkMode = this.options.netlink.isListening && (this.incremental ? 'incremental' : 'triggers')
     const isScheduled = (state: SourceState) => this.cycle % state.cyclesPerPoll(netlinkMode) === 0
     const selected = [...this.sources.values()].filter(
       (state) =>
         requestedPoll === 'all' ||
-        // One millisecond of grace: timers may fire a little early.
-        (requestedPoll === 'turn' ? isScheduled(state) : this.getStartTime(state) <= now + 1),
+        // Allow 1 ms, because timers may fire slightly early.
+        (requestedPoll === 'periodic' ? isScheduled(state) : this.getStartTime(state) <= now + 1),
     )
     if (requestedPoll) this.cycle++
     this.requestedPoll = undefined
     for (const state of selected) state.begin()
-    // What waits of objects that are listed now is in the list; said after it, it would take away what the
-    // kernel said later and could not keep.
+    // Drop queued events for the kinds about to be dumped. The dump includes them, and replaying them
+    // afterwards could undo newer changes whose events were lost in an overflow.
     const dumpedKinds = selected.map(({ source }) => source.lists?.kind)
     this.queuedEvents = this.queuedEvents.filter(({ kind }) => !dumpedKinds.includes(kind))
     const [queue, queuedCount] = [this.queuedEvents, this.queuedEvents.length]
     this.running = this.poll(selected, requestedPoll === undefined).finally(() => {
-      // These have had their reading. Beside a port that flaps the next one is always due already.
+      // These events have waited for one context poll. With a flapping port another is always due, so apply
+      // them now.
       if (queue === this.queuedEvents && queuedCount > 0 && this.isContextDue)
         this.applyEvents(queue.splice(0, queuedCount))
       this.running = undefined
-      // What was read may be newer than what waits: without the rest, that would be news.
+      // The poll may be newer than the queued events. Fetch the rest, or old events would look like changes.
       if (this.incremental) this.options.netlink.drain()
       this.schedule()
       this.applyQueuedEvents()
@@ -224,7 +225,6 @@ export class PollGroup {
     return this.incremental.dump(source, (sink) => execCommand(source.argv, timeoutMs, signal, sink))
   }
 
-  /** @param startedAt when this reading did */
   private async parseAndEmit(table: Table, states: readonly SourceState[], startedAt: number): Promise<void> {
     const { emit, health, maxRows } = this.options
     const problem = states.find((state) => state.problem !== undefined)?.problem
@@ -250,7 +250,7 @@ export class PollGroup {
   }
 
   private handleFailure(table: Table, startedAt: number, error: unknown): void {
-    // What was given of a followed table is not known any more: it is read again at the next period.
+    // The emitted state of an incremental table is now unknown, so dump it again in the next cycle.
     if (this.incremental) for (const state of this.sources.values()) state.status = 'unread'
     this.options.log.warn(
       `table ${table.name} could not be collected; keeping its previous rows: ${errorMessage(error)}`,
@@ -258,7 +258,7 @@ export class PollGroup {
     this.options.health.recordFailure(table, startedAt, errorMessage(error))
   }
 
-  /** Whether a reading is due of what the rows of a followed table are made with. */
+  /** True if a source that provides context for the incremental table's rows is due. */
   private get isContextDue(): boolean {
     return [...this.sources.values()].some(({ isDue, source }) => isDue && !source.lists)
   }
@@ -286,10 +286,7 @@ export class PollGroup {
     }
   }
 
-  /**
-   * Only tables of several programs are parsed from an output that is not new: the other texts would be dead
-   * weight.
-   */
+  /** Frees cached outputs. Only tables with several sources are ever parsed from an earlier output. */
   private releaseOutputs(): void {
     const shared = new Set(
       this.tables

@@ -4,32 +4,31 @@ import { describeSource } from '../sources/exec.ts'
 import type { ThrottledLog } from './throttled-log.ts'
 
 /**
- * A burst of events is one reading: it begins this long after the burst's last event, but so late at most.
+ * A burst of triggers causes one poll, this long after the last trigger, or MAX_DEBOUNCE_MS after the first.
  */
 const DEBOUNCE_MS = 50
 const MAX_DEBOUNCE_MS = 250
-/** What the kernel tells of is read at one in so many periodic readings: each 5 minutes. */
+/** Sources covered by netlink events are polled every 5 minutes. */
 const EVENT_DRIVEN_POLL_CYCLES = 20
-/** Whether what is not installed has come is looked at one in so many: each minute. */
+/** Sources that are not installed are checked every minute. */
 const ABSENT_POLL_CYCLES = 4
-/** What failed is tried again at one in so many at the latest, however rarely it is read. */
+/** A failed source is retried within this many cycles, whatever its normal interval. */
 const MAX_RETRY_CYCLES = 2
 
-/** What is known of one program of one or more tables. Times are milliseconds of performance.now(). */
+/** Poll state of one source, which several tables may share. Times are in performance.now() milliseconds. */
 export class SourceState {
   readonly source: TableSource
-  /** The last output; kept only for tables that need several programs. Undefined: not installed. */
+  /** The latest output, retained only for tables with several sources. Undefined if not installed. */
   output: string | undefined
   status: 'unread' | 'read' | 'missing' | 'absent' = 'unread'
-  /** Why it is unread or missing, in a sentence; undefined: it was not run yet. */
+  /** Reason for the status `unread` or `missing`. Undefined before the first poll. */
   problem: string | undefined
-  /** No triggered reading before this. */
+  /** End of the cooldown for triggered polls. */
   notBefore = 0
-  /** When its first and last unserved trigger came. */
+  /** Times of the first and last pending trigger. */
   private due: { readonly first: number; readonly last: number } | undefined
-  /** Whether a trigger is being served. */
   private isServingTrigger = false
-  /** Whether it was ever there since the agent was started. */
+  /** True once the source has been found since the agent started. */
   private wasInstalled = false
 
   constructor(source: TableSource) {
@@ -40,12 +39,12 @@ export class SourceState {
     return this.due !== undefined
   }
 
-  /** Whether something has happened that its output does not tell yet. */
+  /** True if there was a trigger that the output does not reflect yet. */
   get hasPendingChanges(): boolean {
     return this.isDue || this.isServingTrigger
   }
 
-  /** When a triggered reading may begin; never, if none is due. */
+  /** Earliest start of a triggered poll; infinity if none is due. */
   get earliestStart(): number {
     const { due, notBefore } = this
     return due
@@ -54,18 +53,18 @@ export class SourceState {
   }
 
   /**
-   * At one in how many periodic readings the program runs.
-   * @param netlinkMode whether the kernel is heard, and whether the table then follows what it says
+   * Returns N, where the source runs in every Nth periodic cycle.
+   * @param netlinkMode how netlink events update the table; false without a netlink subscription
    */
-  cyclesPerPoll(netlinkMode: 'followed' | 'heard' | false): number {
+  cyclesPerPoll(netlinkMode: 'incremental' | 'triggers' | false): number {
     const { pollEvery = 1, isEventDriven } = this.source
     if (this.status === 'absent') return ABSENT_POLL_CYCLES
     if (this.status !== 'read') return Math.min(pollEvery, MAX_RETRY_CYCLES)
-    if (netlinkMode === 'followed') return EVENT_DRIVEN_POLL_CYCLES
+    if (netlinkMode === 'incremental') return EVENT_DRIVEN_POLL_CYCLES
     return netlinkMode && isEventDriven ? EVENT_DRIVEN_POLL_CYCLES : pollEvery
   }
 
-  /** @param delayMs how much later what it is read for has happened */
+  /** @param delayMs expected delay until the change shows in the source's output */
   markDue(delayMs = 0): void {
     const at = performance.now() + delayMs
     if (this.status !== 'absent') this.due = { first: this.due?.first ?? at, last: at }
@@ -76,13 +75,13 @@ export class SourceState {
     this.due = undefined
   }
 
-  /** Takes what became of a run, and reports it if it is a trouble. */
+  /** Records the result of a poll and logs any failure. */
   recordResult(result: SourceResult, log: ThrottledLog): void {
     this.isServingTrigger = false
     const program = describeSource(this.source.argv)
     if (result.kind === 'absent') {
-      // What it would tell is not there only if it never was: a program may be missing while its package is
-      // upgraded, or by an accident, and what it told may be so still.
+      // Absence means "no rows" only if the program was never there. It may vanish during a package upgrade
+      // or by accident, while its earlier data is still valid.
       this.status = this.wasInstalled ? 'missing' : 'absent'
       this.output = undefined
       if (this.wasInstalled) {
@@ -99,11 +98,11 @@ export class SourceState {
       return
     }
     log.warn(`${result.message}; keeping the previous data`)
-    // The text may have been forgotten, so it cannot serve the parsing of another program's news.
+    // The previous output may have been freed, so it cannot be parsed together with another source's.
     this.status = 'unread'
     this.problem = result.message
   }
 }
 
-/** What is the same of sources that share one run. */
+/** Sources with the same key share one poll. */
 export const toSourceKey = (argv: readonly string[]) => JSON.stringify(argv)

@@ -2,29 +2,25 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Row, Table } from '../../tables/core/table.ts'
 import type { PollGroup } from './poll-group.ts'
 
-/** So long what hangs on a table may wait for its news, in milliseconds: links that flap have some always. */
+/** Limit on deferring a dependent table, because flapping links always have pending changes. */
 const MAX_DEFER_MS = 5000
-/** The same for a table that is followed, whose news pile up meanwhile, and how often it is looked. */
+/** Incremental tables wait less, because their events pile up meanwhile. */
 const INCREMENTAL_WAIT = { maxMs: 1000, pollMs: 20 }
 
 /**
- * The order in which tables are told of: a link first, then the sessions that it took along (`hangsOn`). What
- * was read of a session while there is news of links to come is left out, and read again after that. So the
- * log has the cause before its effects, however the programs were read.
+ * Makes the log show causes before effects: a link change is emitted before the sessions that it took down. A
+ * snapshot of a dependent table is discarded while its dependency has pending changes, and is polled again
+ * afterwards.
  */
 export class TableOrdering {
   private readonly tables: readonly Table[]
   private readonly groups: () => readonly Pick<PollGroup, 'hasPendingChanges' | 'pollDependents'>[]
   private readonly drainNetlink: () => void
-  /** The rows, as JSON, of the tables on which others hang. */
+  /** Only for tables that have dependents. */
   private readonly lastRowsJson = new Map<string, string>()
-  /** Since when readings of a table were left out. */
+  /** Time of the first discarded snapshot, per table. */
   private readonly deferredSince = new Map<string, number>()
 
-  /**
-   * @param groups those that read these tables
-   * @param drainNetlink has the groups hear what the kernel has said until now
-   */
   constructor(
     tables: readonly Table[],
     groups: () => readonly Pick<PollGroup, 'hasPendingChanges' | 'pollDependents'>[],
@@ -35,7 +31,7 @@ export class TableOrdering {
     this.drainNetlink = drainNetlink
   }
 
-  /** Whether a reading of this table comes before the news that it hangs on. */
+  /** Returns true if a snapshot of this table would overtake a pending change of a table it depends on. */
   shouldDefer({ name, sources }: Table): boolean {
     const dependencyNames = new Set(sources.flatMap(({ dependsOn }) => dependsOn?.table ?? []))
     if (dependencyNames.size === 0) return false
@@ -51,8 +47,8 @@ export class TableOrdering {
   }
 
   /**
-   * Resolves when the rows of a followed table may be told. Where a port loses its carrier, the kernel says
-   * first that routes have gone, and then why; and the link has to be read, which took 130 ms (measured).
+   * Resolves when the rows of an incremental table may be emitted. On carrier loss, the kernel reports the
+   * removed routes before the link change, and polling the link takes about 130 ms.
    */
   async waitForDependency({ incremental }: Table): Promise<void> {
     const dependency = this.tables.find(({ name }) => name === incremental?.dependsOn)
@@ -67,7 +63,7 @@ export class TableOrdering {
     )
   }
 
-  /** Has what hangs on this table be read, if the table is not as it was, or that has waited for it. */
+  /** Polls the dependents of a table if it changed or if any snapshot was deferred. */
   recordEmitted({ name }: Table, rows: readonly Row[]): void {
     const hasDependents = this.tables.some(({ sources }) =>
       sources.some(({ dependsOn }) => dependsOn?.table === name),

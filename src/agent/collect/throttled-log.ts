@@ -2,7 +2,7 @@ import type { Log } from '../../platform/log.ts'
 
 const REPEAT_INTERVAL_MS = 60 * 60_000
 
-/** Logs a sentence once, and again only if it is still (or again) said an hour later. */
+/** Logs each distinct warning at most once an hour. */
 export class ThrottledLog {
   private readonly log: Log
   private readonly loggedAt = new Map<string, number>()

@@ -1,42 +1,36 @@
 import { readFileSync } from 'node:fs'
 import type { Row, Table } from '../../tables/core/table.ts'
 
-/** Two readings of the table of clocks and some more: what was read before that is not said of now. */
+/** Slightly more than two polls of the ntp table. */
 const NTP_STATE_TTL_MS = 120_000
 
-/**
- * Whether this node's clock is synchronised, from what the agent reads for `show ntp` anyway: both say the
- * same.
- */
+/** Derives the heartbeat's NTP sync flag from the ntp table, so that it agrees with `show ntp`. */
 export class NtpSyncState {
   private latest: { readonly isSynchronized: boolean; readonly at: number } | undefined
 
-  /** A reading of any table. */
+  /** Ignores tables other than ntp. */
   update({ name }: Table, rows: readonly Row[]): void {
     if (name !== 'ntp') return
     const [row] = rows
     this.latest = row && { isSynchronized: row.ntpSync === 'yes', at: performance.now() }
   }
 
-  /** Undefined where no time daemon is installed, and where it has not been read for two minutes. */
+  /** Undefined if no time daemon is installed or it has not been polled for two minutes. */
   get isSynchronized(): boolean | undefined {
     const { latest } = this
     return latest && performance.now() - latest.at < NTP_STATE_TTL_MS ? latest.isSynchronized : undefined
   }
 }
 
-/** The clock of the boot as it was read last, and what the two clocks that cost nothing said then. */
+/** The last read of /proc/uptime, with the monotonic time and wall-clock offset at that moment. */
 let lastRead = { uptime: 0, elapsed: 0, zero: Number.NEGATIVE_INFINITY }
-/**
- * How far the time of day and the elapsed time may part, in milliseconds, before the clock of the boot is
- * read again.
- */
+/** /proc/uptime is read again when the wall clock and the monotonic clock diverge by more than this. */
 const MAX_DRIFT_MS = 100
 
 /**
- * Milliseconds since the machine was booted, by a clock that is never set and goes on while the machine
- * sleeps. It is a file, which is not read for every batch: as long as the time of day goes on like the
- * elapsed time, which stands while the machine sleeps, neither was it set nor did the machine sleep.
+ * Returns the time since boot, which is never stepped and includes suspend. To avoid a file read per batch,
+ * it is extrapolated while the wall clock and the monotonic clock (which stops during suspend) advance
+ * together: then there was neither a step nor a suspend.
  */
 export function readUptimeMs(): number {
   const elapsed = performance.now()
@@ -48,23 +42,23 @@ export function readUptimeMs(): number {
   return lastRead.uptime + (elapsed - lastRead.elapsed)
 }
 
-/** Clocks are slewed all the time; only a step is worth another time. */
+/** Smaller differences are treated as slewing, not as a step. */
 const STEP_THRESHOLD_MS = 2_000
 
 /**
- * When something began, in the time of now: what was noted then is wrong by decades on a switch whose clock
- * was set after its agent was started. It stays the same to the millisecond until the clock steps.
+ * A start time expressed in the current wall clock. A timestamp taken at the start would be off by decades on
+ * a switch whose clock is set after the agent starts. The value is stable until the clock steps.
  */
 export class StartTime {
   private readonly elapsedMs: () => number
   private reportedTime = 0
 
-  /** @param elapsedMs how long ago it began, by a clock that is never set */
+  /** @param elapsedMs returns the time since the start, from a clock that is never stepped */
   constructor(elapsedMs: () => number) {
     this.elapsedMs = elapsedMs
   }
 
-  /** Milliseconds since the epoch. */
+  /** Milliseconds since the Unix epoch. */
   get time(): number {
     const time = Math.round(Date.now() - this.elapsedMs())
     if (Math.abs(time - this.reportedTime) > STEP_THRESHOLD_MS) this.reportedTime = time
@@ -73,29 +67,25 @@ export class StartTime {
 }
 
 /**
- * The times of batches that wait in the spool, by the clock of now: the clock may have been set since they
- * were made, and the store corrects what it takes by how wrong the clock is when it takes it.
+ * Timestamps batches, and adjusts spooled ones after a wall-clock step. This is needed because the store
+ * corrects a batch by the agent's clock skew at the time of receipt.
  */
 export class BatchClock {
   private readonly elapsedMs: () => number
   private readonly onStep: (stepMs: number) => void
-  /** The time of day when `elapsedMs` was 0, as of the last look. */
+  /** Wall-clock time at `elapsedMs` = 0, as of the last detected step. */
   private wallClockOffset: number
   private batchCount = 0
-  /** By how much the clock was set after so many batches of this life were made, the oldest first. */
+  /** Clock steps, oldest first, each with the number of batches that this process had created before it. */
   private steps: readonly { readonly batchCount: number; readonly stepMs: number }[] = []
 
-  /**
-   * @param onStep told of it when the clock was set, and by how many milliseconds
-   * @param elapsedMs a clock that is never set
-   */
+  /** @param elapsedMs a clock that is never stepped */
   constructor(onStep: (stepMs: number) => void, elapsedMs: () => number = readUptimeMs) {
     this.onStep = onStep
     this.elapsedMs = elapsedMs
     this.wallClockOffset = Date.now() - elapsedMs()
   }
 
-  /** Notices whether the clock was set since the last look. */
   detectStep(): void {
     const wallClockOffset = Date.now() - this.elapsedMs()
     const stepMs = Math.round(wallClockOffset - this.wallClockOffset)
@@ -105,7 +95,7 @@ export class BatchClock {
     this.onStep(stepMs)
   }
 
-  /** A batch is made now, and gets this time. */
+  /** Counts a new batch and returns its timestamp. */
   next(): number {
     this.detectStep()
     this.batchCount++
@@ -113,10 +103,11 @@ export class BatchClock {
   }
 
   /**
-   * The batches with the times that the clock of the last look would have given them. Those of an earlier
-   * life of the agent are taken to be by the clock with which this one began.
-   * @param first number of the oldest batch that may still be sent
-   * @param last number of the newest batch; counted from it, as the spool may have numbered all again
+   * Adjusts batch timestamps for the steps detected since their creation. Batches from an earlier run of the
+   * agent are assumed to use the clock that this run started with.
+   * @param first sequence number of the oldest batch that may still be sent
+   * @param last sequence number of the newest batch; positions are relative to it because the spool may
+   *   renumber
    */
   correctTimes<T extends { readonly seq: number; readonly time: number }>(
     batches: readonly T[],

@@ -3,8 +3,7 @@ import { join } from 'node:path'
 import { listDirectory, readFileIfExists } from '../../platform/files.ts'
 
 /**
- * What the hardware, or the hypervisor, says of this machine alone; each may be missing, or the same on a
- * whole series.
+ * Serial numbers from the hardware or hypervisor. Each may be missing, or shared by a whole product series.
  */
 const SERIAL_NUMBER_FILES = [
   'sys/class/dmi/id/product_uuid',
@@ -14,10 +13,9 @@ const SERIAL_NUMBER_FILES = [
 ]
 
 /**
- * Tells this machine from others that were made from the same image: by its serial numbers and the address
- * that is burnt into its first network card. '' where it has neither, as in a container. A digest, as they
- * are nobody's business.
- * @param root the folder in which /sys is
+ * Returns an ID that distinguishes machines cloned from one image: a digest (for privacy) of the serial
+ * numbers and the first permanent MAC address. Returns '' if there are none, as in a container.
+ * @param root directory that contains /sys
  */
 export function readMachineId(root = '/'): string {
   const serials = SERIAL_NUMBER_FILES.map((file) => readFileIfExists(join(root, file))?.trim() ?? '')
@@ -26,16 +24,15 @@ export function readMachineId(root = '/'): string {
 }
 
 /**
- * The same for this agent on this machine at every start, so that an agent that lost its files is still
- * known.
- * @param netqRoot the folder that this agent's paths begin with: several agents may run on one machine
+ * Derives an ID that is stable across restarts, so that an agent is recognized even after losing its files.
+ * @param netqRoot root of the agent's paths, which distinguishes several agents on one machine
  */
 export function deriveAgentId(netqRoot: string, machineId: string, root = '/'): string {
   const osMachineId = readFileIfExists(join(root, 'etc/machine-id'))?.trim()
   return osMachineId || machineId ? toDigest(`${osMachineId} ${netqRoot} ${machineId}`) : randomUUID()
 }
 
-/** The address of the card that the kernel found first, if it is burnt in (addr_assign_type 0). */
+/** Returns the permanent MAC address (addr_assign_type 0) with the lowest interface index, or ''. */
 function readFirstPermanentMac(directory: string): string {
   const read = (name: string, file: string) => readFileIfExists(join(directory, name, file))?.trim()
   const nics = listDirectory(directory).flatMap((name) => {

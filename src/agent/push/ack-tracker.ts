@@ -1,16 +1,16 @@
 import type { IngestSession } from '../../store/ingest/session.ts'
 import type { Spool } from '../spool/spool.ts'
 
-/** What one replica has is kept this long even if the second never confirms it, in milliseconds. */
+/** A batch that only one replica has confirmed stays in the spool this long. */
 const SINGLE_REPLICA_RETENTION_MS = 10 * 60 * 1000
 
-/** How far the store has taken the spool, and when what it took leaves the spool. */
+/** Tracks which batches the store has acknowledged, and removes them from the spool once that is safe. */
 export class AckTracker {
   private readonly spool: Spool
-  /** The last batch that the master applied, and that a replica has where there are any. */
+  /** The last batch that the master has applied and, in a cluster, that a replica has confirmed. */
   acknowledgedSeq = 0
   private trimmedSeq = 0
-  /** What was acknowledged at some times of the last minutes, for what leaves the spool by age. */
+  /** Recent values of `acknowledgedSeq`, for trimming by age. */
   private checkpoints: { readonly time: number; readonly acknowledgedSeq: number }[] = []
 
   constructor(spool: Spool) {
@@ -18,15 +18,18 @@ export class AckTracker {
   }
 
   /**
-   * The store has batches up to this mark and no others: it may have forgotten some (a backup was restored),
-   * and be sent again what was to leave the spool by age.
+   * Adopts the store's position on a new connection. It may have moved back (after a restore), so later
+   * checkpoints are dropped: their batches must be sent again.
    */
   resetTo(seq: number): void {
     this.checkpoints = this.checkpoints.filter((checkpoint) => checkpoint.acknowledgedSeq <= seq)
     this.acknowledgedSeq = seq
   }
 
-  /** Relieves the spool of what both replicas have, or one for long. @returns whether it had any of that */
+  /**
+   * Removes batches that both replicas have, or that one has had long enough. Returns true if any were
+   * removed.
+   */
   async trim(session: IngestSession): Promise<boolean> {
     const { spool } = this
     const countBefore = spool.count

@@ -5,18 +5,17 @@ import type { Dialer } from '../../store/ingest/dial.ts'
 interface PinRefreshDeps {
   readonly certificates: Pick<KnownServers, 'isPinned' | 'hasRejectedAny' | 'acceptConfirmedPins'>
   readonly dial: Dialer
-  /** Where the servers' Redis listens. */
+  /** Redis port of the servers. */
   readonly port: number
-  /** Throws if a server that says this is not of the agent's cluster. */
+  /** Throws if the server does not belong to the agent's cluster. */
   requireOwnCluster(clusterInfo: ClusterInfo): void
 }
 
 /**
- * Asks the servers that are known whether the cluster vouches for those that were refused by their
- * certificate. The master tells the agents when a server was installed afresh. An agent that was away then,
- * or whose master died before its next heartbeat, refused that server for good, also as the next master.
- * Never rejects.
- * @returns whether one that was refused is known now, so that it is worth to look for the master at once
+ * Asks the pinned servers whether the cluster trusts a certificate that the agent has rejected. The master
+ * normally announces a reinstalled server's certificate. An agent that missed the announcement would
+ * otherwise reject that server forever, even as the next master. Never rejects.
+ * @returns true if a rejected server is now pinned, so the master search should be retried immediately
  */
 export async function refreshCertificatePins(
   servers: readonly string[],
@@ -40,7 +39,7 @@ export async function refreshCertificatePins(
       }
     }),
   )
-  // One that is cut off says what was so before: a certificate of then may be that of a stolen server.
+  // Use the most recent response: a partitioned server may still list the certificate of a stolen server.
   const [newest] = responses
     .filter((response) => response !== undefined)
     .sort((a, b) => b.lastAppliedSeq - a.lastAppliedSeq)

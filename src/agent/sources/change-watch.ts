@@ -5,12 +5,12 @@ import type { WatchCommand } from '../../tables/core/table.ts'
 import { execCommand } from './exec.ts'
 import { loadHttpModule } from './unix-http.ts'
 
-/** The longest time that Node can wait, in milliseconds: one that was silent for 24 days is started again. */
+/** The longest delay that Node supports. A program that is silent for these 24 days is restarted. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1
 
 /**
- * Hears a program that stays, and prints something whenever something has changed. What it prints is not
- * read: its sources tell how things are.
+ * Runs a long-lived program that prints whenever something changes. The output is only a trigger; the state
+ * comes from polling.
  */
 export class ProcessWatch {
   private readonly watch: WatchCommand
@@ -18,13 +18,12 @@ export class ProcessWatch {
   private readonly abortController = new AbortController()
   private running: Promise<void> | undefined
 
-  /** @param onChange called for all that it says */
   constructor(watch: WatchCommand, onChange: () => void) {
     this.watch = watch
     this.onChange = onChange
   }
 
-  /** Starts it, where it does not run yet and the daemon does; see DaemonNews. */
+  /** Starts the program if its daemon is running. Call it periodically, because the daemon may restart. */
   ensureStarted(): void {
     const { argv, socket } = this.watch
     if (this.running || !existsSync(socket)) return
@@ -34,7 +33,7 @@ export class ProcessWatch {
     })
   }
 
-  /** Resolves once it has ended. */
+  /** Resolves once the program has exited. */
   async stop(): Promise<void> {
     this.abortController.abort()
     await this.running
@@ -42,23 +41,22 @@ export class ProcessWatch {
 }
 
 /**
- * Hears a daemon that says on its socket when something has changed, in an answer that never ends. What it
- * says is not read: its sources tell how things are.
+ * Subscribes to a daemon's streaming HTTP endpoint. The data is only a trigger; the state comes from polling.
  */
 export class SocketWatch {
   private readonly daemon: SocketEndpoint
   private readonly onChange: () => void
   private request: ClientRequest | undefined
 
-  /** @param onChange called for all that it says, and once it is heard: nobody knows what was said before */
+  /** @param onChange also called on connect, because earlier changes may have been missed */
   constructor(daemon: SocketEndpoint, onChange: () => void) {
     this.daemon = daemon
     this.onChange = onChange
   }
 
   /**
-   * Listens, where that is not so yet and the daemon runs. To be called every so often: a daemon comes, is
-   * restarted, and goes. That it cannot be asked is said by the sources that it stands for.
+   * Connects if the daemon is running. Call it periodically, because the daemon may restart. Errors are
+   * ignored here: the daemon's sources report them.
    */
   ensureStarted(): void {
     const { name, path, socket, pidFile } = this.daemon

@@ -2,47 +2,42 @@ import { errorMessage } from '../../platform/log.ts'
 import { type SpawnedProcess, spawnProcess } from '../../platform/native/spawn.ts'
 import { commandLine, isScript, socketIn } from '../../tables/core/script.ts'
 
-/** What became of one run of a program. */
+/** Result of reading a source once. */
 export type SourceResult =
   | { readonly kind: 'output'; readonly text: string }
-  /**
-   * The program is not installed; of a script: what it is about is not (exit status 127, as a shell says it).
-   */
+  /** The program is not installed. A script reports this for its subject with exit status 127. */
   | { readonly kind: 'absent' }
   | { readonly kind: 'failed'; readonly message: string }
 
-/**
- * Far above what the largest tables print; what prints more is broken, and must not take the node's memory.
- */
+/** Far above the output of the largest tables. Protects the node's memory from a broken program. */
 export const MAX_OUTPUT_BYTES = 128 << 20
-/** The same where the output is taken piece by piece: some eight million routes. */
+/** Limit for streamed output: about eight million routes. */
 const MAX_STREAMED_BYTES = 2 ** 31
 const MAX_STDERR_CHARS = 4096
 const EXIT_NOT_FOUND = 127
-/** So long a program that was killed is waited for, in milliseconds. */
 const KILL_WAIT_MS = 2000
-/** Those that were killed and are still there, as one is that waits for a bus of sensors. */
+/** Commands that were killed but have not exited, e.g. because they are blocked on a sensor bus. */
 const stuckCommands = new Set<string>()
 
-/** Takes an output piece by piece instead of having it whole. What it throws ends the program. */
+/** Consumes output as a stream. If a method throws, the program is killed. */
 export interface OutputSink {
   write(bytes: Buffer): void
-  /** The program has ended well. */
+  /** Called only if the program succeeded. */
   end(): void
 }
 
 /**
- * Programs are run as an administrator would, in a language that the parsers know. Their folders are appended
- * because a service may be started with a path that lacks sbin.
+ * Sets the C locale for the parsers, and appends the system directories because a service's PATH may lack
+ * sbin.
  */
 export function commandEnvironment(): NodeJS.ProcessEnv {
   return { ...process.env, LC_ALL: 'C', PATH: `${process.env.PATH ?? ''}:/usr/sbin:/usr/bin:/sbin:/bin` }
 }
 
 /**
- * Runs a program to its end and gives its standard output. Never rejects. When `timeoutMs` have passed or
- * `signal` is aborted, the program and whatever it started are killed, and the run has failed.
- * @param sink gets the output instead; the time counts from its last piece then
+ * Runs a command and returns its stdout. Never rejects. On timeout or abort, kills the whole process group
+ * and returns a failure.
+ * @param sink receives the output instead; the timeout then restarts with each chunk
  */
 export async function execCommand(
   argv: readonly string[],
@@ -71,7 +66,6 @@ async function collectResult(
   let bytes = 0
   let stderrText = ''
   let killReason: string | undefined
-  /** What the sink had against the output. */
   let sinkError: string | undefined
   const abandoned = Promise.withResolvers<undefined>()
   let killTimer: NodeJS.Timeout | undefined
@@ -79,7 +73,7 @@ async function collectResult(
     killReason ??= reason
     killGroup(pid)
     killTimer ??= setTimeout(() => {
-      // What it has started in a session of its own may hold them for ever.
+      // A descendant in another session could hold the pipes open forever.
       for (const pipe of [stdout, stderr]) pipe.destroy()
       stuckCommands.add(argv.join(' '))
       const clearStuck = () => stuckCommands.delete(argv.join(' '))
@@ -121,7 +115,7 @@ async function collectResult(
   if (sinkError !== undefined) return { kind: 'failed', message: sinkError }
   if (succeeded) return { kind: 'output', text: Buffer.concat(output).toString() }
   if (killReason === undefined && status === EXIT_NOT_FOUND && isScript(argv)) return { kind: 'absent' }
-  // lldpcli tells the time too: the same complaint would be another one at each reading.
+  // Strip the timestamp that lldpcli prints, so that repeated errors are recognized as identical.
   const firstErrorLine = stderrText
     .trim()
     .split('\n')[0]!
@@ -133,10 +127,7 @@ async function collectResult(
   }
 }
 
-/**
- * What is missing where an outcome is `absent`: the program, or what a script is about, by the name that it
- * was given.
- */
+/** Names a source in "not installed" messages: the program, the daemon, or the subject of a script. */
 export const describeSource = (argv: readonly string[]) =>
   isScript(argv) ? argv[3]! : (socketIn(argv)?.name ?? argv[0] ?? '')
 
@@ -144,6 +135,6 @@ function killGroup(leader: number): void {
   try {
     process.kill(-leader, 'SIGKILL')
   } catch {
-    // it ended by itself
+    // Already exited.
   }
 }

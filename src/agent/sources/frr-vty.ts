@@ -7,17 +7,16 @@ import { daemonOf, formatNoDaemonLine, formatPathspaceLine, VTYSH_NO_DAEMON } fr
 import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceResult } from './exec.ts'
 import { readCommandOrSocket } from './unix-http.ts'
 
-/** Where the daemons of FRR have their sockets; those with a pathspace in a folder of its name. */
+/** Holds the vty sockets of the FRR daemons. Each pathspace has a subdirectory. */
 const FRR_RUN_DIR = '/run/frr'
-/** EAGAIN: so many connections wait for it already that the kernel takes no more. */
+/** EAGAIN means that the daemon's listen backlog is full. */
 const HUNG_DAEMON_ERRORS = /TimeoutError|EAGAIN/
 
 /**
- * Runs a program as `run` does; what would be asked of a daemon of FRR by vtysh is asked over the daemon's
- * own socket. That costs 1 ms of a processor, and vtysh 37 (measured: FRR 8.4.4). A daemon that was killed
- * leaves its socket behind, and nobody listens on it: then none runs, which is an answer. One that hangs
- * takes the connection and says nothing. Where this host has no such sockets, vtysh may still lead to
- * daemons: that of SONiC is a script that asks in a container.
+ * Reads a source. A vtysh command goes directly to the daemon's vty socket, which costs 1 ms of CPU time
+ * instead of 37 ms (FRR 8.4.4). A stale socket means that the daemon is not running, which is a valid result;
+ * a hung daemon accepts the connection but does not respond. Without local sockets, vtysh may still reach the
+ * daemons: on SONiC it is a script that runs in a container.
  */
 export async function readSource(
   argv: readonly string[],
@@ -46,8 +45,7 @@ export async function readSource(
 }
 
 /**
- * What daemons answer that are not on this host itself. A way there, such as `docker exec`, starts several
- * processes each time: so an answer does for three readings.
+ * A wrapper such as `docker exec` starts several processes per call, so its result is reused for three polls.
  */
 const VTYSH_CACHE_MS = 40_000
 const vtyshCache = new Map<string, { readonly at: number; readonly outcome: SourceResult }>()
@@ -73,7 +71,7 @@ async function readViaVtyshScript(
 }
 
 /**
- * The program of this name, if it is a script. FRR's own vtysh is none, and finds no more daemons than this.
+ * Returns the path of a program only if it is a script. FRR's own vtysh binary would find no further daemons.
  */
 async function findScript(name: string): Promise<string | undefined> {
   const path = findExecutable(name, commandEnvironment())
@@ -89,8 +87,8 @@ interface VtySocket {
 }
 
 /**
- * The sockets of the daemons of this name: `ospfd.vty`, or `ospfd-1.vty` where it runs several times.
- * Undefined: there is no folder of FRR's. Rejects if it may not be looked into.
+ * Finds a daemon's sockets: `ospfd.vty`, or `ospfd-1.vty` for multiple instances. Returns undefined if FRR's
+ * run directory does not exist, and rejects if it cannot be read.
  */
 async function findVtySockets(daemon: string, runDir: string): Promise<VtySocket[] | undefined> {
   const entries = await readdir(runDir, { withFileTypes: true }).catch((error: NodeJS.ErrnoException) => {
@@ -115,14 +113,14 @@ async function findVtySockets(daemon: string, runDir: string): Promise<VtySocket
 }
 
 /**
- * What a daemon answers to one command; undefined: nobody listens. Rejects if it breaks off, or when `signal`
- * is aborted. It speaks as vtysh does: a command ends with a NUL, its answer with three and the result. Some
- * commands that only show are known after `enable` alone (bfdd's).
+ * Sends one command in the vtysh protocol: a request ends with a NUL, a response with three NULs and a status
+ * byte. `enable` comes first because some show commands (bfdd) need it. Returns undefined if nothing listens.
+ * Rejects if the connection closes early or `signal` is aborted.
  */
 async function queryDaemon(path: string, command: string, signal: AbortSignal): Promise<string | undefined> {
   const socket = connect(path)
   const abort = () => socket.destroy(signal.reason as Error)
-  // Whatever goes wrong after the answer is of no interest.
+  // Ignore errors that occur after the response.
   socket.on('error', () => {})
   if (signal.aborted) abort()
   signal.addEventListener('abort', abort)

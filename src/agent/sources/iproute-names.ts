@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { listDirectory, readFileIfExists } from '../../platform/files.ts'
 
-/** Where iproute2 has names for numbers; what a later folder says counts. */
+/** Later directories override earlier ones. */
 const IPROUTE_CONFIG_DIRS = ['usr/lib/iproute2', 'usr/share/iproute2', 'etc/iproute2']
 
-/** Names that `ip` knows without its files. */
+/** Names that are compiled into `ip`. */
 const BUILTIN_PROTOCOLS: readonly (readonly [number, string])[] = [
   [1, 'redirect'],
   [2, 'kernel'],
@@ -26,7 +26,7 @@ const BUILTIN_TABLES: readonly (readonly [number, string])[] = [
   [255, 'local'],
 ]
 
-/** Names of routing protocols and tables by their numbers, as `ip` prints them on this machine. */
+/** Reads the names of routing protocols and tables, as `ip` prints them on this machine. */
 export function readIprouteNames(root = '/'): Record<'protocols' | 'tables', ReadonlyMap<number, string>> {
   return {
     protocols: new Map([...BUILTIN_PROTOCOLS, ...readNameFiles(root, 'rt_protos')]),

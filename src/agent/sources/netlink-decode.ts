@@ -1,23 +1,23 @@
 import type { JsonObject, KernelEvent, KernelObjectKind } from '../../tables/core/table.ts'
 
 /**
- * What a message of rtnetlink says: that something of a kind changed, or of which object, and how it is now.
- * `unclear`: it has something in it that is not read here.
+ * A decoded rtnetlink message: a bare trigger, an event with the object's new state, or `needsDump` if the
+ * change cannot be decoded here.
  */
 export type NetlinkMessage =
   | { readonly changed: string }
   | KernelEvent
   | { readonly needsDump: KernelObjectKind }
 
-/** The names that the programs print for the kernel's numbers. */
+/** Resolves kernel numbers to the names that iproute2 prints. */
 export interface NetlinkNameResolver {
-  /** Undefined: there is no such interface any more. */
+  /** Returns undefined if the interface no longer exists. */
   interface(index: number): string | undefined
   protocol(number: number): string | undefined
   table(number: number): string
 }
 
-/** Types of messages (linux/rtnetlink.h) of which only the kind counts; that of the end is one more. */
+/** RTM_NEW* types (linux/rtnetlink.h) that only act as triggers. Each RTM_DEL* type is one higher. */
 const TRIGGER_BY_MESSAGE_TYPE: Readonly<Record<number, string>> = {
   16: 'link',
   20: 'address',
@@ -31,7 +31,6 @@ const AF_INET = 2
 const AF_INET6 = 10
 const NLM_F_REPLACE = 0x100
 
-/** What the messages say that stand one after the other in these bytes. */
 export function* decodeNetlinkMessages(bytes: Buffer, names: NetlinkNameResolver): Generator<NetlinkMessage> {
   for (let offset = 0; offset + 16 <= bytes.length; ) {
     const length = bytes.readUInt32LE(offset)
@@ -50,7 +49,7 @@ export function* decodeNetlinkMessages(bytes: Buffer, names: NetlinkNameResolver
             ? decodeNeighbor(body, op, names)
             : undefined
     if (message) yield message
-    // Of the IPv4 routes that go with it the kernel says nothing.
+    // The kernel sends no events for the IPv4 routes that are removed with a next hop.
     if (changed === 'nexthop' && isDelete) yield { needsDump: 'ipv4-route' }
     offset += (length + 3) & ~3
   }
@@ -67,7 +66,7 @@ const ROUTE_SCOPES: Readonly<Record<number, string>> = {
   254: 'host',
   255: 'nowhere',
 }
-/** Attributes of a route, of those that are read or change nothing about where it leads to. */
+/** Route attributes that are decoded or that do not affect forwarding. */
 const RTA_DST = 1
 const RTA_SRC = 2
 const RTA_OIF = 4
@@ -114,7 +113,7 @@ function decodeRoute(
   const nexthops = hops === undefined ? [] : decodeMultipath(hops, names)
   const nexthop = decodeNexthop(attributes, body.readUInt32LE(8), names)
   const isSupported = [...attributes.keys()].every((attribute) => SUPPORTED_ROUTE_ATTRIBUTES.has(attribute))
-  // The name of a TOS is in one more file of names.
+  // TOS names are in another iproute2 file, which is not read.
   if (!isSupported || tos !== 0 || protocolName === undefined || !nexthops || !nexthop)
     return { needsDump: kind }
   const src = attributes.get(RTA_SRC)
@@ -141,7 +140,7 @@ function formatPrefix(address: Buffer | undefined, length: number, family: numbe
   return length === (family === AF_INET ? 32 : 128) ? text : `${text}/${length}`
 }
 
-/** The next hops of a route that has several; undefined if one of them has what is not read. */
+/** Decodes ECMP next hops. Returns undefined if one of them has an unsupported attribute. */
 function decodeMultipath(bytes: Buffer, names: NetlinkNameResolver): JsonObject[] | undefined {
   const hops: JsonObject[] = []
   for (let offset = 0; offset + 8 <= bytes.length; ) {
@@ -170,7 +169,7 @@ const NEXTHOP_FLAGS: readonly (readonly [number, string])[] = [
   [32, 'unresolved'],
 ]
 
-/** Where a next hop leads to; undefined if its interface has no name any more. */
+/** Returns undefined if the next hop's interface no longer exists. */
 function decodeNexthop(
   attributes: ReadonlyMap<number, Buffer>,
   flags: number,
@@ -189,7 +188,7 @@ function decodeNexthop(
   }
 }
 
-/** Attributes of neighbours and forwarding entries. */
+/** Attributes of neighbors and FDB entries. */
 const NDA_DST = 1
 const NDA_LLADDR = 2
 const NDA_VLAN = 5
@@ -264,7 +263,7 @@ function decodeNeighbor(
   return { kind, op, item }
 }
 
-/** The attributes that follow in the bytes of a message, by their type without its flags. */
+/** Returns the attributes keyed by type, with the flag bits masked off. */
 function decodeAttributes(bytes: Buffer, start: number): Map<number, Buffer> {
   const attributes = new Map<number, Buffer>()
   for (let offset = start; offset + 4 <= bytes.length; ) {
@@ -276,13 +275,13 @@ function decodeAttributes(bytes: Buffer, start: number): Map<number, Buffer> {
   return attributes
 }
 
-/** An address on a link; on a tunnel it is an IP address. */
+/** On a tunnel, the link-layer address is an IP address. */
 function formatLinkAddress(bytes: Buffer): string {
   if (bytes.length === 4 || bytes.length === 16) return formatIpAddress(bytes)
   return [...bytes].map((byte) => byte.toString(16).padStart(2, '0')).join(':')
 }
 
-/** An IP address as the C library writes it: its first longest run of zeros is `::`. */
+/** Formats like inet_ntop(3): the first longest run of zero groups becomes `::`. */
 function formatIpAddress(bytes: Buffer): string {
   if (bytes.length === 4) return bytes.join('.')
   const groups = Array.from({ length: 8 }, (_, i) => bytes.readUInt16BE(2 * i))

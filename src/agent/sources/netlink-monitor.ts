@@ -11,20 +11,18 @@ import { readIprouteNames } from './iproute-names.ts'
 import { decodeNetlinkMessages } from './netlink-decode.ts'
 
 /**
- * What the kernel tells of, by the names for `triggers`, and the groups of rtnetlink for it. Each list has a
- * socket of its own: a flood of routes must not cost the news of a link.
+ * rtnetlink groups by trigger name. Each entry gets its own socket, so a route flood cannot drop link events.
  */
 const SOCKET_GROUPS: readonly Readonly<Record<string, readonly number[]>>[] = [
   { link: [1], address: [5, 9], rule: [8, 19], nexthop: [32] },
   { route: [7, 11] },
-  // The kernel announces forwarding entries of a bridge as neighbours.
+  // The kernel announces bridge FDB entries as neighbors.
   { neigh: [3], fdb: [3] },
 ]
 
-/** Every name that a source may give as a trigger. */
+/** The triggers that a source may declare. */
 export const TRIGGER_NAMES: readonly string[] = SOCKET_GROUPS.flatMap((socket) => Object.keys(socket))
 
-/** The trigger that stands for all objects of a kind. */
 export const TRIGGER_BY_KIND: Readonly<Record<KernelObjectKind, string>> = {
   'ipv4-route': 'route',
   'ipv6-route': 'route',
@@ -33,15 +31,15 @@ export const TRIGGER_BY_KIND: Readonly<Record<KernelObjectKind, string>> = {
 }
 
 export interface NetlinkMonitorListener {
-  /** Something of these kinds has changed; of single objects there are the news, in their order. */
+  /** Reports the triggers that fired, and the per-object events in kernel order. */
   onEvents(triggers: ReadonlySet<string>, events: readonly KernelEvent[]): void
-  /** Events of these kinds were missed, or not understood: what they concern should be read. */
+  /** Events for these triggers were lost or not understood, so the affected tables need a poll. */
   onMissed(triggers: ReadonlySet<string>): void
 }
 
 /**
- * Listens to what the kernel says of its network, from start() until stop(). What changes before start()
- * resolved is not told. Where this system does not let us listen, a warning says so, and nothing is told.
+ * Turns rtnetlink messages into triggers and events. Changes before start() resolves are not reported. If the
+ * system denies the subscription, logs a warning and reports nothing.
  */
 export class NetlinkMonitor {
   private readonly triggers: ReadonlySet<string>
@@ -51,7 +49,6 @@ export class NetlinkMonitor {
   private sockets: NetlinkSocket[] = []
   private stopped = false
 
-  /** @param receiveBufferBytes see `CollectorOptions` */
   constructor(
     triggers: ReadonlySet<string>,
     events: NetlinkMonitorListener,
@@ -64,7 +61,6 @@ export class NetlinkMonitor {
     this.receiveBufferBytes = receiveBufferBytes
   }
 
-  /** Whether the kernel is heard. */
   get isListening(): boolean {
     return this.sockets.length > 0
   }
@@ -86,7 +82,7 @@ export class NetlinkMonitor {
     }
   }
 
-  /** Gives what the kernel has said until now. */
+  /** Delivers all queued events synchronously. */
   drain(): void {
     for (const socket of this.sockets) socket.drain()
   }
@@ -105,7 +101,7 @@ export class NetlinkMonitor {
     const iprouteNames = readIprouteNames()
     const resolver = {
       interface: (index: number) => interfaces.lookUp(index),
-      // `ip` has two names for 0.
+      // `ip` has two names for protocol 0.
       protocol: (number: number) =>
         number === 0 ? undefined : (iprouteNames.protocols.get(number) ?? String(number)),
       table: (number: number) => iprouteNames.tables.get(number) ?? String(number),
@@ -116,7 +112,7 @@ export class NetlinkMonitor {
     const listener: NetlinkListener = {
       onMessage: (bytes) => {
         for (const message of decodeNetlinkMessages(bytes, resolver)) {
-          if ('unclear' in message) missed.add(TRIGGER_BY_KIND[message.needsDump])
+          if ('needsDump' in message) missed.add(TRIGGER_BY_KIND[message.needsDump])
           else if ('changed' in message) {
             if (message.changed === 'link') interfaces.clear()
             changed.add(message.changed)

@@ -5,13 +5,10 @@ import { readBodyText } from '../../platform/net/body.ts'
 import { type SocketEndpoint, socketIn } from '../../tables/core/script.ts'
 import { execCommand, MAX_OUTPUT_BYTES, type SourceResult } from './exec.ts'
 
-/**
- * Node's HTTP, once a daemon is there that speaks it. An agent without it is 8 MB smaller: Node loads a
- * browser's `fetch` and WebSocket with it.
- */
+/** Loads node:http lazily. It pulls in `fetch` and WebSocket, which cost 8 MB of memory. */
 export const loadHttpModule = () => process.getBuiltinModule('node:http')
 
-/** Runs a program as `run` does, or asks the daemon that stands in its place. */
+/** Runs a command, or queries the daemon socket that it stands for. */
 export function readCommandOrSocket(
   argv: readonly string[],
   timeoutMs: number,
@@ -23,9 +20,8 @@ export function readCommandOrSocket(
 }
 
 /**
- * What a daemon answers to a GET on its socket, whatever the status: what it refuses, it says in JSON, too.
- * Never rejects. Nothing where the daemon is stopped, which may take its socket with it, or not installed.
- * @param signal ends it, as a failure
+ * Returns the body of a GET request whatever the status, because errors are JSON too. Never rejects. The
+ * output is empty if the daemon is stopped (which may remove its socket) or not installed.
  */
 async function fetchFromSocket(endpoint: SocketEndpoint, signal: AbortSignal): Promise<SourceResult> {
   const { name, path, socket, pidFile } = endpoint

@@ -1,16 +1,13 @@
-/** Numbers from..to (inclusive) that will never be sent as they were, and why. */
+/** Sequence numbers from..to (inclusive) whose batches will never be sent. */
 export interface LostRange {
   readonly from: number
   readonly to: number
-  /** When they were lost, ms since the epoch. */
+  /** Time of the loss, in milliseconds since the Unix epoch. */
   readonly time: number
   readonly reason: string
 }
 
-/**
- * The ranges of lost numbers, in order and apart. Neighbours that were lost for the same reason are one
- * range.
- */
+/** Sorted, disjoint ranges of lost sequence numbers. Adjacent ranges with the same reason are merged. */
 export class LostRanges {
   private ranges: LostRange[] = []
 
@@ -18,12 +15,9 @@ export class LostRanges {
     return this.ranges
   }
 
-  /**
-   * Adds a range; where it overlaps an earlier one, the new reason holds. Returns the range it became part
-   * of.
-   */
+  /** Adds a range and returns the merged range that contains it. In an overlap, the new reason wins. */
   add(lost: LostRange): LostRange {
-    // The reason becomes a field of a gap's line: it may have neither tab nor line end, and may not be empty.
+    // The reason becomes a field of a gap line, so it must be nonempty and free of tabs and newlines.
     const reason = lost.reason.replace(/[\x00-\x1f]+/g, ' ').trim() || 'no reason given'
     let merged: LostRange = { ...lost, reason }
     const remaining: LostRange[] = []
@@ -49,7 +43,7 @@ export class LostRanges {
     return this.ranges.find((range) => range.from <= seq && seq <= range.to)
   }
 
-  /** The first lost number after `seq`. */
+  /** Returns the start of the first range after `seq`. */
   nextAfter(seq: number): number | undefined {
     return this.ranges.find((range) => range.from > seq)?.from
   }
@@ -61,7 +55,7 @@ export class LostRanges {
       .map((range) => ({ ...range, from: Math.max(range.from, seq + 1) }))
   }
 
-  /** Numbers above `base` become larger by `by`; what is at or below `base` is forgotten. */
+  /** Adds `offset` to the numbers above `base` and drops the others. */
   renumber(base: number, offset: number): void {
     this.dropThrough(base)
     this.ranges = this.ranges.map((range) => ({ ...range, from: range.from + offset, to: range.to + offset }))

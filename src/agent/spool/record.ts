@@ -2,9 +2,8 @@ import { crc32 } from 'node:zlib'
 import { FORMAT_VERSIONS } from '../../platform/storage-format.ts'
 
 /**
- * One record of a segment file: `length u32 | crc32 u32 | kind u8 | a f64 | b f64 | c f64 | text utf8`,
- * little endian; length and crc are those of everything after them. Numbers are doubles: exact up to 2^53,
- * which is enough for ever.
+ * A record in a segment file: `length u32 | crc32 u32 | kind u8 | a f64 | b f64 | c f64 | text utf8`, little
+ * endian. The length and CRC cover everything after them. Numbers are doubles, exact up to 2^53.
  */
 export type SpoolRecord =
   | { readonly kind: 'batch'; readonly seq: number; readonly time: number; readonly text: string }
@@ -36,8 +35,8 @@ export function encodeRecord(record: SpoolRecord): Buffer {
 }
 
 /**
- * The record that begins at `offset` and where the next one begins; undefined if it is torn, corrupt or not
- * there. A tail of zeros, which a power loss can leave, is no record: its length is too small.
+ * Decodes the record at `offset`; `end` is the start of the next one. Returns undefined if the record is
+ * torn, corrupt or missing. A zero-filled tail, which a power loss can leave, fails the length check.
  */
 export function decodeRecord(
   bytes: Buffer,
@@ -59,15 +58,15 @@ export function decodeRecord(
   return undefined
 }
 
-/** What the first bytes of a segment file say; see the state machine in spool.ts. */
+/** See the state machine in spool.ts. */
 export interface SegmentHeader {
-  /** Segments of one chapter were written between two settlements of the numbering. Counts up. */
+  /** Increasing counter, shared by the segments written between two finalizations of the numbering. */
   readonly generation: number
-  /** The last number before the chapter. */
+  /** The last sequence number before this generation. */
   readonly base: number
-  /** The number of the segment's first batch, as written. */
+  /** Sequence number of the segment's first batch, before `shift`. */
   readonly first: number
-  /** To be added to every number that is written in the segment. */
+  /** Added to every sequence number stored in the segment. */
   readonly shift: number
   readonly finalized: boolean
 }
@@ -85,16 +84,16 @@ export function encodeSegmentHeader(header: SegmentHeader): Buffer {
   return bytes
 }
 
-/** The format version that a segment file declares; undefined if its header is corrupt. */
+/** Returns the format version that a segment file declares, or undefined if its header is corrupt. */
 export function decodeFormatVersion(bytes: Buffer): number | undefined {
   const [, digit] = /^NETQSPL(\d)/.exec(bytes.toString('latin1', 0, MAGIC.length)) ?? []
   if (digit === undefined) return undefined
-  // The checksum covers the digit. If it matches the current digit instead, the disk has changed that byte.
+  // The checksum covers the digit. If it matches the current version instead, that byte is corrupt.
   const asCurrent = Buffer.concat([MAGIC, bytes.subarray(MAGIC.length, SEGMENT_HEADER_BYTES)])
   return Number(digit) !== FORMAT_VERSIONS.spool && decodeSegmentHeader(asCurrent) ? undefined : Number(digit)
 }
 
-/** The header of a segment file, or undefined if these bytes do not begin with one. */
+/** Returns undefined if the bytes do not start with a valid header. */
 export function decodeSegmentHeader(bytes: Buffer): SegmentHeader | undefined {
   if (bytes.length < SEGMENT_HEADER_BYTES || !bytes.subarray(0, 8).equals(MAGIC)) return undefined
   if (crc32(bytes.subarray(0, SEGMENT_HEADER_BYTES - 4)) !== bytes.readUInt32LE(SEGMENT_HEADER_BYTES - 4))

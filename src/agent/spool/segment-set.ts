@@ -8,7 +8,7 @@ import { Segment } from './segment.ts'
 
 const SEGMENT_FILE_NAME = /^(\d{10})\.seg$/
 
-/** The segment files of a spool folder, oldest first; the last one may be open for writing (`active`). */
+/** The segment files of a spool directory, oldest first. The last one may be open for writing (`active`). */
 export class SegmentSet {
   private readonly directory: string
   private segments: Segment[]
@@ -21,7 +21,7 @@ export class SegmentSet {
     this.nextFileNumber = nextFileNumber
   }
 
-  /** What the folder holds, with every bad tail cut. Throws NewerFormatError or a file system error. */
+  /** Loads all segments and truncates corrupt tails. Throws NewerFormatError or a file system error. */
   static load(directory: string, log: Log): { segments: SegmentSet; losses: LostRanges } {
     const segments: Segment[] = []
     const losses = new LostRanges()
@@ -34,7 +34,7 @@ export class SegmentSet {
       const path = join(directory, name)
       const loaded = Segment.load(path)
       if (!loaded) {
-        // A file shorter than its header was being made when the agent was killed: nothing was in it.
+        // A file shorter than its header was being created when the agent was killed, and holds no data.
         if (statSync(path).size >= SEGMENT_HEADER_BYTES)
           log.warning(`${path} is corrupt and was removed; its batches are reported to the store as lost`)
         rmSync(path)
@@ -61,22 +61,20 @@ export class SegmentSet {
   get all(): readonly Segment[] {
     return this.segments
   }
-  /** Bytes of all files together. */
   get bytes(): number {
     return this.segments.reduce((sum, segment) => sum + segment.bytes, 0)
   }
 
-  /** The segment that holds batch `seq`. */
   findSegment(seq: number): Segment | undefined {
     return this.segments.find((segment) => segment.first <= seq && seq <= segment.last)
   }
 
-  /** The first number after `seq` that a segment holds. */
+  /** Returns the first sequence number of the next nonempty segment that starts after `seq`. */
   nextAfter(seq: number): number | undefined {
     return this.segments.find((segment) => segment.first > seq && segment.last >= segment.first)?.first
   }
 
-  /** Begins a new file, to which is written from now on. Throws what the file system throws. */
+  /** Creates a new active segment. Throws on file system errors. */
   roll(header: SegmentHeader): Segment {
     const path = join(this.directory, `${String(this.nextFileNumber).padStart(10, '0')}.seg`)
     const segment = Segment.create(path, header)
@@ -92,13 +90,11 @@ export class SegmentSet {
     this.active = undefined
   }
 
-  /**
-   * Deletes the oldest file and returns it. Throws what the file system throws; the file is then still there.
-   */
+  /** Deletes and returns the oldest segment. On a file system error, throws and keeps the segment. */
   removeOldest(): Segment | undefined {
     const [oldest, next] = this.segments
     if (!oldest) return undefined
-    // The oldest segment of a chapter says for the whole chapter how it was numbered.
+    // The oldest segment of a generation is authoritative for its numbering, so pass that on first.
     const { generation, finalized, shift } = oldest.header
     if (next?.header.generation === generation && finalized && !next.isFinalizedOnDisk) next.finalize(shift)
     oldest.remove()
@@ -107,9 +103,7 @@ export class SegmentSet {
     return oldest
   }
 
-  /**
-   * Deletes files that hold nothing above `seq`; the newest stays, because it says what the next number is.
-   */
+  /** Deletes segments with nothing above `seq`. The newest is kept, because it determines the next number. */
   trim(seq: number): void {
     for (let oldest = this.segments[0]; oldest && oldest.last <= seq; oldest = this.segments[0]) {
       if (this.segments.length === 1 || oldest === this.active) return
@@ -118,7 +112,7 @@ export class SegmentSet {
   }
 }
 
-/** A chapter was settled, but the agent was killed before all of its files said so: the older file holds. */
+/** If the agent was killed while finalizing a generation, the older segment's header is authoritative. */
 function inheritFinalization(older: Segment | undefined, newer: Segment): void {
   if (older?.header.generation !== newer.header.generation || !older.header.finalized) return
   newer.header = { ...newer.header, finalized: true, shift: older.header.shift }

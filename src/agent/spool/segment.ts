@@ -23,15 +23,14 @@ import {
 } from './record.ts'
 
 /**
- * One file of the spool. Its batches follow each other without a hole, so the position of batch `seq` is
- * `starts[seq - first]`. Only the process that created a segment appends to it; a later life writes a new
- * one.
+ * One spool file. Its batches are consecutive, so batch `seq` is at `offsets[seq - first]`. Only the process
+ * that created a segment appends to it; after a restart, the agent starts a new one.
  */
 export class Segment {
   readonly path: string
   header: SegmentHeader
   /**
-   * Whether the file's own header says that the chapter is settled; until then it inherits from an older one.
+   * False if the file's own header is not finalized, even if `header` inherited that from an older segment.
    */
   isFinalizedOnDisk: boolean
   private readonly offsets: number[]
@@ -47,7 +46,7 @@ export class Segment {
     this.fd = fd
   }
 
-  /** Makes a new file. Throws what the file system throws, and then leaves no file. */
+  /** On a file system error, throws and leaves no file behind. */
   static create(path: string, header: SegmentHeader): Segment {
     const fd = openSync(path, 'wx', 0o600)
     try {
@@ -73,8 +72,8 @@ export class Segment {
   }
 
   /**
-   * Reads a file of an earlier life up to its first bad record, and cuts it there. `lost` are the ranges that
-   * it tells of, as written; `cutBytes` is what was cut. Undefined if not even the header can be believed.
+   * Loads a segment from an earlier run and truncates it at the first bad record. `lost` has the recorded
+   * lost ranges, before `shift`. Returns undefined if the header is invalid.
    */
   static load(path: string): { segment: Segment; lost: LostRange[]; truncatedBytes: number } | undefined {
     const bytes = readFileSync(path)
@@ -96,13 +95,13 @@ export class Segment {
       try {
         truncateSync(path, end)
       } catch {
-        // a file system that is read-only: the bad tail is passed over again at the next open
+        // Read-only file system: the bad tail is skipped again on the next load.
       }
     }
     return { segment: new Segment(path, header, offsets, end), lost, truncatedBytes }
   }
 
-  /** Number of the first batch, and of the last (first - 1 if there is none). */
+  /** Sequence number of the first batch. In an empty segment, `last` is `first - 1`. */
   get first(): number {
     return this.header.first + this.header.shift
   }
@@ -120,8 +119,8 @@ export class Segment {
   }
 
   /**
-   * Writes one record at the end. Throws what the file system throws; the end is then where it was, so that
-   * the next record overwrites what may have been written in part.
+   * Appends a record. On a file system error, throws and keeps the end position, so the next record
+   * overwrites any partial write.
    */
   append(record: SpoolRecord): void {
     if (this.fd === undefined) throw new Error(`${this.path} is not open for writing`)
@@ -132,7 +131,7 @@ export class Segment {
       try {
         ftruncateSync(this.fd, this.end)
       } catch {
-        // the torn record stays behind the end, where load() would cut it
+        // The torn record stays past the end, where load() would truncate it.
       }
       throw error
     }
@@ -140,7 +139,9 @@ export class Segment {
     this.end += frame.length
   }
 
-  /** Batches from `seq` on, within both bounds but at least one. Throws if batch `seq` cannot be read. */
+  /**
+   * Reads batches from `seq` on, within both limits but at least one. Throws if batch `seq` cannot be read.
+   */
   read(seq: number, maxBatches: number, maxBytes: number): Batch[] {
     const from = seq - this.first
     const start = this.offsets[from] ?? this.end
@@ -169,9 +170,9 @@ export class Segment {
   }
 
   /**
-   * Makes the numbering of this segment final, shifted by `shift`, on the disk and synced. The header lies
-   * within one sector and is overwritten in place: it needs no room on a full disk and is not torn by a power
-   * loss. Throws what the file system throws.
+   * Durably makes this segment's numbering final, shifted by `shift`. The header fits in one sector and is
+   * overwritten in place, so this works on a full disk and cannot be torn by a power loss. Throws on file
+   * system errors.
    */
   finalize(shift: number): void {
     const header = { ...this.header, shift, settled: true }
@@ -186,13 +187,12 @@ export class Segment {
     this.isFinalizedOnDisk = true
   }
 
-  /** No more is appended to this segment. */
   close(): void {
     if (this.fd !== undefined) closeSync(this.fd)
     this.fd = undefined
   }
 
-  /** Deletes the file. Throws what the file system throws, unless it is gone already. */
+  /** Deletes the file. A file that is already missing is not an error. */
   remove(): void {
     try {
       unlinkSync(this.path)
@@ -203,7 +203,7 @@ export class Segment {
   }
 }
 
-/** The bytes on the disk are not the batch that was written there. */
+/** The bytes on disk do not match the batch that was written. */
 export class CorruptSegmentError extends Error {}
 
 function writeFully(fd: number, bytes: Buffer, position: number): void {

@@ -1,11 +1,9 @@
 import { mkdirSync } from 'node:fs'
 import { type Batch, createGapBatch } from '../../model/protocol/batch.ts'
 import { lockDirectory } from '../../platform/lock.ts'
-import type { Log } from '../../platform/log.ts'
-import { errorMessage } from '../../platform/log.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 import { pluralize } from '../../text/format/prose.ts'
-import type { LostRange, LostRanges } from './lost-ranges.ts'
-import { LostRanges as LossList } from './lost-ranges.ts'
+import { type LostRange, LostRanges } from './lost-ranges.ts'
 import { encodeRecord, SEGMENT_HEADER_BYTES } from './record.ts'
 import { CorruptSegmentError } from './segment.ts'
 import { SegmentSet } from './segment-set.ts'
@@ -82,7 +80,7 @@ export class Spool {
   private readonly unlock: () => void
   private readonly cache = new TailCache()
   /** Losses that still have to be written to disk, so that their reason survives a restart. */
-  private readonly unsavedLosses = new LossList()
+  private readonly unsavedLosses = new LostRanges()
   private finalized = false
   private generation: number
   /** The last sequence number before this generation. */

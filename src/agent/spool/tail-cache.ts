@@ -1,23 +1,20 @@
 import type { Batch } from '../../model/protocol/batch.ts'
 
-/** What a batch weighs in memory beside its text, roughly. */
+/** Approximate memory use of a batch apart from its payload. */
 const BATCH_OVERHEAD_BYTES = 100
 
-/**
- * The newest batches, in order of their numbers, so that what was just appended is not read back from the
- * disk.
- */
+/** Holds the newest batches in sequence order, so that they need not be read back from disk. */
 export class TailCache {
   private items: Batch[] = []
-  /** Index of the first item that still counts: taking from the front must not move the others each time. */
+  /** Index of the first live item, which makes removal from the front O(1). */
   private head = 0
   private totalBytes = 0
 
-  /** About how many bytes of memory they take. */
+  /** Approximate memory use. */
   get bytes(): number {
     return this.totalBytes
   }
-  /** Number of the oldest, or undefined if there is none. */
+  /** Sequence number of the oldest batch, if any. */
   get first(): number | undefined {
     return this.items[this.head]?.seq
   }
@@ -43,7 +40,7 @@ export class TailCache {
     for (let first = this.first; first !== undefined && first <= seq; first = this.first) this.shift()
   }
 
-  /** The oldest whose number is above `seq`. */
+  /** Returns the oldest batch above `seq`. */
   after(seq: number): Batch | undefined {
     return this.items[this.indexAfter(seq)]
   }
@@ -58,7 +55,7 @@ export class TailCache {
     return bytes
   }
 
-  /** Numbers become larger by `by`; what is at or below `base` is forgotten. */
+  /** Adds `offset` to the numbers above `base` and drops the others. */
   renumber(base: number, offset: number): void {
     this.dropThrough(base)
     this.items = this.items

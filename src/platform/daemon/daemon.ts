@@ -3,9 +3,7 @@ import { type Paths, resolvePaths } from '../paths.ts'
 import { createSystemdNotifier, type SystemdNotifier } from './sd-notify.ts'
 import { onStopSignal, ShutdownHooks } from './shutdown-hooks.ts'
 
-/**
- * Has a fault that nobody foresaw in the log as an error, with its place; Node's own words have no priority.
- */
+/** Node's own crash output has no journal priority, so the exception is also logged as an error. */
 function logUncaughtExceptions(log: Log): void {
   process.on('uncaughtExceptionMonitor', (error) => {
     const [topFrame = ''] = /^ {4}at .*$/m.exec((error as Partial<Error> | undefined)?.stack ?? '') ?? []
@@ -13,18 +11,18 @@ function logUncaughtExceptions(log: Log): void {
   })
 }
 
-/** What a daemon works with. */
+/** Dependencies that every daemon receives. */
 export interface DaemonDeps {
   readonly paths: Paths
-  /** Of this server; undefined: it has none of its own, or none yet. */
+  /** IP address of this server; undefined if it has none or it is not known yet. */
   readonly address: string | undefined
   readonly log: Log
   readonly systemd: SystemdNotifier
-  /** What is acquired is registered here. */
+  /** Register the cleanup of every acquired resource here. */
   readonly shutdownHooks: ShutdownHooks
 }
 
-/** A daemon (src/app): nothing happens before it is started. */
+/** Base class of the daemons in src/app. Constructors have no side effects. */
 export abstract class Daemon<Deps extends Pick<DaemonDeps, 'log' | 'shutdownHooks'> = DaemonDeps> {
   protected readonly deps: Deps
 
@@ -32,22 +30,17 @@ export abstract class Daemon<Deps extends Pick<DaemonDeps, 'log' | 'shutdownHook
     this.deps = deps
   }
 
-  /**
-   * Resolves when it does its work. Rejects with a sentence if it cannot; `stop` then releases what it had.
-   */
+  /** Resolves once the daemon is serving. If it rejects, call `stop` to release what was acquired. */
   abstract start(): Promise<void>
 
-  /** Releases everything. Never rejects. */
+  /** Releases all resources. Never rejects. */
   stop(): Promise<void> {
     const { shutdownHooks, log } = this.deps
     return shutdownHooks.runAll(log)
   }
 }
 
-/**
- * The process of a daemon: starts it, and at a signal stops it and ends. Why it cannot start is logged as one
- * sentence, and the process ends with 1.
- */
+/** Runs a daemon until SIGTERM or SIGINT. If it fails to start, logs the reason and exits with status 1. */
 export function runDaemon(
   log: Log,
   createDaemon: (deps: DaemonDeps) => Pick<Daemon, 'start' | 'stop'>,

@@ -1,13 +1,11 @@
 import { errorMessage, type Log } from '../log.ts'
 
-/** After a step that failed, in milliseconds. */
 const RETRY_DELAY_MS = 1000
 
 /**
- * Does a step again and again until it is stopped. The step resolves to the milliseconds until the next; what
- * it rejects with is logged, the same sentence once. `passed` is called after every step, also after one that
- * failed: most fail because something else does not answer, which a watchdog cannot mend by ending this
- * process.
+ * Repeats a step until stopped. The step resolves to the delay in milliseconds before the next one.
+ * Consecutive identical failures are logged once. `afterStep` also runs after a failure: most failures come
+ * from an unavailable dependency, which a watchdog restart would not fix.
  */
 export class BackgroundLoop {
   private readonly abortController = new AbortController()
@@ -22,7 +20,7 @@ export class BackgroundLoop {
     this.running = this.run(name, log, step, afterStep)
   }
 
-  /** Resolves when the step that is under way has ended; it is told to by its signal. */
+  /** Aborts the current step through its signal and waits for it to finish. */
   async stop(): Promise<void> {
     this.abortController.abort()
     await this.running

@@ -1,27 +1,24 @@
 import { loadSdNotify } from '../native/ffi.ts'
 
-/**
- * What a service tells the service manager of itself. Where no systemd started it, all of this does nothing.
- */
+/** Reports service state to systemd (sd_notify). Does nothing if systemd did not start the process. */
 export interface SystemdNotifier {
-  /** It really serves now. Resolves when that is told. Rejects only if it could not be told. */
+  /** Reports that the service is serving. Rejects only if the notification cannot be sent. */
   ready(): Promise<void>
   /**
-   * The working loop has just made a successful pass; never to be called from a mere timer, which goes on
-   * while the work stands. systemd is told as often as it needs to be.
-   * @param status what it is doing, for `systemctl status`
+   * Pings the watchdog (rate-limited). Call it after a successful pass of the work loop, never from a plain
+   * timer, which keeps firing while the work is stuck.
+   * @param status text for `systemctl status`
    */
   alive(status?: string): void
-  /** It is about to end. */
+  /** Reports that shutdown has begun. */
   stopping(): void
 }
 
 const NOOP_NOTIFIER: SystemdNotifier = { ready: async () => {}, alive: () => {}, stopping: () => {} }
 
 /**
- * The service manager of this process, by the environment: NOTIFY_SOCKET, and WATCHDOG_USEC and WATCHDOG_PID
- * if there is a watchdog (`WatchdogSec=`).
- * @param loadNotify what gives the function that tells it (tests give their own)
+ * Uses NOTIFY_SOCKET, and WATCHDOG_USEC and WATCHDOG_PID if the unit sets `WatchdogSec=`.
+ * @param loadNotify loads the sd_notify binding; replaced in tests
  */
 export function createSystemdNotifier(
   env: NodeJS.ProcessEnv = process.env,
@@ -54,10 +51,7 @@ export function createSystemdNotifier(
   }
 }
 
-/**
- * How long systemd waits for a sign of life, in milliseconds; infinity without a watchdog, or if it is
- * another process's.
- */
+/** Returns infinity if there is no watchdog or it belongs to another process. */
 function getWatchdogTimeoutMs({ WATCHDOG_USEC, WATCHDOG_PID }: NodeJS.ProcessEnv): number {
   if (WATCHDOG_PID !== undefined && WATCHDOG_PID !== String(process.pid)) return Number.POSITIVE_INFINITY
   const ms = Number(WATCHDOG_USEC) / 1000
@@ -65,9 +59,8 @@ function getWatchdogTimeoutMs({ WATCHDOG_USEC, WATCHDOG_PID }: NodeJS.ProcessEnv
 }
 
 /**
- * The listening sockets that systemd opened for this process and passes on, by their name
- * (`FileDescriptorName=`); none if it passed none. To be asked once: the environment is cleared of them, so
- * that no child takes them for its own.
+ * Returns the listening sockets passed by systemd socket activation, keyed by `FileDescriptorName=`. Call it
+ * once: it clears the environment variables so that child processes do not inherit them.
  */
 export function takeActivationSockets(
   env: NodeJS.ProcessEnv = process.env,

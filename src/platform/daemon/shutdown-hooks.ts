@@ -2,8 +2,8 @@ import type { Log } from '../log.ts'
 import { errorMessage } from '../log.ts'
 
 /**
- * Whoever acquires something registers how to release it; `releaseAll` runs the releases last in, first out,
- * under one deadline. A release that fails or hangs is logged and does not keep the others from running.
+ * Cleanup callbacks, run in reverse order of registration under one deadline. A hook that fails or hangs is
+ * logged and does not block the others.
  */
 export class ShutdownHooks {
   private readonly hooks: { name: string; release: () => unknown }[] = []
@@ -12,7 +12,7 @@ export class ShutdownHooks {
     this.hooks.push({ name, release })
   }
 
-  /** @param timeoutMs for all of them together, in milliseconds */
+  /** @param timeoutMs total time for all hooks */
   async runAll(log: Log, timeoutMs = 5000): Promise<void> {
     const deadline = performance.now() + timeoutMs
     for (let hook = this.hooks.pop(); hook; hook = this.hooks.pop()) {
@@ -25,9 +25,6 @@ export class ShutdownHooks {
   }
 }
 
-/**
- * The promise's result, or a rejection after `ms` milliseconds. The timer does not keep the process alive.
- */
 function withTimeout<T>(ms: number, promise: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout
   const timeout = new Promise<never>((_, reject) => {
@@ -37,8 +34,7 @@ function withTimeout<T>(ms: number, promise: Promise<T>): Promise<T> {
 }
 
 /**
- * Runs `stop` once at the first SIGTERM or SIGINT, then ends the process with 0. A second signal ends it at
- * once.
+ * Runs `stop` on the first SIGTERM or SIGINT, then exits with status 0. A second signal exits immediately.
  */
 export function onStopSignal(stop: () => Promise<void>): void {
   let stopping = false

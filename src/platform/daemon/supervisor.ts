@@ -13,39 +13,34 @@ export { BUNDLE_DIR } from '../installation.ts'
 export type { ServiceName, ServiceSupervisor } from '../service-catalog.ts'
 
 /**
- * Takes the umask $1, keeps its line of /proc in the file $0, and becomes the command that follows. It ends
- * if the process that is in the file lives: somebody else has just started the same, and overwritten it would
- * never be found again. The look and the writing are one step, under a lock on the file's folder: without it
- * two that looked at the same moment both ran, and the one that was overwritten stayed for good.
+ * Sets the umask $1, writes its own /proc stat line to the pid file $0, and execs the remaining arguments. It
+ * exits instead if the pid file names a live process, because overwriting the file would orphan that process.
+ * The check and the write share a lock on the directory, so concurrent starts cannot both succeed.
  */
 const LAUNCH_SCRIPT = `
-began() { set -- \${1##*) }; echo "\${20}"; }
+start_time() { set -- \${1##*) }; echo "\${20}"; }
 umask "$1" && shift && exec 9< "\${0%/*}" && flock 9 && read -r stat < /proc/$$/stat || exit
-if read -r known 2> /dev/null < "$0" && read -r now 2> /dev/null < "/proc/\${known%% *}/stat"; then
-  case $now in
+if read -r known 2> /dev/null < "$0" && read -r current 2> /dev/null < "/proc/\${known%% *}/stat"; then
+  case $current in
     *") Z "* | *") X "*) ;;
-    *) [ "$(began "$known")" != "$(began "$now")" ] || exit ;;
+    *) [ "$(start_time "$known")" != "$(start_time "$current")" ] || exit ;;
   esac
 fi
 echo "$stat" > "$0" && exec 9<&- && exec "$@"`
 
 /**
- * Removes the file $0 under the same lock, but not if another process than $1 is in it by now: whoever keeps
- * the service running may have started it again as soon as it was dead, and would never find it again.
+ * Removes the pid file $0 under the same lock, unless it now names a process other than $1: the service may
+ * have been restarted as soon as it died.
  */
 const REMOVE_PID_FILE_SCRIPT = `exec 9< "\${0%/*}" && flock 9 && read -r known < "$0" && [ "\${known%% *}" != "$1" ] || rm -f "$0"`
 
-/**
- * Node keeps there what it has compiled: a daemon starts with 0.18 s of a core instead of 0.32 s, most of it
- * of its packages.
- */
+/** Node's compile cache cuts a daemon's startup from 0.32 s to 0.18 s of CPU time. */
 const COMPILE_CACHE_DIR = join(BUNDLE_DIR, '.compile-cache')
 
 /**
- * Services as detached child processes, known by a file each below `run/`: they outlive whoever started them,
- * as they would under systemd, and whoever comes next finds them again. Nothing here restarts what dies;
- * cts-auth's loop does.
- * @param commandPrefix what enters the place in which they run and becomes the command behind it, e.g. `nsenter ...`
+ * Runs services as detached child processes, tracked by pid files under `run/`. As with systemd, they outlive
+ * the process that started them. Dead services are not restarted here; the cts-auth control loop does that.
+ * @param commandPrefix wrapper that enters the target environment and execs the command, e.g. `nsenter ...`
  */
 export function createChildProcessSupervisor(
   paths: Paths,
@@ -57,7 +52,7 @@ export function createChildProcessSupervisor(
     return command.map((arg) => (typeof arg === 'string' ? arg : paths[arg.file]))
   }
   const toPidFile = (name: ServiceName) => join(paths.pids, name)
-  /** Of those that are no programs of ours, and make no folder for it. */
+  /** Third-party programs do not create the directory of their socket. */
   const toSocketPath = (name: ServiceName) =>
     name === 'redis'
       ? paths.redisSocket
@@ -95,11 +90,11 @@ export function createChildProcessSupervisor(
     mkdirSync(dirname(logPath), { recursive: true })
     const logFd = openSync(logPath, 'a', 0o640)
     try {
-      // The process writes down itself who it is before it becomes the program: nobody can die in between.
+      // The child writes its own pid file before exec, so a crash cannot leave an untracked process.
       mkdirSync(paths.pids, { recursive: true })
       const socket = toSocketPath(name)
       if (socket !== undefined) mkdirSync(dirname(socket), { recursive: true, mode: 0o700 })
-      // What Redis and Sentinel write, and write again by themselves, holds the cluster's secrets.
+      // Redis and Sentinel rewrite their config files, which contain the cluster secrets.
       const umask = name === 'redis' || name === 'sentinel' ? '077' : '022'
       const [command = '', ...args] = [
         ...commandPrefix,
@@ -148,15 +143,12 @@ export function createChildProcessSupervisor(
   }
 }
 
-/**
- * The services of this root: units of systemd on an installed machine, child processes in a folder or a
- * container.
- */
+/** Uses systemd on an installed machine, and child processes under another root or in a container. */
 export function createSupervisor(paths: Paths): ServiceSupervisor {
   return paths.root === '/' && hasSystemd() ? createSystemdSupervisor() : createChildProcessSupervisor(paths)
 }
 
-/** The names of the services that were started below this root and not stopped since, dead or alive. */
+/** Lists the services that were started under this root and not stopped since, including crashed ones. */
 export function listStartedServices(paths: Paths): ServiceName[] {
   try {
     return readdirSync(paths.pids) as ServiceName[]
@@ -174,6 +166,6 @@ function signalProcess(target: ProcessIdentity, signal: NodeJS.Signals): void {
   try {
     process.kill(target.pid, signal)
   } catch {
-    // It ended between the look and the signal.
+    // The process exited after the check.
   }
 }

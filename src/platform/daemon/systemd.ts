@@ -3,29 +3,26 @@ import { existsSync } from 'node:fs'
 import { type ProcessIdentity, readLiveProcess } from '../process.ts'
 import { getServiceDeclaration, type ServiceName, type ServiceSupervisor } from '../service-catalog.ts'
 
-/** The unit of a service. Those of Redis and Sentinel are netq's own; Debian's are not used. */
+/** netq ships its own units for Redis and Sentinel; Debian's are not used. */
 const toUnitName = (name: ServiceName) => `${getServiceDeclaration(name).unit}.service`
 
-/** Whether this machine was booted with systemd, as sd_booted(3) tells it. */
+/** Same test as sd_booted(3). */
 export function hasSystemd(): boolean {
   return existsSync('/run/systemd/system')
 }
 
-/**
- * How long a service may take until its process is there, in milliseconds; it may load its data for longer.
- */
+/** Time allowed for the main process to appear. Loading its data may take longer. */
 const START_TIMEOUT_MS = 10_000
 
 /**
- * Services as units of systemd. What they need of users, folders and limits is in the units; a stop kills
- * after the unit's own TimeoutStopSec, whatever grace is asked for.
+ * Runs services as systemd units, which define their users, directories and limits. `stop` ignores `graceMs`:
+ * the unit's TimeoutStopSec applies.
  */
 export function createSystemdSupervisor(): ServiceSupervisor {
   const processCache = new Map<ServiceName, ProcessIdentity>()
 
   async function findRunning(name: ServiceName): Promise<ProcessIdentity | undefined> {
-    // The control loop asks twice a second; systemctl (8 ms) is only run when the process is another one than
-    // before.
+    // The control loop polls twice a second, so systemctl (8 ms) runs only when the process has changed.
     const cached = processCache.get(name)
     if (cached && readLiveProcess(cached.pid)?.started === cached.started) return cached
     processCache.delete(name)
@@ -38,15 +35,14 @@ export function createSystemdSupervisor(): ServiceSupervisor {
 
   async function start(name: ServiceName): Promise<void> {
     const unit = toUnitName(name)
-    // Without waiting for readiness: a Redis may load its data for minutes, and its cts-auth has to say so
+    // Do not wait for readiness: Redis may load its data for minutes, and cts-auth must report that
     // meanwhile.
     await systemctl('start', '--no-block', unit)
     for (const deadline = performance.now() + START_TIMEOUT_MS; !(await findRunning(name)); ) {
       const { active, result } = await readUnitStatus(unit)
       if (active === 'failed')
         throw new Error(`${unit} could not be started (${result}); for details, run: journalctl -u ${unit}`)
-      // A slow machine, or one that boots, is at work: that is no failure, and the control loop comes back to
-      // it.
+      // A slow or booting machine is not a failure; the control loop will retry.
       if (performance.now() > deadline)
         throw new Error(
           `${unit} has no process after ${START_TIMEOUT_MS / 1000} s (${active}); systemd is still starting it`,
@@ -60,8 +56,7 @@ export function createSystemdSupervisor(): ServiceSupervisor {
     running: findRunning,
     stop: async (name) => {
       await systemctl('stop', toUnitName(name))
-      // What was killed before it was stopped counts as failed until it is started again: it is to be
-      // stopped.
+      // A unit that was killed before the stop stays in the failed state until it is reset.
       if ((await readUnitStatus(toUnitName(name))).active === 'failed')
         await systemctl('reset-failed', toUnitName(name))
     },
@@ -80,10 +75,10 @@ export function createSystemdSupervisor(): ServiceSupervisor {
 }
 
 interface UnitStatus {
-  /** 0 as long as there is no process. */
+  /** 0 while there is no process. */
   readonly pid: number
   readonly active: string
-  /** What became of it the last time, e.g. `exit-code`. */
+  /** Result of the last run, e.g. `exit-code`. */
   readonly result: string
 }
 
@@ -93,7 +88,7 @@ async function readUnitStatus(unit: string): Promise<UnitStatus> {
   return { pid: Number(field('MainPID')), active: field('ActiveState'), result: field('Result') }
 }
 
-/** Rejects with a sentence that has what systemctl said. */
+/** Rejects with an error that includes the stderr of systemctl. */
 function systemctl(...argv: string[]): Promise<string> {
   return new Promise((resolve, reject) => {
     execFile('systemctl', argv, { env: { ...process.env, LC_ALL: 'C' } }, (error, stdout, stderr) => {
@@ -104,9 +99,7 @@ function systemctl(...argv: string[]): Promise<string> {
   })
 }
 
-/**
- * Whether a unit has a control group, which a unit without processes has not; true where this cannot be told.
- */
+/** A unit without processes has no cgroup. Returns true if cgroups cannot be inspected. */
 function mayHaveProcesses(unit: string): boolean {
   const sliceDir = '/sys/fs/cgroup/system.slice'
   return !existsSync(sliceDir) || existsSync(`${sliceDir}/${unit}`)

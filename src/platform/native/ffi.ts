@@ -1,9 +1,8 @@
 import type { Socket } from 'node:net'
 
 /**
- * The calls of the C library, of systemd and of PAM that Node does not have. koffi, which makes them, is
- * loaded at the first of them: 17-47 ms and 2 MB of memory of its own (measured), which `netq` and an agent
- * without systemd and VRF never pay.
+ * koffi provides the libc, systemd and PAM calls that Node lacks. It is loaded lazily because it costs 17-47
+ * ms and 2 MB.
  */
 type Koffi = typeof import('koffi').default
 type Library = ReturnType<Koffi['load']>
@@ -16,7 +15,7 @@ export function loadKoffi(): Promise<Koffi> {
   return koffiPromise
 }
 
-/** A shared library, loaded once. Rejects where there is none of this name. */
+/** Loads and caches a shared library. Rejects if it is not found. */
 export async function loadLibrary(name: string): Promise<Library> {
   const library = libraries.get(name) ?? (await loadKoffi()).load(name)
   libraries.set(name, library)
@@ -25,19 +24,19 @@ export async function loadLibrary(name: string): Promise<Library> {
 
 const loadLibc = () => loadLibrary('libc.so.6')
 
-/** Who is at the other end of a unix socket, as the kernel saw it when the connection was made. */
+/** Credentials of a unix socket peer, recorded by the kernel at connect time. */
 export interface PeerCredentials {
   readonly pid: number
   readonly uid: number
 }
 
-/** From asm-generic/socket.h, which x86-64 and arm64 share. */
+/** From asm-generic/socket.h; identical on x86-64 and arm64. */
 const SOL_SOCKET = 1
 const SO_PEERCRED = 17
 
 /**
- * What tells who is at the other end of a connection that is open: it asks at once, as the number of a
- * connection that has been closed meanwhile may be another one's. Undefined where the kernel does not say.
+ * Loads a function that reads the peer credentials of an open connection (undefined on failure). The function
+ * is synchronous because the descriptor of a closed connection may be reused.
  */
 export async function loadPeerCredentialsReader(): Promise<(socket: Socket) => PeerCredentials | undefined> {
   const getsockopt = (await loadLibc()).func(
@@ -53,27 +52,24 @@ export async function loadPeerCredentialsReader(): Promise<(socket: Socket) => P
   }
 }
 
-/** The kernel's most groups of one user (NGROUPS_MAX). */
 const NGROUPS_MAX = 65_536
 
-/** A user as the system's user databases have it. */
 export interface UnixAccount {
   readonly uid: number
-  /** The primary group and the others, by number. */
+  /** Primary and supplementary group IDs. */
   readonly groups: readonly number[]
 }
 
 /**
- * Looks a user up, wherever the system has its users. It blocks for as long as that takes: for helper
- * processes only.
- * @returns undefined if there is no such user
+ * Looks up a user through NSS; undefined if there is none. The call blocks, so use it only in helper
+ * processes.
  */
 export async function lookUpUnixAccount(user: string): Promise<UnixAccount | undefined> {
   const c = await loadLibc()
   const ffi = await loadKoffi()
   const entry = c.func('void *getpwnam(const char *name)')(user)
   if (entry === null) return undefined
-  // struct passwd begins with two pointers (name, password), then uid and gid; the same on all 64-bit Linux.
+  // On all 64-bit Linux, struct passwd starts with two pointers (name, password), then uid and gid.
   const uid = ffi.decode(entry, 16, 'uint32_t') as number
   const gid = ffi.decode(entry, 20, 'uint32_t') as number
   const getgrouplist = c.func('int getgrouplist(const char *user, uint32_t group, void *groups, void *count)')
@@ -83,7 +79,7 @@ export async function lookUpUnixAccount(user: string): Promise<UnixAccount | und
   return { uid, groups: [...groups.subarray(0, count[0])] }
 }
 
-/** The function that tells systemd how this service is: see sd-notify.ts. */
+/** Loads sd_notify(3) from libsystemd. */
 export async function loadSdNotify(): Promise<(state: string) => void> {
   const notify = (await loadLibrary('libsystemd.so.0')).func('int sd_notify(int unset, const char *state)')
   return (state) => {

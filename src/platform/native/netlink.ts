@@ -1,6 +1,6 @@
 import { loadKoffi, loadLibrary } from './ffi.ts'
 
-/** From the headers of Linux that x86-64 and arm64 share. */
+/** From the Linux headers; identical on x86-64 and arm64. */
 const AF_NETLINK = 16
 const SOCK_RAW = 3
 const SOCK_NONBLOCK = 0o4000
@@ -12,41 +12,37 @@ const MSG_TRUNC = 0x20
 const ENOBUFS = 105
 const EINTR = 4
 
-/**
- * What the kernel may keep for us until it is fetched, in bytes: some 25,000 changes of routes. It takes the
- * memory only while they wait.
- */
+/** Holds about 25,000 route changes. The kernel uses the memory only while messages are queued. */
 const DEFAULT_RECEIVE_BUFFER_BYTES = 32 << 20
-/** More than the kernel puts into one message. */
+/** Larger than any message that the kernel sends. */
 const MAX_MESSAGE_BYTES = 256 << 10
 /**
- * Messages are fetched this long after the first of them, in milliseconds: 250 wakes for 60,000 routes
- * instead of 33,000, and a third of the processor time (measured).
+ * Delay between the first queued message and reading the socket. For 60,000 routes this means 250 wakeups
+ * instead of 33,000, and a third of the CPU time.
  */
 const COALESCE_MS = 20
-/** Others have their turn after so many messages. */
+/** Yield to the event loop after this many messages. */
 const MAX_MESSAGES_PER_TICK = 2_000
 
 export interface NetlinkListener {
-  /** One message or several, each with its length in front. The bytes are used again after this returns. */
+  /** Receives one or more length-prefixed messages. The buffer is reused after the call returns. */
   onMessage(bytes: Buffer): void
-  /** All messages that were there have been given. */
+  /** All queued messages have been delivered. */
   onDrained(): void
-  /** The kernel had more to say than it could keep: what it said since the last message is lost. */
+  /** The receive buffer overflowed, and messages since the last delivered one are lost. */
   onOverflow(): void
 }
 
-/** A socket on which the kernel tells of its network: links, addresses, routes, neighbours. */
+/** An rtnetlink subscription: links, addresses, routes, neighbors. */
 export interface NetlinkSocket {
-  /** Gives what has been said until now. */
+  /** Delivers all queued messages synchronously. */
   drain(): void
   close(): void
 }
 
 /**
- * Listens to these groups of rtnetlink (RTNLGRP_* of linux/rtnetlink.h, 1 to 32) in the network namespace of
- * this process. What changes after it resolved is told, whenever it is fetched. Rejects with one sentence if
- * this system does not let us listen.
+ * Subscribes to rtnetlink groups (RTNLGRP_* in linux/rtnetlink.h, 1 to 32) in this network namespace. All
+ * changes after the promise resolves are reported. Rejects if the system denies the subscription.
  */
 export async function openNetlinkSocket(
   groups: readonly number[],
@@ -64,7 +60,7 @@ export async function openNetlinkSocket(
   const fd = open(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) as number
   if (fd < 0) throw new Error(`cannot open a netlink socket (errno ${ffi.errno()})`)
   const size = new Int32Array([receiveBufferBytes])
-  // Without the right to administer the network, what the system allows everybody.
+  // SO_RCVBUFFORCE needs CAP_NET_ADMIN; otherwise the system-wide maximum applies.
   if (setOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, size, 4) !== 0) setOption(fd, SOL_SOCKET, SO_RCVBUF, size, 4)
   const address = Buffer.alloc(12)
   address.writeUInt16LE(AF_NETLINK, 0)
@@ -81,7 +77,7 @@ export async function openNetlinkSocket(
   const buffer = Buffer.alloc(MAX_MESSAGE_BYTES)
   let timer: NodeJS.Timeout | undefined
   let closed = false
-  /** Whether more may wait. */
+  /** Returns true if more messages may be queued. */
   const receiveMessages = (maxMessages: number): boolean => {
     for (let n = 0; n < maxMessages && !closed; n++) {
       const length = Number(receive(fd, buffer, buffer.length, MSG_TRUNC))
@@ -116,15 +112,15 @@ export async function openNetlinkSocket(
   }
 }
 
-/** The names of this network namespace's interfaces by their indexes. */
+/** Maps interface indexes to names in this network namespace. */
 export interface InterfaceNameCache {
-  /** Undefined: there is none with this index. */
+  /** Returns undefined if no interface has this index. */
   lookUp(index: number): string | undefined
-  /** An interface changed: it may have another name. */
+  /** Call after a link change, which may have renamed an interface. */
   clear(): void
 }
 
-/** Asks the C library, and each interface once. Rejects where that cannot be loaded. */
+/** Rejects if libc cannot be loaded. */
 export async function createInterfaceNameCache(): Promise<InterfaceNameCache> {
   const indexToName = (await loadLibrary('libc.so.6')).func(
     'void *if_indextoname(uint32_t index, void *name)',

@@ -1,6 +1,6 @@
 import { loadKoffi, loadLibrary } from './ffi.ts'
 
-/** The service that PAM is asked for: /etc/pam.d/netq. */
+/** Configured in /etc/pam.d/netq. */
 const PAM_SERVICE = 'netq'
 
 /** From security/_pam_types.h. */
@@ -14,23 +14,21 @@ const PAM_NEW_AUTHTOK_REQD = 12
 const PAM_ACCT_EXPIRED = 13
 const PAM_CONV_ERR = 19
 const PAM_DISALLOW_NULL_AUTHTOK = 1
-/**
- * Styles of what a module may say: a prompt for what is not to be seen, a prompt, an error, a piece of news.
- */
+/** Message styles that expect a response. The other styles are error and info messages. */
 const PAM_PROMPT_ECHO_OFF = 1
 const PAM_PROMPT_ECHO_ON = 2
 
 /**
- * The same for a wrong name and a wrong password: nobody learns which names there are. PAM says it of an
- * account that is locked, too.
+ * One message for an unknown user and a wrong password, so that user names cannot be enumerated. PAM reports
+ * a locked account the same way.
  */
 export const INVALID_CREDENTIALS_MESSAGE = 'incorrect user name or password, or the account is locked'
 
 /**
- * Checks a user's password and whether the account may be used now, as PAM is configured for the service
- * `netq`. It blocks for as long as that takes, seconds after a wrong password: for a helper process only.
- * @param configDir where the services are configured, /etc/pam.d
- * @returns why not, as the rest of a sentence; undefined if the user may log in
+ * Checks a password and the account status with the PAM service `netq`. The call blocks, for seconds after a
+ * wrong password, so use it only in a helper process.
+ * @param configDir normally /etc/pam.d
+ * @returns the reason for rejection, or undefined if the user may log in
  */
 export async function checkPamLogin(
   user: string,
@@ -57,10 +55,7 @@ export async function checkPamLogin(
   const checkAccount = pam.func('int pam_acct_mgmt(void *handle, int flags)')
   const end = pam.func('int pam_end(void *handle, int status)')
 
-  /**
-   * Answers every prompt with the password; PAM frees the answers. A prompt for anything else gets it too,
-   * and fails.
-   */
+  /** Responds to every prompt with the password, so any other kind of prompt fails. PAM frees the replies. */
   const respond = ffi.register((count: number, messages: bigint, responses: bigint) => {
     const replies = calloc(count, ffi.sizeof(response))
     if (replies === null) return PAM_BUF_ERR

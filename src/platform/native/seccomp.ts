@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { loadKoffi, loadLibrary } from './ffi.ts'
 
-/** From asm-generic/resource.h, which x86-64 and arm64 share. */
+/** From asm-generic/resource.h; identical on x86-64 and arm64. */
 const RLIMITS = { cpu: 0, memory: 2, core: 4 }
 
 /**
- * The calls of the kernel that a process needs to compute, and to read and write what it has open: their
- * numbers on x86-64 and on arm64 (asm/unistd.h). Each has its AUDIT_ARCH, and the call that sets a filter.
+ * Per architecture: AUDIT_ARCH, and the numbers (asm/unistd.h) of the syscalls needed to compute and to use
+ * descriptors that are already open.
  */
 const SYSCALL_TABLES = {
   x64: {
@@ -25,7 +25,7 @@ const SYSCALL_TABLES = {
     architecture: 0xc00000b7,
     seccomp: 277,
     fcntl: 25,
-    // The same, but for epoll_wait, which it has not.
+    // The x64 list without epoll_wait, which arm64 lacks.
     allowed: [
       ...[
         63, 64, 57, 80, 222, 226, 215, 214, 134, 135, 139, 65, 66, 124, 216, 233, 101, 172, 93, 165, 132, 178,
@@ -38,27 +38,30 @@ const SYSCALL_TABLES = {
 /** From linux/filter.h and linux/seccomp.h. */
 const [LOAD, IF_EQUAL, IF_ABOVE, RETURN] = [0x20, 0x15, 0x25, 0x06]
 const [ALLOW, DENY] = [0x7fff0000, 0x00050001]
-/** Where a call's number, its architecture and its second argument are. */
+/** Offsets in struct seccomp_data. */
 const [SYSCALL_OFFSET, ARCH_OFFSET, ARG1_OFFSET] = [0, 4, 24]
-/** Up to here fcntl asks for and sets flags. Beyond, it has the kernel send signals to others. */
+/**
+ * fcntl commands up to this one get and set flags. Higher ones can make the kernel signal other processes.
+ */
 const F_SETFL = 4
 const [PR_SET_NO_NEW_PRIVS, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC] = [38, 1, 1]
 
 /**
- * Gives up for good what this process does not need to compute. It opens neither files nor connections from
- * now on, starts no thread and no process, and reaches no other one, also not of its own user. What is open
- * stays so. Throws if the kernel refuses.
- * @param cpuSeconds of a processor, after which the kernel ends it
- * @param extraMemoryBytes of memory that it gets besides what it has
- * @returns what ends the process. Node's own end waits for events by io_uring, which opens files, too.
+ * Irreversibly restricts this process to computing and to descriptors that are already open. It can no longer
+ * open files or connections, start threads or processes, or reach other processes, even of the same user.
+ * Throws if the kernel rejects the limits.
+ * @param cpuSeconds CPU time after which the kernel kills the process
+ * @param extraMemoryBytes memory allowed beyond the current data size
+ * @returns a function that exits the process. Node's normal exit uses io_uring, which must stay blocked
+ *   because it can open files.
  */
 export async function applySeccompSandbox(
   cpuSeconds: number,
   extraMemoryBytes: number,
 ): Promise<() => never> {
   const [libc, ffi] = [await loadLibrary('libc.so.6'), await loadKoffi()]
-  const setrlimit = libc.func('int setrlimit(int what, void *limit)')
-  // Node has 570 MB when it has started, of which it uses 40.
+  const setrlimit = libc.func('int setrlimit(int resource, void *limit)')
+  // Node has reserved 570 MB after startup, of which it uses 40.
   const currentBytes = 1024 * Number(/^VmData:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))![1])
   for (const [resource, limit] of Object.entries({
     cpu: cpuSeconds,
@@ -73,7 +76,7 @@ export async function applySeccompSandbox(
   const filter = buildFilter(syscalls)
   const program = ffi.struct({ length: 'uint16_t', filter: 'void *' })
   const prctl = libc.func(
-    'int prctl(int what, unsigned long a, unsigned long b, unsigned long c, unsigned long d)',
+    'int prctl(int option, unsigned long a, unsigned long b, unsigned long c, unsigned long d)',
   )
   const seccomp = libc.func('syscall', 'long', ['long', 'uint32_t', 'uint32_t', ffi.pointer(program)])
   const exit = libc.func('void _exit(int status)')
@@ -87,9 +90,8 @@ export async function applySeccompSandbox(
   return () => exit(0) as never
 }
 
-/** What the kernel runs at each call: refuse all but what is allowed. */
+/** Builds a BPF program that denies every syscall that is not on the allowlist. */
 function buildFilter({ architecture, fcntl, allowed }: (typeof SYSCALL_TABLES)['x64']): Buffer {
-  // Each is what to do, how many to skip if so and if not, and with which number.
   const instructions = [
     [LOAD, 0, 0, ARCH_OFFSET],
     [IF_EQUAL, 0, allowed.length + 4, architecture],

@@ -6,36 +6,35 @@ import { join } from 'node:path'
 import { getSystemErrorMessage } from 'node:util'
 import { loadKoffi, loadLibrary } from './ffi.ts'
 
-/** From the headers of the C library that x86-64 and arm64 share. */
+/** From the libc headers; identical on x86-64 and arm64. */
 const POSIX_SPAWN_SETSIGDEF = 0x04
 const POSIX_SPAWN_SETSIGMASK = 0x08
 const POSIX_SPAWN_SETSID = 0x80
 const O_RDONLY = 0
 const O_CLOEXEC = 0o2000000
 const WNOHANG = 1
-/** More than a set of signals has, and what attributes or actions of a start have. */
+/** Large enough for sigset_t, posix_spawnattr_t and posix_spawn_file_actions_t. */
 const STRUCT_BYTES = 512
 
-/** How a program ended: with a status, or by a signal of this name. */
+/** Exit status, or the name of the terminating signal. */
 interface ExitStatus {
   readonly status: number
   readonly killedBy: string | undefined
 }
 
-/** A program that was started, in a session of its own. */
+/** A child process that leads its own session. */
 export interface SpawnedProcess {
   readonly pid: number
   readonly stdout: Socket
   readonly stderr: Socket
-  /** Resolves once it has ended, and all that it started has closed its outputs. */
+  /** Resolves once the process has exited and all its descendants have closed stdout and stderr. */
   readonly exited: Promise<ExitStatus>
 }
 
 /**
- * Starts a program that has nothing to read. That costs a quarter of what Node's `spawn` does (measured):
- * Node forks, after which each page of memory that it touches is copied once; the C library lends its memory
- * to the new process instead, until that has its own. Rejects if it cannot be run.
- * @returns undefined if there is no such program
+ * Starts a program with posix_spawn and stdin from /dev/null. This costs a quarter of Node's `spawn`, which
+ * forks and then takes a copy-on-write fault for every page it touches. Rejects if the program cannot be run.
+ * @returns undefined if the program is not found
  */
 export async function spawnProcess(
   argv: readonly string[],
@@ -47,7 +46,7 @@ export async function spawnProcess(
   return path === undefined ? undefined : spawner(path, argv, env)
 }
 
-/** Where a program is by the folders of this environment; undefined: in none. */
+/** Searches the PATH of `env`, like which(1). */
 export function findExecutable(program: string, env: NodeJS.ProcessEnv): string | undefined {
   if (program.includes('/')) return program
   const directories = (env.PATH ?? '').split(':').filter(Boolean)
@@ -71,7 +70,7 @@ async function loadSpawner(): Promise<Spawner> {
   const pipe = libc.func('int pipe2(void *ends, int flags)')
   const close = libc.func('int close(int fd)')
   const spawn = libc.func(
-    'int posix_spawn(void *pid, const char *path, void *actions, void *how, const char **argv, const char **env)',
+    'int posix_spawn(void *pid, const char *path, void *actions, void *attr, const char **argv, const char **env)',
   )
   const initActions = libc.func('int posix_spawn_file_actions_init(void *actions)')
   const destroyActions = libc.func('int posix_spawn_file_actions_destroy(void *actions)')
@@ -83,7 +82,7 @@ async function loadSpawner(): Promise<Spawner> {
 
   const attributes = Buffer.alloc(STRUCT_BYTES)
   libc.func('int posix_spawnattr_init(void *attributes)')(attributes)
-  // Node ignores SIGPIPE, and a program would inherit that.
+  // Reset signal dispositions: Node ignores SIGPIPE, and the child would inherit that.
   libc.func('int posix_spawnattr_setsigdefault(void *attributes, const void *signals)')(
     attributes,
     Buffer.alloc(STRUCT_BYTES, 0xff),
@@ -93,7 +92,7 @@ async function loadSpawner(): Promise<Spawner> {
     POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID,
   )
 
-  /** Who waits for the end of which process. */
+  /** Keyed by pid. */
   const exitListeners = new Map<number, (exit: ExitStatus) => void>()
   process.on('SIGCHLD', () => {
     const status = new Int32Array(1)

@@ -1,10 +1,9 @@
 import { Socket, type TcpSocketConnectOpts } from 'node:net'
 import { loadKoffi, loadLibrary } from './ffi.ts'
 
-/** The VRF in which everything is that was put into none: no socket has to be bound for it. */
 const DEFAULT_VRF = 'default'
 
-/** From the headers of Linux that x86-64 and arm64 share. */
+/** From the Linux headers; identical on x86-64 and arm64. */
 const AF_INET = 2
 const SOCK_STREAM = 1
 const SOCK_NONBLOCK = 0o4000
@@ -14,9 +13,9 @@ const SO_BINDTODEVICE = 25
 const ENODEV = 19
 
 /**
- * A TCP connection over IPv4 that is being made in a VRF: its packets take the routes of that VRF alone, as
- * with `ip vrf exec`. A VRF is a device to the kernel, and a socket is bound to one before it connects, which
- * Node cannot say. Needs no right since Linux 5.7. Rejects with one sentence if this node has no such VRF.
+ * Starts an IPv4 TCP connection that uses only the routes of a VRF, like `ip vrf exec`. The socket must be
+ * bound to the VRF device before it connects, which Node does not support. Needs no privileges since Linux
+ * 5.7. Rejects if the VRF does not exist.
  */
 export async function connectInVrf(vrf: string, target: TcpSocketConnectOpts): Promise<Socket> {
   const libc = await loadLibrary('libc.so.6')
@@ -26,7 +25,7 @@ export async function connectInVrf(vrf: string, target: TcpSocketConnectOpts): P
   )
   const fd = open(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) as number
   if (fd < 0) throw new Error(`cannot open a socket (errno ${(await loadKoffi()).errno()})`)
-  // Not to be read from before it is connected: `manualStart`, which the types do not have.
+  // `manualStart` (missing from the type definitions) prevents reads before the socket is connected.
   const socket = new Socket({ fd, manualStart: true } as { fd: number })
   const device = Buffer.from(`${vrf}\0`)
   if (setOption(fd, SOL_SOCKET, SO_BINDTODEVICE, device, device.length) !== 0) {
@@ -41,7 +40,7 @@ export async function connectInVrf(vrf: string, target: TcpSocketConnectOpts): P
   return socket.connect(target)
 }
 
-/** The VRF to bind to; undefined for that which needs no binding. */
+/** Returns the device to bind to, or undefined for the default VRF, which needs no binding. */
 export function toVrfDevice(vrf: string): string | undefined {
   return vrf === DEFAULT_VRF ? undefined : vrf
 }

@@ -1,7 +1,4 @@
-/**
- * All of a message's body, as text; undefined if it has more than so many bytes: the message is ended then,
- * and no more of it is read.
- */
+/** Reads a message body as text. If it exceeds `maxBytes`, destroys the stream and returns undefined. */
 export async function readBodyText(
   message: AsyncIterable<Buffer>,
   maxBytes: number,
@@ -10,7 +7,7 @@ export async function readBodyText(
   let size = 0
   for await (const chunk of message) {
     size += chunk.length
-    // Leaving ends the message with it.
+    // Leaving the loop destroys the stream.
     if (size > maxBytes) return undefined
     chunks.push(chunk)
   }

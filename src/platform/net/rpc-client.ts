@@ -3,26 +3,18 @@ import { formatSiUnits } from '../../text/format/units.ts'
 import { parseProblem } from '../../text/parse/problem.ts'
 import { readBodyText } from './body.ts'
 
-/** How long a daemon of this server may take, in milliseconds: cts-auth asks the other servers first. */
+/** Generous, because cts-auth may query its peers first. */
 const DEFAULT_TIMEOUT_MS = 5000
-/** The most that an answer may have, in bytes: what a support archive collects has some 100 kB. */
+/** The responses collected for a support archive are about 100 kB. */
 const MAX_RESPONSE_BYTES = 16_000_000
 
-/** What is taken for an answer. */
 interface ResponseOptions<T> {
-  /** The most that it may have, in bytes. */
   readonly maxBytes?: number
-  /**
-   * What it must be; without it the caller takes whatever is JSON. Another version of the daemon may answer.
-   */
+  /** Validates the response, which may come from another release. Without it, any JSON is accepted. */
   readonly schema?: { parse(value: unknown): T }
 }
 
-/**
- * Asks a daemon on its unix socket, by POST; resolves to its JSON. Rejects with a sentence if it does not
- * answer well.
- * @param timeoutMs how long it may take
- */
+/** POSTs JSON to a local daemon's unix socket and returns its JSON response. Rejects on any failure. */
 export function callDaemon<T>(
   socketPath: string,
   path: string,
@@ -32,8 +24,8 @@ export function callDaemon<T>(
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     const headers = { 'content-type': 'application/json' }
-    // A connection of its own: one that was kept could end at the moment of the question, and would not show
-    // whether the daemon still takes new ones.
+    // Use a new connection: a pooled one could close mid-request, and would not show whether the daemon still
+    // accepts connections.
     const options = { socketPath, path, method: 'POST', timeout: timeoutMs, headers, agent: false }
     const call = request(options, (response) => {
       readResponse(response, socketPath, path, { maxBytes, schema }).then(resolve, reject)
@@ -46,7 +38,7 @@ export function callDaemon<T>(
   })
 }
 
-/** Who is told of it knows what a socket is, and not what ECONNRESET is. */
+/** Replaces errno codes with text for operators. */
 function toReadableError(error: Error & { code?: string }, socketPath: string): Error {
   const descriptions = {
     ENOENT: 'does not exist',

@@ -3,23 +3,22 @@ import type { Socket } from 'node:net'
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
 import { connectInVrf } from '../native/vrf.ts'
 
-/** How a TLS connection is made. */
 export interface TlsConnectOptions {
-  /** What the server is shown of who asks; nothing if left out. */
+  /** Client certificate, if any. */
   readonly identity?: { readonly key: string; readonly certificate: string }
-  /** From where; the system chooses if left out. */
+  /** Source address; chosen by the system if omitted. */
   readonly localAddress?: string
-  /** The VRF in which the servers are; the default one if left out. */
+  /** VRF through which the server is reached; the default VRF if omitted. */
   readonly vrf?: string | undefined
-  /** How long a connection may take, its handshake with it, in milliseconds. */
+  /** Connect timeout. Includes the handshake unless `handshakeMs` is set. */
   readonly connectMs: number
-  /** How long the handshake may take after that, where it is to have a time of its own; milliseconds. */
+  /** Separate timeout for the handshake. */
   readonly handshakeMs?: number
 }
 
 /**
- * A TLS connection whose handshake is over. Certificates are self-made: whoever asks has to judge the one
- * that was shown before anything is sent. Rejects with a sentence, or with what the system says.
+ * Connects and completes the TLS handshake. Certificates are self-signed and not verified here: the caller
+ * must check the peer certificate before it sends anything.
  */
 export async function connectTls(
   target: { host: string; port: number },
@@ -43,7 +42,10 @@ export async function connectTls(
 const contexts = new WeakMap<object, SecureContext>()
 const NO_IDENTITY = {}
 
-/** Made once: it is most of what a connection costs that is refused, and those come 15 times a second. */
+/**
+ * Cached, because creating a context is most of the cost of a refused connection, which is retried 15 times a
+ * second.
+ */
 function getSecureContext(identity: TlsConnectOptions['identity']): SecureContext {
   const credentials = identity && { key: identity.key, cert: identity.certificate }
   const context = contexts.get(identity ?? NO_IDENTITY) ?? createSecureContext(credentials)
@@ -54,8 +56,8 @@ function getSecureContext(identity: TlsConnectOptions['identity']): SecureContex
 const fingerprints = new WeakMap<Socket, string | undefined>()
 
 /**
- * The SHA-256 of the certificate that was shown on a TLS connection; undefined: none was. It is read once:
- * to read it for each question was 3 % of all that cts-auth does (measured).
+ * Returns the SHA-256 fingerprint of the peer certificate, if there is one. Cached per socket, because
+ * reading it for each request costs 3% of the CPU time of cts-auth.
  */
 export function getPeerFingerprint(socket: Socket): string | undefined {
   const fingerprint = fingerprints.get(socket) ?? (socket as TLSSocket).getPeerCertificate().fingerprint256
@@ -64,8 +66,8 @@ export function getPeerFingerprint(socket: Socket): string | undefined {
 }
 
 /**
- * The SHA-256 of the certificate that has signed the one shown on a TLS connection, and came with it;
- * undefined: there is no such, or what was shown has another subject.
+ * Returns the SHA-256 fingerprint of the presented certificate that signed the peer certificate. Returns
+ * undefined if there is no valid issuer or the peer certificate has a different subject.
  */
 export function getPeerIssuerFingerprint(socket: Socket, subject: string): string | undefined {
   const peerCertificate = (socket as TLSSocket).getPeerCertificate(true)
@@ -75,12 +77,14 @@ export function getPeerIssuerFingerprint(socket: Socket, subject: string): strin
     const isSigned = leaf.subject === subject && leaf.checkIssued(issuer) && leaf.verify(issuer.publicKey)
     return isSigned ? issuer.fingerprint256 : undefined
   } catch {
-    // Of a certificate that is none at all there is nothing more to say.
+    // The certificate is missing or malformed.
     return undefined
   }
 }
 
-/** The socket once it is so far; it is ended where it is not by `end`, which is `ms` after the beginning. */
+/**
+ * Destroys the socket if the event has not fired by `deadline`. `timeoutMs` is only for the error message.
+ */
 function waitForEvent<S extends Socket>(
   socket: S,
   event: 'connect' | 'secureConnect',
@@ -91,8 +95,7 @@ function waitForEvent<S extends Socket>(
     const message = `connection timed out after ${timeoutMs / 1000} s`
     const onTimeout = () => socket.destroy(Object.assign(new Error(message), { code: 'ETIMEDOUT' }))
     const timer = setTimeout(onTimeout, Math.max(0, deadline - performance.now()))
-    // Stays: what goes wrong later is told by whoever uses the connection, and must not end the process
-    // before.
+    // Never removed, so that an error before the caller attaches its own listener cannot crash the process.
     socket.on('error', reject)
     socket.once('close', () => {
       clearTimeout(timer)

@@ -3,12 +3,12 @@ import { chmodSync, chownSync, mkdirSync, rmSync } from 'node:fs'
 import type { Server } from 'node:net'
 import { dirname } from 'node:path'
 
-/** A listening socket that systemd opened, and whose users it has chosen; undefined where it did not. */
+/** A listening socket from systemd socket activation, whose unit sets the permissions. */
 type ActivationSocket = { readonly fd: number } | undefined
 
 /**
- * Listens on the unix socket of this path, to which every user may connect: on systemd's, if it passed one,
- * else on one that is made here in place of what was there. Rejects with what the system says if it cannot.
+ * Listens on a unix socket that every user may connect to. Uses the socket from systemd if there is one;
+ * otherwise creates it, replacing any existing file.
  */
 export function listenOnPublicSocket(
   server: Server,
@@ -18,10 +18,7 @@ export function listenOnPublicSocket(
   return listen(server, path, activated, () => chmodSync(path, 0o666))
 }
 
-/**
- * The same for root, for the user that this process runs as and for the members of a group.
- * @param gid its number; undefined: no group
- */
+/** Like listenOnPublicSocket, but only for root, this process's user and the group `gid`, if given. */
 export function listenOnGroupSocket(
   server: Server,
   path: string,
@@ -45,7 +42,7 @@ async function listen(
   else {
     mkdirSync(dirname(path), { recursive: true })
     rmSync(path, { force: true })
-    // It is made at once, and is this user's alone until its mode says otherwise.
+    // `listen` creates the socket synchronously. The umask keeps it private until its mode is set.
     const umask = process.umask(0o177)
     try {
       server.listen(path)

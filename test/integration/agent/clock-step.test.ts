@@ -12,7 +12,7 @@ import { show } from '../../support/query/fake-reader.ts'
 import { startStore } from '../../support/redis.ts'
 import { inCase } from '../../support/tables/fixtures.ts'
 
-const often = { interval: 20 }
+const FAST_POLL = { interval: 20 }
 let store: Awaited<ReturnType<typeof startStore>>
 let reader: LocalStoreReader
 
@@ -22,16 +22,16 @@ beforeAll(async () => {
 })
 afterAll(() => store.stop())
 
-test('79: a switch whose clock NTP sets by decades: no row is older than it is, whenever it was read and sent', async () => {
+test('79: row timestamps stay correct when NTP steps the clock by decades', async () => {
   const { clockAtStart } = JSON.parse(inCase('79-clock-step')) as { clockAtStart: number }
   const now = Date.now.bind(Date)
-  let wrong = clockAtStart - now()
-  const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + wrong)
+  let skewMs = clockAtStart - now()
+  const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + skewMs)
   onTestFinished(() => clock.mockRestore())
   const keys = buildStoreKeys(store.secrets.prefix)
   const paths = resolvePaths(freshFolder())
   const log = recordingLog()
-  let take: (table: Table, rows: readonly Row[]) => void = () => {}
+  let emitRows: (table: Table, rows: readonly Row[]) => void = () => {}
   const agent = new Agent({
     paths,
     host: 'leaf01',
@@ -40,7 +40,7 @@ test('79: a switch whose clock NTP sets by decades: no row is older than it is, 
     heartbeatMs: 300_000,
     log,
     createSource: (onRows) => {
-      take = onRows
+      emitRows = onRows
       return { start: () => {}, readAll: () => {}, stop: async () => {} }
     },
   })
@@ -49,38 +49,38 @@ test('79: a switch whose clock NTP sets by decades: no row is older than it is, 
   const blank = Object.fromEntries(linkTable.fields.map((field) => [field, null]))
   const interfaces = (...names: string[]) =>
     names.map((name) => ({ ...blank, interface: name, type: 'swp', state: 'up', vlans: [], members: [] }))
-  const shown = async (question: string, key: string) => {
+  const queryRows = async (question: string, key: string) => {
     const request = { question, hostname: 'leaf01', args: { json: true } as const }
     return JSON.parse((await show(request, reader, now())).body)[key] as Record<string, unknown>[]
   }
-  const seen = async () => (await shown('interfaces', 'link')).map((row) => row.interface)
+  const storedInterfaces = async () => (await queryRows('interfaces', 'link')).map((row) => row.interface)
 
-  take(linkTable, interfaces('swp1'))
-  await expect.poll(seen, often).toEqual(['swp1'])
-  // A restore keeps what changes with the agent; meanwhile NTP sets the clock.
+  emitRows(linkTable, interfaces('swp1'))
+  await expect.poll(storedInterfaces, FAST_POLL).toEqual(['swp1'])
+  // Fence the store as a restore does, so the change stays spooled while NTP steps the clock.
   await store.admin.hset(keys.cluster, 'fence', '1')
-  take(linkTable, interfaces('swp1', 'swp2'))
+  emitRows(linkTable, interfaces('swp1', 'swp2'))
   await expect
-    .poll(() => JSON.parse(readFileIfExists(paths.agentStatus) ?? '{}').state, often)
+    .poll(() => JSON.parse(readFileIfExists(paths.agentStatus) ?? '{}').state, FAST_POLL)
     .toBe('searching')
-  wrong = 0
+  skewMs = 0
   await store.admin.hdel(keys.cluster, 'fence')
-  await expect.poll(seen, often).toEqual(['swp1', 'swp2'])
-  take(linkTable, interfaces('swp1', 'swp2', 'swp3'))
-  await expect.poll(seen, often).toEqual(['swp1', 'swp2', 'swp3'])
+  await expect.poll(storedInterfaces, FAST_POLL).toEqual(['swp1', 'swp2'])
+  emitRows(linkTable, interfaces('swp1', 'swp2', 'swp3'))
+  await expect.poll(storedInterfaces, FAST_POLL).toEqual(['swp1', 'swp2', 'swp3'])
 
-  const isOfThisTest = (seconds: unknown) => Math.abs(now() / 1000 - Number(seconds)) < 300
-  for (const row of await shown('interfaces', 'link'))
-    expect(row.lastChanged, String(row.interface)).toSatisfy(isOfThisTest)
+  const isRecent = (seconds: unknown) => Math.abs(now() / 1000 - Number(seconds)) < 300
+  for (const row of await queryRows('interfaces', 'link'))
+    expect(row.lastChanged, String(row.interface)).toSatisfy(isRecent)
   await expect
-    .poll(async () => (await shown('agents', 'agents'))[0]?.agentUptime, often)
-    .toSatisfy(isOfThisTest)
-  const told = log.lines.filter((line) => line.includes('clock'))
-  expect(told).toEqual([
+    .poll(async () => (await queryRows('agents', 'agents'))[0]?.agentUptime, FAST_POLL)
+    .toSatisfy(isRecent)
+  const clockWarnings = log.lines.filter((line) => line.includes('clock'))
+  expect(clockWarnings).toEqual([
     expect.stringMatching(
-      /^WARNING: the clock of this node was set \d+d:.* forward: what is spooled is dated by it$/,
+      /^WARNING: the system clock was stepped \d+d:.* forward; adjusting the timestamps of spooled batches$/,
     ),
   ])
   const { since } = JSON.parse(readFileIfExists(paths.agentStatus)!)
-  expect(since / 1000).toSatisfy(isOfThisTest)
+  expect(since / 1000).toSatisfy(isRecent)
 })

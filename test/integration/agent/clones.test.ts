@@ -9,7 +9,7 @@ import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { freshFolder, recordingLog, sampleTable } from '../../support/agent/helpers.ts'
 import { startStore } from '../../support/redis.ts'
 
-const often = { interval: 20 }
+const FAST_POLL = { interval: 20 }
 let store: Awaited<ReturnType<typeof startStore>>
 
 beforeAll(async () => {
@@ -17,8 +17,8 @@ beforeAll(async () => {
 })
 afterAll(() => store.stop())
 
-/** A real agent on a machine of its own, which has one port of that name. */
-function agentOn(machine: string, host: string, port: string, paths: Paths = resolvePaths(freshFolder())) {
+/** Starts a real agent with the given machine ID and a single port. */
+function startAgent(machine: string, host: string, port: string, paths: Paths = resolvePaths(freshFolder())) {
   const log = recordingLog()
   const table = sampleTable('port', [])
   const agent = new Agent({
@@ -45,54 +45,54 @@ function agentOn(machine: string, host: string, port: string, paths: Paths = res
   return { paths, log, status, stop, id: () => JSON.parse(readFileIfExists(paths.agentState)!).id as string }
 }
 
-/** The files of a node that was made from an image in which this agent has run. */
-function cloneOf(paths: Paths): Paths {
+/** Simulates a node cloned from an image in which this agent had already run. */
+function cloneState(paths: Paths): Paths {
   const clone = resolvePaths(freshFolder())
   mkdirSync(dirname(clone.agentState), { recursive: true })
   for (const file of ['agentState', 'agentSecret'] as const) cpSync(paths[file], clone[file])
   return clone
 }
 
-const portsOf = async (host: string) =>
+const readPorts = async (host: string) =>
   Object.keys(await store.admin.hgetall(buildStoreKeys(store.secrets.prefix).state('port', host)))
 
-test('76: of two machines of one image and one name the second is refused, and its rows are not taken', async () => {
-  const first = agentOn('one', 'leaf01', 'swp1')
-  await expect.poll(() => portsOf('leaf01'), often).toEqual(['swp1'])
-  const second = agentOn('two', 'leaf01', 'swp2', cloneOf(first.paths))
+test('76: refuses a cloned machine with the same hostname and ignores its rows', async () => {
+  const first = startAgent('one', 'leaf01', 'swp1')
+  await expect.poll(() => readPorts('leaf01'), FAST_POLL).toEqual(['swp1'])
+  const second = startAgent('two', 'leaf01', 'swp2', cloneState(first.paths))
   expect(second.log.lines[0]).toBe(
-    'WARNING: the files of this agent were made on another machine: it gets an identity of its own',
+    'WARNING: the agent state was copied from another machine; generating a new identity',
   )
   expect(second.id()).not.toBe(first.id())
-  await expect.poll(() => second.status()?.state, often).toBe('refused')
+  await expect.poll(() => second.status()?.state, FAST_POLL).toBe('refused')
   expect(second.status()!.sentence).toMatch(/^leaf01 belongs to another agent\. /)
   const [secret, other] = [first, second].map(({ paths }) => readFileIfExists(paths.agentSecret))
   expect(secret).toMatch(/^[\w-]{43}\n$/)
   expect(other).not.toBe(secret)
-  expect(await portsOf('leaf01')).toEqual(['swp1'])
-  await expect.poll(() => first.status()!.state, often).toBe('connected')
-  // A store that is late once is another matter.
+  expect(await readPorts('leaf01')).toEqual(['swp1'])
+  await expect.poll(() => first.status()!.state, FAST_POLL).toBe('connected')
+  // An occasional slow response from the store is unrelated.
   const warnings = first.log.lines.filter((line) => line.startsWith('WARNING'))
   expect(warnings.filter((line) => !line.includes('did not answer'))).toEqual([])
 })
 
-test('a name that nodes have until they are named is nobody’s own', async () => {
-  const first = agentOn('one', 'localhost', 'swp1')
-  await expect.poll(() => portsOf('localhost'), often).toEqual(['swp1'])
+test('does not reserve a default hostname for any agent', async () => {
+  const first = startAgent('one', 'localhost', 'swp1')
+  await expect.poll(() => readPorts('localhost'), FAST_POLL).toEqual(['swp1'])
   const keys = buildStoreKeys(store.secrets.prefix)
   expect(await store.admin.hexists(keys.owners, 'localhost')).toBe(0)
-  // It is named, and the next one comes.
+  // The first node gets its real name, and the next unnamed node appears.
   await first.stop()
   await store.admin.hset(keys.agent('localhost'), 'seen', Date.now() - 100_000)
-  agentOn('two', 'localhost', 'swp2')
-  await expect.poll(() => portsOf('localhost'), often).toEqual(['swp2'])
+  startAgent('two', 'localhost', 'swp2')
+  await expect.poll(() => readPorts('localhost'), FAST_POLL).toEqual(['swp2'])
 })
 
-test('76: two that nothing tells apart take turns, and both say so', async () => {
-  const first = agentOn('', 'leaf02', 'swp1')
-  await expect.poll(() => portsOf('leaf02'), often).toEqual(['swp1'])
-  const second = agentOn('', 'leaf02', 'swp2', cloneOf(first.paths))
-  const says = expect.stringMatching(/^WARNING: another agent or connection writes for leaf02 now/)
-  await expect.poll(() => first.log.lines, often).toContainEqual(says)
-  await expect.poll(() => second.log.lines, often).toContainEqual(says)
+test('76: two indistinguishable agents displace each other, and both log a warning', async () => {
+  const first = startAgent('', 'leaf02', 'swp1')
+  await expect.poll(() => readPorts('leaf02'), FAST_POLL).toEqual(['swp1'])
+  const second = startAgent('', 'leaf02', 'swp2', cloneState(first.paths))
+  const conflictWarning = expect.stringMatching(/^WARNING: another agent or connection writes for leaf02 now/)
+  await expect.poll(() => first.log.lines, FAST_POLL).toContainEqual(conflictWarning)
+  await expect.poll(() => second.log.lines, FAST_POLL).toContainEqual(conflictWarning)
 })

@@ -12,7 +12,7 @@ import { freshFolder } from '../../support/agent/helpers.ts'
 import { startStore } from '../../support/redis.ts'
 import { until } from '../../support/until.ts'
 
-/** An agent that reads nothing, until the end of the test. */
+/** Starts an agent that collects nothing. It is stopped after the test. */
 function startIdle(servers: string[]): Paths {
   const paths = resolvePaths(join(freshFolder(), 'root'))
   mkdirSync(paths.root)
@@ -30,38 +30,40 @@ function startIdle(servers: string[]): Paths {
   return paths
 }
 
-test('an agent to which nothing happens learns the new list of servers, and finds the new one when the old are gone', async () => {
-  const [old, fresh] = await Promise.all([startStore(), startStore()])
-  onTestFinished(() => fresh.stop())
+test('an idle agent learns a new server list and moves to the new server when the old one stops', async () => {
+  const [old, replacement] = await Promise.all([startStore(), startStore()])
+  onTestFinished(() => replacement.stop())
   startIdle([old.address!])
-  const heard = (store: typeof old) =>
+  const readHeartbeat = (store: typeof old) =>
     store.admin.hget(buildStoreKeys(store.secrets.prefix).agent('leaf01'), 'info')
-  await until('the old server hears it', async () => (await heard(old)) !== null)
+  await until('the old server receives a heartbeat', async () => (await readHeartbeat(old)) !== null)
   const connected = await old.admin.hget(buildStoreKeys(old.secrets.prefix).agent('leaf01'), 'connected')
 
-  await old.admin.call('FCALL', 'netq_cluster', 0, 'c1', '2', fresh.address!)
-  const beats = async () =>
+  await old.admin.call('FCALL', 'netq_cluster', 0, 'c1', '2', replacement.address!)
+  const readLastSeen = async () =>
     Number(await old.admin.hget(buildStoreKeys(old.secrets.prefix).agent('leaf01'), 'seen'))
-  const then = await beats()
-  await until('it has been answered twice since', async () => (await beats()) > then + 400)
-  // It was never anything but idle: no new connection, no batch.
+  const lastSeen = await readLastSeen()
+  await until('two more heartbeats have arrived', async () => (await readLastSeen()) > lastSeen + 400)
+  // The agent stayed idle: no new connection and no batch.
   expect(await old.admin.hget(buildStoreKeys(old.secrets.prefix).agent('leaf01'), 'connected')).toBe(
     connected,
   )
   await old.stop()
-  await until('the new server hears it', async () => (await heard(fresh)) !== null)
+  await until('the new server receives a heartbeat', async () => (await readHeartbeat(replacement)) !== null)
 })
 
-test('it asks a server again that refused, though it has a master and needs no other', async () => {
+test('keeps probing an unreachable server while connected to the master', async () => {
   const store = await startStore()
   onTestFinished(() => store.stop())
   const { agentStatus } = startIdle([store.address!])
   const status = () => JSON.parse(readFileSync(agentStatus, 'utf8')) as AgentStatus
-  await until('it is connected', () => status().state === 'connected')
-  const [away] = freshAddresses()
-  await store.admin.call('FCALL', 'netq_cluster', 0, 'c1', '2', `${store.address} ${away}`)
-  await until('it says that the other one refuses', () => /refused/.test(status().tried[away]!.why))
-  const { at } = status().tried[away]!
-  await until('it has asked again', () => status().tried[away]!.at > at)
+  await until('the agent is connected', () => status().state === 'connected')
+  const [unreachable] = freshAddresses()
+  await store.admin.call('FCALL', 'netq_cluster', 0, 'c1', '2', `${store.address} ${unreachable}`)
+  await until('the status shows the refused connection', () =>
+    /refused/.test(status().tried[unreachable]!.why),
+  )
+  const { at } = status().tried[unreachable]!
+  await until('the agent has probed again', () => status().tried[unreachable]!.at > at)
   expect(status()).toMatchObject({ state: 'connected', master: store.address })
 })

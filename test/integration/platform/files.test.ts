@@ -23,45 +23,45 @@ import { skip } from '../../setup/skip.ts'
 import { mountSmallDisk } from '../../support/small-disk.ts'
 import { until } from '../../support/until.ts'
 
-let folder: string
+let directory: string
 beforeEach(() => {
-  const mine = mkdtempSync(join(tmpdir(), 'f-'))
-  folder = mine
-  onTestFinished(() => rmSync(mine, { recursive: true, force: true }))
+  const created = mkdtempSync(join(tmpdir(), 'f-'))
+  directory = created
+  onTestFinished(() => rmSync(created, { recursive: true, force: true }))
 })
 
-/** Fills the disk of the folder but for so many bytes. */
+/** Fills the test disk until only `bytes` are free. */
 function fillUpTo(bytes: number): void {
-  writeFileSync(join(folder, 'room'), Buffer.alloc(bytes))
+  writeFileSync(join(directory, 'room'), Buffer.alloc(bytes))
   try {
-    writeFileSync(join(folder, 'ballast'), Buffer.alloc(1 << 20))
+    writeFileSync(join(directory, 'ballast'), Buffer.alloc(1 << 20))
   } catch {
-    // As much as there was room for.
+    // ENOSPC is expected.
   }
-  rmSync(join(folder, 'room'))
+  rmSync(join(directory, 'room'))
 }
 
-describe('replacing a file', () => {
-  it('makes it and the folders that it is in, with the mode that is given, and leaves nothing beside it', () => {
-    const path = join(folder, 'a/b')
+describe('replaceFile', () => {
+  it('creates the file and its parents with the given mode and leaves no temp file', () => {
+    const path = join(directory, 'a/b')
     const umask = process.umask(0o077)
     onTestFinished(() => void process.umask(umask))
     replaceFile(path, 'one', 0o600)
     replaceFile(path, 'two', 0o640)
     expect(readFileSync(path, 'utf8')).toBe('two')
     expect(statSync(path).mode & 0o777).toBe(0o640)
-    expect(readdirSync(join(folder, 'a'))).toEqual(['b'])
+    expect(readdirSync(join(directory, 'a'))).toEqual(['b'])
   })
 
-  it('has the text on the disk before it takes the name, and the name after: no test can cut the power', () => {
-    const done: string[] = []
+  it('syncs the file before the rename and the directory after it', () => {
+    const calls: string[] = []
     const { fsyncSync, renameSync } = fs
     vi.spyOn(fs, 'fsyncSync').mockImplementation((file) => {
-      done.push(fs.fstatSync(file).isDirectory() ? 'folder' : `${fs.fstatSync(file).size} bytes`)
+      calls.push(fs.fstatSync(file).isDirectory() ? 'folder' : `${fs.fstatSync(file).size} bytes`)
       fsyncSync(file)
     })
     vi.spyOn(fs, 'renameSync').mockImplementation((from, to) => {
-      done.push('name')
+      calls.push('name')
       renameSync(from, to)
     })
     syncBuiltinESMExports()
@@ -69,22 +69,22 @@ describe('replacing a file', () => {
       vi.restoreAllMocks()
       syncBuiltinESMExports()
     })
-    replaceFile(join(folder, 'file'), 'one')
-    expect(done).toEqual(['3 bytes', 'name', 'folder'])
+    replaceFile(join(directory, 'file'), 'one')
+    expect(calls).toEqual(['3 bytes', 'name', 'folder'])
   })
 
-  it('removes what a killed writer has left, and not what another one writes now', () => {
-    const path = join(folder, 'file')
+  it('removes stale temp files but not those of a concurrent writer', () => {
+    const path = join(directory, 'file')
     const names = ['file.0123456789abcdef.new', 'file.mine.new', 'file.fedcba9876543210.new']
-    for (const name of names) writeFileSync(join(folder, name), 'secret')
-    for (const name of names.slice(0, 2)) utimesSync(join(folder, name), 0, 0)
+    for (const name of names) writeFileSync(join(directory, name), 'secret')
+    for (const name of names.slice(0, 2)) utimesSync(join(directory, name), 0, 0)
     replaceFile(path, 'one')
-    expect(readdirSync(folder).sort()).toEqual(['file', ...names.slice(1)].sort())
+    expect(readdirSync(directory).sort()).toEqual(['file', ...names.slice(1)].sort())
   })
 
-  it('leaves it to whom it belongs, or gives it to whom it is to belong', () => {
+  it('preserves the owner unless another is given', () => {
     if (process.getuid?.() !== 0) skip('giving a file to another user needs root')
-    const path = join(folder, 'file')
+    const path = join(directory, 'file')
     writeFileSync(path, 'one')
     chownSync(path, 12_345, 12_346)
     replaceFile(path, 'two')
@@ -94,25 +94,22 @@ describe('replacing a file', () => {
     expect(statSync(path)).toMatchObject({ uid: 0, gid: 12_347 })
   })
 
-  it.each([0, 8192])(
-    'on a disk with room for %d bytes leaves the old text, and nothing beside it',
-    (room) => {
-      mountSmallDisk(folder, '64k')
-      const path = join(folder, 'file')
-      const old = 'old\n'.repeat(2500)
-      replaceFile(path, old)
-      fillUpTo(room)
-      expect(() => replaceFile(path, 'new\n'.repeat(2500))).toThrow(/ENOSPC/)
-      expect(readFileSync(path, 'utf8')).toBe(old)
-      expect(readdirSync(folder).sort()).toEqual(['ballast', 'file'])
-      rmSync(join(folder, 'ballast'))
-      replaceFile(path, 'new')
-      expect(readFileSync(path, 'utf8')).toBe('new')
-    },
-  )
+  it.each([0, 8192])('keeps the old content and leaves no temp file with %d bytes free', (freeBytes) => {
+    mountSmallDisk(directory, '64k')
+    const path = join(directory, 'file')
+    const old = 'old\n'.repeat(2500)
+    replaceFile(path, old)
+    fillUpTo(freeBytes)
+    expect(() => replaceFile(path, 'new\n'.repeat(2500))).toThrow(/ENOSPC/)
+    expect(readFileSync(path, 'utf8')).toBe(old)
+    expect(readdirSync(directory).sort()).toEqual(['ballast', 'file'])
+    rmSync(join(directory, 'ballast'))
+    replaceFile(path, 'new')
+    expect(readFileSync(path, 'utf8')).toBe('new')
+  })
 
-  it('does not write where a link leads that somebody put in its way', () => {
-    const [path, victim] = [join(folder, 'file'), join(folder, 'victim')]
+  it('does not follow a planted symlink', () => {
+    const [path, victim] = [join(directory, 'file'), join(directory, 'victim')]
     writeFileSync(victim, 'mine')
     symlinkSync(victim, path)
     replaceFile(path, 'text')
@@ -120,56 +117,57 @@ describe('replacing a file', () => {
     expect(lstatSync(path).isFile()).toBe(true)
   })
 
-  it('writes under a name first that nobody can know before', async () => {
+  it('uses an unpredictable temp name', async () => {
     const names = new Set<string>()
-    const watcher = watch(folder, (_, name) => names.add(name!))
+    const watcher = watch(directory, (_, name) => names.add(name!))
     onTestFinished(() => watcher.close())
-    for (const text of ['one', 'two', 'three']) replaceFile(join(folder, 'file'), text)
-    replaceFile(join(folder, 'last'), 'text')
-    await until('all is seen', () => names.has('last'))
-    const fresh = [...names].filter((name) => name.startsWith('file.'))
-    expect(fresh.length).toBe(3)
-    for (const name of fresh) expect(name).toMatch(/^file\.[0-9a-f]{16}\.new$/)
+    for (const text of ['one', 'two', 'three']) replaceFile(join(directory, 'file'), text)
+    replaceFile(join(directory, 'last'), 'text')
+    await until('all events have arrived', () => names.has('last'))
+    const tempNames = [...names].filter((name) => name.startsWith('file.'))
+    expect(tempNames.length).toBe(3)
+    for (const name of tempNames) expect(name).toMatch(/^file\.[0-9a-f]{16}\.new$/)
   })
 
-  it('does not take the place of a folder, and says what to do', () => {
-    const path = join(folder, 'file')
+  it('refuses to replace a directory and explains what to do', () => {
+    const path = join(directory, 'file')
     mkdirSync(join(path, 'inside'), { recursive: true })
     for (const call of [() => replaceFile(path, 'text'), () => readFileIfExists(path)])
-      expect(call).toThrow(`${path} is no file, and one belongs there. It was left as it is: move it away`)
-    expect(readdirSync(folder)).toEqual(['file'])
+      expect(call).toThrow(`${path} is not a regular file. It was left unchanged: move it away`)
+    expect(readdirSync(directory)).toEqual(['file'])
     expect(readdirSync(path)).toEqual(['inside'])
   })
 })
 
-describe('reading in a folder of another user', () => {
-  it('waits for no pipe, and reads where no link leads', () => {
-    const [own, theirs] = [join(folder, 'own'), join(folder, 'theirs')]
-    for (const one of [own, theirs]) mkdirSync(one)
-    writeFileSync(join(own, 'secret'), 'secret')
-    writeFileSync(join(theirs, 'file'), 'text')
-    symlinkSync(join(own, 'secret'), join(theirs, 'link'))
-    symlinkSync(own, join(folder, 'linked'))
-    execFileSync('mkfifo', [join(theirs, 'pipe')])
-    const file = openUntrustedFile(join(theirs, 'file'))
+describe('openUntrustedFile', () => {
+  it('rejects FIFOs and symlinks', () => {
+    const [trusted, untrusted] = [join(directory, 'own'), join(directory, 'theirs')]
+    for (const path of [trusted, untrusted]) mkdirSync(path)
+    writeFileSync(join(trusted, 'secret'), 'secret')
+    writeFileSync(join(untrusted, 'file'), 'text')
+    symlinkSync(join(trusted, 'secret'), join(untrusted, 'link'))
+    symlinkSync(trusted, join(directory, 'linked'))
+    execFileSync('mkfifo', [join(untrusted, 'pipe')])
+    const file = openUntrustedFile(join(untrusted, 'file'))
     expect(readFileSync(file, 'utf8')).toBe('text')
     closeSync(file)
-    expect(() => openUntrustedFile(join(theirs, 'link'))).toThrow(/ELOOP/)
-    expect(() => openUntrustedFile(join(folder, 'linked', 'secret'), true)).toThrow(/ENOTDIR|ELOOP/)
+    expect(() => openUntrustedFile(join(untrusted, 'link'))).toThrow(/ELOOP/)
+    expect(() => openUntrustedFile(join(directory, 'linked', 'secret'), true)).toThrow(/ENOTDIR|ELOOP/)
     for (const call of [openUntrustedFile, readFileIfExists]) {
-      expect(() => call(join(theirs, 'pipe'))).toThrow(/pipe is no file/)
-      expect(() => call(theirs)).toThrow(/theirs is no file/)
+      expect(() => call(join(untrusted, 'pipe'))).toThrow(/pipe is not a regular file/)
+      expect(() => call(untrusted)).toThrow(/theirs is not a regular file/)
     }
   })
 })
 
-it('nobody else renames a file into its place: that alone is undone by a power loss', () => {
+it('only known modules rename files, because an unsynced rename is undone by a power loss', () => {
   const source = join(import.meta.dirname, '../../../src')
   const files = readdirSync(source, { recursive: true, encoding: 'utf8' }).filter((name) =>
     name.endsWith('.ts'),
   )
   const renaming = files.filter((name) => /\brename(Sync)?\(/.test(readFileSync(join(source, name), 'utf8')))
-  // A lock is of one boot only, a damaged file is put aside again; the other two sync what they have moved.
+  // A lock lasts for one boot, a corrupt file would be quarantined again, and the other two sync their
+  // renames.
   expect(renaming.sort()).toEqual([
     'history/maintenance/recover.ts',
     'platform/files.ts',

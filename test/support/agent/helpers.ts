@@ -9,50 +9,54 @@ import type { Batch } from '../../../src/model/protocol/batch.ts'
 import type { Log } from '../../../src/platform/log.ts'
 import type { Table } from '../../../src/tables/core/table.ts'
 
-/** A folder that is gone when the test is over. */
+/** Creates a temporary directory that is removed after the test. */
 export function freshFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'agent-'))
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  return folder
+  const directory = mkdtempSync(join(tmpdir(), 'agent-'))
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  return directory
 }
 
-/** A log whose lines can be read: `WARNING: sentence`. */
+/** A log that records its lines as `WARNING: message`. */
 export function recordingLog(): Log & { readonly lines: string[] } {
   const lines: string[] = []
-  const at = (level: string) => (sentence: string) => void lines.push(`${level}: ${sentence}`)
+  const createWriter = (level: string) => (message: string) => void lines.push(`${level}: ${message}`)
   return {
     lines,
     debug: () => {},
-    info: at('INFO'),
-    warning: at('WARNING'),
-    error: at('ERROR'),
+    info: createWriter('INFO'),
+    warning: createWriter('WARNING'),
+    error: createWriter('ERROR'),
   }
 }
 
-export const roomy: SpoolOptions = { capBytes: 64 << 20 }
+export const LARGE_SPOOL: SpoolOptions = { capBytes: 64 << 20 }
 
-export function openSpool(folder: string, options: SpoolOptions = roomy, log = recordingLog()): Spool {
-  const spool = Spool.open(folder, options, log)
+export function openSpool(
+  directory: string,
+  options: SpoolOptions = LARGE_SPOOL,
+  log = recordingLog(),
+): Spool {
+  const spool = Spool.open(directory, options, log)
   onTestFinished(() => spool.close())
   return spool
 }
 
-/** Takes batches as the store does: only what follows the mark is applied. */
-export class StoreDouble {
-  mark = 0
+/** Applies batches as the store does: only one that follows the last applied batch is accepted. */
+export class FakeStore {
+  appliedSeq = 0
   readonly applied: Batch[] = []
 
-  /** Everything that the spool has for it. Throws if the spool offers what does not follow. */
-  take(spool: Spool): void {
+  /** Applies everything in the spool. Throws if the spool breaks the sequence. */
+  drain(spool: Spool): void {
     for (let batches = this.next(spool); batches.length > 0; batches = this.next(spool)) {
       for (const batch of batches) this.apply(batch)
     }
   }
 
   apply(batch: Batch): void {
-    if (batch.prev !== this.mark)
-      throw new Error(`batch ${batch.seq} follows ${batch.prev}, the mark is ${this.mark}`)
-    this.mark = batch.seq
+    if (batch.prev !== this.appliedSeq)
+      throw new Error(`batch ${batch.seq} follows ${batch.prev}, the mark is ${this.appliedSeq}`)
+    this.appliedSeq = batch.seq
     this.applied.push(batch)
   }
 
@@ -61,19 +65,19 @@ export class StoreDouble {
   }
 
   private next(spool: Spool): readonly Batch[] {
-    return spool.after(this.mark, 7, 1 << 20)
+    return spool.after(this.appliedSeq, 7, 1 << 20)
   }
 }
 
-/** For collectors of tables of which none follows the kernel. */
-export const noParts: RowSink = {
+/** For collectors without incremental tables. */
+export const UNUSED_ROW_SINK: RowSink = {
   beginSnapshot: ({ name }) => {
-    throw new Error(`${name} was not to come in parts`)
+    throw new Error(`${name} is not expected to be incremental`)
   },
   update: () => {},
 }
 
-/** A table that reads one `name number` a line from a program's output. */
+/** A table that parses one `name number` pair per line of a program's output. */
 export function sampleTable(name: string, argv: readonly string[], triggers: readonly string[] = []): Table {
   return {
     name,

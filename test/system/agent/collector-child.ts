@@ -1,14 +1,14 @@
 /**
- * A collector in whatever network namespace it is started in: prints a JSON line {table, rows, at, log} a
- * reading (`at` in ms), and a line {log} a log sentence, until its standard input ends.
+ * Runs a collector in the current network namespace until stdin ends. Prints a JSON line {table, rows, at}
+ * per snapshot (`at` in ms) and {log} per log message.
  */
 import { Collector } from '../../../src/agent/collect/collector.ts'
 import type { Table } from '../../../src/tables/core/table.ts'
-import { noParts } from '../../support/agent/helpers.ts'
+import { UNUSED_ROW_SINK } from '../../support/agent/helpers.ts'
 
-const say = (what: object) => process.stdout.write(`${JSON.stringify(what)}\n`)
+const print = (value: object) => process.stdout.write(`${JSON.stringify(value)}\n`)
 
-/** Names that a JSON answer of `ip` has in this field. */
+/** A table of the values of one field in the JSON output of `ip`. */
 function names(name: string, argv: readonly string[], field: string, triggers: readonly string[]): Table {
   return {
     name,
@@ -37,20 +37,20 @@ const collector = new Collector({
         ),
     },
   ],
-  onRows: (table, rows) => say({ table: table.name, rows: rows.map((row) => row.name), at: Date.now() }),
-  sink: noParts,
-  // So long that only triggers can bring news within the test.
+  onRows: (table, rows) => print({ table: table.name, rows: rows.map((row) => row.name), at: Date.now() }),
+  sink: UNUSED_ROW_SINK,
+  // Long enough that only triggers cause polls during the test.
   periodMs: 3_600_000,
   log: {
     debug: () => {},
-    info: (log) => say({ log }),
-    warning: (log) => say({ log }),
-    error: (log) => say({ log }),
+    info: (log) => print({ log }),
+    warning: (log) => print({ log }),
+    error: (log) => print({ log }),
   },
 })
 collector.start()
 process.stdin.on('end', async () => {
   await collector.stop()
-  say({ stopped: true, cpuMs: Math.round((process.cpuUsage().user + process.cpuUsage().system) / 1000) })
+  print({ stopped: true, cpuMs: Math.round((process.cpuUsage().user + process.cpuUsage().system) / 1000) })
 })
 process.stdin.resume()

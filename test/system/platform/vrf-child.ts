@@ -1,7 +1,7 @@
 /*
- * One side of vrf.test.ts, in a network namespace of its own: `serve <name> <folder>` answers on the port of
- * netqd until it is ended; `ask <vrf> <address> <folder>` prints what a Redis and a netqd that are reached by
- * a VRF say of themselves.
+ * One side of vrf.test.ts, run in its own network namespace. `serve <name> <directory>` responds on netqd's
+ * port until killed. `ask <vrf> <address> <directory>` prints the names of the Redis and netqd reached
+ * through a VRF.
  */
 import { createServer } from 'node:https'
 import { join } from 'node:path'
@@ -16,25 +16,30 @@ import { loadIdentity } from '../../../src/server/pki/identity.ts'
 import { connectRedis } from '../../../src/store/client/connection.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 
-const [what, first = '', second = '', third = ''] = process.argv.slice(2)
+const [mode, first = '', second = '', third = ''] = process.argv.slice(2)
 
-function serve(name: string, folder: string): void {
-  const { key, certificate } = loadIdentity(resolvePaths(folder))
+function serve(name: string, directory: string): void {
+  const { key, certificate } = loadIdentity(resolvePaths(directory))
   const server = createServer({ key, cert: certificate }, (_, response) => response.end(name))
   server.listen(SHOW_PORT, () => console.log('listening'))
 }
 
-async function ask(vrf: string, host: string, folder: string): Promise<void> {
-  const way = toVrfDevice(vrf)
+async function ask(vrf: string, host: string, directory: string): Promise<void> {
+  const device = toVrfDevice(vrf)
   const redis = async () => {
-    const target = { host, port: REDIS_PORT, ...(way === undefined ? {} : { vrf: way }) }
+    const target = { host, port: REDIS_PORT, ...(device === undefined ? {} : { vrf: device }) }
     const connection = await connectRedis(target)
-    const said = await connection.get('name')
+    const name = await connection.get('name')
     connection.disconnect()
-    return said
+    return name
   }
   const log = createLog('test', 'error')
-  const relay = new QueryRelay(() => [host], new KnownServers(join(folder, `known-${vrf}`), log), log, way)
+  const relay = new QueryRelay(
+    () => [host],
+    new KnownServers(join(directory, `known-${vrf}`), log),
+    log,
+    device,
+  )
   const netqd = async () => {
     const { body } = await relay.show({ question: 'interfaces', args: {} })
     return typeof body === 'string' ? body : text(body)
@@ -42,5 +47,5 @@ async function ask(vrf: string, host: string, folder: string): Promise<void> {
   console.log(JSON.stringify([await redis().catch(errorMessage), await netqd().catch(errorMessage)]))
 }
 
-if (what === 'serve') serve(first, second)
+if (mode === 'serve') serve(first, second)
 else await ask(first, second, third)

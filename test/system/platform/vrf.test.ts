@@ -9,17 +9,17 @@ import { freshFolder } from '../../support/agent/helpers.ts'
 import { until } from '../../support/until.ts'
 
 const CHILD = resolve(import.meta.dirname, 'vrf-child.ts')
-/** Both servers have it, each in a network of its own. */
+/** Both servers use this address, each in its own network. */
 const ADDRESS = '10.99.7.1'
 
 const ip = (...args: string[]) => execFileSync('ip', args, { stdio: 'pipe' })
 
 beforeEach(() => {
-  const why = findNetworkBlocker()
-  if (why) skip(why)
+  const reason = findNetworkBlocker()
+  if (reason) skip(reason)
 })
 
-/** A namespace that is gone after the test. */
+/** Creates a namespace that is deleted after the test. */
 function namespace(name: string): string {
   const full = `nqt-${process.env.NETQ_TEST_RUN}-${name}`
   ip('netns', 'add', full)
@@ -28,8 +28,8 @@ function namespace(name: string): string {
   return full
 }
 
-/** A program in a namespace, ended after the test. */
-function inside(name: string, ...argv: string[]) {
+/** Runs a program in a namespace until the test ends. */
+function spawnIn(name: string, ...argv: string[]) {
   const child = spawn('ip', ['netns', 'exec', name, ...argv], { stdio: ['ignore', 'pipe', 'inherit'] })
   onTestFinished(async () => {
     if (child.exitCode !== null || child.signalCode !== null) return
@@ -40,8 +40,8 @@ function inside(name: string, ...argv: string[]) {
 }
 
 /**
- * Whether this kernel has VRFs; where it has none, a device to which a socket is bound is as much of one as
- * can be had.
+ * Creates a VRF and returns its name. Without kernel VRF support, returns the device, which can be bound the
+ * same way.
  */
 function makeVrf(node: string, device: string): string {
   try {
@@ -54,8 +54,8 @@ function makeVrf(node: string, device: string): string {
   return 'mgmt'
 }
 
-test('what an agent and a netqd of a node connect to is what their VRF leads to, and a VRF that is not there is said', async () => {
-  const folder = freshFolder()
+test('Redis and netqd connections use the configured VRF, and a missing VRF is reported', async () => {
+  const directory = freshFolder()
   const node = namespace('vrf-node')
   for (const name of ['plain', 'mgmt']) {
     const server = namespace(`vrf-${name}`)
@@ -64,22 +64,22 @@ test('what an agent and a netqd of a node connect to is what their VRF leads to,
     ip('-n', server, 'link', 'set', 'eth0', 'up')
     ip('-n', node, 'addr', 'add', '10.99.7.2/24', 'dev', `to-${name}`)
     ip('-n', node, 'link', 'set', `to-${name}`, 'up')
-    inside(server, 'redis-server', '--port', String(REDIS_PORT), '--save', '', '--protected-mode', 'no')
-    const netqd = inside(server, process.execPath, CHILD, 'serve', name, join(folder, name))
+    spawnIn(server, 'redis-server', '--port', String(REDIS_PORT), '--save', '', '--protected-mode', 'no')
+    const netqd = spawnIn(server, process.execPath, CHILD, 'serve', name, join(directory, name))
     await once(netqd.stdout, 'data')
-    await until(`Redis of ${name} answers`, async () => {
+    await until(`Redis in ${name} responds`, async () => {
       ip('netns', 'exec', server, 'redis-cli', 'set', 'name', name)
       return true
     })
   }
   const vrf = makeVrf(node, 'to-mgmt')
-  const ask = (by: string) => {
-    const argv = ['netns', 'exec', node, process.execPath, CHILD, 'ask', by, ADDRESS, folder]
+  const ask = (vrfName: string) => {
+    const argv = ['netns', 'exec', node, process.execPath, CHILD, 'ask', vrfName, ADDRESS, directory]
     return JSON.parse(execFileSync('ip', argv, { encoding: 'utf8' })) as unknown
   }
   expect(ask('default')).toEqual(['plain', 'plain'])
   expect(ask(vrf)).toEqual(['mgmt', 'mgmt'])
-  const missing = 'cannot be reached: this node has no VRF called nowhere'
+  const missing = 'cannot be reached: VRF nowhere does not exist on this node'
   expect(ask('nowhere')).toEqual([
     `${ADDRESS}:${REDIS_PORT} ${missing}`,
     expect.stringContaining(`${ADDRESS} does not answer: ${missing}`),

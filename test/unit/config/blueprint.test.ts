@@ -2,13 +2,13 @@ import { expect, it } from 'vitest'
 import { parseBlueprint } from '../../../src/config/blueprint.ts'
 import type { ConfigError } from '../../../src/config/yml-file.ts'
 
-const mistakes = (text: string) =>
+const readIssues = (text: string) =>
   parseBlueprint('topology.dot', text).then(
     () => [],
     (error: ConfigError) => error.lines,
   )
 
-it('a graph says its cables, whatever else is in it', async () => {
+it('parses the edges of a DOT graph and ignores everything else', async () => {
   const text = `graph "lab" {
   // the leafs
   "leaf01" [os="vx"  memory="1024"]
@@ -26,7 +26,7 @@ it('a graph says its cables, whatever else is in it', async () => {
   ])
 })
 
-it('JSON has the same', async () => {
+it('parses links from JSON', async () => {
   const end = (node: string, port: string) => ({ node, interface: port })
   const links = [[end('leaf01', 'swp51'), end('spine01', 'swp1')]]
   const cables = [['leaf01', 'swp51', 'spine01', 'swp1']]
@@ -34,21 +34,21 @@ it('JSON has the same', async () => {
   expect(await parseBlueprint('a.json', JSON.stringify({ content: { links } }, null, 2))).toEqual(cables)
 })
 
-it('all that is wrong is said at once, with its line', async () => {
+it('reports all issues at once, with line numbers', async () => {
   expect(
-    await mistakes(`graph {
+    await readIssues(`graph {
   "leaf01":"swp51" -- "spine01"
   leaf01:swp1 -- spine01:swp1
   leaf02:swp1 -> spine01:swp2
   leaf03:swp1 -- spine01:swp1
 }`),
   ).toEqual([
-    'topology.dot, line 2: `"leaf01":"swp51" -- "spine01"` is no cable such as "leaf01":"swp51" -- "spine01":"swp1"',
-    'topology.dot, line 4: `leaf02:swp1 -> spine01:swp2` is no cable such as "leaf01":"swp51" -- "spine01":"swp1"',
-    'topology.dot, line 5: spine01 swp1 has a cable already',
+    'topology.dot, line 2: `"leaf01":"swp51" -- "spine01"` is not a valid link; expected an edge such as "leaf01":"swp51" -- "spine01":"swp1"',
+    'topology.dot, line 4: `leaf02:swp1 -> spine01:swp2` is not a valid link; expected an edge such as "leaf01":"swp51" -- "spine01":"swp1"',
+    'topology.dot, line 5: spine01 swp1 is used by more than one link',
   ])
-  expect(await mistakes('graph {}')).toEqual([expect.stringContaining('no cable is in it')])
-  expect(await mistakes('{"links": [\n[{"node": "leaf01"}, {"node": "b", "interface": "c"}]\n]}')).toEqual([
+  expect(await readIssues('graph {}')).toEqual([expect.stringContaining('the file defines no links')])
+  expect(await readIssues('{"links": [\n[{"node": "leaf01"}, {"node": "b", "interface": "c"}]\n]}')).toEqual([
     'topology.dot, line 2: `interface` must be a name',
   ])
 })

@@ -29,7 +29,7 @@ function write(path: string, text: string): void {
 const read = () => readFileSync(paths.netqConfig, 'utf8')
 const fragment = (name: string) => join(paths.netqConfigDir, name)
 
-async function mistakes(): Promise<readonly string[]> {
+async function readIssues(): Promise<readonly string[]> {
   const error = await readNetqConfig(paths).then(
     () => undefined,
     (thrown: unknown) => thrown,
@@ -38,7 +38,7 @@ async function mistakes(): Promise<readonly string[]> {
   return (error as ConfigError).lines
 }
 
-/** The sections beside the agent's, where nothing is said. */
+/** Defaults of the sections other than the agent's. */
 const others = {
   stats: { retentionDays: 30 },
   backup: { intervalMs: 300_000, on: 'all', keep: 48, maxAgeMs: 7 * 24 * 3_600_000 },
@@ -61,12 +61,12 @@ describe('reading netq.yml', () => {
     ['an empty file', ''],
     ['only comments', '# nothing yet\n'],
     ['an empty section', 'netq-agent:\n'],
-  ])('%s: the defaults', async (_what, text) => {
+  ])('uses the defaults with %s', async (_name, text) => {
     if (text !== undefined) write(paths.netqConfig, text)
     expect(await readNetqConfig(paths)).toEqual({ agent: defaults, ...others })
   })
 
-  it('a key of a later file of config.d takes the place of an earlier one', async () => {
+  it('a later file in config.d overrides earlier ones key by key', async () => {
     write(paths.netqConfig, 'netq-agent:\n  servers: [10.0.0.5]\n  port: 2000\n  hostname: leaf01\n')
     write(fragment('20-later.yml'), 'netq-agent:\n  port: 4000\n')
     write(fragment('10-first.yml'), 'netq-agent:\n  port: 3000\n  vrf: mgmt\n  log_level: debug\n')
@@ -84,7 +84,7 @@ describe('reading netq.yml', () => {
     })
   })
 
-  it('tells all mistakes of all files together, with their lines', async () => {
+  it('reports the issues of all files together, with line numbers', async () => {
     write(
       paths.netqConfig,
       [
@@ -100,29 +100,29 @@ describe('reading netq.yml', () => {
       ].join('\n'),
     )
     write(fragment('more.yml'), 'netq-agent:\n  heartbeat_seconds: soon\n  log_level: loud\n')
-    expect(await mistakes()).toEqual([
+    expect(await readIssues()).toEqual([
       `${paths.netqConfig}, line 3: \`servers\`: ts02 is not an IPv4 address. You cannot use DNS names here`,
-      `${paths.netqConfig}, line 6: \`port\` must be a whole number from 1025 to 65535`,
-      `${paths.netqConfig}, line 7: the key \`verf\` is not known (known: servers, port, vrf, heartbeat_seconds, log_level, hostname, stats, rows_per_table)`,
-      `${paths.netqConfig}, line 8: the key \`netq-agnet\` is not known (known: netq-agent, netq-notifier, notifier-integrations, notifier-filters, notifier-silences, netq-stats, netq-backup, user-commands)`,
-      `${fragment('more.yml')}, line 2: \`heartbeat_seconds\` must be a whole number from 1 to 300`,
+      `${paths.netqConfig}, line 6: \`port\` must be an integer from 1025 to 65535`,
+      `${paths.netqConfig}, line 7: unknown key \`verf\` (valid keys: servers, port, vrf, heartbeat_seconds, log_level, hostname, stats, rows_per_table)`,
+      `${paths.netqConfig}, line 8: unknown key \`netq-agnet\` (valid keys: netq-agent, netq-notifier, notifier-integrations, notifier-filters, notifier-silences, netq-stats, netq-backup, user-commands)`,
+      `${fragment('more.yml')}, line 2: \`heartbeat_seconds\` must be an integer from 1 to 300`,
       `${fragment('more.yml')}, line 3: \`log_level\` must be one of debug, info, warning, error`,
     ])
   })
 
-  it('takes how long statistics are kept, in days or weeks', async () => {
+  it('accepts the statistics retention in days or weeks', async () => {
     write(paths.netqConfig, 'netq-stats: {retention: 2w}\nnetq-agent: {stats: true}\n')
     expect(await readNetqConfig(paths)).toMatchObject({
       agent: { stats: true },
       stats: { retentionDays: 14 },
     })
     write(paths.netqConfig, 'netq-stats:\n  retention: 0d\n')
-    expect(await mistakes()).toEqual([
-      `${paths.netqConfig}, line 2: \`retention\` must be whole days, from 1d to 9999d, such as 30d or 26w`,
+    expect(await readIssues()).toEqual([
+      `${paths.netqConfig}, line 2: \`retention\` must be a whole number of days from 1d to 9999d, such as 30d or 26w`,
     ])
   })
 
-  it('turns the statistics of the agent on and off, and leaves the rest as it was', async () => {
+  it('enables and disables agent statistics without changing the rest of the file', async () => {
     const text = 'netq-agent:\n  # ours\n  servers:\n    - 10.0.0.5\n'
     write(paths.netqConfig, text)
     expect(await writeAgentStats(paths, true)).toBe(true)
@@ -132,12 +132,12 @@ describe('reading netq.yml', () => {
     expect(read()).toBe(text)
   })
 
-  it('leaves the sections of the notifier to the notifier, and wants them in netq.yml', async () => {
+  it('does not validate the notifier sections, and allows them only in netq.yml', async () => {
     write(paths.netqConfig, 'netq-agent:\n  port: 2000\nnotifier-filters: [not looked into]\n')
     expect((await readNetqConfig(paths)).agent.port).toBe(2000)
     write(fragment('slack.yml'), 'netq-agent:\n  port: 3000\nnotifier-integrations: []\n')
-    expect(await mistakes()).toEqual([
-      `${fragment('slack.yml')}, line 3: \`notifier-integrations\` is read from ${paths.netqConfig} only: move it there`,
+    expect(await readIssues()).toEqual([
+      `${fragment('slack.yml')}, line 3: \`notifier-integrations\` is only allowed in ${paths.netqConfig}: move it there`,
     ])
   })
 
@@ -145,28 +145,28 @@ describe('reading netq.yml', () => {
     ['a: *b\n', 'line 1: not valid YAML (Unresolved alias'],
     ['netq-agent:\n  servers: [10.0.0.5\n', 'line 3: not valid YAML'],
     ['netq-agent:\n  port: 2000\n  port: 3000\n', 'line 3: not valid YAML (Map keys must be unique)'],
-    ['- netq-agent\n', 'line 1: a section such as `netq-agent:` is expected'],
-    ['netq-agent: [1]\n', 'line 1: `netq-agent` must be a section of keys'],
+    ['- netq-agent\n', 'line 1: expected a section such as `netq-agent:`'],
+    ['netq-agent: [1]\n', 'line 1: `netq-agent` must be a mapping of keys to values'],
     ['netq-agent:\n  servers: 10.0.0.5\n', 'line 2: `servers` must be a list of IPv4 addresses'],
     ['netq-agent:\n  servers: [10.0.0.5, 7]\n', 'line 2:'],
-    ['netq-agent:\n  port: 2000.5\n', 'line 2: `port` must be a whole number from 1025 to 65535'],
-    ['netq-agent:\n  hostname: "a b"\n', 'line 2: `hostname` must be letters, digits, dots, dashes'],
+    ['netq-agent:\n  port: 2000.5\n', 'line 2: `port` must be an integer from 1025 to 65535'],
+    ['netq-agent:\n  hostname: "a b"\n', 'line 2: `hostname` may contain only letters, digits, dots, dashes'],
     ['netq-agent:\n  vrf: a-name-that-is-too-long\n', 'line 2: `vrf` must be the name of a VRF'],
-  ])('%j', async (text, mistake) => {
+  ])('rejects %j', async (text, issue) => {
     write(paths.netqConfig, text)
-    const found = await mistakes()
-    expect(found).toHaveLength(1)
-    expect(found[0]).toContain(`${paths.netqConfig}, ${mistake}`)
+    const issues = await readIssues()
+    expect(issues).toHaveLength(1)
+    expect(issues[0]).toContain(`${paths.netqConfig}, ${issue}`)
   })
 })
 
 describe('writing the servers', () => {
-  it('makes the file where there is none', async () => {
+  it('creates a missing file', async () => {
     expect(await writeAgentServers(paths, { servers: ['10.0.0.5'], port: 6380 })).toBe(true)
     expect(read()).toBe('netq-agent:\n  servers:\n    - 10.0.0.5\n  port: 6380\n')
   })
 
-  it('keeps comments and other keys, the mode of the file, and a symbolic link to it', async () => {
+  it('preserves comments, other keys, the file mode and a symlink', async () => {
     const real = join(paths.root, 'elsewhere.yml')
     write(
       real,
@@ -207,13 +207,13 @@ describe('writing the servers', () => {
     expect(statSync(real).mode & 0o777).toBe(0o600)
   })
 
-  it('keeps a file of comments', async () => {
+  it('preserves a file that has only comments', async () => {
     write(paths.netqConfig, '# how to fill this in: see the wiki\n')
     await writeAgentServers(paths, { servers: ['10.0.0.5'] })
     expect(read()).toBe('# how to fill this in: see the wiki\n\nnetq-agent:\n  servers:\n    - 10.0.0.5\n')
   })
 
-  it('takes the servers out again', async () => {
+  it('removes the servers', async () => {
     write(paths.netqConfig, 'netq-agent:\n  servers: [10.0.0.5]\n  port: 2000\n  hostname: leaf01\n')
     expect(await writeAgentServers(paths, {})).toBe(true)
     expect(read()).toBe('netq-agent:\n  hostname: leaf01\n')
@@ -221,7 +221,7 @@ describe('writing the servers', () => {
   })
 
   it.each(['netq-agent:\n  servers: [10.0.0.5\n', 'netq-agent: yes please\n', '- a list\n'])(
-    'leaves %j as it is',
+    'leaves the invalid file %j unchanged',
     async (text) => {
       write(paths.netqConfig, text)
       await expect(writeAgentServers(paths, { servers: ['10.0.0.5'] })).rejects.toBeInstanceOf(ConfigError)

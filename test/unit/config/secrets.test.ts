@@ -19,7 +19,7 @@ beforeEach(() => {
   onTestFinished(() => rmSync(root, { recursive: true, force: true }))
 })
 
-it('the services read what they need of the secrets of their server, and no more', () => {
+it('the service secrets contain only what the services need', () => {
   expect(readServiceSecrets(paths)).toBeUndefined()
   const { prefix, reader, notifier, ...others } = ensureSecrets(paths)
   expect(readServiceSecrets(paths)).toEqual({ prefix, reader, notifier })
@@ -29,7 +29,7 @@ it('the services read what they need of the secrets of their server, and no more
   expect(statSync(paths.serviceSecrets).mode & 0o777).toBe(0o640)
 })
 
-it('they are those of the key, where they are of another one, not there, or damaged', () => {
+it('regenerates service secrets that are missing, outdated or corrupt', () => {
   const first = ensureSecrets(paths)
   rmSync(paths.serviceSecrets)
   ensureSecrets(paths)
@@ -38,12 +38,12 @@ it('they are those of the key, where they are of another one, not there, or dama
   expect(reader).not.toBe(first.reader)
   expect(readServiceSecrets(paths)?.reader).toBe(reader)
   writeFileSync(paths.serviceSecrets, '{"prefix":')
-  expect(() => readServiceSecrets(paths)).toThrow(/services\.json is damaged; .* systemctl restart cts-auth$/)
+  expect(() => readServiceSecrets(paths)).toThrow(/services\.json is corrupt; .* systemctl restart cts-auth$/)
   ensureSecrets(paths)
   expect(readServiceSecrets(paths)?.reader).toBe(reader)
 })
 
-it('they belong to the group of the services, where there is one', () => {
+it('the service secrets belong to the service group, if it exists', () => {
   if (process.getuid?.() !== 0) skip('giving a file to a group needs root')
   mkdirSync(dirname(paths.users), { recursive: true })
   writeFileSync(paths.users, 'root:x:0:0::/:/bin/sh\nnetqd:x:61238:61239::/:/bin/false\n')
@@ -52,33 +52,28 @@ it('they belong to the group of the services, where there is one', () => {
 })
 
 it.each([
-  ['a folder', () => mkdirSync(paths.secrets)],
-  ['cut off', () => writeFileSync(paths.secrets, '{"key":"00')],
-])(
-  'where the file of the key is %s it comes back from its copy; without one a sentence says what to do',
-  (_, damage) => {
-    const first = ensureSecrets(paths)
-    const told: string[] = []
-    const damaged = () => {
-      rmSync(paths.secrets, { recursive: true })
-      damage()
-      repairSecrets(paths, (sentence) => told.push(sentence))
-    }
-    damaged()
-    expect(readSecrets(paths)).toEqual(first)
-    expect(told.join()).toMatch(
-      /^\S+secrets\.json was damaged, and is as before again, .* kept as \S+\.damaged-/,
-    )
-    // A member that joins another cluster has the key of that one.
-    const second = generateSecrets(paths)
-    damaged()
-    expect(readSecrets(paths)).toEqual(second)
-    rmSync(paths.secretsCopy)
-    told.length = 0
-    damaged()
-    expect(() => readSecrets(paths)).toThrow(
-      /secrets\.json is (damaged\. It was left|no file, and one belongs there)/,
-    )
-    expect(told).toEqual([])
-  },
-)
+  ['a directory', () => mkdirSync(paths.secrets)],
+  ['truncated', () => writeFileSync(paths.secrets, '{"key":"00')],
+])('restores a key file that is %s from its copy, and explains what to do without one', (_, corrupt) => {
+  const first = ensureSecrets(paths)
+  const warnings: string[] = []
+  const corruptAndRepair = () => {
+    rmSync(paths.secrets, { recursive: true })
+    corrupt()
+    repairSecrets(paths, (message) => warnings.push(message))
+  }
+  corruptAndRepair()
+  expect(readSecrets(paths)).toEqual(first)
+  expect(warnings.join()).toMatch(
+    /^\S+secrets\.json was corrupt and has been restored .* moved to \S+\.damaged-/,
+  )
+  // After joining another cluster, the copy holds that cluster's key.
+  const second = generateSecrets(paths)
+  corruptAndRepair()
+  expect(readSecrets(paths)).toEqual(second)
+  rmSync(paths.secretsCopy)
+  warnings.length = 0
+  corruptAndRepair()
+  expect(() => readSecrets(paths)).toThrow(/secrets\.json is (corrupt|not a regular file)\. It was left/)
+  expect(warnings).toEqual([])
+})

@@ -10,8 +10,8 @@ const [limit, machine] = [...inCase('73-container-memory.txt').matchAll(/: (\d+)
 )
 const MB = 1 << 20
 
-/** What the kernel shows of control groups, in a folder. */
-function kernel(files: Record<string, string | number>): string {
+/** Creates a fake /proc and /sys tree. */
+function createFakeRoot(files: Record<string, string | number>): string {
   const root = mkdtempSync(join(tmpdir(), 'memory-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
   for (const [name, text] of Object.entries(files)) {
@@ -25,20 +25,16 @@ const v1 = (path: string) => ({ 'proc/self/cgroup': `12:cpu,cpuacct:/\n4:memory:
 const v2 = (path: string) => ({ 'proc/self/cgroup': `0::${path}` })
 const none = 9223372036854771712n
 
-describe('73: the memory that can be used', () => {
+describe('73: usable memory', () => {
   it.each<[string, Record<string, string | number>, number]>([
+    ['a cgroup v1 container', { ...v1('/'), 'sys/fs/cgroup/memory/memory.limit_in_bytes': limit! }, limit!],
     [
-      'a container of version 1',
-      { ...v1('/'), 'sys/fs/cgroup/memory/memory.limit_in_bytes': limit! },
-      limit!,
-    ],
-    [
-      'a container of version 1 that is told its way on the machine',
+      'a cgroup v1 container that sees its host path',
       { ...v1('/docker/4f'), 'sys/fs/cgroup/memory/memory.limit_in_bytes': limit! },
       limit!,
     ],
     [
-      'a group in a smaller one, version 1',
+      'a lower limit on the parent, cgroup v1',
       {
         ...v1('/a/b'),
         'sys/fs/cgroup/memory/memory.limit_in_bytes': String(none),
@@ -48,11 +44,11 @@ describe('73: the memory that can be used', () => {
       300 * MB,
     ],
     [
-      'no limit, version 1',
+      'no limit, cgroup version 1',
       { ...v1('/a'), 'sys/fs/cgroup/memory/a/memory.limit_in_bytes': String(none) },
       machine!,
     ],
-    ['a container of version 2', { ...v2('/'), 'sys/fs/cgroup/memory.max': limit! }, limit!],
+    ['a cgroup v2 container', { ...v2('/'), 'sys/fs/cgroup/memory.max': limit! }, limit!],
     [
       "a unit with systemd's MemoryMax",
       {
@@ -63,7 +59,7 @@ describe('73: the memory that can be used', () => {
       limit!,
     ],
     [
-      'a slice with less than its unit, and less before it is throttled',
+      'a slice whose memory.high is below the limit of its unit',
       {
         ...v2('/system.slice/cts-auth.service'),
         'sys/fs/cgroup/system.slice/memory.max': 400 * MB,
@@ -78,18 +74,14 @@ describe('73: the memory that can be used', () => {
       limit!,
     ],
     [
-      'a way that leads out of what the container sees',
+      'a path outside the hierarchy visible to the container',
       { ...v2('/../../b'), 'sys/fs/cgroup/b/memory.max': limit! },
       limit!,
     ],
-    ['no limit, version 2', { ...v2('/a'), 'sys/fs/cgroup/a/memory.max': 'max' }, machine!],
-    [
-      'a limit that is more than the machine has',
-      { ...v2('/'), 'sys/fs/cgroup/memory.max': 2 ** 50 },
-      machine!,
-    ],
+    ['no limit, cgroup version 2', { ...v2('/a'), 'sys/fs/cgroup/a/memory.max': 'max' }, machine!],
+    ['a limit above the physical memory', { ...v2('/'), 'sys/fs/cgroup/memory.max': 2 ** 50 }, machine!],
     ['no control groups', {}, machine!],
-  ])('of %s', (_, files, bytes) => {
-    expect(readUsableMemoryBytes(kernel(files), machine)).toBe(bytes)
+  ])('with %s', (_, files, bytes) => {
+    expect(readUsableMemoryBytes(createFakeRoot(files), machine)).toBe(bytes)
   })
 })

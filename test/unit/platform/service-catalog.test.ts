@@ -14,10 +14,10 @@ import {
 const packaging = join(import.meta.dirname, '../../../packaging')
 const read = (...parts: string[]) => readFileSync(join(packaging, ...parts), 'utf8')
 const names = Object.keys(SERVICE_CATALOG) as ServiceName[]
-/** What systemd runs besides, for a moment. */
-const NO_SERVICES = ['cts-backup.service', 'netq-appliance.service']
+/** One-shot units, which are not in the catalog. */
+const ONE_SHOT_UNITS = ['cts-backup.service', 'netq-appliance.service']
 
-test.each(names)('%s has a unit, which runs what is declared', (name) => {
+test.each(names)('%s has a unit that runs the declared command', (name) => {
   const { unit, command, writesOwnLog } = getServiceDeclaration(name)
   const text = read('units', `${unit}.service`)
   const [started] = /^ExecStart=.*$/m.exec(text) ?? []
@@ -27,31 +27,31 @@ test.each(names)('%s has a unit, which runs what is declared', (name) => {
   if (!writesOwnLog) expect(text).toMatch(new RegExp(`^SyslogIdentifier=${name}$`, 'm'))
 })
 
-test('there is no unit of a service that is not declared', () => {
+test('every service unit is declared in the catalog', () => {
   const units = readdirSync(join(packaging, 'units')).filter((file) => file.endsWith('.service'))
   expect(units.sort()).toEqual(
-    [...NO_SERVICES, ...names.map((name) => `${getServiceDeclaration(name).unit}.service`)].sort(),
+    [...ONE_SHOT_UNITS, ...names.map((name) => `${getServiceDeclaration(name).unit}.service`)].sort(),
   )
 })
 
-test('what the packages do with a service, they take from its declaration', () => {
+test('package scripts and log configs are generated from the catalog', () => {
   for (const name of ['netq-agent', 'netq-ts'] as const) {
-    const own = filterServices((declared) => declared.package === name)
+    const packageServices = filterServices((declared) => declared.package === name)
     const [postinst, prerm, postrm] = ['postinst', 'prerm', 'postrm'].map((file) =>
       expandServices(name, read(name, file)),
     )
     const [logrotate, rsyslog] = ['logrotate.conf', 'rsyslog.conf'].map((file) =>
       expandServices(name, read(name, file)),
     )
-    for (const one of own) {
-      const { unit, log, supervisedByCtsAuth, writesOwnLog } = getServiceDeclaration(one)
-      expect(prerm, `${one} is stopped`).toContain(`${unit}.service`)
-      expect(postrm, `${one} is forgotten`).toContain(`${unit}.service`)
-      if (!supervisedByCtsAuth) expect(postinst, `${one} is switched on`).toContain(`${unit}.service`)
-      expect(logrotate, `${one}'s log is rotated`).toContain(`/${log}\n`)
-      if (!writesOwnLog) expect(rsyslog, `${one}'s log is written`).toContain(`"${one}"`)
+    for (const serviceName of packageServices) {
+      const { unit, log, supervisedByCtsAuth, writesOwnLog } = getServiceDeclaration(serviceName)
+      expect(prerm, `${serviceName} is stopped`).toContain(`${unit}.service`)
+      expect(postrm, `${serviceName} is purged`).toContain(`${unit}.service`)
+      if (!supervisedByCtsAuth) expect(postinst, `${serviceName} is enabled`).toContain(`${unit}.service`)
+      expect(logrotate, `${serviceName}'s log is rotated`).toContain(`/${log}\n`)
+      if (!writesOwnLog) expect(rsyslog, `${serviceName}'s log is written`).toContain(`"${serviceName}"`)
     }
-    // Nowhere is one of them named a second time.
+    // No template hardcodes a service name.
     for (const file of ['postinst', 'prerm', 'postrm', 'rsyslog.conf'])
       expect(read(name, file)).not.toMatch(/netq-(stats-pushd|influxdb|notifier)\.service|"netq-notifier"/)
   }
@@ -60,7 +60,7 @@ test('what the packages do with a service, they take from its declaration', () =
   expect(appliance).not.toContain('netq-gui')
 })
 
-test('a server is stopped from those who start others to those who are worked with', () => {
+test('stops supervisors first and dependencies last', () => {
   expect(listServicesInStopOrder()).toEqual([
     ...[
       'cts-auth',
@@ -76,7 +76,7 @@ test('a server is stopped from those who start others to those who are worked wi
   ])
 })
 
-test('each has a log of its own, below the root', () => {
+test('each service has its own log under the root', () => {
   const { logs } = resolvePaths('/tmp/x')
   expect(logs.redis).toBe('/tmp/x/var/log/cts/cts-redis.log')
   expect(new Set(Object.values(logs)).size).toBe(names.length)

@@ -12,19 +12,19 @@ import { until } from '../../../support/until.ts'
 
 afterEach(() => void vi.useRealTimers())
 
-const rowOf = ({ fields, keys }: Table, key: string) =>
+const createRow = ({ fields, keys }: Table, key: string) =>
   Object.fromEntries(fields.map((field) => [field, keys.includes(field) ? key : null]))
 
-test('a link that changes after 20,000 routes is in the log before most of them, which are unknown until they are there', async () => {
+test('a link change overtakes most of 20,000 queued routes, which stay unreadable until delivered', async () => {
   const store = await startStore()
   const [route, link] = [findTable('route')!, findTable('link')!]
   const keys = buildStoreKeys(store.secrets.prefix)
-  let said: Promise<Record<string, string>> | undefined
+  let firstAgentRecord: Promise<Record<string, string>> | undefined
   const agent = createLabAgent({
     ...{ host: 'exit01', root: freshFolder(), servers: [store.address!], heartbeatMs: 600_000 },
     observer: {
       acknowledged(seq) {
-        if (seq > 0) said ??= store.admin.hgetall(keys.agent('exit01'))
+        if (seq > 0) firstAgentRecord ??= store.admin.hgetall(keys.agent('exit01'))
       },
     },
     createSource: (onRows) => ({
@@ -32,9 +32,9 @@ test('a link that changes after 20,000 routes is in the log before most of them,
       start() {
         onRows(
           route,
-          Array.from({ length: 20_000 }, (_, i) => rowOf(route, String(i))),
+          Array.from({ length: 20_000 }, (_, i) => createRow(route, String(i))),
         )
-        onRows(link, [rowOf(link, 'swp1')])
+        onRows(link, [createRow(link, 'swp1')])
         Object.assign(this, { unreadable: {} })
       },
       readAll() {},
@@ -44,46 +44,46 @@ test('a link that changes after 20,000 routes is in the log before most of them,
   onTestFinished(() => agent.stop().finally(() => store.stop()))
   agent.start()
   await until(
-    'all routes are there',
+    'all routes are stored',
     async () => (await store.admin.hlen(keys.state('route', 'exit01'))) === 20_000,
   )
   const entries = await readLog(store.admin, keys.log)
-  const place = entries.findIndex(({ text }) => text.includes('swp1'))
-  expect(place).toBeGreaterThanOrEqual(0)
-  expect(place).toBeLessThan(entries.length / 4)
-  expect(JSON.stringify(await said)).toMatch(/not read yet.*ip hung/)
+  const linkIndex = entries.findIndex(({ text }) => text.includes('swp1'))
+  expect(linkIndex).toBeGreaterThanOrEqual(0)
+  expect(linkIndex).toBeLessThan(entries.length / 4)
+  expect(JSON.stringify(await firstAgentRecord)).toMatch(/not read yet.*ip hung/)
   await expect.poll(() => store.admin.hget(keys.agent('exit01'), 'info')).not.toContain('not read yet')
 })
 
-test('whatever comes and is taken: all of a table is spooled once, in its order', () => {
+test('spools each payload once and in table order, for any sequence of adds and acknowledgments', () => {
   const sizes = fc.array(fc.constantFrom(10, 100_000, 250_000), { maxLength: 5 })
   const step = fc.oneof(fc.tuple(fc.constantFrom('route', 'mac'), sizes), fc.nat(4))
   fc.assert(
     fc.property(fc.array(step), (steps) => {
       const [added, spooled]: [string[], string[]] = [[], []]
       const backlog = new Backlog((payload) => spooled.push(payload.slice(0, 10).trim()))
-      for (const one of steps) {
-        if (typeof one === 'number') backlog.onAcknowledged(one)
+      for (const action of steps) {
+        if (typeof action === 'number') backlog.onAcknowledged(action)
         else {
-          const names = one[1].map((_, i) => `${one[0]}${added.length + i}`)
+          const names = action[1].map((_, i) => `${action[0]}${added.length + i}`)
           added.push(...names)
           backlog.add(
-            one[0],
-            names.map((name, i) => name.padEnd(one[1][i]!)),
+            action[0],
+            names.map((name, i) => name.padEnd(action[1][i]!)),
           )
         }
       }
       backlog.flush()
       for (const table of ['route', 'mac']) {
-        const of = (all: string[]) => all.filter((name) => name.startsWith(table))
-        expect(of(spooled)).toEqual(of(added))
+        const filterTable = (names: string[]) => names.filter((name) => name.startsWith(table))
+        expect(filterTable(spooled)).toEqual(filterTable(added))
       }
       expect(backlog).toMatchObject({ size: 0, count: 0, tables: [] })
     }),
   )
 })
 
-test('where the store takes nothing, all is in the spool after 10 s, with the time at which it was seen', () => {
+test('flushes after 10 s without progress and preserves the age of each payload', () => {
   vi.useFakeTimers()
   const ages: number[] = []
   new Backlog((_, ageMs) => ages.push(ageMs)).add('route', Array(3).fill('x'.repeat(200_000)))
@@ -92,7 +92,7 @@ test('where the store takes nothing, all is in the spool after 10 s, with the ti
   expect(ages).toEqual([0, 10_000, 10_000])
 })
 
-test('nothing waits for more than a minute, however steadily a slow store takes it', () => {
+test('flushes after a minute even if a slow store makes steady progress', () => {
   vi.useFakeTimers()
   const backlog = new Backlog(() => {})
   backlog.add('route', Array(100).fill('x'.repeat(200_000)))
@@ -104,7 +104,7 @@ test('nothing waits for more than a minute, however steadily a slow store takes 
   expect(backlog.count).toBe(0)
 })
 
-test('no more than 48 MiB wait in memory', () => {
+test('holds at most 48 MiB in memory', () => {
   const backlog = new Backlog(() => {})
   onTestFinished(() => backlog.flush())
   backlog.add('route', Array(400).fill('x'.repeat(2 ** 18)))

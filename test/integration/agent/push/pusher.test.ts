@@ -8,7 +8,7 @@ import { KnownServers } from '../../../../src/http/known-servers.ts'
 import { batchLines, parseLogEntry, type RawStreamEntry } from '../../../../src/model/protocol/batch.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
-import { freshFolder, recordingLog, roomy } from '../../../support/agent/helpers.ts'
+import { freshFolder, LARGE_SPOOL, recordingLog } from '../../../support/agent/helpers.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 
@@ -18,17 +18,16 @@ beforeAll(async () => {
 })
 afterAll(() => store.stop())
 
-/** What carries the spool of this host to the store. */
-function pusherOf(host: string) {
-  const folder = freshFolder()
+function createPusher(host: string) {
+  const directory = freshFolder()
   const log = recordingLog()
-  const spool = Spool.open(join(folder, 'spool'), roomy, log)
+  const spool = Spool.open(join(directory, 'spool'), LARGE_SPOOL, log)
   const seen = { acknowledged: 0, readings: 0, states: [] as string[] }
   const servers = [store.address!]
   const pusher = new Pusher({
     ...{ host, id: randomUUID(), port: REDIS_PORT, heartbeatMs: 1000, spool, log, configured: servers },
     times: new BatchClock(() => {}),
-    certificates: new KnownServers(join(folder, 'known'), log),
+    certificates: new KnownServers(join(directory, 'known'), log),
     servers: () => servers,
     credentials: () => ({}),
     inCluster: () => false,
@@ -53,12 +52,13 @@ function pusherOf(host: string) {
     spool.append(Date.now(), payload)
     pusher.notify()
   }
-  const arrived = () => until('all is acknowledged', () => seen.acknowledged === spool.last && spool.last > 0)
-  return { pusher, seen, log, change, arrived }
+  const waitForAcknowledgment = () =>
+    until('all batches are acknowledged', () => seen.acknowledged === spool.last && spool.last > 0)
+  return { pusher, seen, log, change, arrived: waitForAcknowledgment }
 }
 
-/** What the log of the store has of a host: each batch by its lines. */
-async function logged(host: string): Promise<string[]> {
+/** Returns the payloads of a host's batches in the store's log. */
+async function readLoggedPayloads(host: string): Promise<string[]> {
   const entries = (await store.admin.xrange(
     buildStoreKeys(store.secrets.prefix).log,
     '-',
@@ -67,31 +67,31 @@ async function logged(host: string): Promise<string[]> {
   return entries.map(parseLogEntry).flatMap((entry) => (entry.host === host ? [entry.text] : []))
 }
 
-test('what is spooled is with the store once, in its order, also where the connection is cut', async () => {
-  const { pusher, seen, change, arrived } = pusherOf('leaf01')
+test('delivers each batch once and in order across a dropped connection', async () => {
+  const { pusher, seen, change, arrived: waitForAcknowledgment } = createPusher('leaf01')
   for (const key of ['a', 'b', 'c']) change(key)
   pusher.start()
-  await arrived()
+  await waitForAcknowledgment()
   seen.states.length = 0
   await store.admin.call('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes')
-  await until('it has seen that', () => seen.states.includes('searching'))
+  await until('the pusher notices the disconnect', () => seen.states.includes('searching'))
   for (const key of ['d', 'e']) change(key)
-  await arrived()
-  expect(await logged('leaf01')).toEqual(
+  await waitForAcknowledgment()
+  expect(await readLoggedPayloads('leaf01')).toEqual(
     ['a', 'b', 'c', 'd', 'e'].map((key) => batchLines.put('port', key, '{"size":1}')),
   )
 })
 
-test('a batch that the store refuses is written down as a gap, and holds up nothing behind it', async () => {
-  const { pusher, seen, log, change, arrived } = pusherOf('leaf02')
+test('replaces a rejected batch with a gap and continues with the next one', async () => {
+  const { pusher, seen, log, change, arrived: waitForAcknowledgment } = createPusher('leaf02')
   change('a')
   change('', 'this is no change')
   change('b')
   pusher.start()
-  await arrived()
+  await waitForAcknowledgment()
   expect(seen.readings).toBeGreaterThan(0)
-  expect(log.lines.join('\n')).toMatch(/ERROR: .*it is recorded as a gap/)
-  const lines = await logged('leaf02')
+  expect(log.lines.join('\n')).toMatch(/ERROR: .*recording a gap/)
+  const lines = await readLoggedPayloads('leaf02')
   expect(lines[0]).toBe(batchLines.put('port', 'a', '{"size":1}'))
-  expect(lines.slice(1).join('\n')).toMatch(/^G\t2\t2\trefused: .*\nP\tport\tb\t/)
+  expect(lines.slice(1).join('\n')).toMatch(/^G\t2\t2\trejected: .*\nP\tport\tb\t/)
 })

@@ -12,26 +12,26 @@ import { captured } from '../../../support/tables/fixtures.ts'
 import { until } from '../../../support/until.ts'
 
 const BGPD = '/usr/lib/frr/bgpd'
-const ask = (folder: string, { argv } = summarySource, timeoutMs = 60_000) =>
-  readSource(argv, timeoutMs, new AbortController().signal, folder)
+const query = (directory: string, { argv } = summarySource, timeoutMs = 60_000) =>
+  readSource(argv, timeoutMs, new AbortController().signal, directory)
 
-/** A folder that the user of FRR can reach, and that is gone when the test is over. */
-function reachable(): string {
-  const folder = mkdtempSync('/tmp/netq-frr-')
-  chmodSync(folder, 0o755)
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  return folder
+/** Creates a temporary directory that the frr user can enter. */
+function createRunDir(): string {
+  const directory = mkdtempSync('/tmp/netq-frr-')
+  chmodSync(directory, 0o755)
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  return directory
 }
 
-/** A real bgpd with its socket in this folder, without zebra, any port or neighbour; its process. */
-function bgpdIn(folder: string): number {
+/** Starts a real bgpd without zebra, TCP ports or neighbors, and returns its pid. */
+function startBgpd(directory: string): number {
   if (process.getuid?.() !== 0) skip('starting bgpd needs root')
   if (!existsSync(BGPD)) skip('needs bgpd (frr)')
-  mkdirSync(folder, { recursive: true })
-  execFileSync('chown', ['frr:frr', folder])
-  const pidFile = join(folder, 'bgpd.pid')
-  const ownFiles = ['--vty_socket', folder, '-i', pidFile, '-f', '/dev/null']
-  execFileSync(BGPD, ['-d', '-Z', '-p', '0', '-P', '0', ...ownFiles], { stdio: 'ignore' })
+  mkdirSync(directory, { recursive: true })
+  execFileSync('chown', ['frr:frr', directory])
+  const pidFile = join(directory, 'bgpd.pid')
+  const fileOptions = ['--vty_socket', directory, '-i', pidFile, '-f', '/dev/null']
+  execFileSync(BGPD, ['-d', '-Z', '-p', '0', '-P', '0', ...fileOptions], { stdio: 'ignore' })
   const pid = Number(readFileSync(pidFile, 'utf8'))
   onTestFinished(() => {
     if (existsSync(`/proc/${pid}`)) process.kill(pid, 'SIGKILL')
@@ -39,80 +39,82 @@ function bgpdIn(folder: string): number {
   return pid
 }
 
-describe('a daemon of FRR', () => {
-  it('is asked over its own socket', async () => {
-    const folder = reachable()
-    bgpdIn(join(folder, 'frr'))
-    expect(await ask(join(folder, 'frr'))).toEqual({ kind: 'output', text: '{\n}\n\n' })
-    const unknown = await ask(join(folder, 'frr'), vtySource('bgpd', 'show weather json'))
+describe('an FRR daemon', () => {
+  it('is queried over its vty socket', async () => {
+    const directory = createRunDir()
+    startBgpd(join(directory, 'frr'))
+    expect(await query(join(directory, 'frr'))).toEqual({ kind: 'output', text: '{\n}\n\n' })
+    const unknown = await query(join(directory, 'frr'), vtySource('bgpd', 'show weather json'))
     expect(unknown).toMatchObject({ kind: 'output', text: expect.stringMatching(/^% .*Unknown command/) })
   })
 
-  it('with a pathspace is asked as well, and told from that of the host', async () => {
-    const folder = reachable()
-    bgpdIn(join(folder, 'frr/ns1'))
-    expect(await ask(join(folder, 'frr'))).toEqual({ kind: 'output', text: 'pathspace ns1\n{\n}\n\n' })
+  it('is queried in a pathspace, and its output is labeled', async () => {
+    const directory = createRunDir()
+    startBgpd(join(directory, 'frr/ns1'))
+    expect(await query(join(directory, 'frr'))).toEqual({ kind: 'output', text: 'pathspace ns1\n{\n}\n\n' })
   })
 
-  it('that hangs has failed, and one that was killed is none, though its socket is left', async () => {
-    const frr = join(reachable(), 'frr')
-    const pid = bgpdIn(frr)
+  it('fails when hung, and counts as not running when killed despite its stale socket', async () => {
+    const frr = join(createRunDir(), 'frr')
+    const pid = startBgpd(frr)
     process.kill(pid, 'SIGSTOP')
-    expect(await ask(frr, summarySource, 300)).toEqual({
+    expect(await query(frr, summarySource, 300)).toEqual({
       kind: 'failed',
-      sentence: 'bgpd did not tell "show bgp vrf all summary json": it did not answer within 0.3 s',
+      message: 'bgpd failed to run "show bgp vrf all summary json": no response within 0.3 s',
     })
     process.kill(pid, 'SIGKILL')
-    // It may take a connection yet while it dies.
-    const isNone = async () => {
-      const outcome = await ask(frr)
-      return outcome.kind === 'output' && outcome.text === 'no bgpd\n'
+    // The dying process may still accept a connection.
+    const isNotRunning = async () => {
+      const result = await query(frr)
+      return result.kind === 'output' && result.text === 'no bgpd\n'
     }
-    await until('nobody to be there', isNone)
+    await until('bgpd is reported as not running', isNotRunning)
     expect(existsSync(join(frr, 'bgpd.vty'))).toBe(true)
     expect(findTable('bgp')!.parse(['no bgpd\n', 'no bgpd\n'])).toEqual([])
   })
 
-  it('is none where it has no socket', async () => {
-    expect(await ask(freshFolder())).toEqual({ kind: 'output', text: 'no bgpd\n' })
+  it('counts as not running without a socket', async () => {
+    expect(await query(freshFolder())).toEqual({ kind: 'output', text: 'no bgpd\n' })
   })
 })
 
-/** What a host without FRR has as vtysh, such as that of SONiC, which asks in a container: a stand-in. */
-describe('a vtysh that leads elsewhere', () => {
-  const asked = async (...lines: string[]) => {
-    const folder = freshFolder()
-    writeFileSync(join(folder, 'answer'), captured('bgp'))
-    writeFileSync(join(folder, 'vtysh'), `#!/bin/sh\ncd ${folder}\n${lines.join('\n')}\n`, { mode: 0o755 })
+/** Uses a fake of SONiC's vtysh, a script that forwards to a container. */
+describe('a vtysh wrapper script', () => {
+  const queryViaScript = async (...lines: string[]) => {
+    const directory = freshFolder()
+    writeFileSync(join(directory, 'answer'), captured('bgp'))
+    writeFileSync(join(directory, 'vtysh'), `#!/bin/sh\ncd ${directory}\n${lines.join('\n')}\n`, {
+      mode: 0o755,
+    })
     const path = process.env.PATH
-    process.env.PATH = `${folder}:${path}`
+    process.env.PATH = `${directory}:${path}`
     onTestFinished(() => {
       process.env.PATH = path
     })
-    return ask(join(folder, 'no-frr-here'))
+    return query(join(directory, 'no-frr-here'))
   }
 
-  it('is asked where this host has no daemons', async () => {
+  it('is used if the host has no FRR run directory', async () => {
     const request = '-d bgpd -c show bgp vrf all summary json'
-    const answer = await asked(`[ "$*" = '${request}' ] && exec cat answer`)
-    expect(answer).toEqual({ kind: 'output', text: captured('bgp') })
+    const response = await queryViaScript(`[ "$*" = '${request}' ] && exec cat answer`)
+    expect(response).toEqual({ kind: 'output', text: captured('bgp') })
   })
 
-  it('is asked again only after a while, as that way is long', async () => {
-    const again = 'echo "$*" >>asked; exec cat answer'
-    const first = await asked(again)
-    const folder = process.env.PATH!.split(':')[0]!
-    expect(await ask(join(folder, 'no-frr-here'))).toEqual(first)
-    expect(readFileSync(join(folder, 'asked'), 'utf8').trim().split('\n')).toHaveLength(1)
+  it('has its result cached', async () => {
+    const countingScript = 'echo "$*" >>asked; exec cat answer'
+    const first = await queryViaScript(countingScript)
+    const directory = process.env.PATH!.split(':')[0]!
+    expect(await query(join(directory, 'no-frr-here'))).toEqual(first)
+    expect(readFileSync(join(directory, 'asked'), 'utf8').trim().split('\n')).toHaveLength(1)
   })
 
-  it('tells a daemon that does not run from a way that is closed', async () => {
-    const none = 'echo "Exiting: failed to connect to any daemons." >&2; exit 1'
-    expect(await asked(none)).toEqual({ kind: 'output', text: 'no bgpd\n' })
-    const closed = 'echo "Error response from daemon: container bgp is not running" >&2; exit 1'
-    expect(await asked(closed)).toMatchObject({
+  it('distinguishes a stopped daemon from an unreachable container', async () => {
+    const noDaemonScript = 'echo "Exiting: failed to connect to any daemons." >&2; exit 1'
+    expect(await queryViaScript(noDaemonScript)).toEqual({ kind: 'output', text: 'no bgpd\n' })
+    const noContainerScript = 'echo "Error response from daemon: container bgp is not running" >&2; exit 1'
+    expect(await queryViaScript(noContainerScript)).toMatchObject({
       kind: 'failed',
-      sentence: expect.stringContaining('container bgp'),
+      message: expect.stringContaining('container bgp'),
     })
   })
 })

@@ -1,7 +1,7 @@
 /**
- * An agent that is killed: `node spool-crash-child.ts <folder>`. It opens folder/spool, compares with the
- * store (the file `store`: one JSON batch a line, in the order applied), and then appends and sends until it
- * is killed. `made` gets each payload after append() returned; `sent` each batch before the store gets it.
+ * An agent to be killed: `node spool-crash-child.ts <directory>`. It opens the spool, reconciles it with the
+ * fake store (the file `store`: one applied JSON batch per line), then appends and sends until it is killed.
+ * The file `made` gets each payload after append() returns; `sent` gets each batch before the store does.
  */
 import { appendFileSync, readFileSync } from 'node:fs'
 import { flushCompileCache } from 'node:module'
@@ -10,51 +10,51 @@ import { Spool } from '../../../../src/agent/spool/spool.ts'
 import { readFileIfExists } from '../../../../src/platform/files.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 
-// Who is killed would leave nothing of what Node has compiled to the next life.
+// A killed process would not save its compile cache for the next run.
 flushCompileCache()
-const folder = process.argv[2]!
-const at = (name: string) => join(folder, name)
-// A kill may tear the last line of a file; the next life must not write behind the torn half.
+const directory = process.argv[2]!
+const toPath = (name: string) => join(directory, name)
+// A kill may tear the last line of a file, so start on a new line.
 for (const name of ['made', 'sent', 'store'])
-  if (!/(^|\n)$/.test(readFileIfExists(at(name)) ?? '')) appendFileSync(at(name), '\n')
+  if (!/(^|\n)$/.test(readFileIfExists(toPath(name)) ?? '')) appendFileSync(toPath(name), '\n')
 
-const store = readFileIfExists(at('store')) ?? ''
-let mark = 0
+const store = readFileIfExists(toPath('store')) ?? ''
+let appliedSeq = 0
 for (const line of store.split('\n')) {
   try {
-    mark = JSON.parse(line).seq
+    appliedSeq = JSON.parse(line).seq
   } catch {
-    // torn: not applied
+    // A torn line counts as not applied.
   }
 }
-const capBytes = Number(readFileSync(at('cap'), 'utf8'))
+const capBytes = Number(readFileSync(toPath('cap'), 'utf8'))
 const log = createLog('child', 'error')
-const spool = Spool.open(at('spool'), { capBytes, segmentBytes: 700 }, log)
-appendFileSync(at('lives'), 'x')
+const spool = Spool.open(toPath('spool'), { capBytes, segmentBytes: 700 }, log)
+appendFileSync(toPath('lives'), 'x')
 const random = (below: number) => Math.floor(Math.random() * below)
 let count = 0
 const append = () => {
   const payload = `${process.pid}.${process.hrtime.bigint()}.${++count} ${'x'.repeat(random(200))};`
   spool.append(Date.now(), payload)
-  appendFileSync(at('made'), `${payload}\n`)
+  appendFileSync(toPath('made'), `${payload}\n`)
 }
 
-// Before the store is known, some lives make batches, and some of these end here.
+// Some runs append batches before reconciling, and some never reconcile.
 for (let i = random(20); i > 0; i--) append()
 if (random(4) > 0) {
-  spool.reconcile(mark)
-  // Some lives make nothing more: what they send was all numbered before the store was known.
-  const makes = random(3) > 0
+  spool.reconcile(appliedSeq)
+  // Some runs append nothing more, so they send only batches that had provisional numbers.
+  const keepsAppending = random(3) > 0
   for (;;) {
-    for (let i = makes ? random(10) : 0; i > 0; i--) append()
-    for (const batch of spool.after(mark, random(12), 3000)) {
-      appendFileSync(at('sent'), `${JSON.stringify(batch)}\n`)
-      if (batch.prev !== mark)
-        throw new Error(`batch ${batch.seq} follows ${batch.prev}, the mark is ${mark}`)
-      appendFileSync(at('store'), `${JSON.stringify(batch)}\n`)
-      mark = batch.seq
+    for (let i = keepsAppending ? random(10) : 0; i > 0; i--) append()
+    for (const batch of spool.after(appliedSeq, random(12), 3000)) {
+      appendFileSync(toPath('sent'), `${JSON.stringify(batch)}\n`)
+      if (batch.prev !== appliedSeq)
+        throw new Error(`batch ${batch.seq} follows ${batch.prev}, the mark is ${appliedSeq}`)
+      appendFileSync(toPath('store'), `${JSON.stringify(batch)}\n`)
+      appliedSeq = batch.seq
     }
-    if (random(3) === 0) spool.trim(mark - random(10))
+    if (random(3) === 0) spool.trim(appliedSeq - random(10))
   }
 }
 for (;;) append()

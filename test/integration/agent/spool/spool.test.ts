@@ -11,16 +11,22 @@ import {
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import type { LostRange } from '../../../../src/agent/spool/lost-ranges.ts'
-import { freshFolder, openSpool, recordingLog, roomy, StoreDouble } from '../../../support/agent/helpers.ts'
+import {
+  FakeStore,
+  freshFolder,
+  LARGE_SPOOL,
+  openSpool,
+  recordingLog,
+} from '../../../support/agent/helpers.ts'
 
-const files = (folder: string) =>
-  readdirSync(folder)
+const files = (directory: string) =>
+  readdirSync(directory)
     .filter((name) => name.endsWith('.seg'))
-    .map((name) => join(folder, name))
+    .map((name) => join(directory, name))
 
-it('numbers batches from 1, gives them in order, and goes on after a restart with nothing left', () => {
-  const folder = freshFolder()
-  const spool = openSpool(folder)
+it('numbers batches from 1, returns them in order, and continues the numbering after a restart when empty', () => {
+  const directory = freshFolder()
+  const spool = openSpool(directory)
   expect([spool.last, spool.first, spool.count, spool.bytes, spool.oldestTime]).toEqual([
     0,
     1,
@@ -39,32 +45,32 @@ it('numbers batches from 1, gives them in order, and goes on after a restart wit
   spool.trim(2)
   expect([spool.last, spool.first, spool.count, spool.bytes]).toEqual([2, 3, 0, 0])
   spool.close()
-  const again = openSpool(folder)
-  again.reconcile(2)
-  expect(again.append(3000, 'c').seq).toBe(3)
+  const reopened = openSpool(directory)
+  reopened.reconcile(2)
+  expect(reopened.append(3000, 'c').seq).toBe(3)
 })
 
-it('reads back from the disk what an earlier life wrote, across segments, within the bounds asked for', () => {
-  const folder = freshFolder()
+it('reads batches of an earlier run across segments, within the requested limits', () => {
+  const directory = freshFolder()
   const options = { capBytes: 1 << 20, segmentBytes: 500 }
-  const spool = openSpool(folder, options)
+  const spool = openSpool(directory, options)
   const payloads = Array.from({ length: 100 }, (_, i) => `P\tport\tswp${i}\t{"ü":${i}}`)
   for (const payload of payloads) spool.append(1, payload)
   spool.close()
-  expect(files(folder).length).toBeGreaterThan(5)
-  const again = openSpool(folder, options)
-  again.reconcile(0)
-  const store = new StoreDouble()
-  store.take(again)
+  expect(files(directory).length).toBeGreaterThan(5)
+  const reopened = openSpool(directory, options)
+  reopened.reconcile(0)
+  const store = new FakeStore()
+  store.drain(reopened)
   expect(store.payloads).toEqual(payloads)
-  expect(again.after(10, 3, 1 << 20).map((batch) => batch.seq)).toEqual([11, 12, 13])
-  expect(again.after(10, 100, 1).map((batch) => batch.seq)).toEqual([11])
-  again.trim(95)
-  expect([again.first, again.count]).toEqual([96, 5])
-  expect(files(folder).length).toBeLessThan(4)
+  expect(reopened.after(10, 3, 1 << 20).map((batch) => batch.seq)).toEqual([11, 12, 13])
+  expect(reopened.after(10, 100, 1).map((batch) => batch.seq)).toEqual([11])
+  reopened.trim(95)
+  expect([reopened.first, reopened.count]).toEqual([96, 5])
+  expect(files(directory).length).toBeLessThan(4)
 })
 
-it('sends nothing before it was compared with the store', () => {
+it('returns nothing before it is reconciled with the store', () => {
   const spool = openSpool(freshFolder())
   spool.append(1, 'a')
   expect(spool.after(0, 10, 1000)).toEqual([])
@@ -72,46 +78,46 @@ it('sends nothing before it was compared with the store', () => {
   expect(spool.after(0, 10, 1000)).toHaveLength(1)
 })
 
-it('a number that the store has already is not used again: what is new is numbered behind it', () => {
-  const folder = freshFolder()
-  const first = openSpool(folder)
+it('renumbers new batches past a number that the store has already applied', () => {
+  const directory = freshFolder()
+  const first = openSpool(directory)
   first.reconcile(0)
   first.append(1, 'one')
   first.append(1, 'two, sent and applied')
   first.close()
-  const [file] = files(folder)
+  const [file] = files(directory)
   truncateSync(file!, statSync(file!).size - 3)
 
   const log = recordingLog()
-  const second = openSpool(folder, roomy, log)
-  expect(log.lines[0]).toMatch(/was cut by \d+ bytes: they are not whole after batch 1$/)
+  const second = openSpool(directory, LARGE_SPOOL, log)
+  expect(log.lines[0]).toMatch(/was truncated by \d+ bytes: incomplete or corrupt data after batch 1$/)
   expect(second.append(2, 'new').seq).toBe(2)
   expect(second.reconcile(2)).toMatchObject({
     ready: true,
-    sentence: 'the store has batches up to 2, this spool had them up to 1: new ones follow 2',
+    message: 'the store has batches up to 2, but the spool ended at 1; numbering continues after 2',
   })
   expect(second.after(2, 10, 1000)).toEqual([{ prev: 2, seq: 3, time: 2, payload: 'new' }])
   second.close()
 
-  const third = openSpool(folder)
+  const third = openSpool(directory)
   expect(third.last).toBe(3)
   third.reconcile(2)
   expect(third.after(2, 10, 1000)).toEqual([{ prev: 2, seq: 3, time: 2, payload: 'new' }])
 })
 
-it('numbers that were never compared with the store stay provisional through any number of restarts', () => {
-  const folder = freshFolder()
+it('keeps unreconciled numbers provisional across any number of restarts', () => {
+  const directory = freshFolder()
   const options = { capBytes: 1 << 20, segmentBytes: 200 }
   for (const [i, payload] of ['a', 'b', 'c', 'd'].entries()) {
-    const spool = openSpool(folder, options)
+    const spool = openSpool(directory, options)
     expect(spool.append(1, payload.repeat(150)).seq).toBe(i + 1)
     spool.close()
   }
-  const spool = openSpool(folder, options)
+  const spool = openSpool(directory, options)
   spool.reconcile(1000)
-  const store = new StoreDouble()
-  store.mark = 1000
-  store.take(spool)
+  const store = new FakeStore()
+  store.appliedSeq = 1000
+  store.drain(spool)
   expect(store.applied.map(({ seq, payload }) => [seq, payload[0]])).toEqual([
     [1001, 'a'],
     [1002, 'b'],
@@ -120,40 +126,40 @@ it('numbers that were never compared with the store stay provisional through any
   ])
 })
 
-it('a settled numbering survives kill -9 between the files of a chapter', () => {
-  const folder = freshFolder()
+it("keeps the final numbering if killed while finalizing a generation's segments", () => {
+  const directory = freshFolder()
   const options = { capBytes: 1 << 20, segmentBytes: 200 }
-  const spool = openSpool(folder, options)
+  const spool = openSpool(directory, options)
   for (const payload of ['a', 'b', 'c']) spool.append(1, payload.repeat(150))
-  const before = files(folder).map((file) => readFileSync(file))
+  const before = files(directory).map((file) => readFileSync(file))
   spool.reconcile(50)
   expect(spool.after(50, 1, 1)[0]).toMatchObject({ seq: 51 })
   spool.close()
-  // As if the process had been killed after the first of the three headers.
-  for (const [i, file] of files(folder).entries()) if (i > 0) writeFileSync(file, before[i]!)
-  const again = openSpool(folder, options)
-  again.reconcile(51)
-  expect(again.after(51, 9, 1000).map(({ seq, payload }) => [seq, payload[0]])).toEqual([
+  // Simulate a kill after the first of the three headers was written.
+  for (const [i, file] of files(directory).entries()) if (i > 0) writeFileSync(file, before[i]!)
+  const reopened = openSpool(directory, options)
+  reopened.reconcile(51)
+  expect(reopened.after(51, 9, 1000).map(({ seq, payload }) => [seq, payload[0]])).toEqual([
     [52, 'b'],
     [53, 'c'],
   ])
-  again.trim(52)
-  again.close()
-  const third = openSpool(folder, options)
+  reopened.trim(52)
+  reopened.close()
+  const third = openSpool(directory, options)
   expect(third.last).toBe(53)
   third.reconcile(52)
   expect(third.after(52, 9, 1000).map((batch) => batch.seq)).toEqual([53])
 })
 
-it('when the store is ahead in the middle of a life, the unsent is dropped, said so, and read again', () => {
+it('drops unsent batches, reports a gap and requests a full sync if the store gets ahead at run time', () => {
   const lost: LostRange[] = []
   const log = recordingLog()
-  const spool = openSpool(freshFolder(), { ...roomy, onLoss: (one) => lost.push(one) }, log)
+  const spool = openSpool(freshFolder(), { ...LARGE_SPOOL, onLoss: (range) => lost.push(range) }, log)
   spool.reconcile(0)
   spool.append(1, 'a')
-  const answer = spool.reconcile(80)
-  expect(answer).toMatchObject({ ready: true, needsFullSync: true })
-  expect(log.lines.join()).toContain('the store has batch 80 of this host, but its spool ends at 1')
+  const response = spool.reconcile(80)
+  expect(response).toMatchObject({ ready: true, needsFullSync: true })
+  expect(log.lines.join()).toContain('the store has batch 80 from this host, but the spool ends at 1')
   spool.append(2, 'b')
   expect(
     spool.after(80, 10, 1000).map(({ prev, seq, payload }) => [prev, seq, payload.slice(0, 38)]),
@@ -164,7 +170,7 @@ it('when the store is ahead in the middle of a life, the unsent is dropped, said
   expect(lost).toHaveLength(1)
 })
 
-it('what the store forgot becomes a gap and asks for a full reading', () => {
+it('reports batches that the store lost as a gap and requests a full sync', () => {
   const spool = openSpool(freshFolder(), { capBytes: 1 << 20, segmentBytes: 100 })
   spool.reconcile(0)
   for (const payload of ['a', 'b', 'c']) spool.append(1, payload.repeat(50))
@@ -172,7 +178,7 @@ it('what the store forgot becomes a gap and asks for a full reading', () => {
   expect(spool.reconcile(0)).toMatchObject({
     ready: true,
     needsFullSync: true,
-    sentence: 'the store forgot batches 1 to 2, which it had acknowledged',
+    message: 'the store lost batches 1 to 2, which it had acknowledged',
   })
   expect(spool.after(0, 10, 1000).map(({ prev, seq, payload }) => [prev, seq, payload])).toEqual([
     [0, 2, 'G\t1\t2\tacknowledged earlier, but the store no longer has them'],
@@ -180,41 +186,44 @@ it('what the store forgot becomes a gap and asks for a full reading', () => {
   ])
 })
 
-it('a refused batch becomes a gap of its own number, also after a restart', () => {
-  const folder = freshFolder()
-  const spool = openSpool(folder)
+it('replaces a rejected batch with a gap of the same number, also after a restart', () => {
+  const directory = freshFolder()
+  const spool = openSpool(directory)
   spool.reconcile(0)
   for (const payload of ['a', 'bad', 'c']) spool.append(1, payload)
   spool.replaceWithGap(2, 'not\tJSON')
   const expected = ['a', 'G\t2\t2\tnot JSON', 'c']
-  const store = new StoreDouble()
-  store.take(spool)
+  const store = new FakeStore()
+  store.drain(spool)
   expect(store.payloads).toEqual(expected)
   spool.close()
-  const again = openSpool(folder)
-  again.reconcile(0)
-  const other = new StoreDouble()
-  other.take(again)
+  const reopened = openSpool(directory)
+  reopened.reconcile(0)
+  const other = new FakeStore()
+  other.drain(reopened)
   expect(other.payloads).toEqual(expected)
 })
 
-it('above its cap the oldest batches are one gap that widens, and the newest are kept', () => {
-  const folder = freshFolder()
+it('over the size limit, keeps the newest batches and merges the oldest into one growing gap', () => {
+  const directory = freshFolder()
   const lost: LostRange[] = []
   const log = recordingLog()
-  const options = { capBytes: 4000, segmentBytes: 500, onLoss: (one: LostRange) => lost.push(one) }
-  const spool = openSpool(folder, options, log)
+  const options = { capBytes: 4000, segmentBytes: 500, onLoss: (range: LostRange) => lost.push(range) }
+  const spool = openSpool(directory, options, log)
   spool.reconcile(0)
   for (let i = 1; i <= 100; i++) spool.append(i, `batch ${i}`)
-  const size = files(folder).reduce((sum, file) => sum + statSync(file).size, 0)
+  const size = files(directory).reduce((sum, file) => sum + statSync(file).size, 0)
   expect(size).toBeLessThanOrEqual(4000)
   expect(lost.length).toBeGreaterThan(1)
   expect(log.lines).toHaveLength(1)
   const check = (name: typeof spool) => {
-    const store = new StoreDouble()
-    store.take(name)
+    const store = new FakeStore()
+    store.drain(name)
     const [gap, ...rest] = store.applied
-    expect(gap).toMatchObject({ prev: 0, payload: `G\t1\t${gap!.seq}\tthe spool was full (cap 4000 bytes)` })
+    expect(gap).toMatchObject({
+      prev: 0,
+      payload: `G\t1\t${gap!.seq}\tthe spool was full (limit 4000 bytes)`,
+    })
     expect(rest.map((batch) => batch.payload)).toEqual(
       Array.from({ length: 100 - gap!.seq }, (_, i) => `batch ${gap!.seq + i + 1}`),
     )
@@ -223,42 +232,42 @@ it('above its cap the oldest batches are one gap that widens, and the newest are
   }
   const to = check(spool)
   expect(spool.reconcile(0).needsFullSync).toBe(true)
-  // A mark inside of the gap (it was sent when it was narrower): the rest of it follows.
+  // If the store's position is inside the gap (it was sent when it was smaller), the remainder follows.
   expect(spool.after(to - 2, 1, 1)[0]).toMatchObject({ prev: to - 2, seq: to })
   spool.close()
-  const again = openSpool(folder, options)
-  again.reconcile(0)
-  expect(check(again)).toBe(to)
+  const reopened = openSpool(directory, options)
+  reopened.reconcile(0)
+  expect(check(reopened)).toBe(to)
 })
 
-it('a batch that is larger than the cap is a gap, not an endless retry', () => {
+it('turns a batch larger than the size limit into a gap instead of retrying forever', () => {
   const spool = openSpool(freshFolder(), { capBytes: 2000 })
   spool.reconcile(0)
   for (const payload of ['a', 'x'.repeat(5000), 'c']) spool.append(1, payload)
   expect(spool.last).toBe(3)
-  const store = new StoreDouble()
-  store.take(spool)
-  expect(store.payloads.at(-2)).toMatch(/^G\t\d\t2\tthe batch is larger than the spool may be$/)
+  const store = new FakeStore()
+  store.drain(spool)
+  expect(store.payloads.at(-2)).toMatch(/^G\t\d\t2\tthe batch exceeds the spool size limit$/)
   expect(store.payloads.at(-1)).toBe('c')
 })
 
-it('damage in an older segment loses what follows in it, and that is an explicit gap', () => {
-  const folder = freshFolder()
+it('reports the rest of a corrupt older segment as a gap', () => {
+  const directory = freshFolder()
   const options = { capBytes: 1 << 20, segmentBytes: 500 }
-  const spool = openSpool(folder, options)
+  const spool = openSpool(directory, options)
   spool.reconcile(0)
   for (let i = 1; i <= 30; i++) spool.append(i, `batch ${i}`)
   spool.close()
-  const [, second] = files(folder)
+  const [, second] = files(directory)
   const bytes = readFileSync(second!)
   bytes[200]! ^= 1
   writeFileSync(second!, bytes)
-  const again = openSpool(folder, options)
-  again.reconcile(0)
-  const store = new StoreDouble()
-  store.take(again)
+  const reopened = openSpool(directory, options)
+  reopened.reconcile(0)
+  const store = new FakeStore()
+  store.drain(reopened)
   const gaps = store.payloads.filter((payload) => payload.startsWith('G'))
-  expect(gaps).toEqual([expect.stringMatching(/^G\t\d+\t\d+\tmissing in the spool$/)])
+  expect(gaps).toEqual([expect.stringMatching(/^G\t\d+\t\d+\tmissing from the spool$/)])
   const [, from, to] = gaps[0]!.split('\t').map(Number)
   expect(store.payloads).toEqual([
     ...Array.from({ length: from! - 1 }, (_, i) => `batch ${i + 1}`),
@@ -267,110 +276,112 @@ it('damage in an older segment loses what follows in it, and that is an explicit
   ])
 })
 
-it('damage that is found only when a batch is read back is a gap, too, and is reported', () => {
-  const folder = freshFolder()
+it('reports corruption that is found on read as a gap and a loss', () => {
+  const directory = freshFolder()
   const lost: LostRange[] = []
-  const options = { capBytes: 1 << 20, segmentBytes: 500, onLoss: (one: LostRange) => lost.push(one) }
-  const spool = openSpool(folder, options)
+  const options = { capBytes: 1 << 20, segmentBytes: 500, onLoss: (range: LostRange) => lost.push(range) }
+  const spool = openSpool(directory, options)
   for (let i = 1; i <= 30; i++) spool.append(i, `batch ${i}`)
   spool.close()
-  const again = openSpool(folder, options)
-  again.reconcile(0)
-  truncateSync(files(folder)[0]!, 100)
-  const store = new StoreDouble()
-  store.take(again)
-  expect(store.payloads[1]).toMatch(/^G\t2\t\d+\tthe spool could not be read back from its disk$/)
+  const reopened = openSpool(directory, options)
+  reopened.reconcile(0)
+  truncateSync(files(directory)[0]!, 100)
+  const store = new FakeStore()
+  store.drain(reopened)
+  expect(store.payloads[1]).toMatch(/^G\t2\t\d+\tthe spool could not be read back from disk$/)
   expect(store.payloads.at(-1)).toBe('batch 30')
   expect(lost).toHaveLength(1)
 })
 
-it('a segment whose header is damaged, and one that was just being made, do no harm', () => {
-  const folder = freshFolder()
+it('tolerates a segment with a corrupt header and a partially created one', () => {
+  const directory = freshFolder()
   const options = { capBytes: 1 << 20, segmentBytes: 500 }
-  const spool = openSpool(folder, options)
+  const spool = openSpool(directory, options)
   spool.reconcile(0)
   for (let i = 1; i <= 30; i++) spool.append(i, `batch ${i}`)
   spool.close()
-  writeFileSync(files(folder)[0]!, 'x'.repeat(500))
-  writeFileSync(join(folder, '0000000099.seg'), 'NETQ')
+  writeFileSync(files(directory)[0]!, 'x'.repeat(500))
+  writeFileSync(join(directory, '0000000099.seg'), 'NETQ')
   const log = recordingLog()
-  const again = openSpool(folder, options, log)
-  expect(log.lines).toEqual([expect.stringMatching(/0000000001.seg cannot be read and was removed/)])
-  again.reconcile(0)
-  expect(again.append(31, 'batch 31').seq).toBe(31)
-  const store = new StoreDouble()
-  store.take(again)
-  expect(store.payloads[0]).toMatch(/^G\t1\t\d+\tmissing in the spool$/)
+  const reopened = openSpool(directory, options, log)
+  expect(log.lines).toEqual([expect.stringMatching(/0000000001.seg is corrupt and was removed/)])
+  reopened.reconcile(0)
+  expect(reopened.append(31, 'batch 31').seq).toBe(31)
+  const store = new FakeStore()
+  store.drain(reopened)
+  expect(store.payloads[0]).toMatch(/^G\t1\t\d+\tmissing from the spool$/)
   expect(store.payloads.at(-1)).toBe('batch 31')
 })
 
-it('zeros and noise behind the last record, as a power loss leaves them, are cut', () => {
+it('truncates zeros and garbage that a power loss left after the last record', () => {
   for (const tail of [Buffer.alloc(4096), Buffer.from('noise'.repeat(50))]) {
-    const folder = freshFolder()
-    const spool = openSpool(folder)
+    const directory = freshFolder()
+    const spool = openSpool(directory)
     spool.reconcile(0)
     spool.append(1, 'a')
     spool.close()
-    appendFileSync(files(folder)[0]!, tail)
-    const again = openSpool(folder)
-    again.reconcile(0)
-    again.append(2, 'b')
-    const store = new StoreDouble()
-    store.take(again)
+    appendFileSync(files(directory)[0]!, tail)
+    const reopened = openSpool(directory)
+    reopened.reconcile(0)
+    reopened.append(2, 'b')
+    const store = new FakeStore()
+    store.drain(reopened)
     expect(store.payloads).toEqual(['a', 'b'])
   }
 })
 
-it('a mark that is not a number of a batch is refused and changes nothing', () => {
+it('rejects an invalid sequence number from the store without changing state', () => {
   const spool = openSpool(freshFolder())
   spool.append(1, 'a')
-  for (const mark of [-1, Number.NaN, 1.5]) expect(spool.reconcile(mark).ready).toBe(false)
+  for (const appliedSeq of [-1, Number.NaN, 1.5]) expect(spool.reconcile(appliedSeq).ready).toBe(false)
   expect(spool.reconcile(0).ready).toBe(true)
 })
 
-it('restartAfter goes on behind a number, and never back', () => {
+it('restartAfter moves the numbering forward and never back', () => {
   const spool = openSpool(freshFolder())
   spool.reconcile(0)
   spool.append(1, 'a')
-  expect(() => spool.restartAfter(0)).toThrow('numbers up to 1 were used; the spool cannot restart after 0')
+  expect(() => spool.restartAfter(0)).toThrow(
+    'sequence numbers up to 1 are already used; the spool cannot restart after 0',
+  )
   spool.restartAfter(9)
   expect([spool.last, spool.count]).toEqual([9, 0])
   expect(spool.append(1, 'b').seq).toBe(10)
 })
 
-it('a folder has one owner: a second one is told who, and the lock of a dead one is taken over', async () => {
-  const folder = freshFolder()
-  const spool = openSpool(folder)
-  const refusal = new RegExp(
+it('locks its directory, names the holder to a second agent, and takes over a stale lock', async () => {
+  const directory = freshFolder()
+  const spool = openSpool(directory)
+  const lockError = new RegExp(
     `is in use by process ${process.pid}; nothing was changed: stop that agent first`,
   )
-  expect(() => openSpool(folder)).toThrow(refusal)
-  const mine = readFileSync(join(folder, 'lock'), 'utf8')
+  expect(() => openSpool(directory)).toThrow(lockError)
+  const lockText = readFileSync(join(directory, 'lock'), 'utf8')
   spool.close()
-  expect(existsSync(join(folder, 'lock'))).toBe(false)
+  expect(existsSync(join(directory, 'lock'))).toBe(false)
 
   const child = spawn('sleep', ['60'])
   onTestFinished(() => void child.kill('SIGKILL'))
-  const [, start, boot] = mine.trim().split(' ')
-  const startOf = readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(') ')[1]!.split(' ')[19]
-  writeFileSync(join(folder, 'lock'), `${child.pid} ${startOf} ${boot}\n`)
-  expect(() => openSpool(folder)).toThrow(`is in use by process ${child.pid}`)
+  const [, start, boot] = lockText.trim().split(' ')
+  const startTime = readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(') ')[1]!.split(' ')[19]
+  writeFileSync(join(directory, 'lock'), `${child.pid} ${startTime} ${boot}\n`)
+  expect(() => openSpool(directory)).toThrow(`is in use by process ${child.pid}`)
   const stale = [`${child.pid} 12 ${boot}`, `${process.pid} ${start} other-boot`, '', 'nonsense']
   for (const text of stale) {
-    writeFileSync(join(folder, 'lock'), text)
-    openSpool(folder).close()
+    writeFileSync(join(directory, 'lock'), text)
+    openSpool(directory).close()
   }
   child.kill('SIGKILL')
   await new Promise((resolve) => child.once('exit', resolve))
-  writeFileSync(join(folder, 'lock'), `${child.pid} ${startOf} ${boot}\n`)
-  openSpool(folder).close()
-  expect(readdirSync(folder).filter((name) => name.startsWith('lock'))).toEqual([])
+  writeFileSync(join(directory, 'lock'), `${child.pid} ${startTime} ${boot}\n`)
+  openSpool(directory).close()
+  expect(readdirSync(directory).filter((name) => name.startsWith('lock'))).toEqual([])
 })
 
-it('a folder that cannot be made is one sentence', () => {
+it('explains why its directory cannot be created', () => {
   const file = join(freshFolder(), 'file')
   writeFileSync(file, '')
   expect(() => openSpool(join(file, 'spool'))).toThrow(
-    /^the spool folder .* cannot be made: ENOTDIR.*needs it to start$/,
+    /^cannot create the spool directory .*: ENOTDIR.*needs it to start$/,
   )
 })

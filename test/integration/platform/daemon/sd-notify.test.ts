@@ -11,84 +11,88 @@ import { NotifySocket } from '../../../support/notify-socket.ts'
 import { RunningProgram } from '../../../support/running-program.ts'
 import { until } from '../../../support/until.ts'
 
-describe('the service manager', () => {
-  it('is told nothing, and loads nothing, where no systemd started the process', async () => {
-    const manager = createSystemdNotifier({}, () => expect.unreachable('it was loaded'))
-    await manager.ready()
-    manager.alive('working')
-    manager.stopping()
+describe('SystemdNotifier', () => {
+  it('sends and loads nothing if systemd did not start the process', async () => {
+    const notifier = createSystemdNotifier({}, () => expect.unreachable('it was loaded'))
+    await notifier.ready()
+    notifier.alive('working')
+    notifier.stopping()
   })
 
-  it('is told of life no more often than four times in its watchdog, and of each other status', async () => {
-    const told: string[] = []
+  it('pings at most four times per watchdog period and sends each new status once', async () => {
+    const notifications: string[] = []
     const env = { NOTIFY_SOCKET: '/x', WATCHDOG_USEC: '400000', WATCHDOG_PID: String(process.pid) }
-    const manager = createSystemdNotifier(env, async () => (state) => told.push(state))
-    manager.alive('too early: systemd waits for READY first')
-    await manager.ready()
-    const beats = () => told.join('\n').split('WATCHDOG=1').length - 1
+    const notifier = createSystemdNotifier(env, async () => (state) => notifications.push(state))
+    notifier.alive('too early: systemd waits for READY first')
+    await notifier.ready()
+    const countPings = () => notifications.join('\n').split('WATCHDOG=1').length - 1
     const start = performance.now()
-    await until('three signs of life', () => {
-      manager.alive('one')
-      return beats() === 3
+    await until('three pings were sent', () => {
+      notifier.alive('one')
+      return countPings() === 3
     })
     expect(performance.now() - start).toBeGreaterThan(200)
-    manager.alive('two\nlines')
-    manager.stopping()
-    expect(told.filter((state) => state.includes('STATUS=one'))).toHaveLength(1)
-    expect([told[0], ...told.slice(-2)]).toEqual(['READY=1', 'STATUS=two lines', 'STOPPING=1'])
+    notifier.alive('two\nlines')
+    notifier.stopping()
+    expect(notifications.filter((state) => state.includes('STATUS=one'))).toHaveLength(1)
+    expect([notifications[0], ...notifications.slice(-2)]).toEqual([
+      'READY=1',
+      'STATUS=two lines',
+      'STOPPING=1',
+    ])
   })
 
   it.each([
     ['without a watchdog', {}],
     ['if the watchdog is for another process', { WATCHDOG_USEC: '1000', WATCHDOG_PID: '1' }],
-  ])('is told of no life %s', async (_, watchdog) => {
-    const told: string[] = []
-    const manager = createSystemdNotifier(
+  ])('sends no watchdog ping %s', async (_, watchdog) => {
+    const notifications: string[] = []
+    const notifier = createSystemdNotifier(
       { NOTIFY_SOCKET: '/x', ...watchdog },
-      async () => (state) => told.push(state),
+      async () => (state) => notifications.push(state),
     )
-    await manager.ready()
-    manager.alive()
-    expect(told).toEqual(['READY=1'])
+    await notifier.ready()
+    notifier.alive()
+    expect(notifications).toEqual(['READY=1'])
   })
 })
 
-describe('passed sockets', () => {
-  const mine = String(process.pid)
+describe('activation sockets', () => {
+  const ownPid = String(process.pid)
   it.each([
     [
       'are taken once',
-      { LISTEN_PID: mine, LISTEN_FDS: '2', LISTEN_FDNAMES: 'x:y' },
+      { LISTEN_PID: ownPid, LISTEN_FDS: '2', LISTEN_FDNAMES: 'x:y' },
       { x: { fd: 3 }, y: { fd: 4 } },
     ],
-    ["are not another process's", { LISTEN_PID: '1', LISTEN_FDS: '1' }, {}],
-    ['are none', {}, {}],
+    ['are ignored if meant for another process', { LISTEN_PID: '1', LISTEN_FDS: '1' }, {}],
+    ['are empty without the variables', {}, {}],
   ])('%s', (_, env: NodeJS.ProcessEnv, sockets) => {
     expect(Object.fromEntries(takeActivationSockets(env))).toEqual(sockets)
     expect(env).toEqual({})
   })
 })
 
-describe('what the programs tell systemd', () => {
-  let folder: string
+describe('daemon notifications to systemd', () => {
+  let directory: string
   let socket: NotifySocket
   let program: RunningProgram | undefined
-  const paths = () => resolvePaths(folder)
+  const paths = () => resolvePaths(directory)
   beforeEach(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'no-'))
-    socket = await NotifySocket.at(join(folder, 'notify'))
+    directory = mkdtempSync(join(tmpdir(), 'no-'))
+    socket = await NotifySocket.at(join(directory, 'notify'))
   })
   afterEach(async () => {
     await program?.stop()
     for (const name of ['redis', 'sentinel'] as const) await createSupervisor(paths()).stop(name)
     socket.close()
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(directory, { recursive: true, force: true })
   })
 
   function start(name: string): RunningProgram {
     const [address] = freshAddresses()
     const env = {
-      NETQ_ROOT: folder,
+      NETQ_ROOT: directory,
       NETQ_ADDRESS: address,
       NOTIFY_SOCKET: socket.path,
       WATCHDOG_USEC: '400000',
@@ -97,36 +101,36 @@ describe('what the programs tell systemd', () => {
     return program
   }
 
-  it('netqd: ready when it answers, alive as long as it answers itself, and then no more', async () => {
+  it('netqd is ready when it serves, and pings only while its self-check succeeds', async () => {
     const netqd = start('netqd')
-    await until('it is ready', () => socket.count('READY') === 1)
+    await until('the daemon is ready', () => socket.count('READY') === 1)
     await callDaemon(paths().netqdSocket, '/v1/alive')
-    await until('it lives', () => socket.count('WATCHDOG') >= 2)
+    await until('the watchdog is pinged', () => socket.count('WATCHDOG') >= 2)
     rmSync(paths().netqdSocket)
-    await until('it has missed itself', () => netqd.log.includes('WARNING: a question to myself:'))
+    await until('the self-check fails', () => netqd.log.includes('WARNING: a question to myself:'))
     const last = socket.count('WATCHDOG')
-    // A name that comes back proves that it went on asking meanwhile, and told nobody that it lived.
+    // A different error proves that the self-check kept running without pinging the watchdog.
     mkdirSync(paths().netqdSocket)
-    await until('it has asked again', () => netqd.log.split('a question to myself').length > 2)
+    await until('the self-check fails again', () => netqd.log.split('a question to myself').length > 2)
     expect(socket.count('WATCHDOG')).toBe(last)
     expect(await netqd.stop()).toBe(0)
     expect(socket.count('STOPPING')).toBe(1)
   })
 
-  it('cts-auth: alive with each round of its loop, and what it is doing', async () => {
+  it('cts-auth pings on each control loop round and reports its status', async () => {
     const ctsAuth = start('cts-auth')
-    await until('it is ready', () => socket.count('READY') === 1)
+    await until('the daemon is ready', () => socket.count('READY') === 1)
     await callDaemon(paths().ctsAuthSocket, '/v1/servers/show', { json: true })
-    await until('it lives', () => socket.count('WATCHDOG') >= 3)
-    await until('it says what it does', () => socket.count('STATUS=a single server, and in order') === 1)
+    await until('the watchdog is pinged', () => socket.count('WATCHDOG') >= 3)
+    await until('the status is reported', () => socket.count('STATUS=a single server, and in order') === 1)
     expect(await ctsAuth.stop()).toBe(0)
     expect(socket.count('STOPPING')).toBe(1)
   })
 
-  it('netq-agent: alive with what it collects, though it has no server', async () => {
+  it('netq-agent pings on each poll, even without a server', async () => {
     const agent = start('netq-agent')
-    await until('it is ready', () => socket.count('READY') === 1)
-    await until('it lives', () => socket.count('WATCHDOG') >= 1)
+    await until('the daemon is ready', () => socket.count('READY') === 1)
+    await until('the watchdog is pinged', () => socket.count('WATCHDOG') >= 1)
     expect(await agent.stop()).toBe(0)
     expect(socket.count('STOPPING')).toBe(1)
   })

@@ -13,23 +13,23 @@ import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { until } from '../../../support/until.ts'
 
 let root = ''
-const starter = (): ServiceSupervisor => createChildProcessSupervisor(resolvePaths(root))
+const createTestSupervisor = (): ServiceSupervisor => createChildProcessSupervisor(resolvePaths(root))
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'services-'))
   const { redisConfig } = resolvePaths(root)
   mkdirSync(dirname(redisConfig), { recursive: true })
-  // A second Redis replaces the socket of the first and runs as well: only the starters keep it out.
+  // A second Redis would replace the first one's socket and run, so only the supervisor can prevent it.
   writeFileSync(redisConfig, `port 0\nunixsocket ${root}/redis.sock\nsave ""\n`)
 })
 
 afterEach(async () => {
-  // Also those that no file knows.
+  // Also kills processes that have no pid file.
   await removeFolder(root)
 })
 
-it('a service that many start at the same time runs once, and all of them find it', async () => {
-  // All of them come to the point where each looks whether it runs, before any goes on.
+it('concurrent starts run a service once, and every supervisor finds it', async () => {
+  // Hold the lock until every launcher is waiting to check the pid file.
   const { pids } = resolvePaths(root)
   mkdirSync(pids, { recursive: true })
   const gate = spawn('flock', [pids, 'sh', '-c', 'echo shut; exec cat'], {
@@ -37,22 +37,25 @@ it('a service that many start at the same time runs once, and all of them find i
   })
   onTestFinished(() => void gate.stdin.end())
   await once(gate.stdout, 'data')
-  const starters = Array.from({ length: 8 }, starter)
-  const started = Promise.all(starters.map((one) => one.start('redis')))
-  await until('each waits, a shell and its flock', () => findProcessesUnder(root).length === 16)
+  const supervisors = Array.from({ length: 8 }, createTestSupervisor)
+  const started = Promise.all(supervisors.map((first) => first.start('redis')))
+  await until(
+    'all launcher shells and their flocks are waiting',
+    () => findProcessesUnder(root).length === 16,
+  )
   gate.stdin.end()
   await started
-  const found = await Promise.all(starters.map(async (one) => (await one.running('redis'))!.pid))
+  const found = await Promise.all(supervisors.map(async (first) => (await first.running('redis'))!.pid))
   expect(new Set(found).size).toBe(1)
-  await until('only that one runs', () => findProcessesUnder(root).join() === `${found[0]}`)
+  await until('only one process remains', () => findProcessesUnder(root).join() === `${found[0]}`)
 })
 
-it('a service that is restarted while another waits for its end is found', async () => {
-  const [one, other] = [starter(), starter()]
-  await one.start('redis')
+it('finds a service that was restarted while another supervisor waited for it to stop', async () => {
+  const [first, other] = [createTestSupervisor(), createTestSupervisor()]
+  await first.start('redis')
   for (let times = 0; times < 10; times++) {
-    const { pid: before } = (await one.running('redis'))!
-    const stopped = one.stop('redis')
+    const { pid: before } = (await first.running('redis'))!
+    const stopped = first.stop('redis')
     const after = async () => (await other.running('redis'))?.pid ?? before
     while ((await after()) === before) {
       await other.start('redis')

@@ -6,17 +6,17 @@ import { spawnProcess } from '../../../../src/platform/native/spawn.ts'
 const env = { PATH: process.env.PATH, NAME: 'swp1' }
 const shell = async (script: string) => (await spawnProcess(['sh', '-c', script], env))!
 
-test('a program has nothing to read, a session of its own, and no signal that is ignored', async () => {
+test('a process gets an empty stdin, its own session and default signal handling', async () => {
   const program = await shell(
     'cat; echo "$NAME"; read -r _ _ _ _ group session _ </proc/$$/stat; echo $group $session; grep SigIgn /proc/$$/status; echo why >&2',
   )
-  const [said, complaint] = await Promise.all([text(program.stdout), text(program.stderr)])
-  expect(said).toBe(`swp1\n${program.pid} ${program.pid}\nSigIgn:\t0000000000000000\n`)
-  expect(complaint).toBe('why\n')
+  const [stdout, stderr] = await Promise.all([text(program.stdout), text(program.stderr)])
+  expect(stdout).toBe(`swp1\n${program.pid} ${program.pid}\nSigIgn:\t0000000000000000\n`)
+  expect(stderr).toBe('why\n')
   expect(await program.exited).toEqual({ status: 0, killedBy: undefined })
 })
 
-test('the end of each of many is told, however it ended, and nothing of them stays open', async () => {
+test('reports the exit status or signal of many processes and leaks no descriptors', async () => {
   const open = () => readdirSync('/proc/self/fd').length
   const before = open()
   const ends = Array.from({ length: 30 }, async (_, i) => {
@@ -31,7 +31,7 @@ test('the end of each of many is told, however it ended, and nothing of them sta
   await expect.poll(open).toBeLessThanOrEqual(before)
 })
 
-test('what is not there, and what cannot be run', async () => {
+test('returns undefined for a missing program and rejects for a non-executable file', async () => {
   expect(await spawnProcess(['nosuchprogram'], env)).toBeUndefined()
   expect(await spawnProcess(['/nosuch/program'], env)).toBeUndefined()
   await expect(spawnProcess(['/etc/passwd'], env)).rejects.toThrow('permission denied')

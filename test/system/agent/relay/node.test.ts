@@ -18,59 +18,61 @@ import { until } from '../../../support/until.ts'
 
 const program = join(import.meta.dirname, '../../../../dist/netq.cjs')
 
-let folder: string
+let directory: string
 let servers: LabServer[]
 let node: Paths
 let nodeServices: ServiceSupervisor
 const addresses = freshAddresses()
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'no-'))
-  // Two of the three that the node is told of: the first is down.
+  directory = mkdtempSync(join(tmpdir(), 'no-'))
+  // Start only two of the node's three configured servers; the first is down.
   servers = addresses
     .slice(1)
-    .map((address, i) => new LabServer(`ts0${i + 2}`, address, join(folder, `ts0${i + 2}`)))
-  node = resolvePaths(join(folder, 'node'))
+    .map((address, i) => new LabServer(`ts0${i + 2}`, address, join(directory, `ts0${i + 2}`)))
+  node = resolvePaths(join(directory, 'node'))
   nodeServices = createChildProcessSupervisor(node)
   await Promise.all(servers.map((server) => server.start()))
 })
 afterEach(async () => {
   await nodeServices.stop('netqd')
   await Promise.all(servers.map((server) => server.stop()))
-  rmSync(folder, { recursive: true, force: true })
+  rmSync(directory, { recursive: true, force: true })
 })
 
-/** `netq` as typed on the node. */
-function netq(...words: string[]): Promise<{ status: number; out: string; err: string }> {
+/** Runs `netq` on the node. */
+function netq(...args: string[]): Promise<{ status: number; out: string; err: string }> {
   const env = { ...process.env, NETQ_ROOT: node.root, NETQ_DEMO: '' }
   return new Promise((resolve) => {
-    execFile(process.execPath, [program, ...words], { env }, (error, out, err) => {
+    execFile(process.execPath, [program, ...args], { env }, (error, out, err) => {
       resolve({ status: error ? Number(error.code ?? 1) : 0, out, err })
     })
   })
 }
 
-/** What a server answers to a POST over the network, whatever its certificate is. */
+/** POSTs to a server over HTTPS without verifying its certificate. */
 function post(host: string, path: string, body: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const options = { host, port: SHOW_PORT, path, method: 'POST', rejectUnauthorized: false, agent: false }
-    const call = request(options, async (reply) => resolve(`${reply.statusCode} ${await text(reply)}`))
-    call.on('error', reject)
-    call.end(body)
+    const httpRequest = request(options, async (response) =>
+      resolve(`${response.statusCode} ${await text(response)}`),
+    )
+    httpRequest.on('error', reject)
+    httpRequest.end(body)
   })
 }
 
-it('netq on a node shows what the configured servers know, and changes nothing there', async () => {
+it('netq on a node queries the configured servers and cannot change them', async () => {
   await nodeServices.start('netqd')
-  await until('netqd answers', async () => !(await netq('show', 'agents')).err.includes('not running'))
+  await until('netqd responds', async () => !(await netq('show', 'agents')).err.includes('not running'))
   expect(await netq('show', 'agents')).toEqual({
     status: 3,
     out: '',
     err: 'This node was told of no telemetry server. To tell it: sudo netq config add server <ip>, or the three of a cluster.\n',
   })
 
-  // The node knows the first whom it meets, and stays with the first that answers: here that is the same one.
+  // The node pins the first server it reaches and stays with the first that responds; make them the same.
   for (const { name, paths } of servers)
-    await until(`${name} is in order`, async () => {
+    await until(`${name} is healthy`, async () => {
       const request = { question: 'interfaces', args: { json: true } }
       const { notes } = await callDaemon<{ notes: { code: string }[] }>(
         paths.netqdSocket,
@@ -80,13 +82,13 @@ it('netq on a node shows what the configured servers know, and changes nothing t
       return notes.map(({ code }) => code).join() === 'no-agents'
     })
 
-  // The page's own words.
+  // This output matches the NetQ guide.
   expect(await netq('config', 'add', 'server', ...addresses)).toEqual({
     status: 0,
     out: 'Restarting netqd... Success!\n',
     err: '',
   })
-  await until('a server answers through it', async () => (await netq('show', 'agents')).status === 0)
+  await until('a server responds through the relay', async () => (await netq('show', 'agents')).status === 0)
   expect(await netq('show', 'agents')).toMatchObject({ status: 0, out: 'No matching agents records found\n' })
   expect(JSON.parse((await netq('show', 'interfaces', 'json')).out)).toEqual({
     notes: [{ code: 'no-agents', facts: {}, sentence: expect.stringContaining('NO AGENTS: ') }],
@@ -94,31 +96,34 @@ it('netq on a node shows what the configured servers know, and changes nothing t
     truncatedResult: false,
   })
 
-  // What is not known is said, and by the exit status too.
+  // An unknown host is reported in a warning and in the exit status.
   expect(await netq('leaf9', 'show', 'interfaces')).toEqual({
     status: 1,
     out: 'No matching link records found\n',
     err: 'UNKNOWN: no agent called leaf9 has ever reported to these servers.\n',
   })
 
-  // Known by the certificate whose fingerprint the server's own `show server <ip>` shows.
+  // The pinned fingerprint is the one that `show server <ip>` prints on the server.
   const [line = ''] = readFileSync(node.knownServers, 'utf8').split('\n')
-  const [known = '', fingerprint = ''] = line.split(' ')
-  expect(addresses.slice(1)).toContain(known)
-  const on = servers.find(({ address }) => address === known)!
+  const [pinnedAddress = '', fingerprint = ''] = line.split(' ')
+  expect(addresses.slice(1)).toContain(pinnedAddress)
+  const pinnedServer = servers.find(({ address }) => address === pinnedAddress)!
   const { out } = await new Promise<{ out: string }>((resolve) => {
-    const env = { ...process.env, NETQ_ROOT: on.paths.root, NETQ_DEMO: '' }
-    execFile(process.execPath, [program, 'config', 'ts', 'show', 'server', known], { env }, (_, text) =>
-      resolve({ out: text }),
+    const env = { ...process.env, NETQ_ROOT: pinnedServer.paths.root, NETQ_DEMO: '' }
+    execFile(
+      process.execPath,
+      [program, 'config', 'ts', 'show', 'server', pinnedAddress],
+      { env },
+      (_, text) => resolve({ out: text }),
     )
   })
   expect(out).toContain(fingerprint)
 
-  // That server is lost; the other one is asked, and it is said.
-  await on.stop()
+  // When that server stops, the node uses the other one and prints a warning.
+  await pinnedServer.stop()
   const after = await netq('show', 'agents')
   expect(after).toMatchObject({ status: 0, out: 'No matching agents records found\n' })
-  expect(after.err).toContain(`${known} does not answer: netqd is not running there.\n`)
+  expect(after.err).toContain(`${pinnedAddress} does not answer: netqd is not running there.\n`)
 
   const { status, err } = await netq('config', 'ts', 'add', 'server', ...addresses)
   expect(status).toBe(3)
@@ -126,37 +131,40 @@ it('netq on a node shows what the configured servers know, and changes nothing t
   expect(err).toContain('Nothing was changed.\nType it on a telemetry server')
 })
 
-it('over the network a server takes questions only, with the certificate that it has now', async () => {
+it('a server accepts only queries over the network, and presents its current certificate', async () => {
   const [server] = servers as [LabServer, LabServer]
-  const ask = (path: string, body: string) => post(server.address, path, body)
-  await until('it answers', async () => (await ask('/v1/alive', '')).startsWith('200'))
-  expect(await ask('/v1/servers', '{"addresses":[]}')).toBe('404 There is nothing here but /v1/show.\n')
-  expect(await ask('/v1/show', 'x')).toBe('400 The question is not well formed.\n')
-  expect(await ask('/v1/show', '{"question":"interfaces","args":{"state":{}}}')).toContain('400 ')
-  expect(await ask('/v1/show', '{"question":"../x","args":{}}')).toContain(
+  const send = (path: string, body: string) => post(server.address, path, body)
+  await until('the server responds', async () => (await send('/v1/alive', '')).startsWith('200'))
+  expect(await send('/v1/servers', '{"addresses":[]}')).toBe('404 There is nothing here but /v1/show.\n')
+  expect(await send('/v1/show', 'x')).toBe('400 The question is not well formed.\n')
+  expect(await send('/v1/show', '{"question":"interfaces","args":{"state":{}}}')).toContain('400 ')
+  expect(await send('/v1/show', '{"question":"../x","args":{}}')).toContain(
     '404 this server has nothing called',
   )
-  expect(await ask('/v1/show', `{"table":"${'x'.repeat(70_000)}"`)).toBe('413 The question is too long.\n')
+  expect(await send('/v1/show', `{"table":"${'x'.repeat(70_000)}"`)).toBe('413 The question is too long.\n')
 
-  // The operator gives this server another identity: it is shown without a restart.
-  const fingerprint = () => fingerprintOf(server.address)
+  // A replaced certificate is presented without a restart.
+  const fingerprint = () => fetchFingerprint(server.address)
   const before = await fingerprint()
   const other = servers[1]!.paths
-  await until('there is another identity', () => existsSync(other.httpsCertificate))
-  // Two servers that start together write their files in one tick of the kernel's clock, now and then.
+  await until('the second certificate exists', () => existsSync(other.httpsCertificate))
+  // Servers that start together sometimes write their files with the same mtime.
   execFileSync('touch', ['--reference', server.paths.httpsCertificate, other.httpsCertificate])
   renameSync(other.httpsCertificate, server.paths.httpsCertificate)
-  await until('the other certificate is shown', async () => (await fingerprint()) !== before)
+  await until('the new certificate is presented', async () => (await fingerprint()) !== before)
 })
 
-function fingerprintOf(host: string): Promise<string> {
+function fetchFingerprint(host: string): Promise<string> {
   return new Promise((resolve, reject) => {
-    const call = request({ host, port: SHOW_PORT, rejectUnauthorized: false, agent: false }, (reply) => {
-      const { socket } = reply as unknown as { socket: import('node:tls').TLSSocket }
-      resolve(socket.getPeerCertificate().fingerprint256)
-      reply.resume()
-    })
-    call.on('error', reject)
-    call.end()
+    const httpRequest = request(
+      { host, port: SHOW_PORT, rejectUnauthorized: false, agent: false },
+      (response) => {
+        const { socket } = response as unknown as { socket: import('node:tls').TLSSocket }
+        resolve(socket.getPeerCertificate().fingerprint256)
+        response.resume()
+      },
+    )
+    httpRequest.on('error', reject)
+    httpRequest.end()
   })
 }

@@ -6,45 +6,45 @@ afterEach(() => {
   vi.useRealTimers()
 })
 
-const named = (name: string) => tables.find((table) => table.name === name)!
+const getTable = (name: string) => tables.find((table) => table.name === name)!
 
-test('a table that only completes another is told of as that one, once', () => {
+test('reports an auxiliary table once, as the table it completes', () => {
   let changes = 0
-  const readability = new CollectionHealth([named('bgp'), named('bgp-prefixes')], () => changes++)
-  const why = 'vtysh did not end within 10 s and was killed'
-  readability.recordSuccess(named('bgp'), 5)
-  readability.recordSuccess(named('bgp-prefixes'), 5)
-  expect(readability.unreadable).toEqual({})
+  const health = new CollectionHealth([getTable('bgp'), getTable('bgp-prefixes')], () => changes++)
+  const reason = 'vtysh timed out after 10 s and was killed'
+  health.recordSuccess(getTable('bgp'), 5)
+  health.recordSuccess(getTable('bgp-prefixes'), 5)
+  expect(health.unreadable).toEqual({})
   expect(changes).toBe(2)
-  readability.recordFailure(named('bgp'), 20, why)
-  readability.recordFailure(named('bgp-prefixes'), 20, why)
-  readability.recordFailure(named('bgp'), 40, why)
-  expect(readability.unreadable).toEqual({
-    bgp: { since: expect.any(Number), read: expect.any(Number), why },
+  health.recordFailure(getTable('bgp'), 20, reason)
+  health.recordFailure(getTable('bgp-prefixes'), 20, reason)
+  health.recordFailure(getTable('bgp'), 40, reason)
+  expect(health.unreadable).toEqual({
+    bgp: { since: expect.any(Number), read: expect.any(Number), why: reason },
   })
-  const { since, read } = readability.unreadable.bgp!
+  const { since, read } = health.unreadable.bgp!
   expect(since - read!).toBe(15)
   expect(changes).toBe(4)
 })
 
-test('the times are by the clock of now, however it was set, and stay as they are while it is not', () => {
+test('timestamps follow a clock step and are otherwise stable', () => {
   vi.useFakeTimers({ now: Date.UTC(2000, 0, 1) })
-  const readability = new CollectionHealth([named('lldp')], () => {})
-  readability.recordFailure(named('lldp'), performance.now(), 'no lldpd')
-  const then = readability.unreadable.lldp!.since
+  const health = new CollectionHealth([getTable('lldp')], () => {})
+  health.recordFailure(getTable('lldp'), performance.now(), 'no lldpd')
+  const before = health.unreadable.lldp!.since
   vi.advanceTimersByTime(60_000)
-  expect(readability.unreadable.lldp!.since).toBe(then)
+  expect(health.unreadable.lldp!.since).toBe(before)
   vi.setSystemTime(Date.UTC(2026, 10, 30))
-  const now = readability.unreadable.lldp!.since
+  const now = health.unreadable.lldp!.since
   expect(now).toBeGreaterThan(Date.UTC(2026, 10, 30) - 61_000)
   expect(now).toBeLessThanOrEqual(Date.UTC(2026, 10, 30))
 })
 
-test('what no table of a node can be read for has room in a heartbeat, as one line that a terminal bears', () => {
-  const readability = new CollectionHealth(tables, () => {})
-  for (const table of tables) readability.recordFailure(table, 0, `\x1b[2J${'é'.repeat(5000)}`)
-  const { unreadable } = readability
+test('the failures of all tables fit in a heartbeat, as terminal-safe single lines', () => {
+  const health = new CollectionHealth(tables, () => {})
+  for (const table of tables) health.recordFailure(table, 0, `\x1b[2J${'é'.repeat(5000)}`)
+  const { unreadable } = health
   expect(Object.keys(unreadable).length).toBeGreaterThan(9)
   expect(Buffer.byteLength(JSON.stringify(unreadable))).toBeLessThanOrEqual(3000)
-  for (const { why } of Object.values(unreadable)) expect(why).toMatch(/^\?\[2Jé+\.\.\.$/)
+  for (const { why: reason } of Object.values(unreadable)) expect(reason).toMatch(/^\?\[2Jé+\.\.\.$/)
 })

@@ -15,7 +15,7 @@ const procNetDev = `Inter-|   Receive                                           
   swp2:       0       0    0    0    0     0          0         0        0       0    0    0    0     0       0          0
 `
 
-test('a line of /proc/net/dev becomes a line of a batch, digit for digit, without what is 0', () => {
+test('converts /proc/net/dev to batch lines with exact digits and without zero counters', () => {
   expect(toCounterSampleLines(procNetDev, (name) => name !== 'lo')).toEqual([
     'A\tinterface-stats\tswp1\t{"rx_bytes":18014398509481985,"rx_packets":2,"rx_errs":3,"rx_drop":4,"rx_frame":6,' +
       '"rx_multicast":8,"tx_bytes":9,"tx_packets":10,"tx_errs":11,"tx_drop":12,"tx_colls":14,"tx_carrier":15}',
@@ -23,23 +23,25 @@ test('a line of /proc/net/dev becomes a line of a batch, digit for digit, withou
   ])
 })
 
-describe('an interface is physical', () => {
+describe('isPhysicalInterface', () => {
   const withDevice = ['enp3s0f0np0', 'ens4', 'wlan0', 'eth1']
-  const physical = (name: string) => isPhysicalInterface(name, (one) => withDevice.includes(one))
+  const physical = (name: string) => isPhysicalInterface(name, (entry) => withDevice.includes(entry))
 
-  it.each([...withDevice, 'swp1', 'swp32s3', 'eth0'])('%s', (name) => expect(physical(name)).toBe(true))
+  it.each([...withDevice, 'swp1', 'swp32s3', 'eth0'])('accepts %s', (name) =>
+    expect(physical(name)).toBe(true),
+  )
 
   it.each([
     ...['lo', 'bridge', 'bond0', 'peerlink.4094', 'swp1.100', 'vlan10', 'vni100', 'mgmt', 'docker0'],
     ...['veth1a2b3c', 'tun0', 'dummy0', 'br-eth0', 'ethx'],
-  ])('%s is not', (name) => expect(physical(name)).toBe(false))
+  ])('rejects %s', (name) => expect(physical(name)).toBe(false))
 })
 
-test('samples are left out while the spool is half full, and changes are not', async () => {
+test('skips samples, but not changes, while the spool is half full', async () => {
   const root = mkdtempSync(join(tmpdir(), 'as-'))
   const spooled: string[] = []
-  const said: string[] = []
-  const log = { ...createLog('test', 'error'), warning: (sentence: string) => void said.push(sentence) }
+  const warnings: string[] = []
+  const log = { ...createLog('test', 'error'), warning: (message: string) => void warnings.push(message) }
   let push: (mtu: number) => void = () => {}
   const table = { name: 'link', sources: [], fields: ['interface', 'mtu'], keys: ['interface'], shows: [] }
   const agent = new Agent({
@@ -59,15 +61,17 @@ test('samples are left out while the spool is half full, and changes are not', a
   })
   agent.start()
   try {
-    await until('samples are left out', () =>
-      said.includes('statistics are left out while the spool is short of room, so that no change is lost'),
+    await until('samples are skipped', () =>
+      warnings.includes(
+        'skipping interface statistics while the spool is low on space, to leave room for state changes',
+      ),
     )
     expect(spooled.length).toBeGreaterThan(10)
     expect(spooled.length).toBeLessThan(100)
     push(1)
     push(2)
     expect(spooled.at(-1)).toContain('"mtu":2')
-    expect(said.join()).not.toContain('are lost')
+    expect(warnings.join()).not.toContain('lost batches')
   } finally {
     await agent.stop()
     rmSync(root, { recursive: true, force: true })

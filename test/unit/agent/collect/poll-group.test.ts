@@ -22,50 +22,50 @@ const table: Table = {
 }
 const added = (dst: string) => ({ kind: 'ipv4-route', op: 'added', item: { dst } }) as const
 
-/** A table with room for two rows, which has been read. @param meanwhile is called in each reading */
-async function followed(meanwhile: (group: PollGroup) => void = () => {}) {
-  const told: unknown[] = []
-  const readability = new CollectionHealth([table], () => {})
+/** Starts a group whose table is limited to two rows, and waits for its first snapshot. */
+async function startGroup(onSnapshot: (group: PollGroup) => void = () => {}) {
+  const emitted: unknown[] = []
+  const health = new CollectionHealth([table], () => {})
   const group: PollGroup = new PollGroup([table], {
     ...{
       timeoutMs: 60_000,
       maxRows: 2,
-      health: readability,
+      health: health,
       log: new ThrottledLog(recordingLog()),
       emit: () => {},
     },
     ordering: { waitForDependency: async () => {} },
     netlink: { isListening: true, drain: () => {} },
     sink: {
-      beginSnapshot: () => ({ add: () => {}, end: () => meanwhile(group) }),
-      update: (_, __, after) => void told.push(...after.map(({ name }) => name)),
+      beginSnapshot: () => ({ add: () => {}, end: () => onSnapshot(group) }),
+      update: (_, __, after) => void emitted.push(...after.map(({ name }) => name)),
     },
   })
   onTestFinished(() => group.stop())
   group.pollAll()
-  await expect.poll(() => readability.unreadable).toEqual({})
-  return { group, told, readability }
+  await expect.poll(() => health.unreadable).toEqual({})
+  return { group, told: emitted, readability: health }
 }
 
-it('what the kernel says is told beside a port that never stops flapping', async () => {
-  const { group, told } = await followed((own) => own.trigger(new Set(['link'])))
+it('applies netlink events even while a port flaps continuously', async () => {
+  const { group, told: emitted } = await startGroup((self) => self.trigger(new Set(['link'])))
   group.enqueueEvents([added('a')])
-  await expect.poll(() => told).toEqual(['a'])
+  await expect.poll(() => emitted).toEqual(['a'])
 })
 
-it('a table that outgrows its room between two readings says so', async () => {
-  const { group, readability } = await followed()
+it('reports rows dropped when events push a table over its limit', async () => {
+  const { group, readability: health } = await startGroup()
   group.enqueueEvents(['a', 'b', 'c'].map(added))
-  await expect.poll(() => readability.leftOut).toEqual({ route: 1 })
+  await expect.poll(() => health.leftOut).toEqual({ route: 1 })
 })
 
-it('a run ends though something survives the kill, and holds its output', async () => {
-  const [pid, ending] = [join(freshFolder(), 'pid'), new AbortController()]
+it('a command finishes even if a descendant survives the kill and holds its output open', async () => {
+  const [pid, abortController] = [join(freshFolder(), 'pid'), new AbortController()]
   const argv = ['setsid', '--fork', 'sh', '-c', `echo $$ > ${pid}; echo there; exec sleep 1000`]
-  const outcome = await execCommand(argv, 60_000, ending.signal, {
-    write: () => ending.abort(),
+  const result = await execCommand(argv, 60_000, abortController.signal, {
+    write: () => abortController.abort(),
     end: () => {},
   })
   process.kill(Number(readFileSync(pid, 'utf8')), 'SIGKILL')
-  expect(outcome.kind).toBe('failed')
+  expect(result.kind).toBe('failed')
 })

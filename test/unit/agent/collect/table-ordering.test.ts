@@ -10,56 +10,59 @@ const bgp: Table = {
   sources: [{ argv: ['vtysh'], triggers: [], dependsOn: { table: 'link', ms: 100 } }],
 }
 
-/** The order of these two; `news` is whether a link has changed that was not told of yet. */
-function made() {
-  const state = { news: false, unheard: false, read: [] as string[] }
+/** Orders link and bgp. `state` controls whether a link change is pending or still queued in the kernel. */
+function createOrdering() {
+  const state = { isPending: false, isQueued: false, polled: [] as string[] }
   const group = {
-    hasPendingChanges: (table: Table) => table === link && state.news,
-    pollDependents: (name: string) => void state.read.push(name),
+    hasPendingChanges: (table: Table) => table === link && state.isPending,
+    pollDependents: (name: string) => void state.polled.push(name),
   }
-  const fetch = () => {
-    state.news ||= state.unheard
+  const drainNetlink = () => {
+    state.isPending ||= state.isQueued
   }
-  return { state, succession: new TableOrdering([link, bgp], () => [group], fetch) }
+  return { state, succession: new TableOrdering([link, bgp], () => [group], drainNetlink) }
 }
 const up = [{ name: 'swp1', size: 1 }]
 const down = [{ name: 'swp1', size: 0 }]
 
-it('a session that was read before the news of its link is left out, and read again after them', () => {
-  const { state, succession } = made()
-  succession.recordEmitted(link, up)
-  expect(succession.shouldDefer(bgp)).toBe(false)
-  // The kernel has said it, and nobody has listened yet.
-  state.unheard = true
-  expect(succession.shouldDefer(bgp)).toBe(true)
-  expect(succession.shouldDefer(link)).toBe(false)
-  state.unheard = false
-  state.news = false
-  // What the link was told for was something else, and the session has waited all the same.
-  succession.recordEmitted(link, up)
-  expect(state.read).toEqual(['link'])
-  expect(succession.shouldDefer(bgp)).toBe(false)
+it('discards a session snapshot that would overtake a link change, and polls it again afterwards', () => {
+  const { state, succession: ordering } = createOrdering()
+  ordering.recordEmitted(link, up)
+  expect(ordering.shouldDefer(bgp)).toBe(false)
+  // The event is still queued in the netlink socket.
+  state.isQueued = true
+  expect(ordering.shouldDefer(bgp)).toBe(true)
+  expect(ordering.shouldDefer(link)).toBe(false)
+  state.isQueued = false
+  state.isPending = false
+  // The link rows turn out unchanged, but the deferred session must still be polled.
+  ordering.recordEmitted(link, up)
+  expect(state.polled).toEqual(['link'])
+  expect(ordering.shouldDefer(bgp)).toBe(false)
 })
 
-it('sessions are read when links have changed, and not when they are as they were', () => {
-  const { state, succession } = made()
-  for (const rows of [up, up, down, down]) succession.recordEmitted(link, rows)
-  succession.recordEmitted(bgp, up)
-  expect(state.read).toEqual(['link'])
+it('polls sessions only when the links have changed', () => {
+  const { state, succession: ordering } = createOrdering()
+  for (const rows of [up, up, down, down]) ordering.recordEmitted(link, rows)
+  ordering.recordEmitted(bgp, up)
+  expect(state.polled).toEqual(['link'])
 })
 
 it.each([
-  ['until that is told', 3, 3],
-  ['for a second where links have some always', Number.POSITIVE_INFINITY, 10],
-])('routes wait for news of a link that the kernel has still to say, %s', async (_, toldAt, waited) => {
-  let looks = 0
-  const now = vi.spyOn(performance, 'now').mockImplementation(() => 100 * looks)
+  ['until it is emitted', 3, 3],
+  ['for at most a second', Number.POSITIVE_INFINITY, 10],
+])('routes wait for a pending link change %s', async (_, emittedAt, waited) => {
+  let drainCount = 0
+  const now = vi.spyOn(performance, 'now').mockImplementation(() => 100 * drainCount)
   onTestFinished(() => now.mockRestore())
-  const group = { hasPendingChanges: () => looks > 0 && looks < toldAt, pollDependents: () => {} }
+  const group = {
+    hasPendingChanges: () => drainCount > 0 && drainCount < emittedAt,
+    pollDependents: () => {},
+  }
   await new TableOrdering(
     [link, routeTable],
     () => [group],
-    () => void looks++,
+    () => void drainCount++,
   ).waitForDependency(routeTable)
-  expect(looks).toBe(waited)
+  expect(drainCount).toBe(waited)
 })

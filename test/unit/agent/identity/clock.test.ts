@@ -8,12 +8,12 @@ import { inCase } from '../../../support/tables/fixtures.ts'
 
 afterEach(() => void vi.useRealTimers())
 
-it('58: the agent says of its clock what `show ntp` says, whichever daemon keeps it, until that is old', () => {
+it('58: the NTP sync flag agrees with `show ntp` until the data expires', () => {
   vi.useFakeTimers()
   const clock = new NtpSyncState()
   expect(clock.isSynchronized).toBeUndefined()
-  const followed = 'chrony\n0A090102,192.0.2.1,3,0,0,0,0,0,0,0,0,0,64.0,Normal\n'
-  clock.update(ntpTable, ntpTable.parse([followed]))
+  const synchronizedOutput = 'chrony\n0A090102,192.0.2.1,3,0,0,0,0,0,0,0,0,0,64.0,Normal\n'
+  clock.update(ntpTable, ntpTable.parse([synchronizedOutput]))
   expect(clock.isSynchronized).toBe(true)
   clock.update(sampleTable('port', []), [])
   expect(clock.isSynchronized).toBe(true)
@@ -25,78 +25,78 @@ it('58: the agent says of its clock what `show ntp` says, whichever daemon keeps
   expect(clock.isSynchronized).toBeUndefined()
 })
 
-it('79: an agent that was started before the clock was set has been running since a moment ago, not since then', () => {
+it('79: the start time follows a clock step', () => {
   const { clockAtStart } = JSON.parse(inCase('79-clock-step')) as { clockAtStart: number }
   vi.useFakeTimers({ now: clockAtStart })
-  const began = performance.now()
-  const start = new StartTime(() => performance.now() - began)
+  const startedAt = performance.now()
+  const start = new StartTime(() => performance.now() - startedAt)
   expect(start.time).toBe(clockAtStart)
   vi.advanceTimersByTime(40_000)
   expect(start.time).toBe(clockAtStart)
-  const set = Date.UTC(2026, 10, 30)
-  vi.setSystemTime(set)
-  expect(start.time).toBe(set - 40_000)
-  // Slewed, it is still the same time.
-  vi.setSystemTime(set + 700)
-  expect(start.time).toBe(set - 40_000)
+  const steppedTime = Date.UTC(2026, 10, 30)
+  vi.setSystemTime(steppedTime)
+  expect(start.time).toBe(steppedTime - 40_000)
+  // Slewing does not change it.
+  vi.setSystemTime(steppedTime + 700)
+  expect(start.time).toBe(steppedTime - 40_000)
 })
 
-it('79: what is said again after an hour is said after an hour, however far the clock was set back', () => {
+it('79: a throttled warning repeats after an hour, even if the clock is stepped back', () => {
   vi.useFakeTimers({ now: Date.UTC(2038, 0, 1) })
   const log = recordingLog()
-  const reporter = new ThrottledLog(log)
-  reporter.warn('bgpd hangs')
+  const throttled = new ThrottledLog(log)
+  throttled.warn('bgpd hangs')
   vi.setSystemTime(Date.UTC(2026, 10, 30))
   vi.advanceTimersByTime(30 * 60_000)
-  reporter.warn('bgpd hangs')
+  throttled.warn('bgpd hangs')
   expect(log.lines).toHaveLength(1)
   vi.advanceTimersByTime(31 * 60_000)
-  reporter.warn('bgpd hangs')
+  throttled.warn('bgpd hangs')
   expect(log.lines).toHaveLength(2)
 })
 
-it('79: batches that wait while the clock is set are dated by the clock of now, also where they are numbered again', () => {
+it('79: adjusts the timestamps of spooled batches after a clock step, also when they are renumbered', () => {
   const { clockAtStart } = JSON.parse(inCase('79-clock-step')) as { clockAtStart: number }
   vi.useFakeTimers({ now: clockAtStart })
-  const began = performance.now()
-  const told: number[] = []
+  const startedAt = performance.now()
+  const steps: number[] = []
   const times = new BatchClock(
-    (by) => void told.push(by),
-    () => performance.now() - began,
+    (stepMs) => void steps.push(stepMs),
+    () => performance.now() - startedAt,
   )
-  const made: { seq: number; time: number }[] = []
-  const make = () => void made.push({ seq: made.length + 1, time: times.next() })
-  const seconds = (of: readonly { time: number }[]) => of.map(({ time }) => (time - Date.now()) / 1000)
-  make()
+  const batches: { seq: number; time: number }[] = []
+  const addBatch = () => void batches.push({ seq: batches.length + 1, time: times.next() })
+  const seconds = (list: readonly { time: number }[]) => list.map(({ time }) => (time - Date.now()) / 1000)
+  addBatch()
   vi.advanceTimersByTime(40_000)
-  make()
-  const set = Date.UTC(2026, 10, 30)
-  vi.setSystemTime(set)
-  make()
-  expect(told).toEqual([set - clockAtStart - 40_000])
+  addBatch()
+  const steppedTime = Date.UTC(2026, 10, 30)
+  vi.setSystemTime(steppedTime)
+  addBatch()
+  expect(steps).toEqual([steppedTime - clockAtStart - 40_000])
   vi.advanceTimersByTime(20_000)
-  expect(seconds(times.correctTimes(made, { first: 1, last: 3 }))).toEqual([-60, -20, -20])
-  const again = made.map(({ seq, time }) => ({ seq: seq + 100, time }))
-  expect(seconds(times.correctTimes(again, { first: 101, last: 103 }))).toEqual([-60, -20, -20])
-  vi.setSystemTime(set - 3_600_000)
+  expect(seconds(times.correctTimes(batches, { first: 1, last: 3 }))).toEqual([-60, -20, -20])
+  const renumbered = batches.map(({ seq, time }) => ({ seq: seq + 100, time }))
+  expect(seconds(times.correctTimes(renumbered, { first: 101, last: 103 }))).toEqual([-60, -20, -20])
+  vi.setSystemTime(steppedTime - 3_600_000)
   times.detectStep()
-  make()
-  expect(seconds(times.correctTimes(made, { first: 1, last: 4 }))).toEqual([-60, -20, -20, 0])
-  // What has left the spool is not thought of any more.
-  expect(times.correctTimes(made.slice(3), { first: 4, last: 4 })).toEqual(made.slice(3))
-  expect(told).toHaveLength(2)
+  addBatch()
+  expect(seconds(times.correctTimes(batches, { first: 1, last: 4 }))).toEqual([-60, -20, -20, 0])
+  // Steps are dropped once their batches have left the spool.
+  expect(times.correctTimes(batches.slice(3), { first: 4, last: 4 })).toEqual(batches.slice(3))
+  expect(steps).toHaveLength(2)
 })
 
-it('the time since boot is that of the machine, whatever becomes of the time of day', () => {
-  const machine = () => Number(readFileSync('/proc/uptime', 'utf8').split(' ')[0]) * 1000
+it('the uptime is unaffected by wall-clock steps', () => {
+  const readProcUptime = () => Number(readFileSync('/proc/uptime', 'utf8').split(' ')[0]) * 1000
   vi.useFakeTimers({ toFake: ['Date'] })
   for (const year of [2026, 2000, 2038, 2038]) {
     vi.setSystemTime(Date.UTC(year, 10, 30))
-    // /proc/uptime has hundredths of a second.
-    const before = machine() - 20
-    const said = readUptimeMs()
-    expect(said).toBeGreaterThanOrEqual(before)
-    // Two clocks that part by less than 100 ms are taken for one.
-    expect(said).toBeLessThanOrEqual(machine() + 120)
+    // /proc/uptime has a resolution of 10 ms.
+    const before = readProcUptime() - 20
+    const uptime = readUptimeMs()
+    expect(uptime).toBeGreaterThanOrEqual(before)
+    // A drift of up to 100 ms is tolerated.
+    expect(uptime).toBeLessThanOrEqual(readProcUptime() + 120)
   }
 })

@@ -7,13 +7,13 @@ import { expect, it, onTestFinished } from 'vitest'
 import { readCommandOrSocket } from '../../../../src/agent/sources/unix-http.ts'
 import { socketSource } from '../../../../src/tables/core/script.ts'
 
-/** A server of this test in the place of Docker's, whose real answers are in test/fixtures/shown. */
-async function daemon(answers?: RequestListener) {
-  const folder = mkdtempSync(join(tmpdir(), 'socket-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  const [socket, pidFile] = [join(folder, 'socket'), join(folder, 'pid')]
-  if (answers) {
-    const server = createServer(answers).listen(socket)
+/** A fake Docker daemon. Real responses are in test/fixtures/shown. */
+async function startDaemon(handler?: RequestListener) {
+  const directory = mkdtempSync(join(tmpdir(), 'socket-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const [socket, pidFile] = [join(directory, 'socket'), join(directory, 'pid')]
+  if (handler) {
+    const server = createServer(handler).listen(socket)
     onTestFinished(() => {
       server.closeAllConnections()
       server.close()
@@ -23,26 +23,28 @@ async function daemon(answers?: RequestListener) {
   return { name: 'docker', path: '/info', socket, pidFile }
 }
 
-const asked = (of: Awaited<ReturnType<typeof daemon>>, timeoutMs = 60_000) =>
-  readCommandOrSocket(socketSource(of).argv, timeoutMs, new AbortController().signal)
+const query = (endpoint: Awaited<ReturnType<typeof startDaemon>>, timeoutMs = 60_000) =>
+  readCommandOrSocket(socketSource(endpoint).argv, timeoutMs, new AbortController().signal)
 
-it('gives what the daemon answers, also what it refuses', async () => {
-  const docker = await daemon(({ url }, reply) => void reply.writeHead(503).end(`{"message":"no ${url}"}`))
+it('returns the response body, also for an error status', async () => {
+  const docker = await startDaemon(
+    ({ url }, response) => void response.writeHead(503).end(`{"message":"no ${url}"}`),
+  )
   writeFileSync(docker.pidFile, '1')
-  expect(await asked(docker)).toEqual({ kind: 'output', text: '{"message":"no /info"}' })
+  expect(await query(docker)).toEqual({ kind: 'output', text: '{"message":"no /info"}' })
 })
 
-it('does not wake a daemon that is stopped', async () => {
+it('does not socket-activate a stopped daemon', async () => {
   let calls = 0
-  const docker = await daemon((_, reply) => void reply.end(String(calls++)))
-  expect(await asked(docker)).toEqual({ kind: 'output', text: '' })
+  const docker = await startDaemon((_, response) => void response.end(String(calls++)))
+  expect(await query(docker)).toEqual({ kind: 'output', text: '' })
   expect(calls).toBe(0)
 })
 
-it('tells a daemon that has taken its socket with it from one that hangs', async () => {
-  expect(await asked(await daemon())).toEqual({ kind: 'output', text: '' })
-  const docker = await daemon(() => {})
+it('distinguishes a stopped daemon without a socket from a hung one', async () => {
+  expect(await query(await startDaemon())).toEqual({ kind: 'output', text: '' })
+  const docker = await startDaemon(() => {})
   writeFileSync(docker.pidFile, '1')
-  const sentence = `docker cannot be asked on ${docker.socket}: it did not answer in time`
-  expect(await asked(docker, 50)).toEqual({ kind: 'failed', sentence })
+  const message = `cannot query docker on ${docker.socket}: the request timed out`
+  expect(await query(docker, 50)).toEqual({ kind: 'failed', message })
 })

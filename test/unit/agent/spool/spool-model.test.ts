@@ -4,18 +4,18 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Spool } from '../../../../src/agent/spool/spool.ts'
-import { recordingLog, StoreDouble } from '../../../support/agent/helpers.ts'
+import { FakeStore, recordingLog } from '../../../support/agent/helpers.ts'
 
-/** A spool, the store that it pushes to, and what became of every payload that was ever made. */
-class World {
+/** Model state: a spool, the store that it pushes to, and every payload appended so far. */
+class Model {
   readonly folder = mkdtempSync(join(tmpdir(), 'model-'))
-  readonly store = new StoreDouble()
-  readonly made: string[] = []
+  readonly store = new FakeStore()
+  readonly appended: string[] = []
   readonly capBytes: number
   spool: Spool
   connected = false
-  /** Payloads that a cut of a file may have taken without the spool being able to know. */
-  cut = false
+  /** True once a file was truncated, which can lose payloads without the spool noticing. */
+  wasTruncated = false
 
   constructor(capBytes: number) {
     this.capBytes = capBytes
@@ -27,11 +27,11 @@ class World {
   }
 
   connect(): void {
-    expect(this.spool.reconcile(this.store.mark).ready).toBe(true)
+    expect(this.spool.reconcile(this.store.appliedSeq).ready).toBe(true)
     this.connected = true
   }
 
-  /** The agent dies and comes back; nothing is flushed that was not written. */
+  /** Simulates an agent restart. */
   restart(): void {
     this.spool.close()
     this.spool = this.open()
@@ -44,103 +44,106 @@ class World {
   }
 }
 
-type Step = (world: World) => void
+type Step = (model: Model) => void
 
 const steps: fc.Arbitrary<Step> = fc.oneof(
   {
     weight: 6,
     arbitrary: fc.nat(120).map(
       (size): Step =>
-        (world) => {
-          const payload = `${world.made.length} ${'x'.repeat(size)}`
-          world.made.push(payload)
-          const before = world.spool.last
-          expect(world.spool.append(size, payload).seq).toBe(before + 1)
+        (model) => {
+          const payload = `${model.appended.length} ${'x'.repeat(size)}`
+          model.appended.push(payload)
+          const before = model.spool.last
+          expect(model.spool.append(size, payload).seq).toBe(before + 1)
         },
     ),
   },
-  { weight: 3, arbitrary: fc.constant<Step>((world) => world.connect()) },
+  { weight: 3, arbitrary: fc.constant<Step>((model) => model.connect()) },
   {
     weight: 4,
     arbitrary: fc.tuple(fc.integer({ min: 1, max: 9 }), fc.nat(500)).map(
       ([count, bytes]): Step =>
-        (world) => {
-          const batches = world.spool.after(world.store.mark, count, bytes)
-          if (!world.connected) expect(batches).toEqual([])
-          else expect(batches.length > 0).toBe(world.spool.last > world.store.mark)
-          for (const batch of batches) world.store.apply(batch)
+        (model) => {
+          const batches = model.spool.after(model.store.appliedSeq, count, bytes)
+          if (!model.connected) expect(batches).toEqual([])
+          else expect(batches.length > 0).toBe(model.spool.last > model.store.appliedSeq)
+          for (const batch of batches) model.store.apply(batch)
         },
     ),
   },
   {
     weight: 2,
     arbitrary: fc.nat(5).map(
-      (kept): Step =>
-        (world) => {
-          if (!world.connected) return
-          world.spool.trim(world.store.mark - kept)
-          expect(world.spool.first).toBeGreaterThan(world.store.mark - kept)
+      (retained): Step =>
+        (model) => {
+          if (!model.connected) return
+          model.spool.trim(model.store.appliedSeq - retained)
+          expect(model.spool.first).toBeGreaterThan(model.store.appliedSeq - retained)
         },
     ),
   },
-  { weight: 2, arbitrary: fc.constant<Step>((world) => world.restart()) },
+  { weight: 2, arbitrary: fc.constant<Step>((model) => model.restart()) },
   {
     weight: 1,
-    arbitrary: fc.constant<Step>((world) => {
-      if (world.connected && world.spool.last > world.store.mark)
-        world.spool.replaceWithGap(world.store.mark + 1, 'refused')
+    arbitrary: fc.constant<Step>((model) => {
+      if (model.connected && model.spool.last > model.store.appliedSeq)
+        model.spool.replaceWithGap(model.store.appliedSeq + 1, 'refused')
     }),
   },
 )
 
 const cutTail: fc.Arbitrary<Step> = fc.double({ min: 0, max: 1, noNaN: true }).map(
-  (part): Step =>
-    (world) => {
-      world.spool.close()
-      const newest = readdirSync(world.folder)
+  (fraction): Step =>
+    (model) => {
+      model.spool.close()
+      const newest = readdirSync(model.folder)
         .filter((name) => name.endsWith('.seg'))
         .sort()
         .at(-1)
       if (newest)
-        truncateSync(join(world.folder, newest), Math.floor(statSync(join(world.folder, newest)).size * part))
-      world.cut = true
-      world.spool = world.open()
-      world.connected = false
+        truncateSync(
+          join(model.folder, newest),
+          Math.floor(statSync(join(model.folder, newest)).size * fraction),
+        )
+      model.wasTruncated = true
+      model.spool = model.open()
+      model.connected = false
     },
 )
 
 function check(capBytes: number, step: fc.Arbitrary<Step>): void {
   fc.assert(
-    fc.property(fc.array(step, { maxLength: 60 }), (all) => {
-      const world = new World(capBytes)
+    fc.property(fc.array(step, { maxLength: 60 }), (sequence) => {
+      const model = new Model(capBytes)
       try {
-        for (const one of all) one(world)
-        world.connect()
-        world.store.take(world.spool)
-        expect(world.store.mark).toBe(world.spool.last)
-        const data = world.store.payloads.filter((payload) => !payload.startsWith('G\t'))
-        // In the order in which they were made, none twice.
-        expect(data).toEqual(world.made.filter((payload) => data.includes(payload)))
-        const numbersLost = world.store.applied
+        for (const runStep of sequence) runStep(model)
+        model.connect()
+        model.store.drain(model.spool)
+        expect(model.store.appliedSeq).toBe(model.spool.last)
+        const data = model.store.payloads.filter((payload) => !payload.startsWith('G\t'))
+        // In append order, without duplicates.
+        expect(data).toEqual(model.appended.filter((payload) => data.includes(payload)))
+        const numbersLost = model.store.applied
           .filter((batch) => batch.payload.startsWith('G\t'))
           .reduce((sum, batch) => sum + batch.seq - batch.prev, 0)
-        if (!world.cut) expect(data.length + numbersLost).toBe(world.made.length)
+        if (!model.wasTruncated) expect(data.length + numbersLost).toBe(model.appended.length)
       } finally {
-        world.end()
+        model.end()
       }
     }),
     { numRuns: 150 },
   )
 }
 
-it('in any order of events, every batch is applied once, or part of one gap', () => {
+it('for any sequence of events, every batch is applied once or covered by one gap', () => {
   check(1 << 20, steps)
 })
 
-it('with a spool that is too small, too', () => {
+it('every batch is applied once or covered by one gap when the spool overflows', () => {
   check(1500, steps)
 })
 
-it('and when the end of the newest file gets lost, none is applied twice or out of order', () => {
+it('no batch is applied twice or out of order when the last segment is truncated', () => {
   check(1 << 20, fc.oneof({ weight: 12, arbitrary: steps }, { weight: 1, arbitrary: cutTail }))
 })

@@ -7,44 +7,44 @@ import { clusterViewSchema } from '../../../../src/model/cluster/view.ts'
 import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
 import { createStatsPeers } from '../../../../src/stats/peer-client.ts'
 
-let folder: string
+let directory: string
 let socket: string
 let server: Server
 let respond: (response: ServerResponse) => void
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'ask-'))
-  socket = join(folder, 's')
-  server = createServer((call, response) => call.resume().on('end', () => respond(response)))
+  directory = mkdtempSync(join(tmpdir(), 'ask-'))
+  socket = join(directory, 's')
+  server = createServer((request, response) => request.resume().on('end', () => respond(response)))
   await new Promise<void>((resolve) => server.listen(socket, resolve))
 })
 afterEach(async () => {
   server.closeAllConnections()
   await new Promise((resolve) => server.close(resolve))
-  rmSync(folder, { recursive: true, force: true })
+  rmSync(directory, { recursive: true, force: true })
 })
 
-const answers = (value: unknown) => (response: ServerResponse) => response.end(JSON.stringify(value))
+const respondWith = (value: unknown) => (response: ServerResponse) => response.end(JSON.stringify(value))
 const view = {
   self: '10.0.0.5',
   formed: true,
   servers: [{ server: '10.0.0.5', role: 'master', status: 'ok' }],
   lastChange: { time: 1, to: '10.0.0.5', why: 'failover', gap: 258, exact: true, stopped: false },
 }
-const asked = () => callDaemon(socket, '/v1/view', {}, 5000, { schema: clusterViewSchema })
+const fetchView = () => callDaemon(socket, '/v1/view', {}, 5000, { schema: clusterViewSchema })
 
-describe('an answer of another daemon of this machine', () => {
-  test('is what it must be, and what is not known of it is left out', async () => {
-    respond = answers({ ...view, tomorrow: 1 })
-    expect(await asked()).toEqual({
+describe('callDaemon', () => {
+  test('validates the response and strips unknown keys', async () => {
+    respond = respondWith({ ...view, tomorrow: 1 })
+    expect(await fetchView()).toEqual({
       ...view,
       servers: [{ ...view.servers[0], status: { code: 'ok', facts: {} } }],
     })
   })
 
-  test('that does not come says why in words', async () => {
+  test('explains connection failures in plain text', async () => {
     respond = (response) => response.destroy()
-    await expect(asked()).rejects.toThrow(`${socket} hung up`)
-    await expect(callDaemon(`${socket}.gone`, '/v1/view')).rejects.toThrow(`${socket}.gone is not there`)
+    await expect(fetchView()).rejects.toThrow(`${socket} closed the connection`)
+    await expect(callDaemon(`${socket}.gone`, '/v1/view')).rejects.toThrow(`${socket}.gone does not exist`)
   })
 
   test.each([
@@ -53,34 +53,32 @@ describe('an answer of another daemon of this machine', () => {
     ['no servers', { ...view, servers: undefined }],
     ['a server without a status', { ...view, servers: [{ server: '10.0.0.5', role: 'master' }] }],
     ['a thousand servers', { ...view, servers: Array(1000).fill(view.servers[0]) }],
-    ['a change at no time', { ...view, lastChange: { ...view.lastChange, time: 'now' } }],
-  ])('%s is refused', async (_, value) => {
-    respond = answers(value)
-    await expect(asked()).rejects.toThrow(`${socket} answered something else than what /v1/view is`)
+    ['an invalid change time', { ...view, lastChange: { ...view.lastChange, time: 'now' } }],
+  ])('rejects %s', async (_, value) => {
+    respond = respondWith(value)
+    await expect(fetchView()).rejects.toThrow(`${socket} sent an unexpected response to /v1/view`)
   })
 
-  test('has a size, and is cut off there, also where it never ends', async () => {
+  test('enforces the size limit, also on an endless response', async () => {
     respond = (response) => {
       const more = () => response.write('x'.repeat(100_000), more)
       more()
     }
     const limited = callDaemon(socket, '/v1/view', {}, 60_000, { maxBytes: 1_000_000 })
-    await expect(limited).rejects.toThrow(`${socket} answered more than 1.0 MB`)
+    await expect(limited).rejects.toThrow(`${socket} sent a response larger than 1.0 MB`)
     await expect(callDaemon(socket, '/v1/view', {}, 60_000)).rejects.toThrow(
-      `${socket} answered more than 16.0 MB`,
+      `${socket} sent a response larger than 16.0 MB`,
     )
   })
 
-  test('of statistics is refused where it is none', async () => {
-    const others = createStatsPeers(socket)
+  test('rejects invalid statistics responses', async () => {
+    const peers = createStatsPeers(socket)
     const range = { from: 0, to: 60_000 }
-    respond = answers({ servers: ['10.0.0.6'] })
-    expect(await others.list()).toEqual(['10.0.0.6'])
-    await expect(others.fetchPoints('10.0.0.6', range)).rejects.toThrow(
-      'something else than what /v1/stats/ask is',
-    )
-    await expect(others.fetchInventory('10.0.0.6', range)).rejects.toThrow('something else')
-    respond = answers({ counts: [[1, 2]], upTo: 3 })
-    expect(await others.fetchInventory('10.0.0.6', range)).toEqual({ counts: [[1, 2]], upTo: 3 })
+    respond = respondWith({ servers: ['10.0.0.6'] })
+    expect(await peers.list()).toEqual(['10.0.0.6'])
+    await expect(peers.fetchPoints('10.0.0.6', range)).rejects.toThrow('unexpected response to /v1/stats/ask')
+    await expect(peers.fetchInventory('10.0.0.6', range)).rejects.toThrow('unexpected response')
+    respond = respondWith({ counts: [[1, 2]], upTo: 3 })
+    expect(await peers.fetchInventory('10.0.0.6', range)).toEqual({ counts: [[1, 2]], upTo: 3 })
   })
 })

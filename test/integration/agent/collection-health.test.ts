@@ -26,7 +26,7 @@ import { master, situation } from '../../support/server/health/situations.ts'
 import { captured } from '../../support/tables/fixtures.ts'
 import { until } from '../../support/until.ts'
 
-const often = { interval: 20 }
+const FAST_POLL = { interval: 20 }
 let store: Awaited<ReturnType<typeof startStore>>
 let reader: LocalStoreReader
 let hosts = 0
@@ -38,38 +38,35 @@ beforeAll(async () => {
 afterAll(() => store.stop())
 
 /**
- * A real agent whose bgp is read from a stand-in for vtysh, and the screens of an operator of a real store.
+ * A real agent that collects bgp from a fake vtysh, with helpers that query the real store like an operator.
  */
-function node() {
+function createNode() {
   const host = `leaf${++hosts}`
-  const folder = freshFolder()
-  const vtysh = join(folder, 'vtysh')
-  writeFileSync(join(folder, 'summary.json'), captured('bgp'))
-  /**
-   * What vtysh does from now on, as lines of sh. Replaced at once: a program that is running is not written
-   * to.
-   */
-  const answers = (lines: string) => {
+  const directory = freshFolder()
+  const vtysh = join(directory, 'vtysh')
+  writeFileSync(join(directory, 'summary.json'), captured('bgp'))
+  /** Sets the shell code of the fake vtysh. The file is replaced atomically, because it may be running. */
+  const setScript = (lines: string) => {
     writeFileSync(`${vtysh}.new`, `#!/bin/sh\n${lines}\n`)
     chmodSync(`${vtysh}.new`, 0o755)
     renameSync(`${vtysh}.new`, vtysh)
   }
-  const ofVtysh = (table: Table): Table => ({ ...table, sources: [{ argv: [vtysh], triggers: [] }] })
+  const withFakeVtysh = (table: Table): Table => ({ ...table, sources: [{ argv: [vtysh], triggers: [] }] })
   const start = (timeoutMs = 700) => {
-    mkdirSync(join(folder, 'root'), { recursive: true })
+    mkdirSync(join(directory, 'root'), { recursive: true })
     const agent = new Agent({
-      paths: resolvePaths(join(folder, 'root')),
+      paths: resolvePaths(join(directory, 'root')),
       host,
       servers: [store.address!],
       port: REDIS_PORT,
       heartbeatMs: 30_000,
       log: createLog(host, 'error'),
-      createSource: (onRows, onReadability, parts) =>
+      createSource: (onRows, onHealthChange, sink) =>
         new Collector({
-          tables: [ofVtysh(bgpTable), ofVtysh(bgpPrefixesTable)],
+          tables: [withFakeVtysh(bgpTable), withFakeVtysh(bgpPrefixesTable)],
           onRows,
-          onHealthChange: onReadability,
-          sink: parts,
+          onHealthChange: onHealthChange,
+          sink: sink,
           log: { ...createLog(host, 'error'), warning: () => {} },
           periodMs: 100,
           timeoutMs,
@@ -79,8 +76,8 @@ function node() {
     onTestFinished(() => agent.stop())
     return agent
   }
-  const ask = async (question: string, more: Record<string, true> = {}) => {
-    // The master of a cluster signs every second; this store has none.
+  const query = async (question: string, args: Record<string, true> = {}) => {
+    // A cluster's master writes a heartbeat every second; this standalone store does not.
     const health = { markerTime: Date.now(), writableSince: 1 }
     await store.admin.hset(buildStoreKeys(store.secrets.prefix).cluster, 'marker-time', health.markerTime)
     await store.admin.hset(
@@ -88,23 +85,22 @@ function node() {
       'writable-since',
       health.writableSince,
     )
-    return show({ question, hostname: host, args: more }, reader, Date.now())
+    return show({ question, hostname: host, args: args }, reader, Date.now())
   }
-  /**
-   * What the notifier would tell who is on call if it looked in 30 s and in 80 s, and what Prometheus reads
-   * on 9003.
-   */
+  /** Returns the events that the notifier would send if it polled 30 s and 80 s from now. */
   const events = async () => {
     const notifier = await store.notifier()
     const agents = await reader.agents((name) => name === host)
     const view = { self: store.address!, formed: false, servers: [] }
     const observer = new ClusterObserver(evaluateLiveness, listUnreadableTables)
     for (const now of [Date.now() + 30_000, Date.now() + 80_000]) {
-      const look = { agents, asking: [], health: { markerTime: now, writableSince: 1 }, view, now }
-      await notifier.writeObservations(observer.findChanges(look, await notifier.readObservations()))
+      const snapshot = { agents, asking: [], health: { markerTime: now, writableSince: 1 }, view, now }
+      await notifier.writeObservations(observer.findChanges(snapshot, await notifier.readObservations()))
     }
-    const told = (await notifier.entriesAfter('0-0', 10_000)).flatMap(extractEvents).map(({ event }) => event)
-    return told.filter(({ type, hostname }) => type === 'Agent' && hostname === host)
+    const emitted = (await notifier.entriesAfter('0-0', 10_000))
+      .flatMap(extractEvents)
+      .map(({ event }) => event)
+    return emitted.filter(({ type, hostname }) => type === 'Agent' && hostname === host)
   }
   const metric = async () => {
     const health = new StoreStatsReader(
@@ -112,35 +108,35 @@ function node() {
       evaluateLiveness,
     )
     try {
-      // On a machine with other work a reading may be late, which it says; the next one is asked for then.
-      let figures: StoreStats | undefined
-      await until('the figures are read', async () => {
-        figures = await health.readStats()
+      // On a busy machine the read may time out, so retry.
+      let stats: StoreStats | undefined
+      await until('the store stats are read', async () => {
+        stats = await health.readStats()
         return true
       })
-      const families = collectMetrics(situation(master), figures, '0.1.0')
+      const families = collectMetrics(situation(master), stats, '0.1.0')
       return formatExposition(families).match(/^netq_agents_unreadable\{table="bgp"\} .*$/m)?.[0]
     } finally {
       health.close()
     }
   }
-  /** As on a terminal: the notes, then the answer. */
+  /** Formats as the CLI does: warnings first, then the result. */
   const text = async (table = 'bgp') => {
-    const { warnings: known, body } = await ask(table)
-    return `${known.map((note) => `${queryWarnings.format(note)}\n`).join('')}${body}`
+    const { warnings: warnings, body } = await query(table)
+    return `${warnings.map((warning) => `${queryWarnings.format(warning)}\n`).join('')}${body}`
   }
-  const json = async (table = 'bgp') => JSON.parse((await ask(table, { json: true })).body)
-  return { host, vtysh, answers, start, text, json, events, metric }
+  const json = async (table = 'bgp') => JSON.parse((await query(table, { json: true })).body)
+  return { host, vtysh, answers: setScript, start, text, json, events, metric }
 }
 
-const GOOD = 'cat "$(dirname "$0")/summary.json"'
-const HANGS = 'sleep 300'
+const WORKING_SCRIPT = 'cat "$(dirname "$0")/summary.json"'
+const HANGING_SCRIPT = 'sleep 300'
 
-test('bgpd hangs: every screen says so, since when and why, and marks the sessions; and that it answers again', async () => {
-  const { host, vtysh, answers, start, text, json, events, metric } = node()
-  answers(GOOD)
+test('a hung bgpd is reported with time and reason in all outputs, marks its rows, and recovers', async () => {
+  const { host, vtysh, answers: setScript, start, text, json, events, metric } = createNode()
+  setScript(WORKING_SCRIPT)
   start(5000)
-  await expect.poll(() => text(), often).toMatch(/^Matching bgp records:\n/)
+  await expect.poll(() => text(), FAST_POLL).toMatch(/^Matching bgp records:\n/)
   const good = await json()
   expect(good.notes).toBeUndefined()
   expect(good.bgp).toHaveLength(5)
@@ -151,15 +147,15 @@ test('bgpd hangs: every screen says so, since when and why, and marks the sessio
   expect(await metric()).toBe('netq_agents_unreadable{table="bgp"} 0')
 
   const hung = Date.now()
-  answers(HANGS)
-  await expect.poll(() => text(), often).toContain('UNREADABLE')
-  const why = `${vtysh} did not end within 5 s and was killed`
-  const note = new RegExp(
+  setScript(HANGING_SCRIPT)
+  await expect.poll(() => text(), FAST_POLL).toContain('UNREADABLE')
+  const reason = `${vtysh} timed out after 5 s and was killed`
+  const warning = new RegExp(
     `^UNREADABLE: bgp of ${host} \\(for \\d+s\\): .*; its rows \\(marked \\?\\) are from before, and newer ones are missing\\.$`,
   )
   const [first, second, , , ...rows] = (await text()).trimEnd().split('\n')
-  expect(first).toMatch(note)
-  expect(first).toContain(why.slice(0, 60))
+  expect(first).toMatch(warning)
+  expect(first).toContain(reason.slice(0, 60))
   expect(second).toBe('Matching bgp records:')
   expect(rows).toHaveLength(5)
   for (const row of rows) expect(row).toMatch(/ \?$/)
@@ -167,27 +163,27 @@ test('bgpd hangs: every screen says so, since when and why, and marks the sessio
 
   const bad = await json()
   expect(bad.notes).toMatchObject([
-    { code: 'unreadable', facts: { table: 'bgp' }, sentence: expect.stringMatching(note) },
+    { code: 'unreadable', facts: { table: 'bgp' }, sentence: expect.stringMatching(warning) },
   ])
   expect(bad.bgp.map((row: { current?: boolean }) => row.current)).toEqual(Array(5).fill(false))
-  const [one] = bad.unreadable
+  const [failure] = bad.unreadable
   expect(bad.unreadable).toEqual([
-    { hostname: host, table: 'bgp', since: expect.any(Number), lastRead: expect.any(Number), reason: why },
+    { hostname: host, table: 'bgp', since: expect.any(Number), lastRead: expect.any(Number), reason: reason },
   ])
-  expect(one.lastRead).toBeLessThanOrEqual(one.since)
-  expect(Math.abs(one.since * 1000 - hung)).toBeLessThan(5000)
+  expect(failure.lastRead).toBeLessThanOrEqual(failure.since)
+  expect(Math.abs(failure.since * 1000 - hung)).toBeLessThan(5000)
   expect((await json('agents')).agents[0].unreadable).toEqual([
-    { table: 'bgp', since: one.since, lastRead: one.lastRead, reason: why },
+    { table: 'bgp', since: failure.since, lastRead: failure.lastRead, reason: reason },
   ])
 
   expect(await metric()).toBe('netq_agents_unreadable{table="bgp"} 1')
-  const told = `AGENT: ${host}: bgp cannot be read: ${why}; what is shown of it is from before`
-  const event = { severity: 'ERROR', message: told, subject: `Agent ${host} bgp`, recovers: false }
+  const eventMessage = `AGENT: ${host}: bgp cannot be read: ${reason}; what is shown of it is from before`
+  const event = { severity: 'ERROR', message: eventMessage, subject: `Agent ${host} bgp`, recovers: false }
   expect(await events()).toMatchObject([event])
   expect(await events()).toHaveLength(1)
 
-  answers(GOOD)
-  await expect.poll(() => text(), often).toMatch(/^Matching bgp records:\n/)
+  setScript(WORKING_SCRIPT)
+  await expect.poll(() => text(), FAST_POLL).toMatch(/^Matching bgp records:\n/)
   expect(await metric()).toBe('netq_agents_unreadable{table="bgp"} 0')
   const end = { severity: 'INFO', message: `AGENT: ${host}: bgp can be read again`, recovers: true }
   expect(await events()).toMatchObject([event, { ...end, subject: event.subject }])
@@ -196,58 +192,58 @@ test('bgpd hangs: every screen says so, since when and why, and marks the sessio
 })
 
 test.each([
-  ['is killed', 'kill -9 $$', /was ended by SIGKILL/],
+  ['is killed', 'kill -9 $$', /was terminated by SIGKILL/],
   [
-    'lacks the right',
+    'lacks permission',
     'echo "connect: Permission denied" >&2; exit 1',
-    /exited with 1: connect: Permission denied/,
+    /exited with status 1: connect: Permission denied/,
   ],
-  ['prints what is not understood', 'echo "% Unknown command"', /printed no JSON/],
-])('a program that %s leaves its table unreadable', async (_, lines, why) => {
-  const { answers, start, text } = node()
-  answers(GOOD)
+  ['prints unparsable output', 'echo "% Unknown command"', /printed no JSON/],
+])('a program that %s makes its table unreadable', async (_, lines, reason) => {
+  const { answers: setScript, start, text } = createNode()
+  setScript(WORKING_SCRIPT)
   start()
-  await expect.poll(() => text(), often).toMatch(/^Matching bgp records:\n/)
-  answers(lines)
-  await expect.poll(() => text(), often).toMatch(/^UNREADABLE: bgp of /)
-  await expect.poll(() => text(), often).toMatch(why)
+  await expect.poll(() => text(), FAST_POLL).toMatch(/^Matching bgp records:\n/)
+  setScript(lines)
+  await expect.poll(() => text(), FAST_POLL).toMatch(/^UNREADABLE: bgp of /)
+  await expect.poll(() => text(), FAST_POLL).toMatch(reason)
 })
 
-test('a program that is missing after it was there does so too, until the agent is told that it is meant', async () => {
-  const { vtysh, answers, start, text } = node()
-  answers(GOOD)
+test('a program that disappears makes its table unreadable until the agent is restarted', async () => {
+  const { vtysh, answers: setScript, start, text } = createNode()
+  setScript(WORKING_SCRIPT)
   const agent = start()
-  await expect.poll(() => text(), often).toMatch(/^Matching bgp records:\n/)
+  await expect.poll(() => text(), FAST_POLL).toMatch(/^Matching bgp records:\n/)
   rmSync(vtysh)
-  await expect.poll(() => text(), often).toContain('was there and is missing now')
+  await expect.poll(() => text(), FAST_POLL).toContain('is no longer installed')
   expect(await text()).toContain('Matching bgp records:')
   await agent.stop()
   start()
-  await expect.poll(() => text(), often).toBe('No matching bgp records found\n')
+  await expect.poll(() => text(), FAST_POLL).toBe('No matching bgp records found\n')
 })
 
-test('bgpd hangs when the agent starts: no sessions are not none, and those of before are not those of now', async () => {
-  const { host, answers, start, text, json } = node()
-  answers(HANGS)
+test('if bgpd hangs at agent startup, the table is reported as unreadable, not as empty or current', async () => {
+  const { host, answers: setScript, start, text, json } = createNode()
+  setScript(HANGING_SCRIPT)
   const agent = start()
-  await expect.poll(() => text(), often).toContain('was killed')
+  await expect.poll(() => text(), FAST_POLL).toContain('was killed')
   expect(await text()).toMatch(
     new RegExp(
       `^UNREADABLE: bgp of ${host} \\(not since its agent was started \\d+s ago\\): .*\nNo matching`,
     ),
   )
   expect((await json()).unreadable[0].lastRead).toBeNull()
-  answers(GOOD)
-  await expect.poll(() => text(), often).toMatch(/^Matching bgp records:\n/)
+  setScript(WORKING_SCRIPT)
+  await expect.poll(() => text(), FAST_POLL).toMatch(/^Matching bgp records:\n/)
   await agent.stop()
 
-  answers(HANGS)
-  const patient = start(600_000)
-  // From its first heartbeat on, before the reading has failed.
-  await expect.poll(() => text(), often).toContain('it has not been read yet since the agent was started')
-  await patient.stop()
+  setScript(HANGING_SCRIPT)
+  const slowAgent = start(600_000)
+  // Reported from the first heartbeat, before the poll has failed.
+  await expect.poll(() => text(), FAST_POLL).toContain('not collected yet since the agent started')
+  await slowAgent.stop()
   start()
-  await expect.poll(() => text(), often).toContain('was killed')
+  await expect.poll(() => text(), FAST_POLL).toContain('was killed')
   const again = await json()
   expect(again.bgp).toHaveLength(5)
   expect(again.bgp[0].current).toBe(false)

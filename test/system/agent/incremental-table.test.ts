@@ -4,7 +4,7 @@ import { promisify } from 'node:util'
 import { expect, it } from 'vitest'
 import { skip } from '../../setup/skip.ts'
 
-const program = join(import.meta.dirname, 'follower-child.ts')
+const program = join(import.meta.dirname, 'incremental-table-child.ts')
 
 interface Burst {
   readonly missing: readonly string[]
@@ -12,8 +12,8 @@ interface Burst {
   readonly read: number
 }
 
-/** Random changes in a namespace of their own, as follower-child.ts makes them. */
-async function changed(...numbers: readonly number[]): Promise<Burst[]> {
+/** Runs the child program in a new network namespace. */
+async function runBursts(...numbers: readonly number[]): Promise<Burst[]> {
   if (process.getuid?.() !== 0) skip('needs root, to make a network namespace')
   const argv = ['-n', process.execPath, program, ...numbers.map(String)]
   const { stdout, stderr } = await promisify(execFile)('unshare', argv)
@@ -24,14 +24,14 @@ async function changed(...numbers: readonly number[]): Promise<Burst[]> {
     .map((line) => JSON.parse(line) as Burst)
 }
 
-const same = { missing: [], wrong: [], read: expect.any(Number) }
+const NO_DIFFERENCE = { missing: [], wrong: [], read: expect.any(Number) }
 
-it('what the kernel says of single objects makes the same rows as reading all of them', async () => {
-  expect(await changed(3, 40)).toEqual(Array(3).fill(same))
+it('netlink events produce the same rows as a full dump', async () => {
+  expect(await runBursts(3, 40)).toEqual(Array(3).fill(NO_DIFFERENCE))
 })
 
-it('so it does where the kernel had more to say than it could keep', async () => {
-  const bursts = await changed(2, 40, 4096)
-  expect(bursts).toEqual(Array(2).fill(same))
+it('the rows still match a full dump after a netlink buffer overflow', async () => {
+  const bursts = await runBursts(2, 40, 4096)
+  expect(bursts).toEqual(Array(2).fill(NO_DIFFERENCE))
   expect(bursts.at(-1)!.read).toBeGreaterThan(3)
 })

@@ -21,7 +21,7 @@ afterEach(async () => {
   rmSync(root, { recursive: true, force: true })
 })
 
-it('cts-auth answers on the sockets that systemd opened for it, and leaves them there', async () => {
+it('cts-auth serves on socket-activated sockets and does not remove them', async () => {
   if (!existsSync(activate)) skip('needs systemd-socket-activate (systemd)')
   const [address] = freshAddresses()
   const [socket, admin] = [join(root, 's'), join(root, 'a')]
@@ -35,9 +35,9 @@ it('cts-auth answers on the sockets that systemd opened for it, and leaves them 
     ...['-l', socket, '-l', admin, '--fdname=cts-auth:cts-auth-admin'],
   ])
   try {
-    // A socket is there before it listens; the second is made once the first does.
+    // A socket file exists before it listens, but the second is created only after the first listens.
     await until('systemd listens', () => existsSync(admin))
-    // Asked before it runs: the first question starts it, and waits for it.
+    // The first request starts the daemon and waits for it.
     const { servers } = await callDaemon<{ servers: object[] }>(
       socket,
       '/v1/servers/show',
@@ -47,8 +47,8 @@ it('cts-auth answers on the sockets that systemd opened for it, and leaves them 
     expect(servers).toHaveLength(1)
     const change = (on: string) => callDaemon(on, '/v1/notifier/service', { do: 'stop' }, 20_000)
     await expect(change(socket)).rejects.toThrow('needs root or the group netq')
-    // What is answered is a line of text, which `ask` does not take: it was let in.
-    await expect(change(admin)).rejects.toThrow('answered what is not JSON')
+    // The request was authorized: its response is plain text, which callDaemon rejects.
+    await expect(change(admin)).rejects.toThrow('not valid JSON')
     const { ctsAuthSocket, ctsAdminSocket } = resolvePaths(root)
     expect([ctsAuthSocket, ctsAdminSocket].filter(existsSync)).toEqual([])
   } finally {
