@@ -7,7 +7,7 @@ import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { LocalStoreReader } from '../../../src/store/read/reader.ts'
 import type { Row, Table } from '../../../src/tables/core/table.ts'
 import { linkTable } from '../../../src/tables/link/link.ts'
-import { freshFolder, recordingLog } from '../../support/agent/helpers.ts'
+import { createTempDir, recordingLog } from '../../support/agent/helpers.ts'
 import { show } from '../../support/query/fake-reader.ts'
 import { startStore } from '../../support/redis.ts'
 import { inCase } from '../../support/tables/fixtures.ts'
@@ -29,7 +29,7 @@ test('79: row timestamps stay correct when NTP steps the clock by decades', asyn
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + skewMs)
   onTestFinished(() => clock.mockRestore())
   const keys = buildStoreKeys(store.secrets.prefix)
-  const paths = resolvePaths(freshFolder())
+  const paths = resolvePaths(createTempDir())
   const log = recordingLog()
   let emitRows: (table: Table, rows: readonly Row[]) => void = () => {}
   const agent = new Agent({

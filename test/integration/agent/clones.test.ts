@@ -6,7 +6,7 @@ import { readFileIfExists } from '../../../src/platform/files.ts'
 import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
-import { freshFolder, recordingLog, sampleTable } from '../../support/agent/helpers.ts'
+import { createTempDir, recordingLog, sampleTable } from '../../support/agent/helpers.ts'
 import { startStore } from '../../support/redis.ts'
 
 const FAST_POLL = { interval: 20 }
@@ -18,7 +18,12 @@ beforeAll(async () => {
 afterAll(() => store.stop())
 
 /** Starts a real agent with the given machine ID and a single port. */
-function startAgent(machine: string, host: string, port: string, paths: Paths = resolvePaths(freshFolder())) {
+function startAgent(
+  machine: string,
+  host: string,
+  port: string,
+  paths: Paths = resolvePaths(createTempDir()),
+) {
   const log = recordingLog()
   const table = sampleTable('port', [])
   const agent = new Agent({
@@ -47,7 +52,7 @@ function startAgent(machine: string, host: string, port: string, paths: Paths = 
 
 /** Simulates a node cloned from an image in which this agent had already run. */
 function cloneState(paths: Paths): Paths {
-  const clone = resolvePaths(freshFolder())
+  const clone = resolvePaths(createTempDir())
   mkdirSync(dirname(clone.agentState), { recursive: true })
   for (const file of ['agentState', 'agentSecret'] as const) cpSync(paths[file], clone[file])
   return clone

@@ -19,7 +19,7 @@ import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { LocalStoreReader } from '../../../src/store/read/reader.ts'
 import type { Table } from '../../../src/tables/core/table.ts'
 import { bgpPrefixesTable, bgpTable } from '../../../src/tables/routing/bgp.ts'
-import { freshFolder } from '../../support/agent/helpers.ts'
+import { createTempDir } from '../../support/agent/helpers.ts'
 import { show } from '../../support/query/fake-reader.ts'
 import { startStore } from '../../support/redis.ts'
 import { master, situation } from '../../support/server/health/situations.ts'
@@ -42,7 +42,7 @@ afterAll(() => store.stop())
  */
 function createNode() {
   const host = `leaf${++hosts}`
-  const directory = freshFolder()
+  const directory = createTempDir()
   const vtysh = join(directory, 'vtysh')
   writeFileSync(join(directory, 'summary.json'), captured('bgp'))
   /** Sets the shell code of the fake vtysh. The file is replaced atomically, because it may be running. */

@@ -8,13 +8,13 @@ import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { freshAddresses } from '../../support/addresses.ts'
-import { freshFolder } from '../../support/agent/helpers.ts'
+import { createTempDir } from '../../support/agent/helpers.ts'
 import { startStore } from '../../support/redis.ts'
 import { until } from '../../support/until.ts'
 
 /** Starts an agent that collects nothing. It is stopped after the test. */
 function startIdle(servers: string[]): Paths {
-  const paths = resolvePaths(join(freshFolder(), 'root'))
+  const paths = resolvePaths(join(createTempDir(), 'root'))
   mkdirSync(paths.root)
   const agent = new Agent({
     paths,

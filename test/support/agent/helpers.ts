@@ -10,7 +10,7 @@ import type { Log } from '../../../src/platform/log.ts'
 import type { Table } from '../../../src/tables/core/table.ts'
 
 /** Creates a temporary directory that is removed after the test. */
-export function freshFolder(): string {
+export function createTempDir(): string {
   const directory = mkdtempSync(join(tmpdir(), 'agent-'))
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
   return directory

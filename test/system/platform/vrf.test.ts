@@ -5,7 +5,7 @@ import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { skip } from '../../setup/skip.ts'
-import { freshFolder } from '../../support/agent/helpers.ts'
+import { createTempDir } from '../../support/agent/helpers.ts'
 import { until } from '../../support/until.ts'
 
 const CHILD = resolve(import.meta.dirname, 'vrf-child.ts')
@@ -55,7 +55,7 @@ function makeVrf(node: string, device: string): string {
 }
 
 test('Redis and netqd connections use the configured VRF, and a missing VRF is reported', async () => {
-  const directory = freshFolder()
+  const directory = createTempDir()
   const node = namespace('vrf-node')
   for (const name of ['plain', 'mgmt']) {
     const server = namespace(`vrf-${name}`)

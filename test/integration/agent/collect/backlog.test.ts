@@ -6,7 +6,7 @@ import { Backlog } from '../../../../src/agent/collect/backlog.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { Table } from '../../../../src/tables/core/table.ts'
 import { findTable } from '../../../../src/tables/index.ts'
-import { freshFolder } from '../../../support/agent/helpers.ts'
+import { createTempDir } from '../../../support/agent/helpers.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 
@@ -21,7 +21,7 @@ test('a link change overtakes most of 20,000 queued routes, which stay unreadabl
   const keys = buildStoreKeys(store.secrets.prefix)
   let firstAgentRecord: Promise<Record<string, string>> | undefined
   const agent = createLabAgent({
-    ...{ host: 'exit01', root: freshFolder(), servers: [store.address!], heartbeatMs: 600_000 },
+    ...{ host: 'exit01', root: createTempDir(), servers: [store.address!], heartbeatMs: 600_000 },
     observer: {
       acknowledged(seq) {
         if (seq > 0) firstAgentRecord ??= store.admin.hgetall(keys.agent('exit01'))

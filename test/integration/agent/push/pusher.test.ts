@@ -8,7 +8,7 @@ import { KnownServers } from '../../../../src/http/known-servers.ts'
 import { batchLines, parseLogEntry, type RawStreamEntry } from '../../../../src/model/protocol/batch.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
-import { freshFolder, LARGE_SPOOL, recordingLog } from '../../../support/agent/helpers.ts'
+import { createTempDir, LARGE_SPOOL, recordingLog } from '../../../support/agent/helpers.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 
@@ -19,7 +19,7 @@ beforeAll(async () => {
 afterAll(() => store.stop())
 
 function createPusher(host: string) {
-  const directory = freshFolder()
+  const directory = createTempDir()
   const log = recordingLog()
   const spool = Spool.open(join(directory, 'spool'), LARGE_SPOOL, log)
   const seen = { acknowledged: 0, readings: 0, states: [] as string[] }

@@ -7,7 +7,7 @@ import { vtySource } from '../../../../src/tables/core/frr.ts'
 import { findTable } from '../../../../src/tables/index.ts'
 import { summarySource } from '../../../../src/tables/routing/bgp-sessions.ts'
 import { skip } from '../../../setup/skip.ts'
-import { freshFolder } from '../../../support/agent/helpers.ts'
+import { createTempDir } from '../../../support/agent/helpers.ts'
 import { captured } from '../../../support/tables/fixtures.ts'
 import { until } from '../../../support/until.ts'
 
@@ -74,14 +74,14 @@ describe('an FRR daemon', () => {
   })
 
   it('counts as not running without a socket', async () => {
-    expect(await query(freshFolder())).toEqual({ kind: 'output', text: 'no bgpd\n' })
+    expect(await query(createTempDir())).toEqual({ kind: 'output', text: 'no bgpd\n' })
   })
 })
 
 /** Uses a fake of SONiC's vtysh, a script that forwards to a container. */
 describe('a vtysh wrapper script', () => {
   const queryViaScript = async (...lines: string[]) => {
-    const directory = freshFolder()
+    const directory = createTempDir()
     writeFileSync(join(directory, 'answer'), captured('bgp'))
     writeFileSync(join(directory, 'vtysh'), `#!/bin/sh\ncd ${directory}\n${lines.join('\n')}\n`, {
       mode: 0o755,

@@ -7,7 +7,7 @@ import { expect, it } from 'vitest'
 import { Spool } from '../../../../src/agent/spool/spool.ts'
 import type { Batch } from '../../../../src/model/protocol/batch.ts'
 import { readFileIfExists } from '../../../../src/platform/files.ts'
-import { FakeStore, freshFolder, recordingLog } from '../../../support/agent/helpers.ts'
+import { createTempDir, FakeStore, recordingLog } from '../../../support/agent/helpers.ts'
 
 const ROUNDS = Number(process.env.NETQ_CRASH_ROUNDS ?? 10)
 const program = join(import.meta.dirname, 'spool-crash-child.ts')
@@ -81,7 +81,7 @@ function expectUniquePayloadPerSeq(directory: string, store: FakeStore): void {
 }
 
 function prepare(capBytes: number): string {
-  const directory = freshFolder()
+  const directory = createTempDir()
   mkdirSync(join(directory, 'spool'))
   writeFileSync(join(directory, 'cap'), String(capBytes))
   return directory

@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import type { LostRange } from '../../../../src/agent/spool/lost-ranges.ts'
 import {
+  createTempDir,
   FakeStore,
-  freshFolder,
   LARGE_SPOOL,
   openSpool,
   recordingLog,
@@ -15,7 +15,7 @@ import { mountSmallDisk } from '../../../support/small-disk.ts'
  * Mounts a 128 KB disk. Cleanup runs in reverse order, so it is unmounted before its directory is removed.
  */
 function mountTestDisk(): string {
-  const directory = freshFolder()
+  const directory = createTempDir()
   mountSmallDisk(directory, '128k')
   return directory
 }

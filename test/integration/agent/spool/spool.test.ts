@@ -12,8 +12,8 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import type { LostRange } from '../../../../src/agent/spool/lost-ranges.ts'
 import {
+  createTempDir,
   FakeStore,
-  freshFolder,
   LARGE_SPOOL,
   openSpool,
   recordingLog,
@@ -25,7 +25,7 @@ const files = (directory: string) =>
     .map((name) => join(directory, name))
 
 it('numbers batches from 1, returns them in order, and continues the numbering after a restart when empty', () => {
-  const directory = freshFolder()
+  const directory = createTempDir()
   const spool = openSpool(directory)
   expect([spool.last, spool.first, spool.count, spool.bytes, spool.oldestTime]).toEqual([
     0,
@@ -51,7 +51,7 @@ it('numbers batches from 1, returns them in order, and continues the numbering a
 })
 
 it('reads batches of an earlier run across segments, within the requested limits', () => {
-  const directory = freshFolder()
+  const directory = createTempDir()
   const options = { capBytes: 1 << 20, segmentBytes: 500 }
   const spool = openSpool(directory, options)
   const payloads = Array.from({ length: 100 }, (_, i) => `P\tport\tswp${i}\t{"ü":${i}}`)
@@ -71,7 +71,7 @@ it('reads batches of an earlier run across segments, within the requested limits
 })
 
 it('returns nothing before it is reconciled with the store', () => {
-  const spool = openSpool(freshFolder())
+  const spool = openSpool(createTempDir())
   spool.append(1, 'a')
   expect(spool.after(0, 10, 1000)).toEqual([])
   expect(spool.reconcile(0)).toMatchObject({ ready: true, needsFullSync: false })
@@ -79,7 +79,7 @@ it('returns nothing before it is reconciled with the store', () => {
 })
 
 it('renumbers new batches past a number that the store has already applied', () => {
-  const directory = freshFolder()
+  const directory = createTempDir()
   const first = openSpool(directory)
   first.reconcile(0)
   first.append(1, 'one')
@@ -106,7 +106,7 @@ it('renumbers new batches past a number that the store has already applied', () 
 })
 
 it('keeps unreconciled numbers provisional across any number of restarts', () => {
-  const directory = freshFolder()
+  const directory = createTempDir()
   const options = { capBytes: 1 << 20, segmentBytes: 200 }
   for (const [i, payload] of ['a', 'b', 'c', 'd'].entries()) {
     const spool = openSpool(directory, options)
@@ -127,7 +127,7 @@ it('keeps unreconciled numbers provisional across any number of restarts', () =>
 })
 
 it("keeps the final numbering if killed while finalizing a generation's segments", () => {
-  const directory = freshFolder()
+  const directory = createTempDir()
   const options = { capBytes: 1 << 20, segmentBytes: 200 }
   const spool = openSpool(directory, options)
   for (const payload of ['a', 'b', 'c']) spool.append(1, payload.repeat(150))
@@ -154,7 +154,7 @@ it("keeps the final numbering if killed while finalizing a generation's segments
 it('drops unsent batches, reports a gap and requests a full sync if the store gets ahead at run time', () => {
   const lost: LostRange[] = []
   const log = recordingLog()
-  const spool = openSpool(freshFolder(), { ...LARGE_SPOOL, onLoss: (range) => lost.push(range) }, log)
+  const spool = openSpool(createTempDir(), { ...LARGE_SPOOL, onLoss: (range) => lost.push(range) }, log)
   spool.reconcile(0)
   spool.append(1, 'a')
   const response = spool.reconcile(80)
@@ -171,7 +171,7 @@ it('drops unsent batches, reports a gap and requests a full sync if the store ge
 })
 
 it('reports batches that the store lost as a gap and requests a full sync', () => {
-  const spool = openSpool(freshFolder(), { capBytes: 1 << 20, segmentBytes: 100 })
+  const spool = openSpool(createTempDir(), { capBytes: 1 << 20, segmentBytes: 100 })
   spool.reconcile(0)
   for (const payload of ['a', 'b', 'c']) spool.append(1, payload.repeat(50))
   spool.trim(2)
@@ -187,7 +187,7 @@ it('reports batches that the store lost as a gap and requests a full sync', () =
 })
 
 it('replaces a rejected batch with a gap of the same number, also after a restart', () => {
-  const directory = freshFolder()
+  const directory = createTempDir()
   const spool = openSpool(directory)
   spool.reconcile(0)
   for (const payload of ['a', 'bad', 'c']) spool.append(1, payload)
@@ -205,7 +205,7 @@ it('replaces a rejected batch with a gap of the same number, also after a restar
 })
 
 it('over the size limit, keeps the newest batches and merges the oldest into one growing gap', () => {
-  const directory = freshFolder()
+  const directory = createTempDir()
   const lost: LostRange[] = []
   const log = recordingLog()
   const options = { capBytes: 4000, segmentBytes: 500, onLoss: (range: LostRange) => lost.push(range) }
@@ -241,7 +241,7 @@ it('over the size limit, keeps the newest batches and merges the oldest into one
 })
 
 it('turns a batch larger than the size limit into a gap instead of retrying forever', () => {
-  const spool = openSpool(freshFolder(), { capBytes: 2000 })
+  const spool = openSpool(createTempDir(), { capBytes: 2000 })
   spool.reconcile(0)
   for (const payload of ['a', 'x'.repeat(5000), 'c']) spool.append(1, payload)
   expect(spool.last).toBe(3)
@@ -252,7 +252,7 @@ it('turns a batch larger than the size limit into a gap instead of retrying fore
 })
 
 it('reports the rest of a corrupt older segment as a gap', () => {
-  const directory = freshFolder()
+  const directory = createTempDir()
   const options = { capBytes: 1 << 20, segmentBytes: 500 }
   const spool = openSpool(directory, options)
   spool.reconcile(0)
@@ -277,7 +277,7 @@ it('reports the rest of a corrupt older segment as a gap', () => {
 })
 
 it('reports corruption that is found on read as a gap and a loss', () => {
-  const directory = freshFolder()
+  const directory = createTempDir()
   const lost: LostRange[] = []
   const options = { capBytes: 1 << 20, segmentBytes: 500, onLoss: (range: LostRange) => lost.push(range) }
   const spool = openSpool(directory, options)
@@ -294,7 +294,7 @@ it('reports corruption that is found on read as a gap and a loss', () => {
 })
 
 it('tolerates a segment with a corrupt header and a partially created one', () => {
-  const directory = freshFolder()
+  const directory = createTempDir()
   const options = { capBytes: 1 << 20, segmentBytes: 500 }
   const spool = openSpool(directory, options)
   spool.reconcile(0)
@@ -315,7 +315,7 @@ it('tolerates a segment with a corrupt header and a partially created one', () =
 
 it('truncates zeros and garbage that a power loss left after the last record', () => {
   for (const tail of [Buffer.alloc(4096), Buffer.from('noise'.repeat(50))]) {
-    const directory = freshFolder()
+    const directory = createTempDir()
     const spool = openSpool(directory)
     spool.reconcile(0)
     spool.append(1, 'a')
@@ -331,14 +331,14 @@ it('truncates zeros and garbage that a power loss left after the last record', (
 })
 
 it('rejects an invalid sequence number from the store without changing state', () => {
-  const spool = openSpool(freshFolder())
+  const spool = openSpool(createTempDir())
   spool.append(1, 'a')
   for (const appliedSeq of [-1, Number.NaN, 1.5]) expect(spool.reconcile(appliedSeq).ready).toBe(false)
   expect(spool.reconcile(0).ready).toBe(true)
 })
 
 it('restartAfter moves the numbering forward and never back', () => {
-  const spool = openSpool(freshFolder())
+  const spool = openSpool(createTempDir())
   spool.reconcile(0)
   spool.append(1, 'a')
   expect(() => spool.restartAfter(0)).toThrow(
@@ -350,7 +350,7 @@ it('restartAfter moves the numbering forward and never back', () => {
 })
 
 it('locks its directory, names the holder to a second agent, and takes over a stale lock', async () => {
-  const directory = freshFolder()
+  const directory = createTempDir()
   const spool = openSpool(directory)
   const lockError = new RegExp(
     `is in use by process ${process.pid}; nothing was changed: stop that agent first`,
@@ -379,7 +379,7 @@ it('locks its directory, names the holder to a second agent, and takes over a st
 })
 
 it('explains why its directory cannot be created', () => {
-  const file = join(freshFolder(), 'file')
+  const file = join(createTempDir(), 'file')
   writeFileSync(file, '')
   expect(() => openSpool(join(file, 'spool'))).toThrow(
     /^cannot create the spool directory .*: ENOTDIR.*needs it to start$/,

@@ -10,13 +10,13 @@ import { execCommand } from '../../../../src/agent/sources/exec.ts'
 import { readFileIfExists } from '../../../../src/platform/files.ts'
 import { socketSource } from '../../../../src/tables/core/script.ts'
 import type { Row, Table } from '../../../../src/tables/core/table.ts'
-import { freshFolder, recordingLog, sampleTable, UNUSED_ROW_SINK } from '../../../support/agent/helpers.ts'
+import { createTempDir, recordingLog, sampleTable, UNUSED_ROW_SINK } from '../../../support/agent/helpers.ts'
 
 const FAST_POLL = { interval: 10 }
 
 /** A directory of fake programs, each of which records its runs in a file. */
 class Programs {
-  readonly folder = freshFolder()
+  readonly directory = createTempDir()
 
   write(name: string, body: string): string {
     const path = this.path(name)
@@ -28,7 +28,7 @@ class Programs {
   }
 
   path(name: string): string {
-    return join(this.folder, name)
+    return join(this.directory, name)
   }
 
   runs(name: string): number {
@@ -402,16 +402,16 @@ function createGroup(
 }
 
 it("polls immediately on an event from a daemon's socket, also after the daemon restarts", async () => {
-  const directory = freshFolder()
+  const directory = createTempDir()
   const [socket, pidFile] = [join(directory, 'socket'), join(directory, 'pid')]
   writeFileSync(pidFile, '1')
-  let answer = 'one 1'
+  let body = 'one 1'
   const open: ServerResponse[] = []
   const start = () => {
     // A fake Docker daemon.
     const server = createServer((request, response) => {
       if (request.url === '/events') open.push(response.writeHead(200))
-      else return void response.end(answer)
+      else return void response.end(body)
       response.flushHeaders()
     }).listen(socket)
     const stop = async () => {
@@ -429,11 +429,11 @@ it("polls immediately on an event from a daemon's socket, also after the daemon 
   const stop = start()
   collector.start()
   await expect.poll(() => [last('all'), open.length], FAST_POLL).toEqual([[{ name: 'one', size: 1 }], 1])
-  answer = 'two 2'
+  body = 'two 2'
   open[0]!.write('{"Type":"container"}\n')
   await expect.poll(() => last('all'), FAST_POLL).toEqual([{ name: 'two', size: 2 }])
   await stop()
-  answer = 'three 3'
+  body = 'three 3'
   start()
   await expect.poll(() => last('all'), FAST_POLL).toEqual([{ name: 'three', size: 3 }])
 })

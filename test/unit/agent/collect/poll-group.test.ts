@@ -6,7 +6,7 @@ import { PollGroup } from '../../../../src/agent/collect/poll-group.ts'
 import { ThrottledLog } from '../../../../src/agent/collect/throttled-log.ts'
 import { execCommand } from '../../../../src/agent/sources/exec.ts'
 import type { Table } from '../../../../src/tables/core/table.ts'
-import { freshFolder, recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
+import { createTempDir, recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
 
 const table: Table = {
   ...sampleTable('route', []),
@@ -60,7 +60,7 @@ it('reports rows dropped when events push a table over its limit', async () => {
 })
 
 it('a command finishes even if a descendant survives the kill and holds its output open', async () => {
-  const [pid, abortController] = [join(freshFolder(), 'pid'), new AbortController()]
+  const [pid, abortController] = [join(createTempDir(), 'pid'), new AbortController()]
   const argv = ['setsid', '--fork', 'sh', '-c', `echo $$ > ${pid}; echo there; exec sleep 1000`]
   const result = await execCommand(argv, 60_000, abortController.signal, {
     write: () => abortController.abort(),

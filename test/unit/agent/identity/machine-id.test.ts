@@ -3,12 +3,12 @@ import { dirname, join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { HostnameWatcher } from '../../../../src/agent/hostname-watcher.ts'
 import { deriveAgentId, readMachineId } from '../../../../src/agent/identity/machine-id.ts'
-import { freshFolder, recordingLog } from '../../../support/agent/helpers.ts'
+import { createTempDir, recordingLog } from '../../../support/agent/helpers.ts'
 
 const image = { 'etc/machine-id': '0123456789abcdef0123456789abcdef' }
 
 function createMachine(files: Record<string, string>): string {
-  const root = freshFolder()
+  const root = createTempDir()
   for (const [name, text] of Object.entries({ ...image, ...files })) {
     mkdirSync(dirname(join(root, name)), { recursive: true })
     writeFileSync(join(root, name), `${text}\n`)

@@ -8,7 +8,7 @@ import { FakeStore, recordingLog } from '../../../support/agent/helpers.ts'
 
 /** Model state: a spool, the store that it pushes to, and every payload appended so far. */
 class Model {
-  readonly folder = mkdtempSync(join(tmpdir(), 'model-'))
+  readonly directory = mkdtempSync(join(tmpdir(), 'model-'))
   readonly store = new FakeStore()
   readonly appended: string[] = []
   readonly capBytes: number
@@ -23,7 +23,7 @@ class Model {
   }
 
   open(): Spool {
-    return Spool.open(this.folder, { capBytes: this.capBytes, segmentBytes: 300 }, recordingLog())
+    return Spool.open(this.directory, { capBytes: this.capBytes, segmentBytes: 300 }, recordingLog())
   }
 
   connect(): void {
@@ -40,7 +40,7 @@ class Model {
 
   end(): void {
     this.spool.close()
-    rmSync(this.folder, { recursive: true })
+    rmSync(this.directory, { recursive: true })
   }
 }
 
@@ -97,14 +97,14 @@ const cutTail: fc.Arbitrary<Step> = fc.double({ min: 0, max: 1, noNaN: true }).m
   (fraction): Step =>
     (model) => {
       model.spool.close()
-      const newest = readdirSync(model.folder)
+      const newest = readdirSync(model.directory)
         .filter((name) => name.endsWith('.seg'))
         .sort()
         .at(-1)
       if (newest)
         truncateSync(
-          join(model.folder, newest),
-          Math.floor(statSync(join(model.folder, newest)).size * fraction),
+          join(model.directory, newest),
+          Math.floor(statSync(join(model.directory, newest)).size * fraction),
         )
       model.wasTruncated = true
       model.spool = model.open()

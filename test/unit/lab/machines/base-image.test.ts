@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, test, vi } from 'vitest'
 import { ensureBaseImage } from '../../../../lab/machines/base-image.ts'
-import { freshFolder } from '../../../support/agent/helpers.ts'
+import { createTempDir } from '../../../support/agent/helpers.ts'
 
 afterEach(() => {
   vi.restoreAllMocks()
@@ -13,7 +13,7 @@ test.each([
   ['does not end', 'sleep 300', /^debootstrap could not build .* from http\S+ within 1 s:\nRetrieving/],
   ['fails', 'exit 1', /^debootstrap could not build .* from http\S+:\nRetrieving/],
 ])('reports a debootstrap that %s, and leaves no files', (_, line, why) => {
-  const folder = freshFolder()
+  const folder = createTempDir()
   const [cache, programs] = [join(folder, 'cache'), join(folder, 'bin')]
   mkdirSync(programs)
   writeFileSync(join(programs, 'debootstrap'), `#!/bin/sh\necho Retrieving InRelease\n${line}\n`)
