@@ -1,2 +1,2 @@
-/** The version of the agent, the servers and the command line, which are released as one. */
+/** Version of the agent, the servers and the CLI, which are released together. */
 export const VERSION = '0.2.0'

@@ -85,25 +85,25 @@ import { shortenFingerprint } from '../text/net/fingerprint.ts'
 import { VERSION } from '../version.ts'
 import { buildHealthSnapshot } from './health-snapshot.ts'
 
-/** How often netq.yml and the settings of all servers are compared, in milliseconds. */
+/** Interval at which netq.yml is compared with the cluster-wide notifier settings. */
 const SETTINGS_SYNC_INTERVAL_MS = 1000
-/** How long who asks for the metrics waits for netq-history, in milliseconds. */
+/** Longest time that a metrics request waits for netq-history. */
 const HISTORY_STATS_TIMEOUT_MS = 900
 
-/** What a user of this server may ask in a second: for some of it all servers look how they are. */
+/** Per local user. Low, because some requests poll every server. */
 const MAX_USER_REQUESTS_PER_SECOND = 50
 
-/** What shows a certificate, and goes on with that one until it is restarted. */
+/** Services that keep presenting their old certificate until they are restarted. */
 const TLS_SERVICES = ['redis', 'sentinel'] as const
 
 interface ClusterDaemonDeps extends Omit<DaemonDeps, 'address'> {
-  /** The address to work with; undefined: the one of this machine that an operator's list names. */
+  /** Address to use. If undefined, the local address that appears in the server list is used. */
   readonly configuredAddress: string | undefined
-  /** Ends this process in order, so that the next one works with what this one was told. */
+  /** Shuts down cleanly, so that the next process starts with the new configuration. */
   readonly restart: () => void
 }
 
-/** The cts-auth of one server: its configuration, its control loop, what it answers. Redis outlives it. */
+/** cts-auth: runs this server's control loop and its admin, peer and health APIs. Redis outlives it. */
 export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
   start(): Promise<void> {
     return start(this.deps)
@@ -114,7 +114,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const { paths, configuredAddress, log, systemd, shutdownHooks } = deps
   requireSupportedFiles(paths, 'cts-auth')
   const identity = loadIdentity(paths, log.warning)
-  const doorFingerprint = ensureHttpsCertificate(paths, identity, log.warning)
+  const httpsFingerprint = ensureHttpsCertificate(paths, identity, log.warning)
   const state = new ClusterState(paths)
   state.load(log.warning)
   const address = configuredAddress ?? (await waitForLocalAddress(state, log))
@@ -165,7 +165,11 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const controller = new ClusterController({
     self,
     version: VERSION,
-    certificates: { fingerprint, certificate, ...(doorFingerprint ? { doorFingerprint } : {}) },
+    certificates: {
+      fingerprint,
+      certificate,
+      ...(httpsFingerprint ? { doorFingerprint: httpsFingerprint } : {}),
+    },
     services,
     local,
     state,
@@ -212,8 +216,8 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const view = () => fetchClusterView({ self, controller, local })
   const settingsSync = new NotifierSettingsSync(paths, log)
   const localStore = async () => createLocalMasterStore(await notifierStore.store())
-  const masterStore = async (seen: ClusterView) => {
-    const ip = requireMasterAddress(seen)
+  const masterStore = async (clusterView: ClusterView) => {
+    const ip = requireMasterAddress(clusterView)
     return ip === self || !peers
       ? localStore()
       : createRemoteMasterStore((request) => peers.notifier(ip, request))
@@ -236,7 +240,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   registerSuppressionRoutes(api, settingsDeps)
   registerValidationRoutes(api, settingsDeps)
   const checkLoader = new CustomCheckLoader(paths.checks)
-  const customChecks = new CustomCheckPublisher(settingsDeps, () => checkLoader.checks(), log)
+  const customChecks = new CustomCheckPublisher(settingsDeps, () => checkLoader.load(), log)
   registerCheckInputRoutes(api, settingsDeps, customChecks)
   registerEnrollmentRoutes(api, settingsDeps)
   registerLimitRoutes(api, settingsDeps)
@@ -297,12 +301,12 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
       callDaemon(paths.historySocket, '/v1/past', request, undefined, { maxBytes: MAX_HISTORY_BODY_BYTES }),
   })
   logThrottledClients(server.server, `port ${PEER_PORT}`, log, throttled.add)
-  // Without an address too: whoever asks a server that was told of no cluster yet learns just that.
+  // Listen even without an address, so that a peer learns that this server has no server list yet.
   await server.listen({ host: address ?? '0.0.0.0', port: PEER_PORT })
   shutdownHooks.add('peer server', () => server.close())
   await serveHealth(store, snapshot, address, throttled, deps)
   const settingsLoop = new BackgroundLoop('notifier settings sync', log, async () => {
-    // While Redis does not answer there is nothing to compare, and the control loop says so.
+    // While Redis is down there is nothing to compare, and the control loop reports the outage.
     const store = await notifierStore.store().catch(() => undefined)
     if (store) await settingsSync.sync(store, async () => masterStore(await view()))
     return SETTINGS_SYNC_INTERVAL_MS
@@ -325,10 +329,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   log.info(`started, version ${VERSION}`)
 }
 
-/**
- * Opens the sockets of the configuration: one on which everybody may look, and one for those who may change
- * something.
- */
+/** Opens the two admin API sockets: a read-only one for all users, and one for administrators. */
 async function openSockets(
   api: FastifyInstance,
   callers: CallerResolver,
@@ -340,7 +341,7 @@ async function openSockets(
   limitConnectionsPerUser(api.server, callers.peerOf.bind(callers), services, MAX_USER_REQUESTS_PER_SECOND)
   logThrottledClients(api.server, 'Unix socket', log)
   await api.ready()
-  // Not api.listen(), which cannot take a socket that is passed; and so the connections are closed here.
+  // api.listen() cannot use socket activation, so this function also has to close the connections itself.
   const passed = takeActivationSockets()
   const group = readAdminGroupId(paths)
   await listenOnGroupSocket(adminServer, paths.ctsAdminSocket, group, passed.get('cts-auth-admin'))
@@ -352,7 +353,9 @@ async function openSockets(
   })
 }
 
-/** Which sessions nobody has any more, by this server and by what the others have told. */
+/**
+ * Merges the logouts in the peers' reports into the local set, and returns the set for this server's report.
+ */
 function mergeLogouts(
   sessions: SessionManager,
   reports: Iterable<ServerReport>,
@@ -363,7 +366,7 @@ function mergeLogouts(
   return ended.length > 0 ? { loggedOut: ended } : {}
 }
 
-/** What a member can get from the others it does not have to have. */
+/** Returns undefined if the secrets are missing or corrupt: a member can fetch them from its peers again. */
 function readMemberSecrets(paths: Paths, log: Log): ClusterSecrets | undefined {
   try {
     return readSecrets(paths)
@@ -375,8 +378,8 @@ function readMemberSecrets(paths: Paths, log: Log): ClusterSecrets | undefined {
 }
 
 /**
- * With the log-in of their administrator lost, those that run with it can be reached no more: they are
- * restarted.
+ * Generates a new admin password and stops the services that still use the lost one. The control loop
+ * restarts them.
  */
 async function resetAdminPassword(paths: Paths, services: ServiceSupervisor, log: Log): Promise<string> {
   const password = generateAdminPassword(paths, log.warning)
@@ -398,10 +401,7 @@ async function readAgentSummary(store: StoreStatsReader): Promise<AgentSummary |
   }
 }
 
-/**
- * Health over HTTP. Without it the server does its work all the same: a port that is taken does not keep it
- * from that.
- */
+/** Starts the health and metrics server. It is optional, so a port in use only causes a warning. */
 async function serveHealth(
   store: StoreStatsReader,
   snapshot: () => HealthSnapshot,

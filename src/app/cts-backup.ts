@@ -16,12 +16,15 @@ import { consumeBackupRequest } from '../server/backup/service.ts'
  * uncompressed store twice.
  */
 const STORE_RESERVE_FACTOR = 6
-/** Space that it leaves for the live history, which prunes itself on a full disk, relative to its size. */
+/**
+ * Space that a history backup leaves for the live history, relative to its size. The live history prunes
+ * itself on a full disk.
+ */
 const HISTORY_RESERVE_FRACTION = 0.1
 
 /**
- * `cts-backup` makes a backup now; `cts-backup --due`, which the timer runs every 5 minutes, if the last is
- * old enough, or `netq config ts backup` has asked for one.
+ * `cts-backup` creates a backup now. `cts-backup --due`, which the timer runs every 5 minutes, does so only
+ * if the interval has passed or `netq config ts backup` requested one.
  * @returns the exit status
  */
 export async function runBackupCommand(argv: readonly string[], paths: Paths): Promise<number> {
@@ -59,7 +62,7 @@ async function runHistoryBackup(paths: Paths, { maxAgeMs }: BackupSettings, log:
     source: paths.history,
     root: paths.historyBackups,
     log,
-    // The history of a former database is retained for as long as a store backup from its time may be.
+    // Keep the history of a replaced database for as long as a store backup from that time may exist.
     expireBeforeMs: Math.min(Date.now() - maxAgeMs, listBackups(paths).at(-1)?.time ?? 0),
     readSpareBytes: async () =>
       (await readSpareDiskBytes(paths.historyBackups)) -
@@ -68,14 +71,15 @@ async function runHistoryBackup(paths: Paths, { maxAgeMs }: BackupSettings, log:
   })
 }
 
-/** Under systemd rsyslog keeps what is written to standard error; what a person starts keeps it itself. */
+/** Under systemd, rsyslog saves standard error. A manual run has to write the log file itself. */
 function appendToLogFile({ ctsLogs, backupLog }: Paths, line: string): void {
   if (isStderrJournal()) return
   try {
     mkdirSync(ctsLogs, { recursive: true })
     appendFileSync(backupLog, line, { mode: 0o640 })
   } catch {
-    // As installed the file is rsyslog's. Where that fails too, it was said on standard error.
+    // On an installed system rsyslog owns the file. If `logger` fails too, the line is still on standard
+    // error.
     spawnSync('logger', ['--tag', 'cts-backup'], { input: line, timeout: 5000 })
   }
 }

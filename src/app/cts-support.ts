@@ -6,9 +6,8 @@ import type { Paths } from '../platform/paths.ts'
 import { createSupportArchive } from '../support/archive.ts'
 
 /**
- * `cts-support`: an archive of configuration, logs and state for a support case; it works with every daemon
- * down.
- * @param address of this server; undefined: it has none yet
+ * `cts-support`: archives configuration, logs and state for a support case. Works with all daemons down.
+ * @param address this server's address, if it has one yet
  * @returns the exit status
  */
 export async function runSupportCommand(

@@ -11,7 +11,7 @@ import type { LoopObserver } from '../server/health/loop-observer.ts'
 import type { HealthSnapshot } from '../server/health/types.ts'
 import type { ConnectionLimiter } from '../server/ratelimit/connection-limiter.ts'
 
-/** What the health endpoints and `netq config ts check` answer from: what the control loop saw last. */
+/** Builds the input of the health endpoints and `netq config ts check` from the control loop's last round. */
 export function buildHealthSnapshot(
   {
     last,

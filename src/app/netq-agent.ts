@@ -15,16 +15,15 @@ import { tables } from '../tables/index.ts'
 import { VERSION } from '../version.ts'
 
 interface AgentDaemonDeps extends Omit<DaemonDeps, 'address'> {
-  /** Told how much is to be logged. */
+  /** Sets the log threshold. */
   logLevel(level: LogLevel): void
 }
 
-/** How often it looks whether netq.yml has changed, in milliseconds. */
 const CONFIG_POLL_INTERVAL_MS = 2000
-/** When it has read everything once, in milliseconds after its start. */
+/** Time after startup by which every table has been collected once. */
 const STARTED_MS = 10_000
 
-/** The netq-agent of one node. */
+/** netq-agent: collects this node's tables and pushes the changes to the master. */
 export class AgentDaemon extends Daemon<AgentDaemonDeps> {
   async start(): Promise<void> {
     const { paths, log, systemd, shutdownHooks, logLevel } = this.deps
@@ -32,15 +31,15 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
     const { agent: config, userCommands } = await readNetqConfig(paths)
     logLevel(config.logLevel)
     const vrf = toVrfDevice(config.vrf)
-    // Feeds systemd's watchdog with each reading: every 15 s if nothing happens. Whether a server can be
-    // reached is not this process's life.
+    // Every poll feeds systemd's watchdog, at least every 15 s. An unreachable server must not cause a
+    // restart.
     const withWatchdog =
       <Rows extends unknown[]>(onRows: (...rows: Rows) => void) =>
       (...rows: Rows) => {
         onRows(...rows)
         systemd.alive()
       }
-    const make = (host: string) =>
+    const createAgent = (host: string) =>
       new Agent({
         paths,
         host,
@@ -49,21 +48,21 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
         ...(vrf === undefined ? {} : { vrf }),
         heartbeatMs: config.heartbeatSeconds * 1000,
         log,
-        createSource: (onRows, onReadability, parts) =>
+        createSource: (onRows, onHealthChange, sink) =>
           new Collector({
             tables,
             onRows: withWatchdog(onRows),
-            onHealthChange: onReadability,
-            sink: parts,
+            onHealthChange,
+            sink,
             log,
             maxRows: config.rowsPerTable,
           }),
         ...(config.stats ? { sample: { lines: readCounterSample } } : {}),
       })
-    const nameOf = () => config.hostname ?? hostname()
+    const readHostname = () => config.hostname ?? hostname()
     const agent = new HostnameWatcher({
-      readHostname: nameOf,
-      createAgent: make,
+      readHostname,
+      createAgent,
       log,
       onWaiting: () => systemd.alive(),
     })
@@ -83,7 +82,7 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
     log.info(`started, version ${VERSION}; servers: ${config.servers.join(' ')}`)
   }
 
-  /** Of the settings of a running agent this one alone is taken when it changes. */
+  /** The log level is the only setting that applies without a restart. */
   private watchLogLevel(): void {
     const { paths, log, shutdownHooks, logLevel } = this.deps
     const reread = async () => {

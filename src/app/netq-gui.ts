@@ -10,10 +10,9 @@ import { BackgroundLoop } from '../platform/daemon/loop.ts'
 import { BUNDLE_DIR } from '../platform/daemon/supervisor.ts'
 import { VERSION } from '../version.ts'
 
-/** How often it is looked whether the plain port is open, in milliseconds. */
 const REDIRECT_RETRY_MS = 5000
 
-/** The console of one server. It has no right of its own: netqd and cts-auth answer what it asks. */
+/** netq-gui: the web console. It has no privileges of its own and forwards requests to netqd and cts-auth. */
 export class ConsoleDaemon extends Daemon {
   async start(): Promise<void> {
     const { paths, address, log, systemd, shutdownHooks } = this.deps
@@ -26,7 +25,7 @@ export class ConsoleDaemon extends Daemon {
     })
     const httpsServer = new HttpsServer({ paths, address, port: CONSOLE_PORT, listener, log })
     shutdownHooks.add('console HTTPS server', () => httpsServer.close())
-    // A port that is taken keeps nobody from the other one, nor this service from waiting for it.
+    // Each port has its own retry loop, so a port in use blocks neither the other port nor startup.
     const httpsLoop = new BackgroundLoop(
       'console HTTPS server',
       log,

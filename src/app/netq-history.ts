@@ -17,14 +17,13 @@ import { listenOnGroupSocket } from '../platform/net/unix-listen.ts'
 import { createReaderConnection } from '../store/client/local-connection.ts'
 import { VERSION } from '../version.ts'
 
-/** How often it is looked whether something is older than it is to be kept, in milliseconds. */
 const RETENTION_INTERVAL_MS = 60_000
-/** The same for the room that all of it takes: a host can send some 10 MB a second. */
+/** Shorter than the retention interval, because one host can send about 10 MB per second. */
 const SIZE_CHECK_INTERVAL_MS = 10_000
 /** How often the history directory is checked for a backup to import. */
 const IMPORT_POLL_MS = 1000
 
-/** The netq-history of one server: it keeps what the log of this server's own store says. */
+/** netq-history: records the change log of the local store in the history database. */
 export class HistoryDaemon extends Daemon {
   async start(): Promise<void> {
     const { paths, log, systemd, shutdownHooks } = this.deps
@@ -39,7 +38,7 @@ export class HistoryDaemon extends Daemon {
     })
     shutdownHooks.add('Redis connection', () => connection.close())
     let consumer = new LogConsumer(connection, file, log)
-    /** Whoever meets damage has that piece left out, or else the file put aside, and begins again. */
+    /** Wraps a step so that it drops a corrupt chunk, or replaces a corrupt database, and then retries. */
     const withRecovery = (step: () => Promise<number> | number) => async () => {
       try {
         return await runRemovingCorruptChunks(step, file, log)

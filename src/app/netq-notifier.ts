@@ -7,11 +7,11 @@ import { listUnreadableTables } from '../query/core/collection-warnings.ts'
 import { VERSION } from '../version.ts'
 
 interface NotifierDaemonDeps extends DaemonDeps {
-  /** Told how much is to be logged. */
+  /** Sets the log threshold. */
   logLevel(level: LogLevel): void
 }
 
-/** The netq-notifier of one server. */
+/** netq-notifier: sends events to the configured channels and runs the scheduled checks. */
 export class NotifierDaemon extends Daemon<NotifierDaemonDeps> {
   async start(): Promise<void> {
     const { log, systemd, shutdownHooks, ...deps } = this.deps

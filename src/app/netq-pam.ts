@@ -4,15 +4,15 @@ import { lookUpUnixAccount } from '../platform/native/ffi.ts'
 import { checkPamLogin, INVALID_CREDENTIALS_MESSAGE } from '../platform/native/pam.ts'
 import type { Paths } from '../platform/paths.ts'
 
-/** Answers a LogInRequest or an AccountRequest, as JSON. Rejects with a sentence if it cannot find out. */
+/** Handles a login or account request given as JSON. Rejects if the result cannot be determined. */
 export async function handlePamRequest(json: string, paths: Paths): Promise<LoginResponse | AccountResponse> {
   const request = parseRequest(json)
   if ('account' in request) return { administers: await hasAdminRights(request.account, paths) }
   const { user, password } = request
-  // The C library would read a text with a NUL only up to there.
+  // The C library would truncate the string at the first NUL.
   if (/\0/.test(user + password)) return { ok: false, why: INVALID_CREDENTIALS_MESSAGE }
-  const why = await checkPamLogin(user, password, paths.pam)
-  if (why !== undefined) return { ok: false, why }
+  const problem = await checkPamLogin(user, password, paths.pam)
+  if (problem !== undefined) return { ok: false, why: problem }
   return { ok: true, user, administers: await hasAdminRights(user, paths) }
 }
 
@@ -25,7 +25,7 @@ function parseRequest(json: string): LoginRequest | AccountRequest {
   try {
     return JSON.parse(json) as LoginRequest | AccountRequest
   } catch {
-    // The parser's own message would quote the password.
+    // No `cause`: the parser's message would quote the password.
     throw new Error('the request is not valid JSON')
   }
 }

@@ -13,9 +13,7 @@ import { StatsStream } from '../stats/stream.ts'
 import { StatsWriter } from '../stats/writer.ts'
 import { VERSION } from '../version.ts'
 
-/**
- * The netq-stats-pushd of one server: it carries the statistics from the store into this server's InfluxDB.
- */
+/** netq-stats-pushd: copies interface statistics from the local store into the local InfluxDB. */
 export class StatsDaemon extends Daemon {
   async start(): Promise<void> {
     const { paths, address, log, systemd, shutdownHooks } = this.deps

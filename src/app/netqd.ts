@@ -21,15 +21,12 @@ import { createQueryHttpsServer, routeByPath } from '../query/service/https-serv
 import { createQueryRpcListener } from '../query/service/rpc-handler.ts'
 import { VERSION } from '../version.ts'
 
-/** How often netqd asks itself whether it answers, in milliseconds. */
 const SELF_CHECK_INTERVAL_MS = 2000
 
-/** What a user of this machine may ask in a second: a script may start hundreds of `netq`. */
+/** Per local user. A script may start hundreds of `netq` processes. */
 const MAX_USER_REQUESTS_PER_SECOND = 500
 
-/**
- * The netqd of one machine: it answers questions, of a telemetry server's copy or, on a node, of a server.
- */
+/** netqd: serves queries from the local store on a telemetry server, and relays them on a node. */
 export class QueryDaemon extends Daemon {
   private readonly dispatcher: QueryDispatcher
   private relay: QueryRelay | undefined
@@ -50,8 +47,8 @@ export class QueryDaemon extends Daemon {
     })
     const peerOf = await loadPeerCredentialsReader()
     const serviceUid = process.getuid?.()
-    // Everybody on this machine may ask what is shown: who it is, is only for taking turns. The console,
-    // which runs as the same user, says for whom it asks; the others are who they are.
+    // Every local user may query; the client's name only serves fair queuing. The console runs as the service
+    // user and names the user that it acts for. All other clients are identified by their socket.
     const localRest = createRestListener({
       show: (request) => this.show(request),
       token: async (name, socket) => ({
@@ -73,7 +70,7 @@ export class QueryDaemon extends Daemon {
       token: (text) => this.dispatcher.token(text),
       log,
       responseBudget,
-      // Not on the socket: the console, which asks there, cannot tell when its user logs out.
+      // Watches are not offered on the Unix socket: the console uses it, and cannot end a watch at logout.
       watches: new WatchManager(),
     })
     const httpsServer = createQueryHttpsServer({ paths, address, log }, listener, rest)
@@ -90,7 +87,7 @@ export class QueryDaemon extends Daemon {
     log.info(`started, version ${VERSION}`)
   }
 
-  /** From the copy of this server, once cts-auth has made it one; on a node, from a server's netqd. */
+  /** Uses the local store once cts-auth has set up this host as a server; otherwise relays to a server. */
   private async show(request: ShowRequest): Promise<HttpReply> {
     const { paths, log } = this.deps
     if (existsSync(paths.serviceSecrets)) return this.dispatcher.show(request)

@@ -3,8 +3,8 @@ import { runDaemon } from '../platform/daemon/daemon.ts'
 import { createLog } from '../platform/log.ts'
 
 const log = createLog('cts-auth')
-runDaemon(log, ({ address: given, ...deps }) => {
-  // Whoever keeps this service running (systemd) starts it again.
-  const end = () => void deps.shutdownHooks.runAll(log).then(() => process.exit(0))
-  return new ClusterDaemon({ ...deps, configuredAddress: given, restart: end })
+runDaemon(log, ({ address: configuredAddress, ...deps }) => {
+  // The supervisor (systemd) starts the service again.
+  const restart = () => void deps.shutdownHooks.runAll(log).then(() => process.exit(0))
+  return new ClusterDaemon({ ...deps, configuredAddress, restart })
 })

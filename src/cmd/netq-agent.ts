@@ -3,9 +3,9 @@ import { AgentDaemon } from '../app/netq-agent.ts'
 import { runDaemon } from '../platform/daemon/daemon.ts'
 import { createLog, type LogLevel } from '../platform/log.ts'
 
-// A switch has little memory and a reading of a large table is all garbage a moment later: with 10,000 routes
-// that change 110 MB instead of 290 MB, at 2.6 times the processor time of such a reading (measured), which
-// the rest after it bounds. The room for what is new stays at 1 or 2 MB: it would grow to 16, and stay so.
+// Switches have little memory, and polling a large table creates much garbage. With 10,000 changing routes
+// these flags cut memory from 290 to 110 MB, at 2.6 times the CPU time per poll (measured); the pause after
+// each poll bounds that cost. They also hold the young generation at 1 to 2 MB instead of 16.
 setFlagsFromString('--optimize-for-size --semi-space-growth-factor=1')
 
 let level: LogLevel = 'info'

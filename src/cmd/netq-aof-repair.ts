@@ -1,8 +1,8 @@
 import { repairAof } from '../store/aof/repair.ts'
 
 /**
- * Started by cts-auth, as the services' user, for a store whose append only file has holes:
- * `netq-aof-repair <folder>`. Prints how many zeros it took out.
+ * `netq-aof-repair <directory>`: removes zero-filled holes from an append-only file and prints the number of
+ * bytes removed. cts-auth runs it as the service user.
  */
 async function main([directory = '']: readonly string[]): Promise<void> {
   process.stdout.write(`${await repairAof(directory)}\n`)

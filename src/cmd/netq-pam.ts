@@ -4,12 +4,12 @@ import { createLog, errorMessage } from '../platform/log.ts'
 import { resolvePaths } from '../platform/paths.ts'
 
 /**
- * Started by cts-auth for one log-in: it is asked on its standard input, to the end, and answers on its
- * standard output. Ends with 0 if it could find out, with 1 and a line in the log if not.
+ * PAM helper, started by cts-auth for each login. Reads one request from standard input and writes the result
+ * to standard output. Exits with 1 and logs the reason if the result cannot be determined.
  */
 try {
-  const answer = await handlePamRequest(await text(process.stdin), resolvePaths(process.env.NETQ_ROOT ?? '/'))
-  process.stdout.write(`${JSON.stringify(answer)}\n`)
+  const result = await handlePamRequest(await text(process.stdin), resolvePaths(process.env.NETQ_ROOT ?? '/'))
+  process.stdout.write(`${JSON.stringify(result)}\n`)
 } catch (error) {
   createLog('netq-pam').error(errorMessage(error))
   process.exitCode = 1

@@ -4,9 +4,8 @@ import { serveSqlRequest } from '../query/sql/engine.ts'
 import { createLineReader } from '../text/parse/line-reader.ts'
 
 /**
- * Started by netqd for one query, which comes on its standard input with all that it may read: after its
- * start it opens nothing, and reaches no other process. `netq-query <seconds> <MiB>`: what it may take of a
- * processor and of memory.
+ * Sandbox for one SQL query, started by netqd as `netq-query <CPU seconds> <memory MiB>`. The query and all
+ * its data arrive on standard input; after startup the process can open no file and reach no other process.
  */
 const [seconds = 0, mebibytes = 0] = process.argv.slice(2).map(Number)
 const exit = await applySeccompSandbox(seconds, mebibytes * 2 ** 20)

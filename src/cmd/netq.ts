@@ -2,9 +2,9 @@ import { createProcessIo } from '../cli/core/io.ts'
 import { runCommandLine } from '../cli/main.ts'
 import { EXIT } from '../model/messages/exit.ts'
 
-// Not awaited here: the bundle is CommonJS, which starts faster than a module, and has no top-level await.
+// No top-level await: the bundle is CommonJS, which starts faster than an ES module.
 runCommandLine(process.argv.slice(2), process.env, createProcessIo())
-  // The standard error cannot be written: there is nobody to be told.
+  // Standard error is not writable, so the failure cannot be reported.
   .catch(() => EXIT.failed)
   .then((status) => {
     process.exitCode = status

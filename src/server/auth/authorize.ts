@@ -5,10 +5,7 @@ import type { Log } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import type { CallerResolver } from './callers.ts'
 
-/**
- * What every user of this machine may ask of cts-auth; everything else, also what is not listed at all, is
- * for administrators.
- */
+/** Routes open to every local user. Any route that is not listed requires an administrator. */
 const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
   '/v1/backups/show': () => true,
   '/v1/blueprint/show': () => true,
@@ -35,16 +32,16 @@ const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
 }
 
 /**
- * What the services of this server ask besides, and no user: what was sent is shown as it says, the console
- * asks who somebody is, and netq-history and netq-stats-pushd have the past and the samples of other servers.
- * Those are of a hundred megabytes, all of which goes through cts-auth. And they say whom they refuse.
+ * Routes for netq's own services, not for users: the notifier records deliveries, the console authenticates
+ * users, netq-history and netq-stats-pushd backfill from peers (up to 100 MB through cts-auth), and listeners
+ * report throttled clients.
  */
 export const SERVICE_ROUTES: readonly string[] = [
   ...['/v1/notifier/record', '/v1/log-in', '/v1/log-in/session', '/v1/log-in/end'],
   ...['/v1/past/ask', '/v1/stats/ask', '/v1/crowded'],
 ]
 
-/** What the others are called in the log: all that changes something, by its path. */
+/** Names under which privileged routes appear in the audit log. */
 export const AUDIT_NAMES: Readonly<Record<string, string>> = {
   '/v1/decommission': 'netq decommission',
   '/v1/enrolment/accept': 'netq config ts accept agent',
@@ -82,12 +79,11 @@ export const AUDIT_NAMES: Readonly<Record<string, string>> = {
 }
 
 /**
- * Lets nobody change anything by this API but those who ask on the socket for administrators: who may connect
- * to it is decided by the kernel, from its mode. And those for whom the console asks, with the session of an
- * administrator. The others are refused with a sentence, and nothing is changed. Refusals and changes are
- * logged with who it was; what a change was asked to do is not, as it may hold a secret.
- * @param adminServer takes the same questions as `api.server`, on the socket for administrators
- * @param serviceUid the user that the services run as, by number
+ * Restricts changes to clients of the admin socket, whose file mode the kernel enforces, and to console
+ * requests with an administrator's session. Changes and denials are logged with the caller, but without the
+ * request body, which may contain a secret.
+ * @param adminServer serves the same routes as `api.server`, on the admin socket
+ * @param serviceUid the UID of netq's services
  */
 export function requireAdminForWrites(
   api: FastifyInstance,

@@ -12,11 +12,11 @@ export interface CallerResolverDeps {
   readonly paths: Paths
   readonly sessions: SessionManager
   readonly log: Log
-  /** See peerReader. */
+  /** Returns the credentials of the process at the other end of a Unix socket. */
   peerOf(socket: Socket): PeerCredentials | undefined
 }
 
-/** Who asks cts-auth: users of this machine, and those who are logged in to its console. */
+/** Identifies the callers of cts-auth: local users, and users logged in to the console. */
 export class CallerResolver {
   private readonly deps: CallerResolverDeps
   private readonly consoleUsers = new WeakMap<IncomingMessage, string>()
@@ -25,22 +25,20 @@ export class CallerResolver {
     this.deps = deps
   }
 
-  /** Who is at the other end of a connection. */
   peerOf(socket: Socket): PeerCredentials | undefined {
     return this.deps.peerOf(socket)
   }
 
-  /** The name of the account that asks. */
+  /** Returns the name of the account that made the request. */
   resolveUser(request: IncomingMessage): string {
     const peer = this.peerOf(request.socket)
     return this.consoleUsers.get(request) ?? (peer ? readUserName(peer.uid, this.deps.paths) : 'unknown user')
   }
 
   /**
-   * The administrator whose session the console shows with this call: the password was right on this server,
-   * for an account that may change things, and still may.
-   * @param command what is asked for, as the log calls it
-   * Throws Declined where one of these is not so.
+   * Returns the administrator whose console session accompanies the request. Throws unless the user logged in
+   * on this server with admin rights and still has them.
+   * @param command the request's name in the audit log
    */
   async requireConsoleAdmin(request: IncomingMessage, command: string): Promise<string> {
     const { paths, sessions, log } = this.deps

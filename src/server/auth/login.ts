@@ -14,14 +14,14 @@ import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import type { Paths } from '../../platform/paths.ts'
 import type { SessionManager } from './sessions.ts'
 
-/** A directory service may be slow; whoever logs in has given up by then. Milliseconds. */
+/** A directory service may be slow, but the user has given up by this time. */
 const PAM_TIMEOUT_MS = 20_000
-/** Each is a process for a few seconds; PAM lets a wrong password wait for two. */
+/** Each login runs a process for a few seconds; PAM delays a wrong password by two. */
 const MAX_CONCURRENT_LOGINS = 4
 
 /**
- * Adds the log-in with the accounts of this server: for the console, which runs without rights and asks on
- * its users' behalf. PAM's calls block, so that a helper process makes them.
+ * Adds the routes through which the unprivileged console authenticates users against this server's accounts.
+ * PAM calls block, so a helper process makes them.
  */
 export function registerLoginRoutes(server: FastifyInstance, paths: Paths, sessions: SessionManager): void {
   let activeLogins = 0
@@ -56,16 +56,13 @@ export function registerLoginRoutes(server: FastifyInstance, paths: Paths, sessi
   })
 }
 
-/** Whether this account may administer this server now, as root and the group `netq` may. */
+/** Returns true if the account is currently root or in the `netq` group. */
 export async function isLocalAdministrator(account: string, paths: Paths): Promise<boolean> {
   const request: AccountRequest = { account }
   return (await runPamHelper<AccountResponse>(request, paths)).administers
 }
 
-/**
- * One question to the program netq-pam, on its standard input. Rejects with a sentence that has no password
- * in it.
- */
+/** Sends one request to netq-pam on its standard input. Error messages never contain the password. */
 function runPamHelper<Result>(request: object, paths: Paths): Promise<Result> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [join(BUNDLE_DIR, 'netq-pam.js')], {
@@ -77,7 +74,7 @@ function runPamHelper<Result>(request: object, paths: Paths): Promise<Result> {
     child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
       text += chunk
     })
-    // A helper that ends before it has read is told of by its exit.
+    // If the helper exits before reading, its exit status reports the failure.
     child.stdin.on('error', () => {})
     child.stdin.end(JSON.stringify(request))
     child.on('error', () => {})

@@ -9,10 +9,10 @@ import { AOF_DIRECTORY, parseAofManifest, readAofManifest } from '../../store/ao
 import { stripAofHoles } from '../../store/aof/repair.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 
-/** How often the files are reopened because Redis has just put others in their place. */
+/** Redis may replace the files while they are being opened. */
 const MAX_OPEN_ATTEMPTS = 20
 const CHUNK_BYTES = 1 << 20
-/** Redis puts off writing while its disk is slow, by 2 s at most; milliseconds. */
+/** Redis delays AOF writes by up to 2 s on a slow disk. */
 const FLUSH_TIMEOUT_MS = 5000
 
 interface OpenFile {
@@ -21,10 +21,9 @@ interface OpenFile {
 }
 
 /**
- * The append only file of a running Redis, as it was at one moment: the base, an RDB that is never written
- * again, and the increments, which only grow. Read up to where they reached, one after the other, they are
- * the one file that Redis had before version 7 and still loads: `appendonly.aof`. Redis forks nothing for it
- * and writes nothing.
+ * A point-in-time view of a running Redis's append-only file: the immutable RDB base and the append-only
+ * increments. Concatenated up to their sizes at that time, they form the single `appendonly.aof` of Redis
+ * before version 7, which Redis still loads. Redis neither forks nor writes for it.
  */
 export class AofSnapshot {
   private readonly files: readonly OpenFile[]
@@ -34,9 +33,9 @@ export class AofSnapshot {
   }
 
   /**
-   * With everything in it that was applied by now: Redis writes it before it answers, unless its disk is
-   * slow.
-   * @param dataDirectory Redis' `dir`. Rejects with a sentence if it cannot write, or does not.
+   * Opens a snapshot that contains every write applied so far. Redis writes the AOF before it replies, unless
+   * its disk is slow. Rejects if Redis cannot or does not flush.
+   * @param dataDirectory Redis's `dir` setting
    */
   static async openWhenFlushed(redis: Redis, dataDirectory: string): Promise<AofSnapshot> {
     for (const deadline = performance.now() + FLUSH_TIMEOUT_MS; ; ) {
@@ -57,7 +56,7 @@ export class AofSnapshot {
     }
   }
 
-  /** @param dataDirectory Redis' `dir`. Rejects with a sentence if there is nothing to copy. */
+  /** Rejects if the directory has no append-only file. */
   private static async open(dataDirectory: string): Promise<AofSnapshot> {
     const directory = join(dataDirectory, AOF_DIRECTORY)
     for (let attempt = 0; attempt < MAX_OPEN_ATTEMPTS; attempt++) {
@@ -68,8 +67,7 @@ export class AofSnapshot {
         const files = await Promise.all(
           handles.map(async (handle) => ({ handle, bytes: (await handle.stat()).size })),
         )
-        // What is open stays readable; a manifest that is the same after says that these were the files of
-        // one moment.
+        // Open files stay readable, and an unchanged manifest proves that they belong together.
         if (handles.length > 0 && readAofManifest(directory) === manifest) return new AofSnapshot(files)
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'ENOENT') {
@@ -84,7 +82,6 @@ export class AofSnapshot {
     )
   }
 
-  /** How much there is to copy, in bytes. */
   get bytes(): number {
     return this.files.reduce((sum, { bytes }) => sum + bytes, 0)
   }
@@ -94,12 +91,11 @@ export class AofSnapshot {
     return this.files[0]?.bytes ?? 0
   }
 
-  /** Writes it compressed, and whole or not at all; `path` is readable for its owner and the group only. */
+  /** Writes the snapshot compressed and atomically, readable only by its owner and group. */
   async writeTo(path: string): Promise<void> {
     const tempPath = `${path}.new`
     try {
-      // The fastest level: 98 MB become 40 MB; what a run takes most of its time for is this and the loading
-      // (7 s in all).
+      // The fastest gzip level turns 98 MB into 40 MB. Compressing and loading dominate a run (7 s in total).
       await rm(tempPath, { force: true })
       const target = createWriteStream(tempPath, { flags: 'wx', mode: 0o640, flush: true })
       await pipeline(() => this.chunks(), createGzip({ level: 1 }), target)
@@ -131,7 +127,7 @@ async function* readChunks({ handle, bytes }: OpenFile): AsyncGenerator<Buffer> 
   }
 }
 
-/** Who writes there is the services' user, and who reads for a restore is root. */
+/** The service user controls this directory, and during a restore the reader is root. */
 async function openUntrusted(directory: string, name: string): Promise<FileHandle> {
   const file = openUntrustedFile(join(directory, name), true)
   try {

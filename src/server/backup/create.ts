@@ -14,9 +14,9 @@ import { type BackupFile, type BackupRole, formatBackupName, listBackups } from 
 import { freeBackupSpace, selectExpiredBackups } from './retention.ts'
 import { writeVerifiedCopy } from './verified-copy.ts'
 
-/** A large store takes a while to tell the marks of its agents. Milliseconds. */
+/** Reading the agents' sequence numbers takes a while on a large store. */
 const COMMAND_TIMEOUT_MS = 10_000
-/** A timer is not exact: a backup that is due within this time is due, in milliseconds. */
+/** Timers are inexact, so a backup that becomes due within this time counts as due. */
 const DUE_TOLERANCE_MS = 30_000
 
 export interface BackupOptions {
@@ -24,16 +24,16 @@ export interface BackupOptions {
   readonly secrets: ServiceSecrets
   readonly settings: BackupSettings
   readonly log: Log
-  /** Only if the last one is as old as the interval. */
+  /** Skip the backup unless the configured interval has passed. */
   readonly ifDue: boolean
   /** Runs after a successful backup, under the same lock. */
   afterBackup(): Promise<void>
 }
 
 /**
- * Makes one backup of the local store, which goes on meanwhile: copied, compressed, unpacked again, loaded,
- * compared, and only then given its name. Rejects with a sentence; what there was is then as it was.
- * @returns what was made, or why none was to be
+ * Creates an online backup of the local store. The file gets its final name only after it has been unpacked,
+ * loaded and compared. On failure it rejects and leaves the existing backups in place.
+ * @returns the backup, or the reason why it was skipped
  */
 export async function createBackup(options: BackupOptions): Promise<BackupFile | string> {
   const { paths, settings, log } = options
@@ -89,8 +89,8 @@ async function writeBackup(options: BackupOptions, store: Redis, role: BackupRol
 }
 
 /**
- * Names go by the second. Two backups one after the other may be of the same one: the second would take the
- * place of the first, and be moved away as the earlier one.
+ * Names have one-second resolution. A second backup in the same second would overwrite the first and then be
+ * moved away as the earlier one.
  */
 function pickUnusedName(role: BackupRole, earlier: readonly BackupFile[], now: number): string {
   const name = formatBackupName(role, now)
@@ -98,8 +98,8 @@ function pickUnusedName(role: BackupRole, earlier: readonly BackupFile[], now: n
 }
 
 /**
- * The new one takes the place of the newest, which goes to the earlier ones; or stays, where their disk is
- * full: it is as good there.
+ * Gives the new backup its name and moves the previous one to the earlier backups. If that fails, as on a
+ * full disk, the previous one stays where it is and remains usable.
  */
 function publish(paths: Paths, tempPath: string, name: string, log: Log): void {
   const previous = listBackups(paths).filter(({ path }) => path.startsWith(join(paths.backup, '/')))

@@ -5,26 +5,28 @@ import type { Paths } from '../../platform/paths.ts'
 
 export type BackupRole = 'master' | 'replica'
 
-/** A backup that is on this server. */
+/** A backup file on this server. */
 export interface BackupFile {
   readonly path: string
   readonly name: string
-  /** What the server was when it was made, and when that was, ms since the epoch. */
+  /** The server's role when the backup was created; `time` is in Unix milliseconds. */
   readonly role: BackupRole
   readonly time: number
-  /** As it is on the disk, compressed. */
+  /** Compressed size. */
   readonly bytes: number
 }
 
 const NAME_PATTERN = /^appendonly\.aof_(master|replica)_(\d{4}-\d\d-\d\d)_(\d\d)(\d\d)(\d\d)\.gz$/
 
-/** As NetQ names them, with the time in UTC: `appendonly.aof_master_2017-06-06_054601.gz`. */
+/** Follows NetQ's naming, with the time in UTC: `appendonly.aof_master_2017-06-06_054601.gz`. */
 export function formatBackupName(role: BackupRole, time: number): string {
   const [day, clock] = new Date(time).toISOString().split('T') as [string, string]
   return `appendonly.aof_${role}_${day}_${clock.slice(0, 8).replaceAll(':', '')}.gz`
 }
 
-/** Those that cts-backup made: the newest is in one folder, the earlier ones in another. The newest first. */
+/**
+ * Lists the backups of cts-backup, newest first. The newest and the earlier ones are in separate directories.
+ */
 export function listBackups(paths: Paths): BackupFile[] {
   return sortNewestFirst([
     ...listBackupsInDirectory(paths.backup),
@@ -32,23 +34,20 @@ export function listBackups(paths: Paths): BackupFile[] {
   ])
 }
 
-/** What restores have put aside, which is a backup too. */
+/** Lists the safety copies saved before restores, which are regular backups too. */
 export function listSafetyCopies(paths: Paths): BackupFile[] {
   return sortNewestFirst(
     listDirectory(paths.archive).flatMap((name) => listBackupsInDirectory(join(paths.archive, name))),
   )
 }
 
-/**
- * A backup by the name that an operator types: a path, or the name of one that `show backups` lists;
- * undefined: there is none.
- */
+/** Resolves an absolute path, or a name listed by `show backups`. Returns undefined for an unknown name. */
 export function resolveBackupPath(paths: Paths, name: string): string | undefined {
   if (name.startsWith('/')) return name
   return listAll(paths).find((file) => file.name === name)?.path
 }
 
-/** Whether `show backups` has it, by its name or by its path. */
+/** Returns true if `show backups` lists this name or path. */
 export const isListedBackup = (paths: Paths, file: string) =>
   listAll(paths).some(({ name, path }) => file === name || file === path)
 

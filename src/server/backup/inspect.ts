@@ -2,24 +2,27 @@ import type { Redis } from 'ioredis'
 import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../store/client/keys.ts'
 import { pluralize } from '../../text/format/prose.ts'
 
-/** What is in a store, as far as two copies of it can be compared by it. */
+/** The values by which a backup is compared with the store. */
 export interface StoreSummary {
-  /** What its keys begin with: the secret of the cluster that wrote them. */
+  /** The key prefix, which is a secret of the cluster that wrote the data. */
   readonly prefix: string
   readonly clusterId: string
-  /** Orders copies of one cluster; the time of the last mark, ms since the epoch, is when it was as it is. */
+  /**
+   * Counter of the last master heartbeat, which orders copies of one cluster. `markerTime` is its time in
+   * Unix milliseconds.
+   */
   readonly marker: number
   readonly markerTime: number
-  /** Batches that were ever applied. */
+  /** Total number of batches applied. */
   readonly applied: number
-  /** The mark of each agent, by host name. */
+  /** Last applied sequence number of each agent, by hostname. */
   readonly appliedByHost: ReadonlyMap<string, number>
 }
 
 const KEY_PATTERN = /^(nq:[0-9a-f]{24}:)[dcr]:/
 const SCAN_COUNT = '1000'
 
-/** What a loaded backup holds. Rejects with a sentence if it is not one that can be restored. */
+/** Summarizes a loaded backup. Rejects if it cannot be restored. */
 export async function readBackupSummary(redis: Redis, path: string): Promise<StoreSummary> {
   const prefixes = new Set<string>()
   for await (const keys of scanKeys(redis, '*')) {
@@ -44,7 +47,6 @@ export async function readBackupSummary(redis: Redis, path: string): Promise<Sto
   return readStoreSummary(redis, prefix)
 }
 
-/** What a store holds whose keys begin with this. */
 export async function readStoreSummary(redis: Redis, prefix: string): Promise<StoreSummary> {
   const keys = buildStoreKeys(prefix)
   const hosts = await redis.smembers(keys.hosts)
@@ -67,7 +69,7 @@ export async function readStoreSummary(redis: Redis, prefix: string): Promise<St
   }
 }
 
-/** Keys in parts, each as often as it may be: SCAN gives some twice. */
+/** Yields matching keys in pages. SCAN may return a key more than once. */
 export async function* scanKeys(redis: Redis, pattern: string): AsyncGenerator<string[]> {
   let cursor = '0'
   do {
@@ -77,7 +79,10 @@ export async function* scanKeys(redis: Redis, pattern: string): AsyncGenerator<s
   } while (cursor !== '0')
 }
 
-/** What is wrong with a copy that was made between two looks at the store; undefined if nothing is. */
+/**
+ * Describes how a copy falls outside the store's state before and after it was taken; undefined if it does
+ * not.
+ */
 export function findCopyMismatch(
   copy: StoreSummary,
   before: StoreSummary,

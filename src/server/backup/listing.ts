@@ -6,25 +6,25 @@ import { formatIsoSeconds } from '../../text/parse/time.ts'
 import type { BackupFile } from './files.ts'
 
 export interface BackupListing {
-  /** What cts-backup made, and what restores put aside; the newest first. */
+  /** Newest first, like `safetyCopies`. */
   readonly backups: readonly BackupFile[]
   readonly safetyCopies: readonly BackupFile[]
   readonly history: HistoryBackup | undefined
-  /** The last backup that was restored, and when, ms since the epoch. */
+  /** The last restored backup, with the time of the restore in Unix milliseconds. */
   readonly restored: { readonly name: string; readonly time: number } | undefined
 }
 
-/** `netq config ts show backups`. */
+/** Formats the output of `netq config ts show backups`. */
 export function formatBackupListing(
   { backups, safetyCopies, history, restored }: BackupListing,
   now: number,
 ): string {
-  const toRow = (why: string) => (file: BackupFile) => [
+  const toRow = (kind: string) => (file: BackupFile) => [
     file.path,
     `${formatAge(now - file.time)} ago`,
     file.role,
     formatSiUnits(file.bytes, 'B'),
-    why,
+    kind,
   ]
   const rows = [...backups.map(toRow('backup')), ...safetyCopies.map(toRow('before a restore'))]
   const table = formatTable(['File', 'Made', 'On The', 'Size', 'Why'], rows)
@@ -40,14 +40,14 @@ function formatHistoryBackup(history: HistoryBackup | undefined, now: number): s
   return `\nHistory: ${range}, ${formatSiUnits(sumFileSizes(files), 'B')}, backed up ${formatAge(now - createdMs)} ago in ${history.directory}\n`
 }
 
-/** The JSON of the same: times are seconds since the epoch. */
+/** Times are Unix seconds. */
 export function toBackupListingJson({ backups, safetyCopies, history, restored }: BackupListing): object {
-  const toRow = (why: string) => (file: BackupFile) => ({
+  const toRow = (kind: string) => (file: BackupFile) => ({
     file: file.path,
     made: file.time / 1000,
     role: file.role,
     bytes: file.bytes,
-    why,
+    why: kind,
   })
   return {
     backups: [...backups.map(toRow('backup')), ...safetyCopies.map(toRow('before a restore'))],

@@ -4,30 +4,25 @@ import type { BackupSettings } from '../../config/netq-yml.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import type { BackupFile } from './files.ts'
 
-/**
- * Of a file system this much is left to others, whatever it is for: a share, and no less than these bytes.
- */
+/** Space left for other users of a file system: this fraction, and at least MIN_RESERVED_BYTES. */
 const RESERVED_FRACTION = 0.05
 const MIN_RESERVED_BYTES = 128 * 1024 * 1024
 
-/**
- * How many bytes may be written below this folder without filling its disk; below zero if it is too full
- * already.
- */
+/** Returns the bytes that may be written under this directory; negative if the reserve is already in use. */
 export async function readSpareDiskBytes(directory: string): Promise<number> {
   const { bavail, blocks, bsize } = await statfs(directory)
   return bavail * bsize - Math.max(MIN_RESERVED_BYTES, RESERVED_FRACTION * blocks * bsize)
 }
 
-/** How much memory programs can still have without swapping, in bytes. */
-export function readAvailableMemory(): number {
+/** Returns the memory available without swapping, in bytes. */
+export function readAvailableMemoryBytes(): number {
   const [, kib = '0'] = /^MemAvailable:\s+(\d+) kB$/m.exec(readFileSync('/proc/meminfo', 'utf8')) ?? []
   return Number(kib) * 1024
 }
 
 /**
- * The backups that are to go, of all that there are (the newest first): those beyond the number, and those
- * that are too old. The newest stays, however old it is.
+ * Returns the backups beyond the configured count or age. The newest is always kept.
+ * @param files all backups, newest first
  */
 export function selectExpiredBackups(
   files: readonly BackupFile[],
@@ -37,14 +32,14 @@ export function selectExpiredBackups(
   return files.filter(({ time }, i) => i >= keep || (i > 0 && now - time > maxAgeMs))
 }
 
-/** What a run writes: so many bytes below each of these folders. */
+/** The bytes that a backup run writes under each directory. */
 export type SpaceRequirements = readonly { readonly directory: string; readonly bytes: number }[]
 
 /**
- * Sees to it that there is room, by removing backups, the oldest first; never the newest, and none where that
- * would not help. Rejects with a sentence if there is none; nothing was removed then.
- * @param readSpare how many bytes a folder has room for
- * @returns what was removed
+ * Frees the required space by deleting backups, oldest first, but never the newest. Rejects without deleting
+ * anything if that would not be enough.
+ * @param readSpare returns the bytes available under a directory
+ * @returns the deleted backups
  */
 export async function freeBackupSpace(
   needs: SpaceRequirements,

@@ -10,10 +10,10 @@ import type { Paths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup } from '../../store/history-backup.ts'
 import { listBackups } from './files.ts'
 
-/** Where it is written that the next run of cts-backup makes a backup, due or not. */
+/** The file whose presence makes the next cts-backup run create a backup even if none is due. */
 const getRequestPath = (paths: Paths) => join(paths.backupTempDir, 'asked-for')
 
-/** Whether a backup was asked for since the last run. */
+/** Returns true, and clears the request, if a backup was requested since the last run. */
 export function consumeBackupRequest(paths: Paths): boolean {
   if (!existsSync(getRequestPath(paths))) return false
   unlinkSync(getRequestPath(paths))
@@ -21,14 +21,14 @@ export function consumeBackupRequest(paths: Paths): boolean {
 }
 
 /**
- * Has cts-backup make a backup, by its own service where there is systemd: this process may not write where
- * backups are. Resolves once it has ended to whether that was well; its log says what it did.
+ * Runs cts-backup, through its systemd service if possible, because cts-auth may not write to the backup
+ * directories. Resolves to whether it succeeded; its log has the details.
  */
 export async function triggerBackup(paths: Paths): Promise<boolean> {
-  // This is root, and the folder is the services' user's, who may have put a link there.
+  // This runs as root in the service user's directory, so it must not follow a symlink.
   replaceFile(getRequestPath(paths), '')
   const succeeded = await runBackup(paths)
-  // One that was under way had begun without knowing of it.
+  // A run that was already in progress has not seen the request.
   return succeeded && existsSync(getRequestPath(paths)) ? runBackup(paths) : succeeded
 }
 
@@ -45,10 +45,9 @@ function runBackup(paths: Paths): Promise<boolean> {
   })
 }
 
-/** How often it looks, in milliseconds. */
 const POLL_INTERVAL_MS = 60_000
 
-/** Looks now and then whether backups are made here: who reports of them each second reads no folder. */
+/** Caches the state of this server's backups, so that frequent reports need not read the directories. */
 export class BackupMonitor {
   status: BackupStatus | undefined
   private readonly paths: Paths
@@ -59,8 +58,8 @@ export class BackupMonitor {
   }
 
   /**
-   * Rejects with ConfigMistakes: cts-backup makes none then.
-   * @returns the milliseconds until the next look
+   * Rejects if netq.yml is invalid, in which case cts-backup creates no backups either.
+   * @returns the delay until the next poll, in milliseconds
    */
   async poll(): Promise<number> {
     const { backup } = await readNetqConfig(this.paths)

@@ -3,30 +3,25 @@ import type { RestoreStage, StageStep, StageWrite } from '../../model/protocol/r
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import { scanKeys } from './inspect.ts'
 
-/** What is read and written at once: few enough entries that neither Redis is held up. */
+/** Entries per read and write: few enough not to block either Redis. */
 const PAGE_SIZE = 500
-/**
- * Most keys are small, and an answer takes longer to come than to be made: this many are copied side by side.
- */
+/** Most keys are small, so round trips dominate unless keys are copied concurrently. */
 const MAX_CONCURRENT_KEYS = 32
-/**
- * How often it is said that the staging goes on, and waited for a replica, whose buffer must not overflow;
- * milliseconds.
- */
+/** Interval for reporting progress and waiting for a replica, whose output buffer must not overflow. */
 const PROGRESS_INTERVAL_MS = 500
-/** How long a replica may take to have what was staged, in milliseconds. */
+/** Time for a replica to acknowledge the staged data. */
 export const STAGING_REPLICA_TIMEOUT_MS = 10_000
 
-/** The stage in a Redis that is the master. */
+/** The staging area in the local Redis, which must be the master. */
 export class LocalStagingArea implements RestoreStage {
   private readonly master: Redis
   private readonly prefix: string
   private readonly hasReplicas: boolean
 
   /**
-   * @param master as its administrator
-   * @param clusterPrefix what the keys of this cluster begin with
-   * @param hasReplicas whether there are some, at least one of which must have all of it
+   * @param master an admin connection
+   * @param clusterPrefix this cluster's key prefix
+   * @param hasReplicas if true, at least one replica must acknowledge each step
    */
   constructor(master: Redis, clusterPrefix: string, hasReplicas: boolean) {
     this.master = master
@@ -50,7 +45,7 @@ export class LocalStagingArea implements RestoreStage {
 }
 
 export interface StagingRequest {
-  /** The Redis that has the backup loaded, and what its keys begin with. */
+  /** The Redis that has the backup loaded; `prefix` is its key prefix. */
   readonly from: Redis
   readonly prefix: string
   readonly to: RestoreStage
@@ -58,10 +53,10 @@ export interface StagingRequest {
 }
 
 /**
- * Brings a backup into the store under names where nobody looks (store/lua/restore.lua). By commands rather
- * than by serialised values: those of a log of gigabytes would be one answer that Redis refuses (512 MB), and
- * hold it up. Rejects if anything is not taken; what was staged is then dropped by the master's cts-auth.
- * @returns how many keys
+ * Copies a backup into the store under staging keys (store/lua/restore.lua). It uses commands instead of DUMP
+ * and RESTORE, because a log of gigabytes would block Redis and exceed its 512 MB limit. Rejects on any
+ * failure; the master's cts-auth then drops the staged data.
+ * @returns the number of keys
  */
 export async function stageBackup(staging: StagingRequest): Promise<number> {
   return new Stager(staging).run()
@@ -78,8 +73,7 @@ class Stager {
   async run(): Promise<number> {
     const { from, prefix } = this.staging
     const backupKeys = buildStoreKeys(prefix)
-    // Which cluster this is, who is what in it, and what was being restored then, are no part of what is
-    // restored.
+    // The cluster's identity, its roles and any restore in progress at backup time are not restored.
     const done = new Set([backupKeys.cluster, backupKeys.roles])
     const excludedCount = done.size
     await this.step('begin')
@@ -120,16 +114,14 @@ class Stager {
       const reply = await this.staging.from.callBuffer(read, key, cursor, 'COUNT', PAGE_SIZE)
       const [next, items] = reply as [Buffer, Buffer[]]
       cursor = next.toString()
-      // A field and its value belong together; a small hash comes whole, whatever was asked for.
+      // Split at even offsets to keep fields with their values. HSCAN returns a small hash whole, despite
+      // COUNT.
       for (let i = 0; i < items.length; i += 2 * PAGE_SIZE)
         await this.write([[add, target, ...items.slice(i, i + 2 * PAGE_SIZE)]])
     } while (cursor !== '0')
   }
 
-  /**
-   * With the ids of its entries, and the last id it ever gave: new entries come after those that were
-   * trimmed, too.
-   */
+  /** Preserves the entry IDs and the last generated ID, so that new entries also sort after trimmed ones. */
   private async copyStream(key: string, target: string): Promise<void> {
     const { from } = this.staging
     let after = '-'

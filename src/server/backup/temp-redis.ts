@@ -23,32 +23,31 @@ import { connectRedis } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 import { readSpareDiskBytes } from './retention.ts'
 
-/** How often the room on the disk is looked at while a backup is unpacked, in bytes. */
+/** Free disk space is checked at this interval while unpacking. */
 const SPACE_CHECK_INTERVAL_BYTES = 16 << 20
-/** How often it is asked whether it has loaded its data, in milliseconds. */
 const LOAD_POLL_INTERVAL_MS = 50
-/** The most that an answer of it may take: while it loads it answers between two parts of it. */
+/** While loading, Redis responds only between chunks of data. */
 const COMMAND_TIMEOUT_MS = 30_000
 /** PrivateTmp and ProtectHome in cts-auth.service hide these. */
 const HIDDEN_DIRECTORIES = ['/tmp/', '/var/tmp/', '/home/', '/root/']
 
 /**
- * A Redis that nobody else knows of, with a backup in it: in a private folder, on a unix socket, and gone
- * with the process that made it, however that ends. Nothing of it is ever taken over into the store as it is.
+ * A private Redis for inspecting a backup. It runs in its own directory, on a Unix socket, and dies with its
+ * parent process. Its files are never adopted by the store.
  */
 export class TempRedis {
   readonly directory: string
   private readonly paths: Paths
   private readonly account: FileOwner | undefined
-  /** What is put before a program that reads the backup, so that it is not root who does. */
+  /** Command prefix that drops root privileges for programs that read the backup. */
   private readonly runAsPrefix: readonly string[]
   private child: ChildProcess | undefined
   private redis: Redis | undefined
   private ended = false
   private encoding: AofEncoding | undefined
 
-  private constructor(folder: string, paths: Paths) {
-    this.directory = folder
+  private constructor(directory: string, paths: Paths) {
+    this.directory = directory
     this.paths = paths
     this.account = readServiceAccount(paths)
     this.runAsPrefix = serviceUserCommandPrefix(paths)
@@ -56,14 +55,14 @@ export class TempRedis {
 
   static create(paths: Paths): TempRedis {
     const self = readLiveProcess(process.pid)!
-    // What root makes is below a folder of root's, where nobody else can put a link in its way.
+    // Root works under a root-owned directory, where no other user can plant a symlink.
     const parent = readServiceAccount(paths) ? paths.restoreTempDir : paths.backupTempDir
     mkdirSync(parent, { recursive: true, mode: 0o750 })
     for (const name of readdirSync(parent))
       if (isOrphaned(name)) removeAsServiceUser(paths, join(parent, name))
-    const folder = join(parent, `${self.pid}-${self.started}-${Date.now().toString(36)}`)
-    mkdirSync(folder, { mode: 0o700 })
-    return new TempRedis(folder, paths)
+    const directory = join(parent, `${self.pid}-${self.started}-${Date.now().toString(36)}`)
+    mkdirSync(directory, { mode: 0o700 })
+    return new TempRedis(directory, paths)
   }
 
   private get file(): string {
@@ -71,8 +70,8 @@ export class TempRedis {
   }
 
   /**
-   * Unpacks a backup; @returns its size unpacked, in bytes. Rejects with a sentence if it is no whole gzip
-   * file of a Redis' data, or if the disk has no room for it.
+   * Unpacks a backup. Rejects if it is not a complete gzip file of Redis data, or if disk space runs out.
+   * @returns the uncompressed size in bytes
    */
   async unpack(path: string): Promise<number> {
     const { directory } = this
@@ -111,7 +110,7 @@ export class TempRedis {
     return bytes
   }
 
-  /** Loads what was unpacked. Rejects with a sentence if Redis cannot read all of it. */
+  /** Starts Redis on the unpacked data. Rejects if Redis cannot load all of it. */
   async load(path: string): Promise<Redis> {
     const socket = join(this.directory, 's')
     const settings = {
@@ -128,7 +127,7 @@ export class TempRedis {
     }
     const argv = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value])
     this.chownToService([this.file])
-    // It dies with this process, also where that is killed.
+    // Redis dies with this process, even after a SIGKILL.
     const [command = '', ...rest] = [
       ...this.runAsPrefix,
       'setpriv',
@@ -154,8 +153,7 @@ export class TempRedis {
   }
 
   /**
-   * Reads what was unpacked without loading it, which takes no memory. Rejects with a sentence if it is
-   * damaged.
+   * Checks the unpacked data without the memory needed to load it. Rejects if it is corrupt.
    * @param baseBytes the offset at which the increments start
    */
   async checkWithoutLoading(path: string, baseBytes: number): Promise<void> {
@@ -187,10 +185,7 @@ export class TempRedis {
     removeAsServiceUser(this.paths, this.directory)
   }
 
-  /**
-   * What was unpacked is the services' user's from here on: it is about to be read by a program that it may
-   * deceive.
-   */
+  /** Gives the files to the service user, because untrusted data is about to be parsed under that account. */
   private chownToService(files: readonly string[]): void {
     const { account } = this
     if (!account) return
@@ -205,7 +200,10 @@ export class TempRedis {
     this.ended = true
   }
 
-  /** The folder is the services' user's by then; what it says may stand on root's screen. */
+  /**
+   * The service user owns the directory by now, and the log may be shown to root, so symlinks are not
+   * followed.
+   */
   private readLog(): string {
     try {
       const file = openUntrustedFile(this.logPath)
@@ -219,7 +217,7 @@ export class TempRedis {
     }
   }
 
-  /** What Redis wrote last, in an operator's words where they are known. */
+  /** Translates known errors in the Redis log, or else returns its last line. */
   private explainLoadFailure(): string {
     const text = this.readLog()
     if (/Can't handle RDB format version/.test(text))
@@ -233,7 +231,6 @@ export class TempRedis {
   }
 }
 
-/** Why a file could not be unpacked, in an operator's words. */
 function explainUnpackError(path: string, error: NodeJS.ErrnoException, isSandboxed: boolean): string {
   const isHidden = isSandboxed && HIDDEN_DIRECTORIES.some((directory) => path.startsWith(directory))
   if (isHidden && (error.code === 'ENOENT' || error.code === 'EACCES'))
@@ -248,7 +245,7 @@ function explainUnpackError(path: string, error: NodeJS.ErrnoException, isSandbo
   return error.message
 }
 
-/** Whether a folder is of a process that is no more: `<pid>-<started>-<time>`. */
+/** Returns true if the directory, named `<pid>-<started>-<time>`, belongs to a process that has exited. */
 function isOrphaned(name: string): boolean {
   const [pid, started] = name.split('-')
   return readLiveProcess(Number(pid))?.started !== started

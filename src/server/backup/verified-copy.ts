@@ -5,7 +5,7 @@ import type { Paths } from '../../platform/paths.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 import { AofSnapshot } from './aof.ts'
 import { findCopyMismatch, readBackupSummary, readStoreSummary, type StoreSummary } from './inspect.ts'
-import { readAvailableMemory } from './retention.ts'
+import { readAvailableMemoryBytes } from './retention.ts'
 import { TempRedis } from './temp-redis.ts'
 
 /** Memory that loading a copy needs, relative to the store's own. */
@@ -25,7 +25,7 @@ interface CopyRequest {
 interface VerifiedCopy {
   readonly uncompressedBytes: number
   readonly agents: number
-  /** How the copy was verified, for the log. */
+  /** The verification method, for the log. */
   readonly method: string
 }
 
@@ -68,7 +68,7 @@ async function verify(
 ): Promise<string> {
   await tempRedis.unpack(target)
   const usedBytes = new RedisInfo(await store.info('memory')).requireNumber('used_memory')
-  if (readAvailableMemory() < COPY_MEMORY_FACTOR * usedBytes) {
+  if (readAvailableMemoryBytes() < COPY_MEMORY_FACTOR * usedBytes) {
     await tempRedis.checkWithoutLoading(target, baseBytes)
     return 'verified with redis-check-aof (not enough memory to load it)'
   }

@@ -25,9 +25,9 @@ import { StatusAges } from './observe/status-age.ts'
 import { ConditionTimers } from './observe/timers.ts'
 
 /**
- * A watch of the control loop that also says that the loop is alive: after every round that looked at the
- * servers and came to its end. One whose action failed counts, because a full disk, say, is no reason to end
- * what tells the operator of it; one that could not look, or never ends, does not.
+ * Wraps a listener to feed the watchdog after every round that observed the servers and completed. A failed
+ * action still counts: a full disk is no reason to kill the process that reports it. A round that cannot
+ * observe, or hangs, does not count.
  */
 export function withWatchdog(listener: LoopListener, feedWatchdog: () => void): LoopListener {
   let hasObserved = false
@@ -44,33 +44,31 @@ export function withWatchdog(listener: LoopListener, feedWatchdog: () => void): 
   }
 }
 
-/** How soon the loop looks again: after an action, and when all is in order; milliseconds. */
 const AFTER_ACTION_INTERVAL_MS = 50
 const IDLE_INTERVAL_MS = 500
-/** The same while there is no master: until writes are taken again, every look counts. */
+/** Interval while there is no master, when every delay extends the write outage. */
 const FAST_POLL_INTERVAL_MS = 60
-/** The master marks its copy this often, in milliseconds; store/lua/cluster.lua reckons with it. */
+/** store/lua/cluster.lua relies on this interval. */
 const HEARTBEAT_INTERVAL_MS = 1000
 
-/** What the loop does not see itself: what strangers do to the store here, and how other services do. */
+/** Report fields that come from outside the control loop: rate limiting and the state of other services. */
 type ExtraReportFields = Pick<
   ServerReport,
   'refuses' | 'policed' | 'backups' | 'notifierSilentSeconds' | 'loggedOut'
 >
 
-/** What this server shows who connects. */
 type CertificateFields = Pick<ServerReport, 'fingerprint' | 'certificate' | 'doorFingerprint'>
 
-/** Who is told how the loop goes; it is told, and never asked. */
+/** Receives notifications about the control loop's progress. */
 export interface LoopListener {
-  /** What was seen, and when the question was asked (performance.now()). */
+  /** @param at the start of the observation, from performance.now() */
   onObserved(view: ControlView, at: number): void
   onRoundEnd(): void
 }
 
 /**
- * The one loop of cts-auth: observe, decide, act, again. What it keeps between two rounds are durations only;
- * everything else is seen afresh, so that a restart at any moment loses nothing.
+ * The control loop of cts-auth: observe, decide, act, repeat. Only timers persist between rounds; everything
+ * else is observed afresh, so a restart at any point loses nothing.
  */
 export class ClusterController {
   private readonly self: string
@@ -88,8 +86,7 @@ export class ClusterController {
   private stopped = false
   private wakeRequested = false
   private round: Promise<void> = Promise.resolve()
-  // Not the time of day: with that, a master whose clock was set back by an hour did not mark its copy for an
-  // hour.
+  // A monotonic clock: setting the wall clock back must not suspend the master's heartbeats.
   private readonly timers = new ConditionTimers(() => performance.now())
   private lastHeartbeatAt = Number.NEGATIVE_INFINITY
   private proposedServers: readonly string[] = []
@@ -98,11 +95,11 @@ export class ClusterController {
   readonly statusAges = new StatusAges()
   private readonly outcomes = new Map<string, ProposalOutcome>()
   private lastLoggedReason = ''
-  /** Set by whoever asks this server to give way (step-down.ts); `until` is in ms of performance.now(). */
+  /** Set by the step-down command. `until` is a performance.now() time. */
   stepsDown: { readonly to?: string; readonly until: number } | undefined
-  /** The last decision, for operators. */
+  /** The last decision, shown to operators. */
   decision: ControlDecision = { action: { do: 'nothing' }, reason: controllerReasons.create('starting') }
-  /** What kept the last action from being done. */
+  /** The failure of the last round, if any. */
   problem: ControllerReason | undefined
 
   constructor(deps: {
@@ -142,7 +139,7 @@ export class ClusterController {
     await this.round
   }
 
-  /** Looks again at once, e.g. because the operator has just configured something. */
+  /** Starts the next round immediately, for example after a configuration change. */
   wakeUp(): void {
     this.wakeRequested = true
     if (this.timer) this.schedule(0)
@@ -152,7 +149,7 @@ export class ClusterController {
     return this.executor.secrets
   }
 
-  /** What this server says of itself now. */
+  /** Builds this server's current report. */
   async report(): Promise<ServerReport> {
     const { sentinel, redis, ...observed } = await probeLocalServices(
       this.services,
@@ -188,7 +185,7 @@ export class ClusterController {
     }
   }
 
-  /** What the other servers of the list say now; all are asked at once. */
+  /** Fetches the reports of all peers concurrently. */
   async pollPeers(): Promise<Map<string, PeerObservation>> {
     const all = new Set([...(this.state.desired?.order ?? []), ...this.candidates()])
     const addresses = [...all].filter((ip) => ip !== this.self)
@@ -196,26 +193,23 @@ export class ClusterController {
     return new Map(addresses.map((ip, i) => [ip, seen[i]!]))
   }
 
-  /**
-   * The servers of changes that this server or a member was asked for: they are spoken with before they
-   * belong.
-   */
+  /** Returns the servers in pending proposals, which are contacted before they are members. */
   candidates(): readonly string[] {
     return [...(this.state.proposal?.order ?? []), ...this.proposedServers]
   }
 
-  /** Takes back a change that was asked for here. Throws a sentence if there is none such. */
+  /** Cancels a local proposal. Throws if there is none with this ID. */
   cancel(id: string, by: string): void {
     this.state.cancelProposal(id, by)
     this.wakeUp()
   }
 
-  /** What the loop does, or what keeps it from that. */
+  /** The loop's current activity, or the failure that blocks it. */
   get activity(): ControllerReason {
     return this.problem ?? this.decision.reason
   }
 
-  /** How the change of this id ended; undefined while it is under way. */
+  /** Returns how a proposal ended, or undefined while it is pending. */
   outcome(id: string): ProposalOutcome | undefined {
     return this.outcomes.get(id)
   }
@@ -230,7 +224,7 @@ export class ClusterController {
     }, ms)
   }
 
-  /** @returns after how many milliseconds to look again */
+  /** @returns the delay until the next round, in milliseconds */
   private async runRound(): Promise<number> {
     let acted = false
     const startedAt = performance.now()
@@ -274,7 +268,7 @@ export class ClusterController {
     return urgent ? FAST_POLL_INTERVAL_MS : IDLE_INTERVAL_MS
   }
 
-  /** A change that was asked for on this server ends here. */
+  /** Records the outcome of a finished local proposal and drops it. */
   private finalizeProposal(mine: ServerReport, peers: Map<string, PeerObservation>): void {
     const reports = [...collectReports({ mine, peers }).values()]
     const { proposal, desired } = this.state

@@ -3,16 +3,15 @@ import { healthReasons } from '../../model/messages/health-reasons.ts'
 import { evaluateProbe, getFreshObservation, type ProbeResult, probeWrites } from './probes.ts'
 import type { ClusterObservation, HealthSnapshot } from './types.ts'
 
-/** Whether writes are taken, and by whom. */
 interface WriteAvailability extends ProbeResult {
-  /** False: a server that does not answer may know better. */
+  /** False if an unreachable server might be accepting writes. */
   readonly known: boolean
   readonly master?: string
 }
 
 /**
- * The servers as a whole, by the same verdicts as the health endpoints of each. It asks nobody: it is what
- * the control loop saw last. What is not known is not in order.
+ * Evaluates the whole cluster for `netq config ts check`, by the rules of the health probes and from the
+ * control loop's last observation. An unknown state is not healthy.
  */
 export function checkClusterHealth(snapshot: HealthSnapshot): ClusterHealth {
   const observation = getFreshObservation(snapshot)
@@ -45,7 +44,7 @@ export function checkClusterHealth(snapshot: HealthSnapshot): ClusterHealth {
 function checkWrites(observation: ClusterObservation, now: number): WriteAvailability {
   const { servers, reports, self, formed } = observation
   const masters = servers.flatMap(({ server, role }): WriteAvailability[] => {
-    // Until the cluster is formed every server is a master of its own; agents write to this one.
+    // Until the cluster is formed, every server is its own master, and only the local one counts.
     const redis = role === 'master' && (formed || server === self) ? reports.get(server)?.redis : undefined
     if (!redis || redis.loading) return []
     return [{ ...probeWrites(observation, server, redis, now, { server }), known: true, master: server }]

@@ -1,9 +1,8 @@
 import { escapeUnprintable } from '../../text/format/json.ts'
 
-/** The type of the answer, as Prometheus asks for it. */
 export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
-/** One metric with its samples. A name ends with its unit in the plural, and a counter's with `_total`. */
+/** One metric with its samples. Names end in a plural unit, and counter names in `_total`. */
 export interface MetricFamily {
   readonly name: string
   readonly type: 'gauge' | 'counter'
@@ -16,7 +15,7 @@ export interface MetricSample {
   readonly value: number
 }
 
-/** Prometheus' text format 0.0.4. What has no samples is left out: nothing is known of it. */
+/** Formats metrics in the Prometheus text format 0.0.4. Families without samples are omitted. */
 export function formatExposition(families: readonly MetricFamily[]): string {
   return families
     .filter(({ samples }) => samples.length > 0)
@@ -37,7 +36,7 @@ function formatLabels(labels: MetricSample['labels']): string {
 }
 
 function escapeText(text: string): string {
-  // What cannot be printed, first: two names that differ in nothing else stay two.
+  // Escape unprintable characters first, so that names that differ only in those stay distinct.
   return escapeUnprintable(text).replace(/\\/g, '\\\\').replace(/\n/g, '\\n')
 }
 

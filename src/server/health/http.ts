@@ -10,7 +10,7 @@ import { collectMetrics } from './metrics.ts'
 import { buildHealthResponse, evaluateProbe, getFreshObservation, type HealthProbe } from './probes.ts'
 import type { HealthSnapshot, StoreStats } from './types.ts'
 
-/** Everyone on the network may ask, and cts-auth has more to do than to answer. */
+/** The port is open to everyone, and must not starve the control loop. */
 const CONNECTION_LIMITS = {
   maxConnections: 256,
   maxConnectionsPerClient: 32,
@@ -38,13 +38,13 @@ export interface HealthServerDeps {
     readStats(): Promise<StoreStats>
     readRoleSince(ip: string, role: string, epoch: number): Promise<number | undefined>
   }
-  /** What netq-history says of itself; rejects while it does not answer, or keeps nothing yet. */
+  /** Rejects while netq-history is unresponsive or has no data yet. */
   readHistoryStats(): Promise<HistoryStats>
 }
 
 /**
- * The health endpoints. They answer from what the control loop saw last; only figures that it does not see
- * are read of the store, within a second. Read-only, for anybody, and nothing secret is in any answer.
+ * Creates the health and metrics server. It responds from the control loop's last observation, and reads
+ * other statistics from the store within a second. It is read-only, unauthenticated and exposes no secrets.
  */
 export function createHealthServer(deps: HealthServerDeps): FastifyInstance {
   const server = fastify({
@@ -73,7 +73,11 @@ export function createHealthServer(deps: HealthServerDeps): FastifyInstance {
     return reply.code(404).send({ reason: `not found; valid paths: ${paths}` })
   })
   for (const [url, probe] of Object.entries(PROBE_PATHS)) {
-    server.route({ method: METHODS, url, handler: (request, reply) => answer(deps, probe, request, reply) })
+    server.route({
+      method: METHODS,
+      url,
+      handler: (request, reply) => handleProbe(deps, probe, request, reply),
+    })
   }
   server.route({
     method: METHODS,
@@ -93,7 +97,7 @@ export function createHealthServer(deps: HealthServerDeps): FastifyInstance {
   return server
 }
 
-async function answer(
+async function handleProbe(
   deps: HealthServerDeps,
   probe: HealthProbe,
   request: FastifyRequest,
@@ -117,8 +121,7 @@ function replyToOptions(reply: FastifyReply): FastifyReply {
 }
 
 /**
- * The `lag` of the query in milliseconds, the usual one if there is none; undefined if it is no length of
- * time.
+ * Returns the `lag` parameter in milliseconds, the default if it is absent, or undefined if it is invalid.
  */
 function parseLagParameter(query: unknown): number | undefined {
   const { lag } = query as { lag?: unknown }
@@ -137,7 +140,6 @@ async function readRoleSince(
   return store.readRoleSince(observation.self, role, observation.mine.redis.epoch)
 }
 
-/** Whether it makes sense to ask the store at all. */
 function isRedisUp(snapshot: HealthSnapshot): boolean {
   return evaluateProbe('health', snapshot).ok
 }

@@ -1,4 +1,4 @@
-/** What the watch itself needs of a look at the servers; whoever hands it over gets it back whole. */
+/** The part of the control view that the observer reads. It stores and returns the whole view. */
 interface ObservedView {
   readonly self: string
   readonly mine: {
@@ -12,9 +12,7 @@ interface ObservedView {
   }
 }
 
-/**
- * A mark of the master: its number, when it was written (ms since the epoch), and in which cluster by whom.
- */
+/** A master heartbeat: its counter, its time in Unix milliseconds, its cluster and its writer. */
 interface Heartbeat {
   readonly n: number
   readonly time: number
@@ -22,31 +20,26 @@ interface Heartbeat {
   readonly by: string
 }
 
-/**
- * A server that saw the new master's marks later than this, by their number, does not know how long the gap
- * was.
- */
+/** A server that missed more of the new master's heartbeats than this cannot measure the write gap. */
 const MAX_MISSED_HEARTBEATS = 3
 
 /**
- * Keeps what the control loop saw last, and how it goes. Told by the loop, it costs a few assignments a round
- * and asks nobody. Ages are by a clock that cannot be set, so that a corrected time of day does not look like
- * a loop that stands.
+ * Records the control loop's last observation and its progress, without any I/O. Ages use a monotonic clock,
+ * so that a clock adjustment does not look like a stalled loop.
  */
 export class LoopObserver<View extends ObservedView> {
   private seen: { view: View; at: number } | undefined
   private roundEndedAt = performance.now()
   private heartbeat: Heartbeat | undefined
-  /** Rounds since the start. */
   rounds = 0
   /**
-   * How long writes were interrupted at the last change of master, in milliseconds: from the former master's
-   * last mark to the first that was seen of the present one. It is never longer, and up to a second or two
-   * shorter: marks come every second. Undefined if this server did not see that change.
+   * Upper bound on the write outage at the last master change: the time from the old master's last heartbeat
+   * to the first one seen from the new master. The real outage may be up to two seconds shorter. Undefined if
+   * this server did not observe the change.
    */
   gapMs: number | undefined
 
-  /** The loop has seen this; it asked at `at` (performance.now()). */
+  /** @param at the start of the observation, from performance.now() */
   onObserved(view: View, at: number): void {
     this.seen = { view, at }
     const { redis } = view.mine
@@ -55,7 +48,7 @@ export class LoopObserver<View extends ObservedView> {
     const heartbeat = { n: redis.marker, time: redis.markerTime, clusterId: redis.clusterId, by }
     const previous = this.heartbeat
     if (previous?.clusterId === heartbeat.clusterId && previous.by !== by) {
-      // What is in the copy is still the former master's.
+      // The store still holds the old master's heartbeat.
       if (heartbeat.n <= previous.n) return
       this.gapMs =
         heartbeat.n - previous.n <= MAX_MISSED_HEARTBEATS ? heartbeat.time - previous.time : undefined
@@ -63,18 +56,18 @@ export class LoopObserver<View extends ObservedView> {
     this.heartbeat = heartbeat
   }
 
-  /** A round of the loop has ended, well or not. */
+  /** Called after every round, whether or not it succeeded. */
   onRoundEnd(): void {
     this.rounds += 1
     this.roundEndedAt = performance.now()
   }
 
-  /** How long ago the last round ended, or the start was; milliseconds. */
+  /** Time since the last round ended, or since startup. */
   get roundAgeMs(): number {
     return performance.now() - this.roundEndedAt
   }
 
-  /** The last look and its age in milliseconds; undefined before the first. */
+  /** The last observation and its age; undefined before the first. */
   get last(): { view: View; ageMs: number } | undefined {
     return this.seen && { view: this.seen.view, ageMs: performance.now() - this.seen.at }
   }

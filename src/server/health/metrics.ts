@@ -14,10 +14,10 @@ type MetricValue = number | boolean | undefined
 const ROLES = ['master', 'replica', 'unknown']
 
 /**
- * All metrics of this server. What is not known just now is left out rather than guessed, so that an alert on
- * its absence is possible; the loop's own figures and the verdicts are always there.
+ * Returns all metrics of this server. Unknown values are omitted instead of guessed, so that alerts can
+ * detect their absence. Control loop and probe metrics are always present.
  * @param storeStats undefined if the store could not be read
- * @param history undefined if netq-history does not answer
+ * @param history undefined if netq-history does not respond
  */
 export function collectMetrics(
   snapshot: HealthSnapshot,
@@ -44,27 +44,33 @@ export function collectMetrics(
     gauge(
       'server_role',
       'Role of each server as seen from this server: 1 for its current role, 0 for the others.',
-      servers.flatMap(({ server, role }) => ROLES.map((one) => sample({ server, role: one }, role === one))),
+      servers.flatMap(({ server, role }) =>
+        ROLES.map((label) => sample({ server, role: label }, role === label)),
+      ),
     ),
     gauge(
       'server_ok',
       'Whether the server has status ok in netq config ts show server, as seen from this server.',
       servers.map(({ server, status }) => sample({ server }, status.code === 'ok')),
     ),
-    one('redis_up', 'Whether the local Redis is running and responding.', observation && redis !== undefined),
-    one(
+    scalar(
+      'redis_up',
+      'Whether the local Redis is running and responding.',
+      observation && redis !== undefined,
+    ),
+    scalar(
       'sentinel_up',
       'Whether the local Sentinel is running and responding.',
       observation && sentinel !== undefined,
     ),
-    one(
+    scalar(
       'replication_lag_seconds',
       'Upper bound on replication lag: age of the last replicated master heartbeat; 0 on the master.',
       redis && toSeconds(getReplicationLagMs(redis, now)),
     ),
-    one('replication_offset_bytes', 'Replication offset of this server.', redis?.offset),
-    one('replication_link_up', 'Whether the replication link to the master is up.', replica?.linkUp),
-    one(
+    scalar('replication_offset_bytes', 'Replication offset of this server.', redis?.offset),
+    scalar('replication_link_up', 'Whether the replication link to the master is up.', replica?.linkUp),
+    scalar(
       'replication_syncing',
       'Whether a full sync from the master is in progress.',
       replica && isSyncing(replica),
@@ -79,39 +85,39 @@ export function collectMetrics(
       'Replication offset acknowledged by the replica (master only).',
       (master?.replicas ?? []).map(({ ip, offset }) => sample({ replica: ip }, offset)),
     ),
-    one(
+    scalar(
       'replicas_required',
       'Number of replicas that the master requires to accept writes.',
       master?.minReplicas,
     ),
-    one('quorum_ok', 'Whether the Sentinels have the quorum needed for a failover.', sentinel?.quorum),
-    one('sentinel_replicas', 'Number of usable replicas known to the local Sentinel.', sentinel?.replicas),
-    one('sentinel_others', 'Number of other Sentinels known to the local Sentinel.', sentinel?.others),
-    one(
+    scalar('quorum_ok', 'Whether the Sentinels have the quorum needed for a failover.', sentinel?.quorum),
+    scalar('sentinel_replicas', 'Number of usable replicas known to the local Sentinel.', sentinel?.replicas),
+    scalar('sentinel_others', 'Number of other Sentinels known to the local Sentinel.', sentinel?.others),
+    scalar(
       'sentinel_tilt',
       'Whether the local Sentinel is in TILT mode (passive after a clock jump).',
       sentinel?.tilt,
     ),
-    one('epoch', 'Cluster epoch; increases with every master change.', epoch),
-    one(
+    scalar('epoch', 'Cluster epoch; increases with every master change.', epoch),
+    scalar(
       'mark_age_seconds',
       'Age of the last master heartbeat in the local store.',
       redis && toSeconds(getHeartbeatAgeMs(redis, now)),
     ),
-    one(
+    scalar(
       'last_write_gap_seconds',
       'Write gap at the last master change that this server observed: from the last heartbeat of the old master to the first observed heartbeat of the new one.',
       toSeconds(gapMs),
     ),
     counter('batches_applied_total', 'Total number of agent batches applied to the store.', redis?.applied),
-    one(
+    scalar(
       'store_readable',
       'Whether the log, memory and agent metrics could be read from the local store.',
       storeStats !== undefined,
     ),
-    one('log_entries', 'Number of entries in the change log.', storeStats?.logEntries),
-    one('memory_used_bytes', 'Memory used by Redis.', storeStats?.memoryUsedBytes),
-    one('memory_max_bytes', 'Memory limit of Redis; 0 means unlimited.', storeStats?.memoryMaxBytes),
+    scalar('log_entries', 'Number of entries in the change log.', storeStats?.logEntries),
+    scalar('memory_used_bytes', 'Memory used by Redis.', storeStats?.memoryUsedBytes),
+    scalar('memory_max_bytes', 'Memory limit of Redis; 0 means unlimited.', storeStats?.memoryMaxBytes),
     gauge(
       'agents',
       'Number of agents by status, as shown by netq show agents.',
@@ -122,17 +128,17 @@ export function collectMetrics(
       'Number of agents whose last heartbeat reported that they cannot collect the table; their data for it is stale.',
       Object.entries(storeStats?.unreadable ?? {}).map(([table, count]) => sample({ table }, count)),
     ),
-    one(
+    scalar(
       'agents_asking',
       'Number of agents pending operator approval, as shown by netq config ts show enrollment.',
       storeStats?.pendingApproval,
     ),
-    one(
+    scalar(
       'agents_spooled_batches',
       'Number of batches spooled on all agents, as of their last heartbeats.',
       storeStats?.spooledSum,
     ),
-    one(
+    scalar(
       'agents_spooled_batches_max',
       'Largest number of batches spooled on a single agent.',
       storeStats?.spooledMax,
@@ -152,38 +158,42 @@ export function collectMetrics(
       'Memory used by stored data, by kind (master only).',
       collectMemorySamples(master?.filled),
     ),
-    one('store_room_bytes', 'Memory available for stored data (master only).', master?.filled?.most),
+    scalar('store_room_bytes', 'Memory available for stored data (master only).', master?.filled?.most),
     ...collectHistoryMetrics(history, now),
     ...collectConnectionMetrics(snapshot),
     counter('control_rounds_total', 'Total number of control loop rounds since cts-auth started.', rounds),
-    one('control_round_age_seconds', 'Time since the last control loop round ended.', toSeconds(roundAgeMs)),
+    scalar(
+      'control_round_age_seconds',
+      'Time since the last control loop round ended.',
+      toSeconds(roundAgeMs),
+    ),
   ]
 }
 
 function collectHistoryMetrics(history: HistoryStats | undefined, now: number): MetricFamily[] {
   return [
-    one(
+    scalar(
       'past_up',
       'Whether netq-history is running on this server and recording history.',
       history !== undefined,
     ),
-    one(
+    scalar(
       'past_behind_seconds',
       'Time by which the history lags behind; grows while netq-history is not consuming the change log.',
       history && toSeconds(Math.max(0, now - history.until)),
     ),
-    one(
+    scalar(
       'past_kept_seconds',
       'Age of the oldest history that this server can query.',
       history && toSeconds(now - history.begin),
     ),
-    one(
+    scalar(
       'past_unknown_seconds',
       'Total duration of gaps in the retained history.',
       history && toSeconds(history.unknownMs),
     ),
-    one('past_bytes', 'Disk space used by the history.', history?.bytes),
-    one('past_max_bytes', 'History size above which the oldest data is pruned.', history?.most),
+    scalar('past_bytes', 'Disk space used by the history.', history?.bytes),
+    scalar('past_max_bytes', 'History size above which the oldest data is pruned.', history?.most),
   ]
 }
 
@@ -191,62 +201,66 @@ function collectMemorySamples(filled: MemoryBreakdown | undefined): MetricSample
   if (!filled) return []
   const { log, stats, taken } = filled
   const byKind = { log, statistics: stats, rows: Math.max(0, taken - log - stats) }
-  return Object.entries(byKind).map(([what, bytes]) => sample({ what }, bytes))
+  return Object.entries(byKind).map(([kind, bytes]) => sample({ what: kind }, bytes))
 }
 
-/** Of the connections of Redis and the Sentinel here: each by its program. */
+/** Returns the connection metrics of the local Redis and Sentinel, labeled by program. */
 function collectConnectionMetrics({ connections = {}, policed }: HealthSnapshot): MetricFamily[] {
   const known = Object.entries(connections)
-  const perProgram = (of: (one: (typeof known)[number][1]) => number | undefined) =>
-    known.flatMap(([program, one]) => {
-      const value = of(one)
+  const perProgram = (pick: (stats: (typeof known)[number][1]) => number | undefined) =>
+    known.flatMap(([program, stats]) => {
+      const value = pick(stats)
       return value === undefined ? [] : [sample({ program }, value)]
     })
-  const programCounter = (name: string, help: string, of: Parameters<typeof perProgram>[0]): MetricFamily => {
-    return { ...gauge(name, help, perProgram(of)), type: 'counter' }
+  const programCounter = (
+    name: string,
+    help: string,
+    pick: Parameters<typeof perProgram>[0],
+  ): MetricFamily => {
+    return { ...gauge(name, help, perProgram(pick)), type: 'counter' }
   }
   return [
     gauge(
       'connections',
       'Number of open client connections.',
-      perProgram((one) => one.connections),
+      perProgram((stats) => stats.connections),
     ),
     gauge(
       'connections_max',
       'Maximum number of client connections.',
-      perProgram((one) => one.connectionsMax),
+      perProgram((stats) => stats.connectionsMax),
     ),
     gauge(
       'connections_memory_bytes',
       'Memory used by client connections.',
-      perProgram((one) => one.bytes),
+      perProgram((stats) => stats.bytes),
     ),
     gauge(
       'connections_memory_max_bytes',
       'Memory limit for client connections.',
-      perProgram((one) => one.bytesMax),
+      perProgram((stats) => stats.bytesMax),
     ),
     programCounter(
       'connections_refused_total',
       'Total number of connections refused at the connection limit.',
-      (one) => one.refused,
+      (stats) => stats.refused,
     ),
     programCounter(
       'connections_evicted_total',
       'Total number of connections evicted at the client memory limit.',
-      (one) => one.evicted,
+      (stats) => stats.evicted,
     ),
     programCounter(
       'connections_ended_total',
       'Total number of connections closed because their source address exceeded its fair share.',
-      (one) => one.ended,
+      (stats) => stats.ended,
     ),
-    one(
+    scalar(
       'policing',
       'Whether per-address rate limiting (nftables) is active for Redis and Sentinel.',
       policed && policed.off === undefined,
     ),
-    one(
+    scalar(
       'addresses_held_back',
       'Number of addresses recently throttled for exceeding a rate or connection limit.',
       policed?.held.length,
@@ -270,10 +284,10 @@ function gauge(name: string, help: string, samples: readonly MetricSample[]): Me
   return { name: `netq_${name}`, type: 'gauge', help, samples }
 }
 
-function one(name: string, help: string, value: MetricValue): MetricFamily {
+function scalar(name: string, help: string, value: MetricValue): MetricFamily {
   return gauge(name, help, value === undefined ? [] : [sample({}, value)])
 }
 
 function counter(name: string, help: string, value: MetricValue): MetricFamily {
-  return { ...one(name, help, value), type: 'counter' }
+  return { ...scalar(name, help, value), type: 'counter' }
 }

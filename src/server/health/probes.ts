@@ -3,44 +3,40 @@ import { serverStatuses } from '../../model/messages/server-status.ts'
 import { filterResponsiveReplicas, MASTER_HEARTBEAT_STALE_MS } from '../../store/client/replication.ts'
 import type { ClusterObservation, HealthSnapshot, RedisObservation } from './types.ts'
 
-/** What can be asked: each is an endpoint of that name. */
+/** Each probe is served by the endpoint of the same name. */
 export const HEALTH_PROBES = ['primary', 'replica', 'health', 'liveness', 'readiness'] as const
 export type HealthProbe = (typeof HEALTH_PROBES)[number]
 
-/** Whether it is so, and reason. */
 export interface ProbeResult {
   readonly ok: boolean
   readonly reason: HealthReason
 }
 
-/** The body of every answer: what is true of this server, whatever was asked. */
+/** Response body of every probe, which describes this server. The fields are JSON keys. */
 export interface HealthResponse {
   /**
-   * As `netq config ts show server` has it: `ok`, `syncing 42%`, `link down` ... `unknown`: not looked at
-   * just now.
+   * The status as in `netq config ts show server`, such as `ok` or `syncing 42%`; `unknown` without a recent
+   * observation.
    */
   readonly state: string
   readonly role: string
   readonly master: string | null
-  /**
-   * How old this server's copy of the store may be, in seconds; 0 on the master, null if nothing is known.
-   */
+  /** Upper bound on replication lag in seconds; 0 on the master, null if unknown. */
   readonly lag: number | null
-  /** Grows with every change of master, like a timeline. */
+  /** Increases with every master change, like a PostgreSQL timeline. */
   readonly epoch: number | null
-  /** When this server took its role, seconds since the epoch. */
+  /** Time at which this server assumed its role, in Unix seconds. */
   readonly since: number | null
-  /** Why the answer is as it is, for people, and its code (model/messages/health-reasons.ts). */
+  /** Explanation of the probe's result; `code` is its machine-readable form. */
   readonly reason: string
   readonly code: HealthReason['code']
 }
 
-/** The control loop makes progress if its last round is not older than this, in milliseconds. */
+/** The liveness probe fails if the control loop's last round is older than this. */
 const MAX_ROUND_AGE_MS = 10_000
-/** What was seen longer ago than this is not taken for the state of now, in milliseconds. */
 const MAX_OBSERVATION_AGE_MS = 5000
 
-/** @param maxLagMs how old a replica's copy may be for `replica`, in milliseconds */
+/** @param maxLagMs the replication lag that the `replica` probe tolerates */
 export function evaluateProbe(
   probe: HealthProbe,
   snapshot: HealthSnapshot,
@@ -65,7 +61,7 @@ export function evaluateProbe(
   }
 }
 
-/** @param since when this server took its role, ms since the epoch */
+/** @param since the time at which this server assumed its role, in Unix milliseconds */
 export function buildHealthResponse(
   snapshot: HealthSnapshot,
   since: number | undefined,
@@ -87,18 +83,18 @@ export function buildHealthResponse(
   }
 }
 
-/** The last look, if it is young enough to be believed. */
+/** Returns the last observation, unless it is too old to be trusted. */
 export function getFreshObservation({ observation }: HealthSnapshot): ClusterObservation | undefined {
   return observation && observation.ageMs <= MAX_OBSERVATION_AGE_MS ? observation : undefined
 }
 
-/** How old the copy may be, in milliseconds; undefined if no mark has ever arrived in it. */
+/** Returns an upper bound on the lag, or undefined if no heartbeat has ever been replicated. */
 export function getReplicationLagMs(redis: RedisObservation, now: number): number | undefined {
   if (redis.role === 'master') return 0
   return getHeartbeatAgeMs(redis, now)
 }
 
-/** The age of the newest mark in the copy, in milliseconds; undefined if there is none. */
+/** Returns the age of the newest master heartbeat in this store, or undefined if there is none. */
 export function getHeartbeatAgeMs({ markerTime }: RedisObservation, now: number): number | undefined {
   return markerTime === 0 ? undefined : Math.max(0, now - markerTime)
 }
@@ -111,7 +107,7 @@ function probeLiveness({ roundAgeMs, rounds }: HealthSnapshot): ProbeResult {
   }
 }
 
-/** This server's Redis as it is now, if it runs and answers. */
+/** Returns the local Redis's state if it is running and responding, or else the reason why not. */
 function getCurrentRedis(
   snapshot: HealthSnapshot,
 ): { observation: ClusterObservation; redis: RedisObservation } | { reason: HealthReason } {
@@ -137,8 +133,8 @@ function probePrimary(observation: ClusterObservation, redis: RedisObservation, 
 }
 
 /**
- * Whether the server at `ip`, whose Redis says that it is a master, takes writes.
- * @param subject its address for the reason; empty: it is this server that says so
+ * Checks whether the master at `ip` accepts writes.
+ * @param subject the server to name in the reason; empty when a server reports on itself
  */
 export function probeWrites(
   observation: ClusterObservation,
@@ -153,8 +149,7 @@ export function probeWrites(
   if (redis.memoryFull) return fail(healthReasons.create('memory-full', subject))
   if (filterResponsiveReplicas(redis.replicas).length < redis.minReplicas)
     return fail(healthReasons.create('replicas-gone', subject))
-  // The loop writes a mark every second through the same function library and the same rules as every other
-  // write.
+  // The heartbeat goes through the same Lua library and rules as every write, so it proves that writes work.
   const ageMs = getHeartbeatAgeMs(redis, now)
   if (ageMs === undefined) return fail(healthReasons.create('first-mark-due', subject))
   return ageMs > MASTER_HEARTBEAT_STALE_MS
@@ -162,13 +157,13 @@ export function probeWrites(
     : pass(healthReasons.create('takes-writes', subject))
 }
 
-/** Why another server's claim to be the master goes before that of `ip`; undefined if no other has one. */
+/** Returns the reason why another master overrides or contests `ip`, if there is one. */
 function findSplitBrain(
   { servers, sentinelMaster, formed }: ClusterObservation,
   ip: string,
   subject: { readonly server?: string },
 ): HealthReason | undefined {
-  // Servers that wait for each other to form a cluster are each a master of its own.
+  // Until a cluster is formed, every server is its own master.
   if (!formed || sentinelMaster === ip) return undefined
   const rival = servers.find(({ server, role }) => server !== ip && role === 'master')?.server
   if (rival === undefined) return undefined

@@ -13,12 +13,12 @@ import { LocalStoreReader } from '../../store/read/reader.ts'
 import { getTableTitle, tables } from '../../tables/index.ts'
 import type { StoreStats } from './types.ts'
 
-/** How long the store is waited for, in milliseconds: to connect, for a command, and for all of an answer. */
+/** `deadlineMs` bounds a whole read, which consists of several commands. */
 const TIMEOUTS = { connectMs: 300, commandMs: 500, deadlineMs: 900 }
-/** What was read is good for this long, in milliseconds: many who ask at once cost one reading. */
+/** Concurrent and frequent requests share one read. */
 const CACHE_TTL_MS = 1000
 
-/** What to call an agent: see query/core/agent-liveness.ts. */
+/** Classifies an agent; see query/core/agent-liveness.ts. */
 export type AgentStatusResolver = (
   agent: AgentRecord,
   health: StoreHealth,
@@ -26,8 +26,8 @@ export type AgentStatusResolver = (
 ) => { readonly status: 'Fresh' | 'Waiting' | 'Rotten' }
 
 /**
- * Reads the local store when somebody asks and never else: it connects at the first question. Every question
- * ends within a second, whatever Redis does.
+ * Reads statistics from the local store on demand, connecting at first use. Every read settles within a
+ * second, whatever state Redis is in.
  */
 export class StoreStatsReader {
   private readonly connection: LocalRedisConnection
@@ -35,8 +35,8 @@ export class StoreStatsReader {
   private readonly resolveStatus: AgentStatusResolver
   private readonly deadlineMs: number
   private inFlight: Promise<StoreStats> | undefined
-  private cached: { readStats: StoreStats; at: number } | undefined
-  private cachedRoleSince: { key: string; readRoleSince: number } | undefined
+  private cached: { stats: StoreStats; at: number } | undefined
+  private cachedRoleSince: { key: string; since: number } | undefined
 
   constructor(
     { paths, secrets }: Pick<LocalRedisOptions, 'paths' | 'secrets'>,
@@ -49,15 +49,15 @@ export class StoreStatsReader {
     this.resolveStatus = resolveStatus
   }
 
-  /** Rejects with a sentence if Redis does not answer. */
+  /** Rejects if Redis does not respond. */
   async readStats(): Promise<StoreStats> {
-    if (this.cached && performance.now() - this.cached.at < CACHE_TTL_MS) return this.cached.readStats
+    if (this.cached && performance.now() - this.cached.at < CACHE_TTL_MS) return this.cached.stats
     this.inFlight ??= this.withDeadline(
       this.connection.read((opened) => readStoreStats(opened, this.resolveStatus)),
     )
-      .then((figures) => {
-        this.cached = { readStats: figures, at: performance.now() }
-        return figures
+      .then((stats) => {
+        this.cached = { stats, at: performance.now() }
+        return stats
       })
       .finally(() => {
         this.inFlight = undefined
@@ -66,19 +66,19 @@ export class StoreStatsReader {
   }
 
   /**
-   * When the server `ip` took this role, ms since the epoch; undefined while the store does not know it or
-   * does not answer. It is read once in a role and epoch.
+   * Returns when `ip` assumed this role, in Unix milliseconds, or undefined if the store does not know or
+   * does not respond. Cached per role and epoch.
    */
   async readRoleSince(ip: string, role: string, epoch: number): Promise<number | undefined> {
     const key = `${this.secrets().prefix} ${ip} ${role} ${epoch}`
-    if (this.cachedRoleSince?.key === key) return this.cachedRoleSince.readRoleSince
+    if (this.cachedRoleSince?.key === key) return this.cachedRoleSince.since
     try {
       const text = await this.withDeadline(
         this.connection.read(({ redis, keys }) => redis.hget(keys.roles, ip)),
       )
       const stored = parseStoredRole(text ?? '')
       if (stored.role !== role) return undefined
-      this.cachedRoleSince = { key, readRoleSince: stored.since }
+      this.cachedRoleSince = { key, since: stored.since }
       return stored.since
     } catch {
       return undefined
@@ -89,7 +89,7 @@ export class StoreStatsReader {
     this.connection.close()
   }
 
-  /** The result, or a rejection at the deadline; a connection on which nothing comes is then given up. */
+  /** Rejects at the deadline. Any failure drops the connection, which may be hung. */
   private async withDeadline<T>(promise: Promise<T>): Promise<T> {
     let timer: NodeJS.Timeout | undefined
     const timeout = new Promise<never>((_, reject) => {
@@ -127,7 +127,7 @@ async function readStoreStats(opened: StoreHandle, resolveStatus: AgentStatusRes
     agents[status] += 1
     if (status === 'fresh' && agent.seen >= masterSince) reporting += 1
   }
-  // Anybody on the network can say this of an agent: a number that is none must not spoil the sum.
+  // Any client can report this value, so an invalid number must not corrupt the sum.
   const spooled = records.map(({ info }) => info.spooledBatches).map((n) => (n >= 0 && n < 1e12 ? n : 0))
   return {
     memoryUsedBytes: info.number('used_memory'),
@@ -148,7 +148,7 @@ function toStatusLabel(status: 'Fresh' | 'Waiting' | 'Rotten'): keyof StoreStats
   return status === 'Fresh' ? 'fresh' : status === 'Waiting' ? 'waiting' : 'rotten'
 }
 
-/** Every limit of a host is there, so that an alert on one is possible before it happens. */
+/** Includes every host limit, even at zero, so that alerts can be defined in advance. */
 function countLimited(agents: readonly AgentRecord[], now: number): Record<string, number> {
   const counts: Record<string, number> = Object.fromEntries(PER_HOST_QUOTA_CODES.map((code) => [code, 0]))
   for (const { limited } of agents)
@@ -156,9 +156,7 @@ function countLimited(agents: readonly AgentRecord[], now: number): Record<strin
   return counts
 }
 
-/**
- * Every table that operators know is there, so that an alert on one of them is possible before it happens.
- */
+/** Includes every user-visible table, even at zero, so that alerts can be defined in advance. */
 function countUnreadable(agents: readonly AgentRecord[]): Record<string, number> {
   const counts: Record<string, number> = Object.fromEntries(
     tables.map(({ name }) => [getTableTitle(name), 0]),

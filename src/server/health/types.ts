@@ -3,32 +3,29 @@ import type { MemoryBreakdown } from '../../model/cluster/report.ts'
 import type { ControllerReason } from '../../model/messages/controller-reasons.ts'
 import type { ServerStatus } from '../../model/messages/server-status.ts'
 
-/**
- * What the health endpoints answer from, as plain data: the control loop's last look at its servers, handed
- * over by cts-auth. The cluster's own reports have these shapes and more.
- */
+/** Input of the health endpoints as plain data: the subset of the server reports that they need. */
 
 export interface RedisObservation {
   readonly role: 'master' | 'replica'
-  /** The address that this replica follows; undefined for a master, and for a replica of nobody. */
+  /** The replica's master; undefined for a master and for a fenced replica. */
   readonly follows?: string
   readonly linkUp: boolean
   readonly loading: boolean
-  /** Whether the last write to its disk went well. */
+  /** True if the last disk write succeeded. */
   readonly diskOk: boolean
-  /** It holds all that it may: a master takes no rows then. */
+  /** True at the memory limit, where a master rejects new rows. */
   readonly memoryFull?: boolean
-  /** What fills the room for the data of a master, in bytes. */
+  /** Breakdown of a master's data memory. */
   readonly filled?: MemoryBreakdown
-  /** Percent of the full synchronisation under way. */
+  /** Progress of a full sync, in percent. */
   readonly syncing?: number
   readonly offset: number
-  /** The replicas that are online here; their lag in seconds. */
+  /** Online replicas, with their lag in seconds. */
   readonly replicas: readonly { readonly ip: string; readonly lag: number; readonly offset: number }[]
   readonly minReplicas: number
   readonly epoch: number
   /**
-   * When the master wrote the newest mark that is in this copy, by its clock, ms since the epoch; 0: no mark.
+   * Time of the newest master heartbeat in this store, in Unix milliseconds by the master's clock; 0 if none.
    */
   readonly markerTime: number
   readonly applied: number
@@ -43,7 +40,8 @@ interface SentinelObservation {
 }
 
 /**
- * What a server's processes said. Absent: the process runs not, or answers not (`redisProblem` says which).
+ * State of a server's processes. A process is absent if it is stopped or unresponsive; `redisProblem` is set
+ * in the latter case.
  */
 export interface ServerObservation {
   readonly notifierSilentSeconds?: number
@@ -52,7 +50,7 @@ export interface ServerObservation {
   readonly sentinel?: SentinelObservation
 }
 
-/** One server of the list as `netq config ts show server` shows it. */
+/** One row of `netq config ts show server`. */
 interface ServerSummary {
   readonly server: string
   readonly role: string
@@ -61,57 +59,53 @@ interface ServerSummary {
 }
 
 export interface ClusterObservation {
-  /** How long ago this was seen, in milliseconds. */
   readonly ageMs: number
-  /** The address of this server. */
+  /** This server's address. */
   readonly self: string
   readonly mine: ServerObservation
-  /** What the servers that answered said, by address; this server among them. */
+  /** Reports of the servers that responded, including this one, by address. */
   readonly reports: ReadonlyMap<string, ServerObservation>
-  /** Whether this server belongs to a cluster of several. */
+  /** True if this server is a member of a cluster. */
   readonly formed: boolean
-  /** What the control loop does, or what keeps it from that. */
+  /** The control loop's current activity, or the failure that blocks it. */
   readonly activity: ControllerReason
   readonly servers: readonly ServerSummary[]
-  /** The master that a majority of the Sentinels names. */
+  /** The master that a majority of Sentinels agree on. */
   readonly sentinelMaster: string | undefined
 }
 
-/** Everything that an answer is made from, but what is read of the store. */
+/** All input of a health response, except for what is read from the store. */
 export interface HealthSnapshot {
-  /** By the clock that marks are written by, which is the master's; ms since the epoch. */
+  /** Current time by the master's clock, which heartbeats use, in Unix milliseconds. */
   readonly now: number
   readonly rounds: number
-  /** How long ago the last round of the control loop ended, in milliseconds. */
+  /** Time since the control loop's last round ended. */
   readonly roundAgeMs: number
-  /** Absent until the first look. */
+  /** Absent until the first observation. */
   readonly observation?: ClusterObservation
   readonly connections?: Readonly<Partial<Record<RedisProcess, ConnectionStats>>>
   readonly policed?: PolicingStatus
-  /**
-   * How long at most writes were interrupted at the last change of master, in milliseconds, if it was seen
-   * here.
-   */
+  /** Upper bound on the write outage at the last master change, if this server observed it. */
   readonly gapMs?: number
 }
 
-/** What is read of the local store, and only when somebody asks for it. */
+/** Statistics that are read from the local store on demand. */
 export interface StoreStats {
   readonly memoryUsedBytes: number
   readonly memoryMaxBytes: number
   readonly logEntries: number
   readonly agents: Readonly<Record<'fresh' | 'waiting' | 'rotten', number>>
-  /** Fresh agents that the master has heard since it is the master. */
+  /** Fresh agents that have reported since the current master was promoted. */
   readonly reporting: number
-  /** Agents that cannot read a table, by its name; those of tables that are not known here are `other`. */
+  /** Number of agents that cannot collect a table, by table name. Unknown tables count as `other`. */
   readonly unreadable: Readonly<Record<string, number>>
-  /** Agents that ask for host names which they may not have. */
+  /** Agents waiting for approval of their hostname. */
   readonly pendingApproval: number
-  /** Batches in the agents' spools, as they last said: of all together, and of the agent that has most. */
+  /** Batches spooled on all agents, as of their last heartbeats. */
   readonly spooledSum: number
   readonly spooledMax: number
-  /** Agents of which nothing more is taken, by the limit that they have reached. */
+  /** Number of agents whose updates are rejected, by the limit reached. */
   readonly limited: Readonly<Record<string, number>>
-  /** Hellos of new hosts that had to come later. */
+  /** Handshakes from new hosts that were deferred. */
   readonly hellosRefused: number
 }

@@ -24,47 +24,38 @@ import type { ClusterState } from './cluster-state.ts'
 import { type CandidateSource, PeerUnreachableError } from './pinning.ts'
 import { NotAMemberError, PEER_TIMEOUT_MS, PeerTransport } from './transport.ts'
 
-/** How long one is waited for that did not answer the last time, in milliseconds. */
+/** Time to wait for a peer that did not respond to the previous poll. */
 const SILENT_PEER_WAIT_MS = 200
 
-/**
- * How long an operator waits for another server, in milliseconds: a busy one that took more than ANSWER_MS
- * made `trust server` fail.
- */
+/** Timeout for operator commands. A busy peer can exceed PEER_TIMEOUT_MS. */
 const OPERATOR_TIMEOUT_MS = 10_000
 
-/** How long restarting a Sentinel may take, in milliseconds. */
 const SENTINEL_RESTART_TIMEOUT_MS = 10_000
 
-/** How long the master may take to keep a token, and to hear of a replica that has it, in milliseconds. */
+/** Time for the master to write a setting and have a replica acknowledge it. */
 const SETTING_TIMEOUT_MS = 3000
-/** The same for hosts: all keys are looked through, in portions. */
+/** Decommissioning scans all keys. */
 const DECOMMISSION_TIMEOUT_MS = 15_000
 
-/** How long counting or sending samples may take, in milliseconds. */
 const STATS_TIMEOUT_MS = 25_000
 
-/** The same for a portion of the past. */
 const HISTORY_TIMEOUT_MS = 12_000
 
-/**
- * How long the master may take for what the notifier reads and writes there, in milliseconds: longer than its
- * store may.
- */
+/** Longer than the master's own store timeout. */
 const NOTIFIER_TIMEOUT_MS = 4000
 
 /**
- * Asking the other servers. Every question has its deadline; a server that does not answer is a result, not
- * an error.
+ * Client for the peer API. Every request has a timeout. `report`, `probe` and `vote` return failures as
+ * results; the other methods reject.
  */
 export class PeerClient {
   private readonly state: ClusterState
   private readonly transport: PeerTransport
-  /** What was seen of those that did not answer the last time. */
+  /** The last result for each peer that did not respond. */
   private readonly silent = new Map<string, PeerObservation>()
   private readonly inFlight = new Map<string, Promise<PeerObservation>>()
 
-  /** @param onLost told when a connection to another server ends: it may be gone */
+  /** @param onLost called when a connection to a peer closes, which may mean that the peer is down */
   constructor(
     identity: ServerIdentity,
     state: ClusterState,
@@ -77,8 +68,8 @@ export class PeerClient {
   }
 
   /**
-   * What `ip` says. One that did not answer the last time holds up nobody: it is asked on, and heard when it
-   * answers.
+   * Fetches a peer's report. A peer that failed the previous poll does not delay the caller: its request
+   * continues in the background, and the previous result is returned meanwhile.
    */
   async report(ip: string): Promise<PeerObservation> {
     const previous = this.silent.get(ip)
@@ -91,7 +82,7 @@ export class PeerClient {
 
   private async fetchReport(ip: string): Promise<PeerObservation> {
     let lists: ClusterMembership[] = []
-    const seen = await this.transport
+    const observation = await this.transport
       .request(ip, {
         path: '/v1/report',
         schema: peerResponseSchemas.report,
@@ -106,16 +97,16 @@ export class PeerClient {
     const newer = lists.find(
       ({ clusterId, generation }) => clusterId === desired?.clusterId && generation > desired.generation,
     )
-    const result = newer ? { ...seen, newer } : seen
-    // One that refuses has answered: were it silent, its refusal would outlive the command that ends it.
+    const result = newer ? { ...observation, newer } : observation
+    // A rejection counts as a response. Cached as silence, it would outlive the command that resolves it.
     if ('report' in result || 'stranger' in result) this.silent.delete(ip)
     else this.silent.set(ip, result)
     return result
   }
 
   /**
-   * What a server says that this one was not told of, for a plan: it is not believed, and its certificate not
-   * remembered. It answers only if it was told of this server.
+   * Fetches the report of a server outside the list, for a dry run, without trusting or pinning its
+   * certificate. The server responds only if its own list includes this one.
    */
   async probe(ip: string): Promise<PeerObservation> {
     const request = {
@@ -130,7 +121,7 @@ export class PeerClient {
       .catch(toUnreachable)
   }
 
-  /** The cluster's key, from its first server. Rejects with a sentence. */
+  /** Fetches the cluster key from a member. */
   async clusterKey(ip: string): Promise<string> {
     return (
       await this.transport.request(ip, {
@@ -143,8 +134,7 @@ export class PeerClient {
   }
 
   /**
-   * The fingerprint of the certificate that `ip` shows now. It is told nothing, and is not believed for that.
-   * Rejects with a sentence.
+   * Returns the fingerprint of the certificate that `ip` presents, without sending a request or pinning it.
    */
   async fingerprint(ip: string): Promise<string> {
     let presented: string | undefined
@@ -167,12 +157,12 @@ export class PeerClient {
     return presented!
   }
 
-  /** Has `ip` believe this certificate of another member. Rejects with a sentence. */
+  /** Makes `ip` pin another member's certificate. */
   async trust(ip: string, server: string, fingerprint: string): Promise<void> {
     await this.post(ip, '/v1/trust', { server, fingerprint }, OPERATOR_TIMEOUT_MS)
   }
 
-  /** Asks for the vote of `ip` for this server in an election. */
+  /** Requests the vote of `ip` for this server. */
   async vote(ip: string, epoch: number): Promise<boolean> {
     try {
       const request = {
@@ -187,40 +177,36 @@ export class PeerClient {
     }
   }
 
-  /** Takes back the change of this id, which was asked for on `ip`. Rejects with a sentence. */
+  /** Cancels a proposal that was made on `ip`. */
   async cancel(ip: string, id: string): Promise<void> {
     await this.post(ip, '/v1/cancel', { id }, OPERATOR_TIMEOUT_MS)
   }
 
-  /**
-   * Asks `ip` to have its Sentinel fail over from this server, whose Redis has died, in an epoch above this
-   * one.
-   */
+  /** Asks `ip` to fail over from this server, whose Redis has died, in an epoch above `epoch`. */
   async failover(ip: string, epoch: number): Promise<void> {
     await this.post(ip, '/v1/failover', { epoch })
   }
 
-  /** Has `ip`, which follows this server, become the master at this offset. Rejects with a sentence. */
+  /** Asks `ip`, a replica of this server, to promote itself at this offset. */
   async promote(ip: string, offset: number): Promise<void> {
     await this.post(ip, '/v1/take-over', { offset }, PROMOTE_TIMEOUT_MS)
   }
 
-  /** Has `ip` look again at once, because it has something to do. */
+  /** Triggers a control loop round on `ip`. */
   async wakeUp(ip: string): Promise<void> {
     await this.post(ip, '/v1/hurry')
   }
 
-  /** Has `ip` restart its Sentinel. Rejects with a sentence. */
   async restartSentinel(ip: string, master: string, epoch: number): Promise<void> {
     await this.post(ip, '/v1/renew-sentinel', { master, epoch }, SENTINEL_RESTART_TIMEOUT_MS)
   }
 
-  /** Has `ip`, the master, take what is staged of a backup (remote-staging.ts). Rejects with a sentence. */
+  /** Stages part of a backup on the master `ip`. */
   async stage(ip: string, request: StagePeerRequest, ms: number): Promise<void> {
     await this.post(ip, '/v1/stage', request, ms)
   }
 
-  /** Has `ip`, the master, read or write what the notifiers of all servers share. Rejects with a sentence. */
+  /** Reads or writes the notifiers' shared state on the master `ip`. */
   async notifier(ip: string, request: NotifierPeerRequest): Promise<NotifierPeerResponse> {
     return this.transport.request(ip, {
       path: '/v1/notifier',
@@ -232,7 +218,7 @@ export class PeerClient {
     })
   }
 
-  /** Has `ip`, the master, keep or delete a token of the REST API. Rejects with a sentence. */
+  /** Saves or deletes a REST API token on the master `ip`. */
   async token(ip: string, edit: TokenEdit): Promise<TokenOutcome> {
     const request = {
       path: '/v1/token',
@@ -244,12 +230,12 @@ export class PeerClient {
     return (await this.transport.request(ip, request)).outcome
   }
 
-  /** Has `ip`, the master, keep whether clear text is refused. Rejects with a sentence. */
+  /** Sets on the master `ip` whether clear text is refused. */
   async clearText(ip: string, refused: boolean): Promise<void> {
     await this.post(ip, '/v1/clear-text', { refused }, SETTING_TIMEOUT_MS)
   }
 
-  /** Has `ip`, the master, change who is let in. Rejects with a sentence. */
+  /** Changes the enrollment settings on the master `ip`. */
   async enrolment(ip: string, edit: EnrollmentEdit): Promise<EnrollmentOutcome> {
     return this.transport.request(ip, {
       path: '/v1/enrolment',
@@ -260,12 +246,12 @@ export class PeerClient {
     })
   }
 
-  /** Has `ip`, the master, set a limit. Rejects with a sentence. */
+  /** Sets a limit on the master `ip`. */
   async limit(ip: string, edit: LimitEdit): Promise<void> {
     await this.post(ip, '/v1/limit', edit, SETTING_TIMEOUT_MS)
   }
 
-  /** Has `ip`, the master, remove hosts that are gone. Rejects with a sentence. */
+  /** Removes decommissioned hosts on the master `ip`. */
   async decommission(ip: string, body: DecommissionPeerRequest): Promise<DecommissionPeerResponse> {
     return this.transport.request(ip, {
       path: '/v1/decommission',
@@ -276,7 +262,7 @@ export class PeerClient {
     })
   }
 
-  /** Asks `ip` what it has of the interface statistics. Rejects with a sentence. */
+  /** Reads interface statistics from `ip`. */
   async stats(ip: string, request: object): Promise<object> {
     return this.transport.request(ip, {
       path: '/v1/stats',
@@ -288,7 +274,7 @@ export class PeerClient {
     })
   }
 
-  /** Asks `ip` of its past. Rejects with a sentence. */
+  /** Reads history from `ip`. */
   async past(ip: string, request: HistoryPeerRequest): Promise<HistoryPeerResponse> {
     return this.transport.request(ip, {
       path: '/v1/past',
@@ -323,7 +309,6 @@ const toUnreachable = (error: unknown): PeerObservation => ({
   ...(error instanceof NotAMemberError ? { stranger: true as const } : {}),
 })
 
-/** The report of a server is about itself. */
 function requireReportFrom(ip: string, report: ServerReport): ServerReport {
   if (report.ip !== ip) throw new Error(`${ip} returned the report of another server, ${report.ip}`)
   return report

@@ -15,7 +15,7 @@ import {
 
 const INITIAL_STATE: PersistedClusterState = { pins: {}, vote: { epoch: 0, to: '' } }
 
-/** What this server must still know after a power loss. Every change is on the disk before it is acted on. */
+/** Cluster state that must survive a power loss. Every change is on disk before it takes effect. */
 export class ClusterState {
   private readonly path: string
   private readonly copyPath: string
@@ -27,9 +27,10 @@ export class ClusterState {
   }
 
   /**
-   * A damaged file is mended from its copy, which is never older. Throws one sentence if there is none:
-   * acting on a guess could make a second cluster. Throws NewerFormatError if a later release wrote either.
-   * @param warn is told what was mended
+   * Loads the state, and repairs a corrupt file from its copy, which is never older. Throws if both are
+   * corrupt, because guessing could create a second cluster. Throws NewerFormatError if a later release wrote
+   * either.
+   * @param warn called if the file was repaired
    */
   load(warn: (message: string) => void = () => {}): void {
     const text = readVersionedFile('cluster-state', this.path)
@@ -56,7 +57,7 @@ export class ClusterState {
     return this.state.desired
   }
 
-  /** The list of the cluster that this server is in. Throws Declined if it is in none. */
+  /** Returns this server's cluster configuration. Throws if it is not in a cluster. */
   requireMember(): DesiredConfig {
     if (!this.state.desired?.formed) throw new ApiError(apiErrors.create('in-no-cluster'))
     return this.state.desired
@@ -86,7 +87,7 @@ export class ClusterState {
     this.update({ ...this.state, proposal: { ...proposal, order: [...proposal.order] } })
   }
 
-  /** The proposal of this id is not to be carried out any more. Throws Declined if there is none. */
+  /** Marks the proposal as canceled. Throws if there is none with this ID. */
   cancelProposal(id: string, by: string): void {
     const { proposal } = this.state
     if (proposal?.id !== id) throw new ApiError(apiErrors.create('not-asked-for'))
@@ -99,18 +100,21 @@ export class ClusterState {
   }
 
   /**
-   * Leaves the cluster: a single server again. The pins stay, should it be asked to come back.
-   * @param ended the cluster's last list, of one server; undefined: it goes on without this server
+   * Makes this server standalone again. The pins are kept in case it rejoins.
+   * @param ended the dissolved cluster's final, single-server list; undefined if the cluster continues
    */
   leave(ended?: ClusterMembership): void {
     const { pins, vote, desired } = this.state
     const left = ended ? { ...ended, order: [...ended.order] } : undefined
-    // A server that only waited for a cluster may hold the data of the one that ended here before.
+    // A server that was only waiting to join may still hold the data of a previously dissolved cluster.
     const endedCluster = desired?.formed ? left : this.state.left
     this.update({ pins, vote, ...(endedCluster ? { left: endedCluster } : {}) })
   }
 
-  /** The newest lists of clusters that this server knows and `ip` is not in, or no more with others. */
+  /**
+   * Returns the memberships that `ip` has to learn of: the current one if it excludes `ip`, and that of a
+   * dissolved cluster.
+   */
   listsWithout(ip: string): ClusterMembership[] {
     const { desired, left } = this.state
     const current = desired?.formed && !desired.order.includes(ip) ? [desired] : []
@@ -125,7 +129,7 @@ export class ClusterState {
     this.update({ ...this.state, pins: { ...this.state.pins, [ip]: fingerprint } })
   }
 
-  /** Gives this server's one vote of an epoch. @returns whether the candidate has it */
+  /** Casts this server's single vote in an epoch. @returns whether the candidate has the vote */
   voteFor(epoch: number, candidate: string): boolean {
     const { vote } = this.state
     if (epoch < vote.epoch || (epoch === vote.epoch && vote.to !== candidate)) return false
@@ -143,7 +147,7 @@ export class ClusterState {
 
   private write(file: ClusterStateFile): void {
     const text = formatStateFile(file)
-    // First, so that it is never older: a vote that it does not know of could be given twice.
+    // Write the copy first: if it missed a vote, the server could vote twice after a repair.
     writeRecoveryCopy(this.copyPath, text)
     replaceFile(this.path, text, 0o600)
     this.file = file

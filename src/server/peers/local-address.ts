@@ -2,15 +2,12 @@ import { networkInterfaces } from 'node:os'
 import type { Log } from '../../platform/log.ts'
 import type { ClusterState } from './cluster-state.ts'
 
-/** How long a server waits at its start until its network has its address, in milliseconds. */
 const NETWORK_WAIT_MS = 20_000
 
 /**
- * The address by which the other servers know this one: the one of the operator's list that is an address of
- * this machine. Undefined as long as no list names it; a single server listens on all of its addresses. At
- * boot the network may come later than this: it is waited for.
- * @param waitMs how long, in milliseconds
- * @throws a sentence if the machine has none of the addresses by then
+ * Returns the local address that appears in the server list, or undefined if there is no list; a standalone
+ * server listens on all addresses. At boot the network may come up later than cts-auth, so this waits for up
+ * to `waitMs` and then rejects.
  */
 export async function waitForLocalAddress(
   state: Pick<ClusterState, 'desired' | 'left'>,
@@ -35,7 +32,7 @@ export async function waitForLocalAddress(
   }
 }
 
-/** The IPv4 addresses of this machine. */
+/** Returns this machine's IPv4 addresses. */
 export function listLocalAddresses(): string[] {
   return Object.values(networkInterfaces()).flatMap((list) =>
     (list ?? []).filter((a) => a.family === 'IPv4').map((a) => a.address),

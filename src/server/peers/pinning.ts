@@ -1,7 +1,7 @@
 import { type UnreachableReason, unreachableReasons } from '../../model/messages/unreachable.ts'
 import type { ClusterState } from './cluster-state.ts'
 
-/** A server is not spoken with, for this reason. */
+/** Communication with a peer is not possible; `reason` says why. */
 export class PeerUnreachableError extends Error {
   readonly reason: UnreachableReason
 
@@ -10,17 +10,16 @@ export class PeerUnreachableError extends Error {
     this.reason = reason
   }
 }
-/** A peer's certificate is not the one that was pinned, or it is a stranger. */
+/** The peer is not in the server list, or its certificate does not match the pin. */
 export class UntrustedPeerError extends PeerUnreachableError {}
 
-/** The servers that changes under way would add. */
+/** Returns the servers that pending proposals would add. */
 export type CandidateSource = () => readonly string[]
 
 /**
- * Whom this server believes: only addresses of its own list (that `add server` on it is its operator's
- * consent), and of those only the certificate seen first. Another one is refused until an operator names it
- * by its fingerprint (server/api/cluster/trust.ts): whoever came knocking last must not be whom the next command
- * believes.
+ * Trust on first use, limited to addresses in this server's list: running `add server` here is the operator's
+ * consent. A different certificate is rejected until an operator supplies its fingerprint
+ * (server/api/cluster/trust.ts), so that no command ever trusts whichever host connected last.
  */
 export function verifyPeerCertificate(
   state: ClusterState,

@@ -29,14 +29,10 @@ import type { ServerIdentity } from '../pki/identity.ts'
 import type { ClusterState } from './cluster-state.ts'
 import { type CandidateSource, UntrustedPeerError, verifyPeerCertificate } from './pinning.ts'
 
-/**
- * What this server gives a peer: for its TLS handshake, for a question, and for a connection without any, in
- * milliseconds.
- */
 const HANDSHAKE_TIMEOUT_MS = 5000
 const REQUEST_TIMEOUT_MS = 10_000
 const IDLE_TIMEOUT_MS = 60_000
-/** The others have 4 connections each; strangers are servers that an operator asks of in a dry run. */
+/** Each peer keeps 4 connections. Unknown clients are typically servers probing for a dry run. */
 const CONNECTION_LIMITS = {
   maxConnections: 200,
   maxConnectionsPerClient: 16,
@@ -46,44 +42,44 @@ const CONNECTION_LIMITS = {
 }
 const INVALID_REQUEST = 'invalid peer request'
 
-/** What a peer may ask of this server. Handlers throw a sentence to refuse. */
+/** Operations that peers can request. A handler throws to reject the request. */
 export interface PeerHandlers {
   report(): Promise<ServerReport>
   clusterKey(ip: string): string
   vote(ip: string, epoch: number): boolean
-  /** Has the Sentinel here replace `ip`, in an epoch above `epoch`. */
+  /** Makes the local Sentinel replace the master `ip`, in an epoch above `epoch`. */
   failover(ip: string, epoch: number): Promise<void>
-  /** `ip`: where it was asked to take this change back. */
+  /** Cancels a proposal. `ip` is the server on which the operator ran the command. */
   cancel(id: string, ip: string): void
-  /** @param isAwaited whether `ip` still waits for the answer */
+  /** @param isAwaited returns whether `ip` is still waiting for the response */
   promote(ip: string, offset: number, isAwaited: () => boolean): Promise<void>
-  /** Looks again at once. */
+  /** Triggers a control loop round immediately. */
   wakeUp(): void
   restartSentinel(master: string, epoch: number): Promise<void>
-  /** The certificate of another member, as an operator named it on `ip`. */
+  /** Pins another member's certificate, as requested by an operator on `ip`. */
   trust(server: string, fingerprint: string, ip: string): void
-  /** Takes what is staged of a backup into the store of this server, the master (remote-staging.ts). */
+  /** Master only: stages part of a backup in the store. */
   stage(request: StagePeerRequest): Promise<void>
-  /** Reads or writes what the notifiers of all servers share, in the store of this server, the master. */
+  /** Master only: reads or writes the notifiers' shared state. */
   notifier(request: NotifierPeerRequest): Promise<NotifierPeerResponse>
-  /** Removes hosts that are gone from the store of this server, the master. */
+  /** Master only: removes decommissioned hosts. */
   decommission(removal: DecommissionPeerRequest): Promise<DecommissionPeerResponse>
-  /** Keeps or deletes a token of the REST API in the store of this server, the master. */
+  /** Master only: saves or deletes a REST API token. */
   token(edit: TokenEdit): Promise<TokenOutcome>
-  /** Changes who is let in, in the store of this server, the master. */
+  /** Master only: changes the enrollment settings. */
   enrolment(edit: EnrollmentEdit): Promise<EnrollmentOutcome>
-  /** Sets a limit in the store of this server, the master. */
+  /** Master only: sets a limit. */
   limit(edit: LimitEdit): Promise<void>
-  /** Whether clear text is refused, in the store of this server, the master. */
+  /** Master only: sets whether clear text is refused. */
   clearText(refused: boolean): Promise<void>
-  /** What this server's InfluxDB has of the interface statistics; rejects with a sentence. */
+  /** Reads interface statistics from the local InfluxDB. */
   stats(request: z.infer<typeof peerRequestSchemas.stats>): Promise<object>
-  /** What this server's netq-history has; rejects with a sentence. */
+  /** Reads from the local netq-history. */
   past(request: HistoryPeerRequest): Promise<object>
   candidates: CandidateSource
 }
 
-/** The server's side; listen with `{ host: address, port: PEER_PORT }`. */
+/** Creates the peer API server. Listen with `{ host: address, port: PEER_PORT }`. */
 export function createPeerServer(
   identity: ServerIdentity,
   state: ClusterState,
@@ -121,7 +117,7 @@ export function createPeerServer(
     const problem = error instanceof UntrustedPeerError ? toUntrustedProblem(error) : errorToProblem(error)
     if (request.headers.accept === PROBLEM_CONTENT_TYPE)
       return reply.code(problem.status).type(PROBLEM_CONTENT_TYPE).send(problem)
-    // A former version knows no other status, and the sentence alone.
+    // Older releases understand only these two statuses and a plain-text message.
     return reply
       .code(problem.status === 403 ? 403 : 409)
       .type('text/plain')

@@ -6,7 +6,7 @@ const schema = z.object({
   desired: z
     .object({ order: serverOrderSchema, clusterId: z.string(), generation: z.number(), formed: z.boolean() })
     .optional(),
-  /** What an operator asked for on this server and is not carried out yet. */
+  /** A change that an operator requested on this server and that is still pending. */
   proposal: z
     .object({
       id: z.string(),
@@ -17,11 +17,11 @@ const schema = z.object({
       cancelled: z.ipv4().optional(),
     })
     .optional(),
-  /** The cluster that ended on this server: its former members are told. */
+  /** The cluster that was dissolved on this server, kept to inform its former members. */
   left: z.object({ clusterId: z.string(), generation: z.number(), order: serverOrderSchema }).optional(),
-  /** Certificates' fingerprints of the servers that this one was told of, by address, as first seen. */
+  /** Pinned certificate fingerprints of the peers, by address. */
   pins: z.record(z.string(), z.string()),
-  /** The last epoch in which this server gave its vote, and to whom. */
+  /** The last epoch in which this server voted, and its candidate. */
   vote: z.object({ epoch: z.number(), to: z.string() }),
 })
 
@@ -68,8 +68,8 @@ export function updateStateFile(previous: ClusterStateFile, state: PersistedClus
 }
 
 /**
- * Whether corruption changed the name of a key, which would otherwise pass for a key of a later release. The
- * copy is written first, so a file never has an unknown key in place of one that the copy has.
+ * Detects a key name changed by corruption, which would otherwise pass for a key of a later release. The copy
+ * is written first, so an intact file never has an unknown key in place of one that the copy has.
  */
 export function hasCorruptKey(file: ClusterStateFile, copy: ClusterStateFile): boolean {
   const inFile = listKeys(file.json)

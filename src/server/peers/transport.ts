@@ -13,48 +13,41 @@ import type { ServerIdentity } from '../pki/identity.ts'
 import type { ClusterState } from './cluster-state.ts'
 import { type CandidateSource, PeerUnreachableError, verifyPeerCertificate } from './pinning.ts'
 
-/** A server that has not answered by then is shown as unreachable, in milliseconds. */
+/** A peer that has not responded within this time is shown as unreachable. */
 export const PEER_TIMEOUT_MS = 1200
-/**
- * How long a connection to one may take, in milliseconds: longer, so that who asks is told of the answer that
- * is missing.
- */
+/** Longer than the request timeout, so that the caller sees a missing response, not a connect error. */
 const CONNECT_TIMEOUT_MS = 2 * PEER_TIMEOUT_MS
-/** How many connections to a server are kept. It takes 200 from all the others. */
+/** Per peer. A peer accepts 200 connections in total. */
 const MAX_IDLE_CONNECTIONS = 4
-/** What is shown of a peer's reason, in characters. */
+/** Length at which a peer's error message is truncated. */
 const MAX_REASON_CHARS = 1000
 
-/** A peer says this of this server: status 403. */
+/** The peer does not accept this server as a member (HTTP 403). */
 export class NotAMemberError extends PeerUnreachableError {}
 
 export interface PeerRequest<T> {
   readonly path: string
-  /** Absent: it is a GET. */
+  /** A request without a body is a GET. */
   readonly body?: object
-  /** How long the answer may take, in milliseconds, and how many bytes it may have. */
   readonly timeoutMs?: number
   readonly maxBytes?: number
   readonly schema: z.ZodType<T>
-  /** What it is asked for, as in `10.0.0.6 answered something that is no report`. */
+  /** Names the expected response in errors, as in `10.0.0.6 sent an invalid report`. */
   readonly description: string
-  /** Says whether this certificate is taken, in the place of what is known; throws if not. */
+  /** Replaces the check against the pinned certificate. Throws to reject. */
   readonly verify?: (fingerprint: string | undefined) => void
-  /** Called before the promise is settled, also where the question is refused. */
+  /** Receives the peer's membership header before the request settles, even if the peer rejects it. */
   readonly onLists?: (lists: ClusterMembership[]) => void
 }
 
-/**
- * One question to another server, and its answer: over mutual TLS, in time, no larger than it may be, and as
- * its schema has it.
- */
+/** Sends requests to peers over mutual TLS, with a timeout, a size limit and schema validation. */
 export class PeerTransport {
   private readonly state: ClusterState
   private readonly https: PinnedHttpsClient
   private readonly candidates: CandidateSource
   private readonly onLost: () => void
 
-  /** @param onLost told when a connection to another server ends: it may be gone */
+  /** @param onLost called when a connection to a peer closes, which may mean that the peer is down */
   constructor(
     identity: ServerIdentity,
     state: ClusterState,
@@ -74,13 +67,14 @@ export class PeerTransport {
   }
 
   /**
-   * Only a connection that was of use: one that is refused would be looked for again at once, and for ever.
+   * Call only after a successful request: for a rejected connection, `onLost` would trigger an endless loop
+   * of immediate retries.
    */
   private watchForClose(socket: Socket): void {
     if (!socket.listeners('close').includes(this.onLost)) socket.once('close', this.onLost)
   }
 
-  /** Rejects with a sentence; with NoReport where there is no answer. */
+  /** Rejects with PeerUnreachableError if the peer does not respond. */
   async request<T>(
     ip: string,
     {
@@ -107,7 +101,7 @@ export class PeerTransport {
     const timer = setTimeout(onTimeout, timeoutMs)
     try {
       const incoming = await response
-      // At the end of the answer it is gone from it: it is kept for the next question.
+      // Save the socket now: once the response ends, it is detached and returned to the pool.
       const { socket, headers } = incoming
       const text = await readResponseBody(incoming, maxBytes, ip)
       const listsHeader = headers[MEMBERSHIPS_HEADER]
@@ -132,7 +126,6 @@ export class PeerTransport {
   }
 }
 
-/** What the codes of the operating system say of a peer. */
 const ERRNO_REASONS: Readonly<Record<string, 'not-running' | 'hung-up' | 'no-route' | undefined>> = {
   ECONNREFUSED: 'not-running',
   ECONNRESET: 'hung-up',
@@ -141,10 +134,10 @@ const ERRNO_REASONS: Readonly<Record<string, 'not-running' | 'hung-up' | 'no-rou
   ENETUNREACH: 'no-route',
 }
 
-/** What a peer says of why it does not answer; it is shown on terminals. */
+/** Converts a peer's error response. The text is sanitized because it is shown on terminals. */
 function toPeerError(ip: string, { statusCode }: IncomingMessage, text: string): Error {
   const { code, facts, sentence: detail } = parseProblem(text)
-  // It does not know the question: what it refuses has a code.
+  // A 404 without an error code means that the peer does not know the route.
   if (statusCode === 404 && code === 'said')
     return new Error(`${ip} runs an older version of netq: upgrade it first`)
   const message =

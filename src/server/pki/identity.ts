@@ -4,24 +4,24 @@ import { quarantineFile, readIfRegularFile, replaceFile, writeRecoveryCopy } fro
 import type { Paths } from '../../platform/paths.ts'
 import { generateKeyPair } from './x509.ts'
 
-/** What every server is called in its certificates, whatever its address is. */
+/** The name in every server's certificates, regardless of its address. */
 export const CERTIFICATE_COMMON_NAME = 'netq-telemetry-server'
 
-/** Who this server is to the others: a key and a self-signed certificate, made at its first start. */
+/** The key and self-signed certificate that identify this server to its peers, created at first start. */
 export interface ServerIdentity {
   readonly key: string
   readonly certificate: string
-  /** SHA-256 of the certificate, as operators compare it: AB:CD:... */
+  /** SHA-256 of the certificate, formatted as AB:CD:... */
   readonly fingerprint: string
-  /** It was made just now: nobody knows this server by it yet. */
+  /** Set if the identity was just created, so no peer has pinned it yet. */
   readonly isNew?: true
 }
 
 /**
- * The others know this server by its certificate (its SHA-256), and one that is made again of the same key is
- * another one. So both files have a copy, in another folder, from which they are mended. Throws one sentence
- * if they are damaged and there is none.
- * @param warn is told what was mended
+ * Loads the identity, or creates it at first start. Peers pin the certificate's hash, and a certificate
+ * reissued from the same key would not match, so both files have a copy in another directory for repairs.
+ * Throws if they are corrupt and there is no usable copy.
+ * @param warn called if the files were repaired
  */
 export function loadIdentity(paths: Paths, warn: (message: string) => void = () => {}): ServerIdentity {
   const files = [paths.identityKey, paths.identityCertificate] as const
@@ -42,14 +42,14 @@ export function loadIdentity(paths: Paths, warn: (message: string) => void = () 
     )
     return copy
   }
-  // With the key alone a first start was interrupted, or the certificate is lost: nothing brings it back.
+  // A key without a certificate (interrupted first start, or lost file) cannot be recovered.
   if (!existing.includes(paths.identityCertificate)) return { ...createIdentity(paths), isNew: true }
   throw new Error(
     `this server's identity is corrupt: ${paths.identityKey} and ${paths.identityCertificate} are missing, unreadable or do not match. Nothing was changed. Restore both files. Alternatively, remove both, restart cts-auth, and run netq config ts add server on this server with the cluster's server list; it prints the command to run on a peer`,
   )
 }
 
-/** The identity in the text of both files; undefined if it has none, or what is no pair. */
+/** Parses a PEM key and certificate. Returns undefined if either is missing or they do not match. */
 function parseIdentity(text: string): ServerIdentity | undefined {
   const pemBlock = (label: string) =>
     new RegExp(`-----BEGIN ${label}-----[^-]+-----END ${label}-----\n`).exec(text)?.[0] ?? ''
@@ -63,7 +63,6 @@ function parseIdentity(text: string): ServerIdentity | undefined {
   }
 }
 
-/** Its key and its certificate as one text. */
 export const formatIdentityPem = ({ key, certificate }: ServerIdentity) => key + certificate
 
 function createIdentity(paths: Paths): ServerIdentity {
@@ -73,7 +72,7 @@ function createIdentity(paths: Paths): ServerIdentity {
   ]
   const { key, certificate } = generateKeyPair(`CN=${CERTIFICATE_COMMON_NAME}`, extensions)
   const identity = parseIdentity(`${key}\n${certificate}`)!
-  // First: whoever removes both files wants another identity, not that of before.
+  // Remove the copy first: an operator who deletes both files wants a new identity, not the old one back.
   rmSync(paths.identityCopy, { recursive: true, force: true })
   writeIdentity(paths, identity)
   writeRecoveryCopy(paths.identityCopy, formatIdentityPem(identity))
@@ -82,6 +81,7 @@ function createIdentity(paths: Paths): ServerIdentity {
 
 function writeIdentity(paths: Paths, { key, certificate }: ServerIdentity): void {
   replaceFile(paths.identityKey, key, 0o600)
-  // The certificate appears last: an interrupted first start makes a new pair, and keeps no half.
+  // Write the certificate last, so that an interrupted first start leads to a new pair instead of half of
+  // one.
   replaceFile(paths.identityCertificate, certificate)
 }

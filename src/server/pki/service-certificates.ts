@@ -9,26 +9,20 @@ import type { ServerIdentity } from './identity.ts'
 import { CERTIFICATE_COMMON_NAME, formatIdentityPem } from './identity.ts'
 import { generateKeyPair } from './x509.ts'
 
-/** So long before its end a certificate is made again, in milliseconds. */
 const RENEW_BEFORE_EXPIRY_MS = 30 * 24 * 3600 * 1000
 
 /**
- * What a service shows with which everybody on the network speaks. It is not given the identity: whoever
- * broke into it would be this server on 9001, and be told the key of the cluster. The identity signs the
- * certificate, and goes with it as its issuer: who knows the server by its fingerprint knows the service by
- * it, too.
+ * Key and certificate of a network-facing service. Such a service never gets the identity key, because an
+ * intruder could then impersonate the server on the peer port and obtain the cluster key. The identity is the
+ * issuer, so a client that pins the server's fingerprint can verify the service too.
  */
 export interface ServiceCertificate {
   readonly key: string
-  /** Its own certificate, then that of the identity; PEM. */
+  /** The service's certificate followed by the identity's, in PEM format. */
   readonly chain: string
 }
 
-/**
- * Makes a new pair. Throws what openssl says.
- * @param subject such as `CN=netq-telemetry-store`
- * @param extensions as `openssl req -addext` takes them
- */
+/** Generates a key and a certificate signed by the identity. Throws if openssl fails. */
 export function issueCertificate(
   paths: Paths,
   identity: ServerIdentity,
@@ -44,7 +38,7 @@ export function issueCertificate(
   return { key, chain: `${certificate.trim()}\n${identity.certificate.trim()}\n` }
 }
 
-/** Whether it is such a pair of this identity, and good for a while yet. */
+/** Returns true if the identity issued this certificate, the key matches, and it is not about to expire. */
 export function isSignedBy(
   { key, chain }: ServiceCertificate,
   identity: ServerIdentity,
@@ -56,7 +50,7 @@ export function isSignedBy(
     return (
       chain.trim().endsWith(identity.certificate.trim()) &&
       leaf.subject === subject &&
-      // Replication and curl look at the dates: one that was made while the clock was wrong is made again.
+      // Replication and curl check the dates, so reissue a certificate created under a wrong clock.
       Date.parse(leaf.validFrom) <= Date.now() &&
       Date.parse(leaf.validTo) > Date.now() + RENEW_BEFORE_EXPIRY_MS &&
       leaf.verify(issuer.publicKey) &&
@@ -70,13 +64,13 @@ export function isSignedBy(
 const HTTPS_EXTENSIONS = [`subjectAltName=DNS:${CERTIFICATE_COMMON_NAME}`, 'extendedKeyUsage=serverAuth']
 
 /**
- * Makes the key and the certificate that netqd and the console show (service-certificates.ts), unless there are such of
- * this identity. They are one file, which the services' group may read.
+ * Ensures that netqd and the console have a key and certificate issued by this identity, in one file that the
+ * service group can read.
  *
- * A server that comes from build f0105f5 goes on showing its identity, until an operator removes that file:
- * nodes of that version know it by nothing else. Call it before `ensureStoreCertificate`.
- * @param warn is told what was damaged, what could not be made, and that the services hold the identity
- * @returns the SHA-256 of the certificate, as a browser shows it; undefined: it could not be written
+ * A server upgraded from build f0105f5 keeps presenting its identity until an operator removes that file,
+ * because nodes of that build accept nothing else. Call this before `ensureRedisCertificate`.
+ * @param warn called after a repair or a failure, and while the services hold the identity key
+ * @returns the certificate's SHA-256 fingerprint, or undefined if the file could not be written
  */
 export function ensureHttpsCertificate(
   paths: Paths,
@@ -96,7 +90,7 @@ export function ensureHttpsCertificate(
     }
     chmodSync(paths.identityKey, 0o600)
   } catch (error) {
-    // The cluster needs its control more than its questions.
+    // Do not fail startup: cluster control matters more than queries.
     warn(
       `cannot write the HTTPS certificate for netqd and the console (restart cts-auth to retry): ${errorMessage(error)}`,
     )
@@ -111,7 +105,8 @@ export function ensureHttpsCertificate(
 }
 
 /**
- * That version let the services read the key, and signed nothing with it. A careless mode alone is no sign.
+ * That release made the key group-readable and issued no certificates. A loose file mode alone proves
+ * nothing.
  */
 function isUpgradeFromFirstRelease({ identityKey, httpsCertificate, storeCertificate }: Paths): boolean {
   return (
@@ -127,10 +122,9 @@ function issueHttpsPem(paths: Paths, identity: ServerIdentity): string {
 }
 
 /**
- * Makes the key and the certificate that Redis and Sentinel show (service-certificates.ts), unless there are such of this
- * identity. Their user may read them.
- * @param warn is told what was damaged and is rewritten
- * @returns whether it was made: what runs shows the former one until it is restarted
+ * Ensures that Redis and Sentinel have a key and certificate issued by this identity.
+ * @param warn called if a path had to be repaired
+ * @returns true if a new certificate was issued; running services need a restart to present it
  */
 export function ensureRedisCertificate(
   paths: Paths,
@@ -146,7 +140,7 @@ export function ensureRedisCertificate(
   const account = readServiceAccount(paths)
   for (const path of [paths.storeKey, paths.storeCertificate]) quarantineIfDirectory(path, warn)
   replaceFile(paths.storeKey, key, 0o600, account)
-  // The certificate is there last: an interrupted start makes a new pair rather than keeping half of one.
+  // Write the certificate last, so that an interrupted start leads to a new pair instead of half of one.
   replaceFile(paths.storeCertificate, chain, 0o644, account)
   return true
 }

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 /**
- * When a certificate is valid, ms since the epoch; undefined: it cannot be read. A server may send any text
- * for one.
+ * Returns a certificate's validity period in Unix milliseconds, or undefined if it cannot be parsed; a peer
+ * may send arbitrary text.
  */
 export function parseValidity(pem: string): { readonly from: number; readonly until: number } | undefined {
   try {
@@ -21,10 +21,10 @@ const OPENSSL_REQ_ARGS =
   'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 36500'.split(' ')
 
 /**
- * A new key and its certificate, as PEM, good for 100 years. Throws what openssl says.
+ * Generates a PEM key and certificate, valid for 100 years. Throws if openssl fails.
  * @param subject such as `CN=netq-telemetry-store`
- * @param extensions as `openssl req -addext` takes them
- * @param signer the files of who signs it; undefined: it is signed by itself
+ * @param extensions values for `openssl req -addext`
+ * @param signer paths of the issuer's files; undefined for a self-signed certificate
  */
 export function generateKeyPair(
   subject: string,

@@ -18,29 +18,27 @@ import {
 import { MAX_REDIS_CONNECTIONS } from '../redis/config.ts'
 import { killTopClientSockets } from '../redis/sockets.ts'
 
-/** Between two looks, in milliseconds. Each is one short question; the list is read only when it is full. */
+/** A poll is one short request. The client list is read only above the eviction threshold. */
 const POLL_INTERVAL_MS = 250
-/**
- * While more than this share is taken, of the connections or of their memory, the largest holders lose some.
- */
+/** Fraction of the connection or client memory limit above which the largest holders lose connections. */
 const EVICTION_THRESHOLD = 0.5
-/** Ended in one go, so that Redis is held up for some milliseconds only: each is looked for among all. */
+/** Each CLIENT KILL scans all clients; a batch of this size blocks Redis for only a few milliseconds. */
 const KILL_BATCH_SIZE = 100
-/** What takes longer to look at has too much to do, in milliseconds: it is 2 at rest. */
+/** A slower poll means that the program is overloaded. An idle one responds in 2 ms. */
 const SLOW_RESPONSE_MS = 100
-/** Where there is no connection, the kernel is asked for room again after so long, in milliseconds. */
+/** Minimum time between attempts to free connections through the kernel. */
 const KERNEL_KILL_INTERVAL_MS = 1000
-/** How long a refusal is spoken of, in milliseconds. */
+/** Time for which a refused connection stays in the server's status. */
 const REFUSAL_REPORT_MS = 20_000
-/** Who still crowds is named again after so long, in milliseconds. */
+/** Minimum time between log lines about an ongoing overload. */
 const LOG_INTERVAL_MS = 60_000
 
 const ALL_PROGRAMS = Object.keys(REDIS_PROCESS_NAMES) as RedisProcess[]
 
 /**
- * Keeps room for others in the Redis and the Sentinel of this server. Neither has a limit for each address,
- * and what anybody on the network opens is held for as long as they like: a time-out does not end who waits
- * or trickles. So whoever holds most is cut back while, and only while, the room gets scarce.
+ * Keeps connection capacity available in the local Redis and Sentinel. Neither has a per-address limit, and
+ * their idle timeout does not close blocked or trickling clients. So while capacity is scarce, and only then,
+ * the addresses with the most connections lose some.
  */
 export class ConnectionLimiter {
   private readonly local: AdminConnections
@@ -48,19 +46,18 @@ export class ConnectionLimiter {
   private readonly states: Record<RedisProcess, ProgramState>
   private readonly maxConnections: number
 
-  /** @param most the connections that each of the two takes */
-  constructor(local: AdminConnections, log: Log, most = MAX_REDIS_CONNECTIONS) {
-    this.maxConnections = most
+  constructor(local: AdminConnections, log: Log, maxConnections = MAX_REDIS_CONNECTIONS) {
+    this.maxConnections = maxConnections
     this.local = local
     this.log = log
     this.states = { redis: new ProgramState(), sentinel: new ProgramState() }
   }
 
-  /** One look at both. @returns after how many milliseconds to look again */
+  /** Checks Redis and Sentinel once. @returns the delay until the next poll, in milliseconds */
   async poll(): Promise<number> {
     for (const program of ALL_PROGRAMS) {
       const startedAt = performance.now()
-      // One that does not run or answer is the control loop's matter.
+      // A stopped or unresponsive program is handled by the control loop.
       await this.local[program]().then(
         (connection) => this.enforceLimits(program, connection).catch(() => {}),
         (error) => this.killViaKernel(program, error).catch(() => {}),
@@ -70,14 +67,14 @@ export class ConnectionLimiter {
     return POLL_INTERVAL_MS
   }
 
-  /** Which of them refuses connections, because all are taken. */
+  /** The program that recently refused connections at its limit, if any. */
   get refusingProgram(): RedisProcess | undefined {
     return ALL_PROGRAMS.find(
       (program) => performance.now() - this.states[program].refusedAt < REFUSAL_REPORT_MS,
     )
   }
 
-  /** Which of them took long to answer the last look: they have too much to do. */
+  /** Programs that responded slowly to the last poll. */
   get slowPrograms(): readonly RedisProcess[] {
     return ALL_PROGRAMS.filter((program) => this.states[program].responseMs > SLOW_RESPONSE_MS)
   }
@@ -92,9 +89,8 @@ export class ConnectionLimiter {
   }
 
   /**
-   * It may have no connection left for its own administrator: cts-auth was restarted while a host held all
-   * of them. Redis keeps no place for that. One that does not run has none either: the kernel is not asked
-   * then, as that takes a process each time.
+   * Frees connections when even the admin cannot connect, as after a cts-auth restart while one host holds
+   * them all; Redis reserves none. Skipped for a stopped program, because each attempt spawns a process.
    */
   private async killViaKernel(program: RedisProcess, error: unknown): Promise<void> {
     if (error instanceof RedisConnectError && error.isNotRunning) return
@@ -117,7 +113,7 @@ export class ConnectionLimiter {
     const previous = state.stats
     const stats = { ...(await readConnectionStats(program, connection)), ended: previous?.ended ?? 0 }
     state.stats = stats
-    // It was restarted where it counts less than before.
+    // A counter that decreased means that the program restarted.
     if (previous && stats.refused > previous.refused) this.onRefused(program, stats)
     if (previous && stats.evicted > previous.evicted)
       this.onEvicted(program, stats.evicted - previous.evicted)
@@ -126,7 +122,7 @@ export class ConnectionLimiter {
     const usesTooMuchMemory = bytesMax > 0 && bytes > EVICTION_THRESHOLD * bytesMax
     if (!hasTooMany && !usesTooMuchMemory) return this.logRecovery(program)
     const anonymous = parseAnonymousClients((await connection.call('CLIENT', 'LIST')) as string)
-    // Who belongs here has its place, whatever strangers hold.
+    // Authenticated clients are never closed, so they reduce the capacity left for anonymous ones.
     const authenticated = connections - anonymous.length
     const excess = hasTooMany
       ? selectExcessClients(
@@ -189,7 +185,6 @@ class ProgramState {
   kernelKillAt = Number.NEGATIVE_INFINITY
   refusedAt = Number.NEGATIVE_INFINITY
   loggedAt = Number.NEGATIVE_INFINITY
-  /** Ended since the last calm. */
   killedSinceRecovery = 0
 }
 

@@ -8,22 +8,27 @@ import { readServiceAccount, readUserName } from '../../platform/accounts.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { pluralize } from '../../text/format/prose.ts'
-import { formatStorePorts, rules, STORE_RATE_LIMIT_TEXT, STRICT_PERIOD_SECONDS } from './nft-rules.ts'
+import {
+  buildNftRuleset,
+  formatStorePorts,
+  STORE_RATE_LIMIT_TEXT,
+  STRICT_PERIOD_SECONDS,
+} from './nft-rules.ts'
 
-/** Between two looks at how soon Redis and the Sentinel answer, and at whom the rules hold back; in ms. */
+/** Interval for checking whether Redis and Sentinel respond slowly. */
 const POLL_INTERVAL_MS = 250
 const LIST_INTERVAL_MS = 2000
-/** Where the kernel does not do it, it is asked again after so long, in milliseconds. */
+/** Delay before the next attempt when nftables is unavailable. */
 const RETRY_INTERVAL_MS = 600_000
 const NFT_TIMEOUT_MS = 5000
 const LOOPBACK = '127.0.0.1'
-/** Who else is held back is logged after so long, in milliseconds: an attacker may have many addresses. */
+/** Minimum time between log lines about newly throttled sources; an attacker may have many addresses. */
 const LOG_INTERVAL_MS = 10_000
 
 /**
- * Has the kernel police what each address sends to Redis and the Sentinel here, as a switch polices its
- * control plane. Neither of them has a limit of time: 50 connections that ask as fast as they are answered
- * stopped all writes for as long as they did (15 s of 15, measured).
+ * Uses nftables to rate-limit each address's traffic to the local Redis and Sentinel, like control plane
+ * policing on a switch. Neither limits a client's share of its time: 50 busy connections blocked all writes
+ * for 15 s out of 15 (measured).
  */
 export class NftPolicer {
   private readonly slowPrograms: () => readonly RedisProcess[]
@@ -42,8 +47,8 @@ export class NftPolicer {
   private strictAt = Number.NEGATIVE_INFINITY
 
   /**
-   * @param members the servers' own addresses, which are not policed
-   * @param slowPrograms which of the two answer late now (server/ratelimit/connection-limiter.ts)
+   * @param members returns the servers' addresses, which are exempt
+   * @param slowPrograms returns the programs that currently respond slowly (see ConnectionLimiter)
    */
   constructor(
     paths: Paths,
@@ -62,14 +67,14 @@ export class NftPolicer {
     this.table = address === undefined ? 'netq' : `netq_${address}`
   }
 
-  /** Whom the kernel holds back now, or why it polices nobody. */
+  /** The currently throttled addresses, or the reason why policing is off. */
   get policed(): PolicingStatus {
     return this.state
   }
 
   /**
-   * Writes the rules where they are not, and looks whom they hold back.
-   * @returns when to look again, in milliseconds
+   * Installs the rules if necessary and reads the throttled sources.
+   * @returns the delay until the next poll, in milliseconds
    */
   async poll(): Promise<number> {
     try {
@@ -85,27 +90,27 @@ export class NftPolicer {
       this.stop()
       const off = errorMessage(error)
       if (off !== this.state.off)
-        // Most containers may not: that is how they are, and nothing that went wrong.
+        // Not a warning: most containers lack the permission, which is normal.
         this.log.info(`per-address rate limiting for Redis and Sentinel is disabled: ${off}`)
       this.state = { held: [], off }
       return RETRY_INTERVAL_MS
     }
   }
 
-  /** Ends the rules, too. */
+  /** Stops nft, which also removes the rules. */
   stop(): void {
     this.nft?.end()
     this.nft = undefined
   }
 
-  /** The rules are stricter with those that send too much while one of these answers late. */
+  /** Applies the strict limit to heavy senders while one of these programs responds slowly. */
   private tightenLimits(slowPrograms: readonly RedisProcess[]): void {
     if (slowPrograms.length === 0 || performance.now() - this.strictAt < STRICT_PERIOD_SECONDS * 1000) return
     this.strictAt = performance.now()
     this.nft?.send(`add element ip ${this.table} late { ${formatStorePorts(...slowPrograms)} }`)
   }
 
-  /** @param more those that were not held back before */
+  /** Logs the sources that were not throttled at the previous poll. */
   private logThrottled([first, ...others]: readonly ThrottledSource[]): void {
     if (first === undefined || performance.now() - this.loggedAt < LOG_INTERVAL_MS) return
     this.loggedAt = performance.now()
@@ -118,7 +123,9 @@ export class NftPolicer {
     if (!this.nft?.running) {
       this.nft = new NftProcess(this.program)
       const services = readServiceAccount(this.paths)?.uid
-      this.nft.send(rules(this.table, this.address, services === undefined ? '0' : `0, ${services}`))
+      this.nft.send(
+        buildNftRuleset(this.table, this.address, services === undefined ? '0' : `0, ${services}`),
+      )
       this.exempted = ''
     }
     const exempt = [...new Set(this.exempt())].join(', ')
@@ -149,22 +156,22 @@ export class NftPolicer {
   }
 }
 
-/** Who is held back: an address, or a user of this server, who has its address. */
+/** A throttled remote address, or a local user, who is reported under this server's address. */
 interface ThrottledSource {
   readonly ip: string
   readonly name: string
-  /** What that may send, in words. */
+  /** The exceeded limit, as text. */
   readonly limit: string
 }
 
-/** What `nft -j list set` prints. */
+/** Output of `nft -j list set`. */
 interface NftSetListing {
   readonly nftables: readonly {
     readonly set?: { readonly elem?: { readonly elem: { readonly val: string | number } }[] }
   }[]
 }
 
-/** One nft that takes commands until it is ended, or with whoever has started it. */
+/** An interactive nft process. It exits when it is stopped or when its parent exits. */
 class NftProcess {
   private readonly child: ChildProcessWithoutNullStreams
   private readonly ended: Promise<never>
@@ -172,10 +179,11 @@ class NftProcess {
   running = true
 
   constructor(program: string) {
-    // It keeps a history of what was typed, at home.
+    // nft saves a command history in $HOME, hence /dev/null.
     const path = `${process.env.PATH}:/usr/sbin:/sbin`
     this.child = spawn(program, ['--json', '--interactive'], { env: { PATH: path, HOME: '/dev/null' } })
-    // It says at once what it cannot do, and goes on.
+    // nft reports a failed command on standard error and keeps running, so any output there counts as
+    // failure.
     this.ended = new Promise((_, reject) => {
       const end = (reason: string) => {
         this.running = false
@@ -196,7 +204,7 @@ class NftProcess {
     this.child.stdin.write(`${command}\n`)
   }
 
-  /** @returns the line that it answers */
+  /** Sends a command and returns its one-line response. */
   async request(command: string): Promise<string> {
     this.output = ''
     this.send(command)

@@ -4,40 +4,38 @@ import { HEALTH_PORT, SHOW_PORT } from '../../model/protocol/local-api.ts'
 import { PEER_PORT } from '../../model/protocol/peer.ts'
 import { listServicePorts } from '../redis/sockets.ts'
 
-/** What one address may send to the store, in MiB a second: 10,000 changes of 200 bytes. */
+/** Per-address limit for Redis and Sentinel: 10,000 changes of 200 bytes. */
 const STORE_MIB_PER_SECOND = 2
 /**
- * What it may while that answers late, in KiB a second, if it has sent much in the last minute: 2 MiB of the
- * shortest commands (`x`) are half a second of Redis' time, and a host may have two addresses.
+ * Limit for recent heavy senders while the program responds slowly. 2 MiB of the shortest command (`x`) cost
+ * Redis half a second, and a host may have two addresses.
  */
 const STRICT_KIB_PER_SECOND = 64
-/** That much, in KiB a second. */
+/** An address that exceeded this rate in the last minute is a heavy sender. */
 const HEAVY_SENDER_KIB_PER_SECOND = 256
-/** For so long that is so after each late answer, in seconds. */
+/** Time for which the strict limit applies after each slow response. */
 export const STRICT_PERIOD_SECONDS = 5
 /**
- * Connections that it may open there in a second, and how many at once. Each costs Redis 0.8 ms over TLS: on
- * a busy machine 400 at once had it taken for lost.
+ * Per-address limit on new connections. A TLS handshake costs Redis 0.8 ms, and a burst of 400 got the master
+ * declared lost on a busy machine.
  */
 const CONNECTIONS_PER_SECOND = 40
 const CONNECTION_BURST = 100
 /**
- * What one address may send to the ports that ask for questions, in KiB a second. Those are short; but a
- * thread of ours takes 9 us for 27 bytes that ask TLS for other keys, and 1.4 us for a piece of a body, which
- * is 6 bytes long: 4 MiB of either are all that it can do in a second.
+ * Per-address limit for the query ports. Queries are short, but a 27-byte TLS key update costs 9 us and a
+ * 6-byte body chunk 1.4 us, so 4 MiB per second of either would saturate a thread.
  */
 const QUERY_KIB_PER_SECOND = 512
 /**
- * The same where cts-auth is asked, which has the servers to look after: 200 questions for its health, or a
- * handshake and a refusal.
+ * Per-address limit for the ports of cts-auth, which must keep running the control loop. Allows 200 health
+ * requests, or a handshake and a rejection.
  */
 const CTS_AUTH_KIB_PER_SECOND = 64
-/** For so long an address is told of after it last sent more, in seconds. */
+/** Time for which an address is still reported after it last exceeded a limit. */
 const REPORT_PERIOD_SECONDS = 60
-/** No user has this number. */
 const INVALID_UID = 2 ** 32 - 1
 
-/** What each may send to the store in a second, in words. */
+/** The per-second limits for Redis and Sentinel, as text for log lines. */
 export const STORE_RATE_LIMIT_TEXT = {
   perAddress: `${STORE_MIB_PER_SECOND} MiB or ${CONNECTIONS_PER_SECOND} new connections`,
   perUser: `${STRICT_KIB_PER_SECOND} KiB`,
@@ -48,7 +46,7 @@ export const formatStorePorts = (...programs: readonly RedisProcess[]) =>
 
 const QUERY_PORTS = [CONSOLE_PLAIN_PORT, SHOW_PORT, HEALTH_PORT, CONSOLE_PORT]
 
-/** A chain that polices strangers by their addresses, and one for those who ask questions. */
+/** Builds the per-address chains: one for the store and two for the HTTP ports. */
 function buildAddressChains(): string[] {
   const over = (set: string, rate: string) =>
     `update @${set} { ip saddr limit rate over ${rate} } update @held { ip saddr } drop`
@@ -58,7 +56,8 @@ function buildAddressChains(): string[] {
     over('sent', `${STORE_MIB_PER_SECOND} mbytes/second`),
     `tcp dport @late ip saddr @busy ${over('sent_when_late', `${STRICT_KIB_PER_SECOND} kbytes/second`)}`,
   ]
-  // Not told of: whoever reads a long answer quickly sends so many receipts for it, and can do without some.
+  // Not reported as throttled: a client that reads a large response quickly sends this many ACKs, and
+  // tolerates losing some.
   const queryChain = (chain: string, kibibytes: number) =>
     `chain ${chain} { update @${chain} { ip saddr limit rate over ${kibibytes} kbytes/second } drop; }`
   return [
@@ -69,9 +68,9 @@ function buildAddressChains(): string[] {
 }
 
 /**
- * The same for the users of this machine. What one has written goes out after its socket is closed, too, and
- * is nobody's then: 19 MiB came at once, measured.
- * @param serviceUids the users that the programs of a server run as, by number
+ * Builds the chains for local users. Data that is still queued after a socket is closed has no owner (bursts
+ * of 19 MiB were measured), so each chain also limits packets without a UID.
+ * @param serviceUids comma-separated UIDs of netq's services
  */
 function buildUserChains(serviceUids: string): string[] {
   const over = (kibibytes: number) => `limit rate over ${kibibytes} kbytes/second`
@@ -84,17 +83,16 @@ function buildUserChains(serviceUids: string): string[] {
 }
 
 /**
- * The rules, as one line for nft, in a table that ends with the process that has written it: nothing is left
- * behind, whatever ends cts-auth, and a restart of the machine's own firewall does not remove it.
+ * Builds the ruleset as one line for nft. The table is owned by the nft process, so it disappears however
+ * cts-auth exits, and a restart of the host's firewall does not remove it.
  *
- * The servers are not policed, and their users have their addresses. So each server polices its own users
- * towards all of them: strictly, as agents are root. On the port of the servers nobody but cts-auth has
- * anything to say; and from none of these ports is anybody answered by a user's program, which could take one
- * while its own restarts.
- * @param address undefined: all of this machine's
- * @param serviceUids the users that the programs of a server run as, by number
+ * Server addresses are exempt, and local users share those addresses. So each server limits its own users'
+ * traffic to all servers, strictly, because agents run as root. Only root may connect to the peer port, and
+ * only netq's services may send from netq's ports, so a user cannot take over a port during a restart.
+ * @param address this server's address; undefined matches all local addresses
+ * @param serviceUids comma-separated UIDs of netq's services
  */
-export function rules(table: string, address: string | undefined, serviceUids: string): string {
+export function buildNftRuleset(table: string, address: string | undefined, serviceUids: string): string {
   const to = address === undefined ? '' : `ip daddr ${address} `
   const store = `tcp dport { ${formatStorePorts('redis', 'sentinel')} }`
   const ports = [formatStorePorts('redis', 'sentinel'), PEER_PORT, ...QUERY_PORTS].join(', ')

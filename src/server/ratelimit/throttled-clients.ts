@@ -2,10 +2,10 @@ import { isIPv4 } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { MAX_THROTTLED_ADDRESSES, type PolicingStatus } from '../../model/cluster/connections.ts'
 
-/** A port names one a minute (`logCrowds`): who goes on is named again before this is over. Milliseconds. */
+/** A listener reports an offender once a minute, so a persistent one is reported again before it expires. */
 const RETENTION_MS = 90_000
 
-/** The addresses that took more than their share of a port of this server lately. */
+/** Addresses that recently exceeded a connection or request limit on one of this server's ports. */
 export class ThrottledClients {
   private entries: readonly { readonly ip: string; readonly at: number }[] = []
 
@@ -14,7 +14,7 @@ export class ThrottledClients {
       this.entries = [{ ip, at: performance.now() }, ...this.entries].slice(0, MAX_THROTTLED_ADDRESSES)
   }
 
-  /** Lets netqd and the console name those of their ports. */
+  /** Adds the route through which netqd and the console report offenders on their ports. */
   registerRoute(api: FastifyInstance): void {
     api.post<{ Body: { ip?: unknown } }>('/v1/crowded', async ({ body }) => {
       this.add(body.ip)
@@ -22,7 +22,7 @@ export class ThrottledClients {
     })
   }
 
-  /** Those that the kernel holds back, and these. */
+  /** Adds these addresses to those throttled by nftables. */
   mergeInto(policed: PolicingStatus): PolicingStatus {
     const recent = this.entries.filter(({ at }) => performance.now() - at < RETENTION_MS).map(({ ip }) => ip)
     return { ...policed, held: [...new Set([...policed.held, ...recent])].slice(0, MAX_THROTTLED_ADDRESSES) }

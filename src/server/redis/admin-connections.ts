@@ -4,7 +4,7 @@ import type { Paths } from '../../platform/paths.ts'
 import { connectAsAdmin } from '../../store/client/admin-connection.ts'
 import { LocalRedisConnection } from '../../store/client/local-connection.ts'
 
-/** Calls a function of the library. Rejects with a sentence where Redis refuses because it has no replica. */
+/** Calls a function of the Lua library, and turns a NOREPLICAS error into a readable one. */
 export async function callStoreFunction(redis: Redis, name: string, ...args: string[]): Promise<unknown> {
   try {
     return await redis.call('FCALL', name, 0, ...args)
@@ -16,19 +16,22 @@ export async function callStoreFunction(redis: Redis, name: string, ...args: str
   }
 }
 
-/** The fields of a reply that has names and values in turns. */
+/** Parses a flat reply of alternating field names and values. */
 export function parseFieldPairs(flat: readonly string[]): Map<string, string> {
   const map = new Map<string, string>()
   for (let i = 0; i + 1 < flat.length; i += 2) map.set(flat[i]!, flat[i + 1]!)
   return map
 }
 
-/** Shorter than the others wait for this server's report: a frozen Sentinel is then seen as just that. */
+/**
+ * Shorter than the peers' timeout for this server's report, so that a frozen Sentinel does not make the whole
+ * server look unreachable.
+ */
 const TIMEOUTS = { connectMs: 300, commandMs: 500 }
-/** For a backup that is brought into the store: 50,000 keys take half a second. */
+/** For restores: swapping 50,000 keys takes half a second. */
 const LONG_TIMEOUTS = { commandMs: 30_000 }
 
-/** cts-auth's connections to the Redis and the Sentinel of its own server, as their administrator. */
+/** cts-auth's admin connections to the local Redis and Sentinel. */
 export class AdminConnections {
   readonly address: string
   readonly paths: Paths
@@ -37,9 +40,8 @@ export class AdminConnections {
   private readonly toSentinel: LocalRedisConnection<ClusterSecrets>
 
   /**
-   * @param secrets those of now: with others, as of a cluster that this server joins, the connections are
-   * made again
-   * @param onRedisLost told when the connection to Redis ends: it may have died
+   * @param secrets returns the current secrets; the connections reopen when they change, as after a join
+   * @param onRedisLost called when the Redis connection closes, which may mean that Redis died
    */
   constructor(
     paths: Paths,
@@ -73,7 +75,7 @@ export class AdminConnections {
     return (await this.toSentinel.get()).redis
   }
 
-  /** For commands that may take long, up to half a minute. */
+  /** For commands that may take up to 30 seconds. */
   async redisWithLongTimeout(): Promise<Redis> {
     return (await this.toRedisSlow.get()).redis
   }

@@ -1,16 +1,16 @@
-/** A connection of Redis or of a Sentinel as its CLIENT LIST tells it. */
+/** One entry of CLIENT LIST, from Redis or Sentinel. */
 export interface RedisClientInfo {
   readonly id: string
-  /** The address that it comes from. */
+  /** Source address. */
   readonly ip: string
   readonly idleSeconds: number
   readonly bytes: number
 }
 
 /**
- * Those of CLIENT LIST that came without a log-in. Who has logged in belongs here, and so does who comes over
- * the unix socket. A server's address makes nobody belong: any user of that server has it. (The replica and
- * the Sentinel of a member log in a moment after they have connected, and who came last is ended last.)
+ * Returns the unauthenticated TCP clients in CLIENT LIST output. A server's address grants no exemption,
+ * because every user on that server shares it. A peer's replica and Sentinel authenticate right after
+ * connecting, and the newest connections are closed last.
  */
 export function parseAnonymousClients(list: string): RedisClientInfo[] {
   const clients: RedisClientInfo[] = []
@@ -26,7 +26,7 @@ export function parseAnonymousClients(list: string): RedisClientInfo[] {
   return clients
 }
 
-/** What an address holds too many of. */
+/** The connections to close for one source address. */
 export interface ExcessClients {
   readonly ip: string
   readonly connectionCount: number
@@ -34,9 +34,9 @@ export interface ExcessClients {
 }
 
 /**
- * Which connections have to end so that all weigh no more than `room` together: those of the addresses that
- * hold most, which afterwards hold the same. An address that holds less loses nothing.
- * @param compare of an address's connections, which goes first
+ * Selects connections to close so that the total weight fits `capacity` (max-min fairness): the heaviest
+ * addresses are cut to an equal share, and lighter ones lose nothing.
+ * @param compare orders an address's connections; the first are closed first
  */
 export function selectExcessClients(
   clients: readonly RedisClientInfo[],
@@ -66,7 +66,7 @@ export function selectExcessClients(
   })
 }
 
-/** The most that each may have so that all have no more than `room`, where who has less keeps it. */
+/** Returns the largest per-address weight for which the total fits `capacity`. */
 function computeFairShare(weights: readonly number[], capacity: number): number {
   let remaining = capacity
   const ascending = weights.toSorted((a, b) => a - b)

@@ -18,29 +18,23 @@ import { MAX_REPLICA_LAG_S } from '../../store/client/replication.ts'
 import { buildRedisAcl, buildSentinelAcl } from './acl.ts'
 import { listBindAddresses } from './sockets.ts'
 
-/** Where the units of an installed machine are. */
 const UNIT_DIRECTORY = '/usr/lib/systemd/system'
-/**
- * The line of a configuration that says of which settings it is. Redis keeps it when it rewrites the file.
- */
+/** The comment line that holds the hash. CONFIG REWRITE preserves it. */
 const HASH_LINE = /^# settings [0-9a-f]+$/m
 
 /**
- * What tells the settings of two versions of this software from each other.
- * @param template what this version writes for no server in particular
- * @param unit the systemd unit with which it runs on an installed machine; what is said in comments does not
- * count
+ * Returns a comment line with a hash that identifies this release's settings. A changed hash causes a rolling
+ * restart.
+ * @param template the settings with placeholder values for everything server-specific
+ * @param unit the service's systemd unit, which is hashed without its comments
  */
-export function formatConfigHash(template: string, unit: string): string {
+function formatConfigHash(template: string, unit: string): string {
   const commands = readFileIfExists(`${UNIT_DIRECTORY}/${unit}`)?.replace(/^#.*\n/gm, '') ?? ''
   const digest = createHash('sha256').update(`${template}\n${commands}`).digest('hex')
   return `# settings ${digest.slice(0, 16)}`
 }
 
-/**
- * Whether a configuration was written by another version with other settings; one that is gone says nothing,
- * and one that is no file is to be rewritten.
- */
+/** Returns true if the file has a different hash or is a directory. A missing file is not drift. */
 export function hasConfigDrift(path: string, hashLine: string): boolean {
   if (lstatSync(path, { throwIfNoEntry: false })?.isDirectory()) return true
   const text = readIfRegularFile(path)
@@ -48,13 +42,13 @@ export function hasConfigDrift(path: string, hashLine: string): boolean {
 }
 
 /**
- * How Redis and Sentinel listen on the network. They show the certificate that this server's identity vouches
- * for (server/pki/service-certificates.ts), and ask for none, as agents have none.
- * @param port the page's
- * @param onlyTls nothing else is listened for, on the page's port; what they connect to themselves is over
- * TLS then, too, and has to show a certificate that a member vouches for
+ * Returns the port and TLS settings of Redis or Sentinel. They present a certificate signed by the server's
+ * identity, and request no client certificate because agents have none.
+ * @param port the standard port
+ * @param onlyTls serve only TLS, on the standard port; outgoing connections then use TLS too and require a
+ *   certificate signed by a member
  */
-export function formatPortSettings(port: number, onlyTls: boolean, paths: Paths): string[] {
+function formatPortSettings(port: number, onlyTls: boolean, paths: Paths): string[] {
   const { storeKey, storeCertificate, peerCaBundle } = paths
   return [
     `port ${onlyTls ? 0 : port}`,
@@ -66,48 +60,47 @@ export function formatPortSettings(port: number, onlyTls: boolean, paths: Paths)
   ]
 }
 
-/** Where a fenced Redis looks for its master: nobody listens on port 1, so it stays a replica of nobody. */
+/** Master address of a fenced Redis. Nothing listens on port 1, so it stays a replica without a master. */
 export const FENCE_ADDRESS = { ip: '127.0.0.1', port: 1 } as const
 
 /**
- * How many connections Redis and Sentinel have each. While more than half are taken, the addresses that hold
- * the most lose some (server/ratelimit/connection-limiter.ts).
+ * Connection limit of Redis and of Sentinel. Above half of it, ConnectionLimiter closes connections of the
+ * largest holders.
  */
 export const MAX_REDIS_CONNECTIONS = 10_000
 /**
- * What everybody's connections may take together, in bytes: past it Redis ends those that take the most. It
- * comes on top of what the data may take, so that who connects takes nothing from them.
+ * Memory for all client buffers, above which Redis evicts the largest clients. It is added to the data
+ * budget, so that connections cannot displace data.
  */
 const clientMemoryBytes = (memory: number) => Math.min(2 ** 31, Math.floor(memory / 8))
 /**
- * What the stream of replication is kept of, in bytes, so that a replica that was away a moment needs no
- * whole copy. It counts as memory that is used: on a small machine it must not take what the data need.
+ * Replication backlog, which spares a briefly disconnected replica a full sync. It counts as used memory, so
+ * it scales down on a small machine.
  */
 const backlogBytes = (memory: number) => Math.max(2 ** 20, Math.min(256 * 2 ** 20, Math.floor(memory / 8)))
 /**
- * The longest argument of a command, in bytes: a batch has 1 MiB, and an entry of the log that a backup
- * brings back the rows before it, too. The room for one is taken as soon as it is announced.
+ * A batch is at most 1 MiB, and a restored log entry also holds the previous rows. Redis allocates an
+ * argument's buffer as soon as its length is announced.
  */
 const REDIS_MAX_ARGUMENT_BYTES = 4 * 2 ** 20
-/** The most that is kept of a connection before it is carried out. */
 const MAX_QUERY_BUFFER_BYTES = 4 * REDIS_MAX_ARGUMENT_BYTES
-/** A connection on which nothing is said for so many seconds is ended: twice the longest heartbeat. */
+/** Twice the longest agent heartbeat interval. */
 const REDIS_IDLE_SECONDS = 600
 
 export interface RedisStartOptions {
-  /** The server's own address; undefined before it has one (a single server listens on all). */
+  /** Undefined for a standalone server without an address, which listens on all interfaces. */
   readonly address: string | undefined
-  /** A Redis is never started as a master: the one that is to be it is promoted once it is up. */
+  /** Redis always starts as a replica; a master is promoted once it is up. */
   readonly follow: 'nobody' | { readonly ip: string }
   readonly member: boolean
-  /** Clear text is refused. */
+  /** Refuse clear-text connections. */
   readonly onlyTls: boolean
 }
 
 /**
- * The whole of redis_6379.conf, rewritten before every start; what CONFIG REWRITE adds while it runs lives
- * until then. The values are those measured in docs/decisions/05-redis-settings.md.
- * @param limit how many bytes of memory the service of Redis may use, if that is known
+ * Returns redis_6379.conf, which is rewritten before every start; changes by CONFIG REWRITE last until then.
+ * The values are measured in docs/decisions/05-redis-settings.md.
+ * @param limit the Redis service's memory limit in bytes, if known
  */
 export function formatRedisConfig(
   paths: Paths,
@@ -133,7 +126,7 @@ function formatRedisSettings(
     address ? `bind ${listBindAddresses(address).join(' ')}` : 'bind * -::*',
     ...(address ? [`bind-source-addr ${address}`, `replica-announce-ip ${address}`] : []),
     `replica-announce-port ${REDIS_PORT}`,
-    // The network's user is limited by its rights, not by where it comes from.
+    // The default user is restricted by its ACL, not by its source address.
     'protected-mode no',
     `unixsocket ${paths.redisSocket}`,
     'unixsocketperm 700',
@@ -154,7 +147,7 @@ function formatRedisSettings(
     'repl-timeout 20',
     'repl-ping-replica-period 1',
     'client-output-buffer-limit replica 1gb 512mb 120',
-    // Whoever is no replica and no subscriber: netqd reads large tables, and reads them at once.
+    // Large enough for netqd, which reads whole tables in one go.
     'client-output-buffer-limit normal 1gb 256mb 60',
     `proto-max-bulk-len ${REDIS_MAX_ARGUMENT_BYTES}`,
     `client-query-buffer-limit ${MAX_QUERY_BUFFER_BYTES}`,
@@ -174,7 +167,7 @@ function formatRedisSettings(
   return `${lines.join('\n')}\n`
 }
 
-/** The settings of this version, whatever the server and its role; see isOfOthers. */
+/** Hash of this release's Redis settings, independent of server and role. */
 export const REDIS_CONFIG_HASH = formatConfigHash(
   formatRedisSettings(
     resolvePaths('/'),
@@ -187,22 +180,18 @@ export const REDIS_CONFIG_HASH = formatConfigHash(
 )
 
 /**
- * How long a master must not answer until a Sentinel holds it for lost, in milliseconds: longer than a
- * process may stand still on a machine that is busy. A master that is really gone is found out by the
- * servers, and sooner (master-probe.ts).
+ * Longer than a process may stall on a busy machine. A master that is really gone is detected sooner by the
+ * servers (server/control/observe/master-probe.ts).
  */
 const DOWN_AFTER_MS = 3000
-/**
- * After an attempt or a vote the next failover comes after twice this time, in milliseconds: a second loss
- * waits.
- */
+/** After a failover attempt or a vote, Sentinel waits twice this time before the next failover. */
 const FAILOVER_TIMEOUT_MS = 4000
 
-/** What the connections of a Sentinel may take together, in bytes: 10,000 that are idle take 150 MiB. */
+/** 10,000 idle connections use 150 MiB. */
 const SENTINEL_CLIENT_MEMORY_BYTES = 256 * 2 ** 20
-/** The longest argument of a command, in bytes: the least that Redis takes for it. */
+/** The lowest value that Redis accepts. */
 const SENTINEL_MAX_ARGUMENT_BYTES = 2 ** 20
-/** A connection on which nothing is said for so many seconds is ended; who belongs here asks every second. */
+/** Legitimate clients send a command every second. */
 const SENTINEL_IDLE_SECONDS = 60
 
 export interface SentinelOptions {
@@ -210,17 +199,17 @@ export interface SentinelOptions {
   readonly order: readonly string[]
   readonly clusterId: string
   readonly master: string
-  /** The epoch in which this master was chosen. */
+  /** The epoch in which this master was elected. */
   readonly epoch: number
-  /** The last epoch in which the Sentinel here gave its vote: it must not vote twice in one. */
+  /** The last epoch in which the local Sentinel voted. It must not vote twice in one epoch. */
   readonly votedEpoch: number
-  /** Clear text is refused. */
+  /** Refuse clear-text connections. */
   readonly onlyTls: boolean
 }
 
 /**
- * The whole of snt1.conf, rewritten before every start: the membership comes from the operator's list, not
- * from what the Sentinel once heard, so that none that is gone stays known and a damaged file does no harm.
+ * Returns snt1.conf, which is rewritten before every start. Membership comes from the server list instead of
+ * Sentinel's discovery, so removed servers are forgotten and a corrupt file is harmless.
  */
 export function formatSentinelConfig(
   paths: Paths,
@@ -261,7 +250,7 @@ function formatSentinelSettings(
     ...buildSentinelAcl(secrets, admin).map((user) => `user ${user}`),
     `sentinel sentinel-user ${SENTINEL_USER}`,
     `sentinel sentinel-pass ${secrets.sentinel}`,
-    `sentinel myid ${sentinelId(options.clusterId, address)}`,
+    `sentinel myid ${computeSentinelId(options.clusterId, address)}`,
     `sentinel announce-ip ${address}`,
     `sentinel announce-port ${SENTINEL_PORT}`,
     'sentinel resolve-hostnames no',
@@ -276,13 +265,14 @@ function formatSentinelSettings(
     `sentinel leader-epoch ${name} ${Math.max(epoch, options.votedEpoch)}`,
     ...replicas.map((ip) => `sentinel known-replica ${name} ${ip} ${REDIS_PORT}`),
     ...peers.map(
-      (ip) => `sentinel known-sentinel ${name} ${ip} ${SENTINEL_PORT} ${sentinelId(options.clusterId, ip)}`,
+      (ip) =>
+        `sentinel known-sentinel ${name} ${ip} ${SENTINEL_PORT} ${computeSentinelId(options.clusterId, ip)}`,
     ),
     `sentinel current-epoch ${Math.max(epoch, options.votedEpoch)}`,
   ].join('\n')}\n`
 }
 
-/** The settings of this version, whatever the server and its cluster; see isOfOthers. */
+/** Hash of this release's Sentinel settings, independent of server and cluster. */
 export const SENTINEL_CONFIG_HASH = formatConfigHash(
   formatSentinelSettings(resolvePaths('/'), deriveSecrets(''), '', {
     address: '0.0.0.0',
@@ -297,8 +287,8 @@ export const SENTINEL_CONFIG_HASH = formatConfigHash(
 )
 
 /**
- * An epoch of the Sentinel that wrote this file: in which its master was chosen (config), or in which it gave
- * its last vote (leader); 0 if the file does not say.
+ * Reads an epoch from a Sentinel configuration: that of the master's election (`config-epoch`) or of the last
+ * vote (`leader-epoch`). Returns 0 if it is absent.
  */
 export function parseSentinelEpoch(
   config: string | undefined,
@@ -307,12 +297,12 @@ export function parseSentinelEpoch(
   return Number(new RegExp(`^sentinel ${directive} \\S+ (\\d+)`, 'm').exec(config ?? '')?.[1] ?? 0)
 }
 
-/** A Sentinel's identity, the same on every start and known to the others without asking. 40 hex digits. */
-function sentinelId(clusterId: string, address: string): string {
+/** A Sentinel ID (40 hex digits) that is stable across restarts and that peers can compute. */
+function computeSentinelId(clusterId: string, address: string): string {
   return createHash('sha1').update(`${clusterId} ${address}`).digest('hex')
 }
 
-/** What runs here may have been started by another version of this software, with other settings. */
+/** Returns the services whose configuration was written by a release with different settings. */
 export function findOutdatedServices({ redisConfig, sentinelConfig }: Paths): ('redis' | 'sentinel')[] {
   return [
     ...(hasConfigDrift(redisConfig, REDIS_CONFIG_HASH) ? (['redis'] as const) : []),

@@ -29,8 +29,8 @@ import { findAofHoles } from '../../store/aof/repair.ts'
 import { pluralize } from '../../text/format/prose.ts'
 
 /**
- * Whether the append only file of a stopped Redis cannot be loaded. redis-check-aof says so; of a Redis that
- * ends while it loads, its own log alone would, which is for people.
+ * Checks the append-only file of a stopped Redis with redis-check-aof. Redis itself reports a failed load
+ * only in its log, which is not machine-readable.
  */
 export async function isAofCorrupt(paths: Paths): Promise<boolean> {
   const directory = join(paths.redisData, AOF_DIRECTORY)
@@ -52,9 +52,8 @@ function listFilesToCheck(directory: string): string[] {
 }
 
 /**
- * Makes the folder of a Redis that is about to be started, if it is gone, and closes the holes in its append
- * only file. The folder is the services' user's, who alone writes there: root that did could be made to write
- * elsewhere.
+ * Creates the data directory if it is missing, and repairs holes in the append-only file. The repair runs as
+ * the service user, who owns the directory: root could be tricked into writing elsewhere.
  */
 export async function prepareDataDirectory({ paths, log }: { paths: Paths; log: Log }): Promise<void> {
   const { redisData } = paths
@@ -79,13 +78,13 @@ export async function prepareDataDirectory({ paths, log }: { paths: Paths; log: 
 const { O_DIRECTORY, O_NOFOLLOW } = constants
 
 /**
- * What is put there: data that had to make room, and data that are damaged, of which a newer copy is about to
- * come. So many of each are kept: the archive must not fill the disk.
+ * Number of archives kept per kind, so that they cannot fill the disk. `redis` is data that was replaced;
+ * `damaged` is corrupt data that is about to be resynced.
  */
 const MAX_ARCHIVES = { redis: 5, damaged: 1 }
 type ArchiveKind = keyof typeof MAX_ARCHIVES
 
-/** Puts the data of a stopped Redis aside, so that it starts empty. @returns where they are now */
+/** Archives the data of a stopped Redis, so that it starts empty. @returns the archive's path */
 export function moveToArchive(paths: Paths, kind: ArchiveKind = 'redis'): string {
   const directory = allocateArchivePath(paths, kind)
   if (existsSync(paths.redisData)) {
@@ -96,12 +95,13 @@ export function moveToArchive(paths: Paths, kind: ArchiveKind = 'redis'): string
 }
 
 /**
- * Keeps the data of a running Redis that is about to take another's copy: by hard links, which cost no time
- * and no room; Redis writes its next files under new names. @returns where they are
+ * Archives the data of a running Redis before a full sync replaces it. Hard links cost no time or space, and
+ * are safe because Redis writes its next files under new names.
+ * @returns the archive's path
  */
 export function linkToArchive(paths: Paths): string {
   const directory = allocateArchivePath(paths)
-  // Held open: a link that takes the folder's place meanwhile leads nowhere.
+  // Keep the directory open, so that replacing it with a symlink has no effect.
   const dir = openSync(join(paths.redisData, AOF_DIRECTORY), O_DIRECTORY | O_NOFOLLOW)
   try {
     const from = `/proc/self/fd/${dir}`
@@ -114,7 +114,7 @@ export function linkToArchive(paths: Paths): string {
   return directory
 }
 
-/** The name of a new folder in the archive; the oldest ones make room for it. */
+/** Returns the path for a new archive, after deleting the oldest ones of its kind. */
 export function allocateArchivePath(paths: Paths, kind: ArchiveKind = 'redis'): string {
   mkdirSync(paths.archive, { recursive: true, mode: 0o750 })
   const names = readdirSync(paths.archive).filter((name) => name.startsWith(`${kind}_`))

@@ -10,11 +10,10 @@ import { parseFieldPairs } from './admin-connections.ts'
 import { formatSentinelConfig, parseSentinelEpoch, type SentinelOptions } from './config.ts'
 
 /**
- * Has the Sentinel of this server fail over from the master that it watches, in an epoch above `epoch`, the
- * newest that any server has seen. A Sentinel counts on from the newest that it has heard of itself, which it
- * is told every 2 s: with an epoch that another one had already, the two would watch different masters for
- * ever.
- * @param from the master that is to be replaced: rejects if this Sentinel watches another one
+ * Makes the local Sentinel fail over in an epoch above `epoch`, the highest that any server has seen.
+ * Sentinel increments the highest epoch that it knows, which may be 2 s out of date. If it reused another
+ * Sentinel's epoch, the two would monitor different masters forever.
+ * @param from the master to replace; rejects if Sentinel monitors a different one
  */
 export async function forceSentinelFailover(sentinel: Redis, epoch: number, from?: string): Promise<void> {
   const master = parseFieldPairs(
@@ -24,23 +23,19 @@ export async function forceSentinelFailover(sentinel: Redis, epoch: number, from
   if (from !== undefined && ip !== from) throw new Error(`the local Sentinel monitors ${ip}, not ${from}`)
   if (Number(master.get('config-epoch')) < epoch) {
     const id = String(await sentinel.call('SENTINEL', 'MYID'))
-    // Asked for its vote in an epoch, for itself, it takes the epoch for the current one.
+    // A vote request for itself makes Sentinel adopt the epoch as its current one.
     await sentinel.call('SENTINEL', 'IS-MASTER-DOWN-BY-ADDR', ip, REDIS_PORT, epoch, id)
   }
   await sentinel.call('SENTINEL', 'FAILOVER', SENTINEL_MASTER_NAME)
 }
 
-/**
- * How often a Sentinel asks its Redis servers for their state, in milliseconds. It forgets that when it ends.
- */
+/** Interval at which Sentinel polls the Redis servers with INFO. The setting is lost on restart. */
 export const SENTINEL_INFO_PERIOD_MS = 500
-/** How long it may take until it answers, in milliseconds. */
 const START_TIMEOUT_MS = 2000
 
 /**
- * Starts or restarts the Sentinel of this server, with nothing but the list, the master and the epoch.
- * Rejects with a sentence if it does not answer.
- * @param warn is told what was damaged and is rewritten
+ * Starts or restarts the local Sentinel with a fresh configuration. Rejects if it does not respond.
+ * @param warn called if the configuration path had to be repaired
  */
 export async function startSentinel(
   paths: Paths,
@@ -54,7 +49,7 @@ export async function startSentinel(
   await services.stop('sentinel')
   const previous = readIfRegularFile(paths.sentinelConfig)
   const epochs = {
-    // The reports may not have the newest epoch: that of a failover which only this Sentinel saw to its end.
+    // The reports may lack the epoch of a failover that only this Sentinel saw complete.
     epoch: Math.max(options.epoch, parseSentinelEpoch(previous, 'config-epoch')),
     votedEpoch: parseSentinelEpoch(previous, 'leader-epoch'),
   }
@@ -74,7 +69,7 @@ export async function startSentinel(
   }
 }
 
-/** It reads its Redis' roles and priorities every 10 s by default: a switchover would wait for that. */
+/** By default Sentinel refreshes roles and priorities every 10 s, which would delay a switchover. */
 export async function setSentinelInfoPeriod(local: AdminConnections): Promise<void> {
   await (await local.sentinel()).call('SENTINEL', 'DEBUG', 'INFO-PERIOD', SENTINEL_INFO_PERIOD_MS)
 }

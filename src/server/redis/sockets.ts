@@ -5,25 +5,22 @@ import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../store/client/constan
 
 const run = promisify(execFile)
 
-/** The ports of the store, in clear text and over TLS. */
+/** Returns the clear-text and TLS ports of Redis or Sentinel. */
 export function listServicePorts(program: RedisProcess): readonly [number, number] {
   const port = program === 'redis' ? REDIS_PORT : SENTINEL_PORT
   return [port, toTlsPort(port)]
 }
 
-/**
- * Where Redis listens on a server with this address: the programs of the server need not know it, as they use
- * the loopback.
- */
+/** Redis also binds the loopback address, so that local programs need not know the server's address. */
 export const listBindAddresses = (address: string): readonly string[] =>
   address.startsWith('127.') ? [address] : [address, '127.0.0.1']
 
 /**
- * Has the kernel end the connections to one of these programs that come from the address which holds most, if
- * those are more than `many`: for when all are taken, and the program itself cannot be asked to do it.
- * Rejects where the kernel cannot (INET_DIAG_DESTROY) or may not. Where that is the address of a server, one
- * of its users does it: its replica and its Sentinel connect again, and go on where they were.
- * @param address this server's own; undefined: any of this machine
+ * Has the kernel close all connections to the program from the address that holds the most, if it holds more
+ * than `threshold`. Used when the program has no free connection for CLIENT KILL. If the address is a peer's
+ * (a user there is responsible), its replica and Sentinel reconnect and resume. Rejects without
+ * INET_DIAG_DESTROY support or permission.
+ * @param address this server's address; undefined matches all local addresses
  */
 export async function killTopClientSockets(
   program: RedisProcess,

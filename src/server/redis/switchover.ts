@@ -4,45 +4,33 @@ import { connectRedis, type RedisConnectOptions } from '../../store/client/conne
 import { REDIS_PORT } from '../../store/client/constants.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 
-/**
- * How long writes may be paused; then Redis takes them again by itself. Less than the Sentinels' patience;
- * milliseconds.
- */
+/** Redis resumes writes by itself after this time. Shorter than Sentinel's down-after time. */
 const WRITE_PAUSE_MS = 900
-/**
- * How long the successor may take to have everything, in milliseconds: far less, so that the pause still
- * holds.
- */
+/** Time for the candidate to reach the master's offset. Well within the write pause. */
 const CATCH_UP_TIMEOUT_MS = 400
-/**
- * How long its answer may take, in milliseconds: whether it is the master is asked after that, and within the
- * pause.
- */
+/** Timeout of the promotion request. Leaves time to probe the candidate's role within the write pause. */
 export const PROMOTE_TIMEOUT_MS = 600
 const ROLE_PROBE_TIMEOUT_MS = 200
 
 /**
- * Hands the master's role over without losing a write: writes are paused, the successor is told the master's
- * offset and promotes itself once it is at the very same, and the master follows it. Where it stops before
- * the promotion, the pause runs out and nothing has changed; after it, the former master is a replica of its
- * successor, whose own cts-auth then tells the Sentinels.
+ * Performs the master's side of a switchover without losing a write: pauses writes, has the candidate promote
+ * itself at exactly the master's offset, then replicates from it. If this stops before the promotion, the
+ * pause expires and nothing has changed. Afterwards the new master's cts-auth informs the Sentinels.
  *
- * Redis' own FAILOVER was measured first: 45-1040 ms, median 750 ms, because it waits for a replica's
- * periodic acknowledgement whenever a WAIT came just before, and agents always WAIT. Reading the offsets
- * instead takes 2-5 ms.
+ * Redis's FAILOVER command took 45 to 1040 ms (median 750 ms), because after a WAIT it waits for the
+ * replica's periodic acknowledgment, and agents always WAIT. Comparing offsets takes 2 to 5 ms.
  *
- * Rejects with a sentence if nothing was changed.
- * @param promote has the successor take over at this offset of the replication (bytes)
- * @param judge how the successor is judged over TLS, where clear text is refused
+ * Rejects if the candidate was not promoted.
+ * @param promote asks the candidate to promote itself at this replication offset
+ * @param verifyCertificate verifies the candidate's certificate in TLS-only mode
  */
 export async function demoteMaster(
   master: Redis,
   to: string,
   promote: (offset: number) => Promise<void>,
-  judge?: RedisConnectOptions['verifyCertificate'],
+  verifyCertificate?: RedisConnectOptions['verifyCertificate'],
 ): Promise<void> {
-  // A ping to the replicas in between would put the master's offset beyond its successor's: a full copy would
-  // follow.
+  // A replication ping would move the master's offset past the candidate's and force a full sync.
   const period = ((await master.config('GET', 'repl-ping-replica-period')) as string[])[1] ?? '10'
   await master.config('SET', 'repl-ping-replica-period', '3600')
   try {
@@ -50,8 +38,8 @@ export async function demoteMaster(
     try {
       await promote(new RedisInfo(await master.info('replication')).requireNumber('master_repl_offset'))
     } catch (error) {
-      // An answer that is lost, or late, is none that says no.
-      if (!(await isMaster(to, judge))) throw error
+      // A lost or late response does not prove that the promotion failed.
+      if (!(await isMaster(to, verifyCertificate))) throw error
     }
     await master.call('REPLICAOF', to, REDIS_PORT)
   } finally {
@@ -61,11 +49,10 @@ export async function demoteMaster(
 }
 
 /**
- * The successor's part: it is promoted at this offset of its master, neither before nor after. A master that
- * has taken writes since, because its pause has run out, is further: a request that comes late does no harm.
- * Rejects with a sentence if it was not promoted.
- * @param ip the successor's address
- * @param isAwaited whether the master still waits for the answer
+ * Performs the candidate's side of a switchover: promotes it at exactly this offset, or rejects. A late
+ * request is harmless, because a master that has resumed writes is past the offset.
+ * @param ip the candidate's address
+ * @param isAwaited returns whether the master is still waiting for the response
  */
 export async function promoteAtOffset(
   candidate: Redis,
@@ -89,13 +76,16 @@ export async function promoteAtOffset(
 
 const toPromotionError = (problem: string) => new ApiError(apiErrors.create('not-taken-over', { problem }))
 
-/** Whether the Redis of a server says that it is a master; anybody may ask it that. */
-async function isMaster(host: string, judge: RedisConnectOptions['verifyCertificate']): Promise<boolean> {
+/** Asks a server's Redis for its role, which needs no credentials. */
+async function isMaster(
+  host: string,
+  verifyCertificate: RedisConnectOptions['verifyCertificate'],
+): Promise<boolean> {
   try {
     const timeouts = {
       connectMs: ROLE_PROBE_TIMEOUT_MS,
       commandMs: ROLE_PROBE_TIMEOUT_MS,
-      ...(judge ? { verifyCertificate: judge } : {}),
+      ...(verifyCertificate ? { verifyCertificate: verifyCertificate } : {}),
     }
     const redis = await connectRedis({ host, port: REDIS_PORT, ...timeouts })
     try {

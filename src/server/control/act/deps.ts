@@ -1,4 +1,4 @@
-/** What a server has only once it has an address: without one it is alone, with no others to speak with. */
+/** Unwraps a dependency that exists only once the server has an address, such as the peer client. */
 export function requireAddressed<T>(value: T | undefined): T {
   if (value === undefined) throw new Error('this server has no address: set NETQ_ADDRESS')
   return value

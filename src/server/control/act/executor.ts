@@ -25,7 +25,7 @@ import { SentinelLauncher } from './sentinel-launcher.ts'
 import { SwitchoverExecutor } from './switchover.ts'
 
 /**
- * Carries decisions out on this server. Every action may be repeated, and may fail: the loop then decides
+ * Executes control actions on this server. Every action may be repeated or may fail; the loop then decides
  * again.
  */
 export class ActionExecutor {
@@ -43,13 +43,13 @@ export class ActionExecutor {
   private readonly sentinelLauncher: SentinelLauncher
   private readonly switchover: SwitchoverExecutor
   private readonly membership: MembershipExecutor
-  /** The last change that this server refused, as the master. */
+  /** The last proposal that this server rejected as master. */
   refusal: ProposalRejection | undefined
-  /** What of that has not been started since. */
+  /** Services that still run with outdated settings. */
   readonly outdated: Set<'redis' | 'sentinel'>
   /**
-   * Why this server is the master, for the history; said with the next mark. A Sentinel that promotes it says
-   * nothing here.
+   * Cause for the failover history, written with the next heartbeat. Defaults to a failover, because Sentinel
+   * promotes a server without notifying cts-auth.
    */
   promotionCause: string
 
@@ -61,9 +61,9 @@ export class ActionExecutor {
     state: ClusterState
     peers: PeerClient | undefined
     secrets: ClusterSecrets
-    /** The password of the administrator of this server's Redis and Sentinel. */
+    /** Admin password of the local Redis and Sentinel. */
     admin: string
-    /** What was started by another version of this software, with other settings. */
+    /** Services that were started with another release's settings. */
     outdated: readonly ('redis' | 'sentinel')[]
     log: Log
   }) {
@@ -74,7 +74,7 @@ export class ActionExecutor {
     this.state = deps.state
     this.peers = deps.peers
     this.log = deps.log
-    // A single server that is the master under another address than before has just been given that.
+    // A standalone server can appear as a new master only because its address changed.
     this.promotionCause = this.state.desired?.formed
       ? MASTER_CHANGE_CAUSES.failover
       : MASTER_CHANGE_CAUSES.address
@@ -88,20 +88,19 @@ export class ActionExecutor {
     this.switchover = new SwitchoverExecutor(shared)
   }
 
-  /** Those of now: they change when this server joins a cluster, and when it leaves one. */
+  /** The current secrets, which change when this server joins or leaves a cluster. */
   get secrets(): ClusterSecrets {
     return this.membership.secrets
   }
 
-  /** Whether the data of its Redis cannot be loaded at all. */
   get isAofCorrupt(): boolean {
     return this.redisLauncher.isAofCorrupt
   }
 
-  /** Rejects with one sentence if it could not be done. */
+  /** Rejects if the action fails. */
   async execute(action: ControlAction, view: ControlView): Promise<void> {
     if (this.caBundle.update(view) && view.mine.redis?.onlyTls) {
-      // Redis reads them again when it is told where they are; a Sentinel when it is started.
+      // Redis reloads the CA file when the setting is set again; Sentinel needs a restart.
       await (await this.local.redis()).config('SET', 'tls-ca-cert-file', this.paths.peerCaBundle)
       if (view.mine.sentinel?.onlyTls) this.outdated.add('sentinel')
     }
@@ -167,7 +166,7 @@ export class ActionExecutor {
       case 'switch-over':
         return this.switchover.demote(action.to, view)
       case 'finish-switchover':
-        // First: a Sentinel whose answer comes too late does it all the same.
+        // Set the cause first: Sentinel fails over even if its response times out.
         this.promotionCause = MASTER_CHANGE_CAUSES.switchover
         await forceSentinelFailover(
           await this.local.sentinel(),
@@ -198,7 +197,9 @@ export class ActionExecutor {
     }
   }
 
-  /** Asks `helper`, and has the others look at once: they have to follow whom its Sentinel promotes. */
+  /**
+   * Asks `helper` to fail over, and wakes the other peers so that they follow the promoted replica promptly.
+   */
   private async requestFailover(helper: string, view: ControlView): Promise<void> {
     const peers = requireAddressed(this.peers)
     await peers.failover(helper, findHighestEpoch(collectReports(view)))
@@ -206,28 +207,27 @@ export class ActionExecutor {
   }
 
   /**
-   * Has the Sentinel of this server fail over from the master `ip`, which is dead: its own server, or a
-   * majority, says so. `epoch`: the newest that who says so has seen.
+   * Makes the local Sentinel fail over from `ip`, which its own server or a majority reports dead. `epoch` is
+   * the highest that the requester has seen.
    */
   async failover(ip: string, epoch: number): Promise<void> {
     await forceSentinelFailover(await this.local.sentinel(), epoch, ip)
   }
 
-  /** Restarts the Sentinel of this server, with nothing but the list, the master and the epoch. */
+  /** Restarts the local Sentinel with a fresh configuration. */
   async restartSentinel(master: string, epoch: number): Promise<void> {
     this.state.requireMember()
     await this.sentinelLauncher.start(master, epoch)
   }
 
-  /** Makes the Redis of this server the master, because `master` hands over to it and is at this offset. */
+  /** Promotes the local Redis at this offset, at the request of `master`. */
   async promoteAtOffset(master: string, offset: number, isAwaited: () => boolean): Promise<void> {
     await this.switchover.promote(master, offset, isAwaited)
   }
 
   private async follow(master: string): Promise<void> {
     const redis = await this.local.redis()
-    // A master that gives way may hold what no replica has: it is kept before the other's copy takes its
-    // place.
+    // A demoted master may hold writes that no replica has. Archive them before the sync overwrites them.
     if (((await redis.call('ROLE')) as string[])[0] === 'master') this.archiveBeforeDemotion(master)
     await redis.call('REPLICAOF', master, REDIS_PORT)
   }
@@ -238,7 +238,7 @@ export class ActionExecutor {
         `demoting this server to a replica of ${master}; its data is archived in ${linkToArchive(this.paths)}`,
       )
     } catch (error) {
-      // A second master is worse than a copy less.
+      // Demote anyway: split brain is worse than a missing archive.
       this.log.error(
         `demoting this server to a replica of ${master}; cannot archive its data: ${errorMessage(error)}`,
       )
@@ -261,18 +261,16 @@ export class ActionExecutor {
   private async applyMasterConfig(minReplicas: 0 | 1): Promise<void> {
     const redis = await this.local.redis()
     if (await loadLuaLibrary(redis, this.secrets.prefix)) this.log.info('loaded the function library')
-    // The period too: a hand-over that was interrupted leaves it long.
+    // Also reset the ping period, which an interrupted switchover leaves high.
     await redis.config('SET', 'min-replicas-to-write', minReplicas, 'repl-ping-replica-period', 1)
-    // A single server that was given its address later has a Redis that was started without it.
+    // A standalone server may have received its address after Redis started.
     if (this.address !== undefined)
       await redis.config('SET', 'bind-source-addr', this.address, 'replica-announce-ip', this.address)
     const { desired } = this.state
-    // Agents follow this list: alone, it is this server; while a cluster is being formed, they stay with what
-    // they have.
+    // Agents follow this list. While a cluster is forming it is empty, so they keep their current list.
     const standaloneList = desired?.formed ? '' : (this.address ?? '')
     const servers = minReplicas === 1 && desired ? desired.order.join(' ') : standaloneList
-    // A server that ended its cluster keeps its name in the store: agents believe only their own cluster's
-    // servers.
+    // After dissolving a cluster, keep its ID in the store: agents trust only servers of their own cluster.
     const endedCluster = this.state.left?.order[0] === this.address ? this.state.left : undefined
     const { clusterId, generation } = (desired?.formed ? desired : endedCluster) ?? {
       clusterId: '',

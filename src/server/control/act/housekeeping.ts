@@ -10,9 +10,9 @@ import type { ControlView } from '../decide/types.ts'
 import { parseDataMemory, StreamRetention, StreamSizeEstimator } from './stream-retention.ts'
 
 /**
- * What the agents are told of the servers' certificates: `<address> <fingerprint> ...`. An agent speaks with
- * a server that it knows over TLS only, so that a server is named once all of it listens for that. One that
- * does not answer now stays as it was.
+ * Returns the pins published to agents, as `<address> <fingerprint> ...`. Agents use only TLS with a pinned
+ * server, so a server is listed once both its Redis and Sentinel offer TLS. An unreachable server keeps its
+ * pin.
  */
 export function formatPublishedPins(view: ControlView): string {
   const { mine } = view
@@ -35,19 +35,18 @@ function getPublishablePin({ redis, fingerprint, outdated }: ServerReport): stri
   return offersTls ? fingerprint : undefined
 }
 
-/** So long without a look it was not the master: what it knows is of before. */
+/** A longer pause between runs means that this server was not the master, so its state is stale. */
 const STALE_AFTER_MS = 5000
-/** Of a stream so many nodes are looked at to learn how large it is: 1 ms. */
+/** Stream nodes sampled to estimate a stream's size, which takes 1 ms. */
 const MEMORY_USAGE_SAMPLES = 1000
 
 const STREAMS = ['log', 'stats'] as const
 
-/** What the master sees to once a second: the limits in force, and how far back the log reaches. */
+/** The master's once-a-second maintenance: publishes the effective limits and adapts stream retention. */
 export class MasterHousekeeping {
   private readonly retention = new StreamRetention()
   private readonly sizes = { log: new StreamSizeEstimator(), stats: new StreamSizeEstimator() }
   private lastRunAt = Number.NEGATIVE_INFINITY
-  /** What fills the room, as of the last look; undefined: this server was not the master just now. */
   private lastUsage: MemoryBreakdown | undefined
 
   get memoryUsage(): MemoryBreakdown | undefined {
@@ -55,8 +54,8 @@ export class MasterHousekeeping {
   }
 
   /**
-   * @param staged a backup makes the store twice as large for a while, which is no reason to forget anything
-   * @returns the times before which entries of the log and of the statistics may go, ms since the epoch
+   * @param staged true while a staged backup temporarily doubles the store, which must not cause trimming
+   * @returns the cutoff times for the log and the statistics, in Unix milliseconds
    */
   async run(redis: Redis, prefix: string, staged: boolean): Promise<{ log: number; stats: number }> {
     const keys = buildStoreKeys(prefix)

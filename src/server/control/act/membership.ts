@@ -22,13 +22,11 @@ import type { ControlView } from '../decide/types.ts'
 import { requireAddressed } from './deps.ts'
 
 /**
- * Sends servers away that were replaced and still run: one whose cts-auth is dead learns nothing of that. Its
- * Sentinel would go on naming itself to the members', and its Redis, a replica with everything, could be
- * promoted. The Sentinel forgets the cluster, and the Redis follows nobody from then on; what it holds stays.
- * A server that has left by itself has other log-ins and is not touched, and one that does not answer does no
- * harm. It is told as a Sentinel would tell it: that log-in is known to a former member, and may no more than
- * this takes. Never rejects.
- * @param getVerifier how one is judged over TLS, where clear text is refused
+ * Detaches removed servers that are still running because their cts-auth is dead. Such a Sentinel would keep
+ * announcing itself, and its Redis could be promoted. Afterwards the Sentinel monitors nothing, and the Redis
+ * is fenced with its data intact. A server that left cleanly has new credentials and is unaffected. Uses the
+ * Sentinel user, which the removed server already knows and which has no further permissions. Never rejects.
+ * @param getVerifier returns the certificate check for a server in TLS-only mode
  */
 export async function evictRemovedServers(
   removedServers: readonly string[],
@@ -37,13 +35,17 @@ export async function evictRemovedServers(
   log: Log,
   getVerifier: (ip: string) => RedisConnectOptions['verifyCertificate'],
 ): Promise<void> {
-  // The log-in is shown to servers only that were members once, and know it.
+  // Send the credentials only to former members, which already know them.
   for (const host of removedServers.filter((ip) => state.pin(ip) !== undefined)) {
     const send = async (port: number, ...command: [string, ...(string | number)[]]) => {
       try {
         const login = { username: SENTINEL_USER, password: secrets.sentinel }
-        const judge = getVerifier(host)
-        const options = { connectMs: 300, commandMs: 500, ...(judge ? { verifyCertificate: judge } : {}) }
+        const verifyCertificate = getVerifier(host)
+        const options = {
+          connectMs: 300,
+          commandMs: 500,
+          ...(verifyCertificate ? { verifyCertificate: verifyCertificate } : {}),
+        }
         const redis = await connectRedis({ host, port, login, ...options })
         try {
           await redis.call(...command)
@@ -52,7 +54,7 @@ export async function evictRemovedServers(
           redis.disconnect()
         }
       } catch {
-        // Gone, or no Sentinel of this cluster any more.
+        // The server is down, or no longer accepts this cluster's credentials.
       }
     }
     await send(SENTINEL_PORT, 'SENTINEL', 'REMOVE', SENTINEL_MASTER_NAME)
@@ -60,13 +62,13 @@ export async function evictRemovedServers(
   }
 }
 
-/**
- * How long a replica may take to confirm a new list, in milliseconds: less than any command may take
- * (admin-connections.ts).
- */
+/** Time for a replica to acknowledge a new list. Shorter than the admin connection's command timeout. */
 const REPLICA_ACK_TIMEOUT_MS = 400
 
-/** Takes this server into a cluster and out of it, and changes the list. Its secrets change with that. */
+/**
+ * Forms, joins and leaves a cluster, and commits list changes. Owns the secrets, which change with
+ * membership.
+ */
 export class MembershipExecutor {
   private readonly paths: Paths
   private readonly address: string | undefined
@@ -104,12 +106,11 @@ export class MembershipExecutor {
   }
 
   /**
-   * Becomes a member: what this server held alone is put aside, never thrown away; its Redis starts empty
-   * after this.
+   * Joins the cluster of `member`. Standalone data is archived, never deleted, and Redis then starts empty.
    */
   async join(member: string, view: ControlView): Promise<void> {
-    const seen = view.peers.get(member)
-    const clusterConfig = seen && 'report' in seen ? seen.report.desired : undefined
+    const observation = view.peers.get(member)
+    const clusterConfig = observation && 'report' in observation ? observation.report.desired : undefined
     if (!clusterConfig) throw new Error(`${member} is no longer reachable`)
     const key = await requireAddressed(this.peers).clusterKey(member)
     await this.services.stop('redis')
@@ -121,15 +122,13 @@ export class MembershipExecutor {
     this.state.setDesired({ ...clusterConfig, formed: true })
   }
 
-  /**
-   * Writes the new list to the store; it counts once a replica has it, and every server takes it from there.
-   */
+  /** Writes the new list to the store, from which every server adopts it. It counts once a replica has it. */
   async commit(order: readonly string[], generation: number): Promise<void> {
     const redis = await this.local.redis()
     const { desired } = this.state
     const alone = order.length === 1 ? order : []
-    // Agents take the list from here: that of before until this server really goes on alone, so that they
-    // wait for replicas.
+    // Agents read this list. Keep the old one until the server is really standalone, so that they still wait
+    // for replicas.
     const servers = alone.length === 1 ? desired!.order : order
     await callStoreFunction(
       redis,
@@ -151,8 +150,8 @@ export class MembershipExecutor {
   }
 
   /**
-   * Leaves the cluster: what it held is put aside, its secrets are given up, and it is a single server again.
-   * That it has left is written down last: until then, whatever ends this, it is a member that has to leave.
+   * Leaves the cluster: archives the data and replaces the secrets. The departure is recorded last, so after
+   * a crash the server is still a member that has to leave.
    */
   async retire(ended?: ClusterMembership): Promise<void> {
     await this.services.stop('sentinel')

@@ -9,14 +9,11 @@ import type { ClusterState } from '../../peers/cluster-state.ts'
 import { formatRedisConfig, type RedisStartOptions } from '../../redis/config.ts'
 import { isAofCorrupt, moveToArchive, prepareDataDirectory } from '../../redis/data-directory.ts'
 
-/**
- * A Redis that has ended so often while loading its data is started again only as often as this, in
- * milliseconds.
- */
+/** After this many starts that ended while loading, Redis is started only every RESTART_BACKOFF_MS. */
 const MAX_IMMEDIATE_STARTS = 3
 const RESTART_BACKOFF_MS = 5000
 
-/** Starts the Redis of this server, and finds out whether its data can be loaded at all. */
+/** Starts the local Redis, and checks its data for corruption if it keeps exiting. */
 export class RedisLauncher {
   private readonly paths: Paths
   private readonly address: string | undefined
@@ -26,10 +23,9 @@ export class RedisLauncher {
   private readonly admin: string
   private readonly outdated: Set<'redis' | 'sentinel'>
   private readonly log: Log
-  /** How often Redis was started since it had last loaded its data, and when last. */
+  /** Number of starts since Redis last finished loading. */
   private failedLoads = 0
   private startedAt = 0
-  /** Whether they cannot be loaded at all, and after how many starts that was looked at. */
   isAofCorrupt = false
   private checkedAtFailure = 0
 
@@ -75,24 +71,23 @@ export class RedisLauncher {
     this.outdated.delete('redis')
   }
 
-  /** Beside the loop: gigabytes are read for longer than it may stand still. */
+  /** Reading gigabytes takes longer than the control loop may block. */
   private checkAofInBackground(): void {
     if (this.checkedAtFailure === this.failedLoads) return
     this.checkedAtFailure = this.failedLoads
     void isAofCorrupt(this.paths).then((isCorrupt) => {
-      // It has been loaded, or put aside, meanwhile.
+      // Ignore the result if the data was loaded or archived in the meantime.
       if (this.checkedAtFailure > 0) this.isAofCorrupt = isCorrupt
     })
   }
 
-  /** From here on it is another start, of other data. */
   resetLoadState(): void {
     this.failedLoads = 0
     this.checkedAtFailure = 0
     this.isAofCorrupt = false
   }
 
-  /** What is kept of it is for whoever wants to know what happened: the master has all of it, and more. */
+  /** The archive is only for diagnosis: the master has all of this data. */
   async archiveCorruptData(): Promise<void> {
     await this.services.stop('redis')
     const archivePath = moveToArchive(this.paths, 'damaged')

@@ -11,13 +11,13 @@ import type { AdminConnections } from '../../redis/admin-connections.ts'
 import { allocateArchivePath } from '../../redis/data-directory.ts'
 import type { ControlAction } from '../decide/types.ts'
 
-/** Carries out the steps of a restore that server/control/decide/restore.ts decides on. */
+/** Executes the restore steps that server/control/decide/restore.ts decides. */
 export class RestoreExecutor {
   private readonly paths: Paths
   private readonly local: AdminConnections
   private readonly log: Log
   private readonly keyPrefix: () => string
-  /** What became of the last copy that was put aside; undefined: there was none. */
+  /** State of the last safety copy, if any. */
   aside: ArchiveStatus | undefined
 
   constructor(deps: { paths: Paths; local: AdminConnections; log: Log }, keyPrefix: () => string) {
@@ -43,7 +43,7 @@ export class RestoreExecutor {
     }
   }
 
-  /** The control loop goes on meanwhile: a gigabyte takes ten seconds. */
+  /** Runs in the background, because a gigabyte takes ten seconds. */
   private startSafetyCopy(id: string): void {
     this.aside = { id, done: false }
     this.writeSafetyCopy().then(
@@ -85,8 +85,8 @@ export class RestoreExecutor {
   }
 
   /**
-   * With the swap the agents' connections end in the same transaction: what they have on the way would else
-   * be held against marks that are no more.
+   * The swap closes the agents' connections in the same transaction. Otherwise their in-flight batches would
+   * be checked against sequence numbers that no longer apply.
    */
   private async runStep(step: 'fence' | 'drop' | 'swap', ...args: string[]): Promise<void> {
     const transaction = (await this.local.redisWithLongTimeout())

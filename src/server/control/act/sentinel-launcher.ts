@@ -8,7 +8,7 @@ import type { AdminConnections } from '../../redis/admin-connections.ts'
 import { startSentinel } from '../../redis/sentinel.ts'
 import { requireAddressed } from './deps.ts'
 
-/** Starts the Sentinel of this server: for the loop, and for whoever finds that it has to be renewed. */
+/** Starts the local Sentinel, for the control loop and for a cluster reset. */
 export class SentinelLauncher {
   private readonly paths: Paths
   private readonly address: string | undefined
@@ -19,7 +19,6 @@ export class SentinelLauncher {
   private readonly admin: string
   private readonly outdated: Set<'redis' | 'sentinel'>
   private readonly log: Log
-  /** The start that is going on. */
   inFlight: Promise<void> | undefined
 
   constructor(deps: {
@@ -45,8 +44,8 @@ export class SentinelLauncher {
   }
 
   /**
-   * One at a time: a reset, and the loop, which sees no Sentinel in the middle of it, would stop each
-   * other's.
+   * Starts are serialized. Otherwise a reset and the control loop, which sees no Sentinel during the reset,
+   * would stop each other's Sentinel.
    */
   start(master: string, epoch: number): Promise<void> {
     const start: Promise<void> = (this.inFlight ?? Promise.resolve())

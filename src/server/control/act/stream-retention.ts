@@ -1,24 +1,27 @@
 import { RedisInfo } from '../../../store/client/info.ts'
 
-/** How often it is written down how much there was, in milliseconds: a day has 17,280 of them. */
+/** A day has 17,280 checkpoints. */
 const CHECKPOINT_INTERVAL_MS = 5000
 
 interface Point {
   readonly at: number
-  /** Bytes that were ever added by then. */
+  /** Cumulative bytes added by this time. */
   readonly total: number
 }
 
 /**
- * How many bytes a stream has that grows at one end and is shortened at the other: the store says how many
- * were added, and nobody how many went. What was added between two looks is spread evenly over that time.
+ * Estimates the size of a stream that is appended to and trimmed. The store reports the bytes added but not
+ * the bytes trimmed, so this assumes that bytes were added evenly between checkpoints.
  */
 export class StreamSizeEstimator {
-  /** Oldest first; at least one of them is not after the oldest entry. */
+  /** Oldest first. At least one point is no later than the stream's oldest entry. */
   private points: Point[] = []
   private last: Point = { at: 0, total: 0 }
 
-  /** @param bytes how many bytes there are now, since `oldest` (ms since the epoch) */
+  /**
+   * @param oldest time of the oldest entry, in Unix milliseconds
+   * @param bytes the stream's current size
+   */
   begin(oldest: number, bytes: number, now: number): void {
     this.last = { at: now, total: bytes }
     this.points = [{ at: oldest, total: 0 }, this.last]
@@ -29,7 +32,7 @@ export class StreamSizeEstimator {
     if (now - this.points.at(-1)!.at >= CHECKPOINT_INTERVAL_MS) this.points.push(this.last)
   }
 
-  /** The bytes that were added since then; what is older is forgotten. */
+  /** Returns the bytes added since `oldest`, and drops older checkpoints. */
   bytesSince(oldest: number): number {
     while (this.points.length > 1 && this.points[1]!.at <= oldest) this.points.shift()
     const [from, to = this.last] = this.points
@@ -39,40 +42,38 @@ export class StreamSizeEstimator {
   }
 }
 
-/** What the store keeps at most, in milliseconds. */
 const MAX_RETENTION_MS = 24 * 3600 * 1000
-/**
- * So much of the statistics is left as long as there is any room: every server's InfluxDB has them soon
- * after.
- */
+/** Retained unless memory is critical. Every server's InfluxDB has copied the samples well before then. */
 const MIN_STATS_RETENTION_MS = 10 * 60 * 1000
 /**
- * What gives way, by the share of the room that the data take (decision 26). Past the first share of a stream
- * what it has beyond its budget goes, past the second what is within; past the last both, however short they
- * are, before a row of what is so now is refused.
+ * Trimming thresholds, as fractions of the data memory (decision 26). Above `beyond`, a stream is trimmed if
+ * it exceeds its `budget`; above `within`, it is trimmed regardless. Above CRITICAL_USAGE both are trimmed
+ * below their minimum retention, so that updates to the current state are not rejected.
  */
 const STATS_THRESHOLDS = { budget: 0.2, beyond: 0.5, within: 0.8 }
 const LOG_THRESHOLDS = { budget: 0.3, beyond: 0.75, within: 0.9 }
 const CRITICAL_USAGE = 0.95
-/** What becomes of either in a second: a tenth less, and as much more; half of it where there is no room. */
+/** Change of a retention period per second. At critical usage it is halved instead. */
 const SHRINK_FACTOR = 0.9
 const GROW_FACTOR = 1.1
-/** From here it grows again, in milliseconds: what was halved to nothing would stay nothing. */
+/** Lower bound for regrowth: a period that was halved to zero would otherwise stay zero. */
 const MIN_REGROWTH_MS = 1000
 /**
- * A host may add so many times what it could if all added as much, and never more than so much of all; but so
- * many bytes a second always.
+ * A throttled host may write this multiple of an equal share, capped at MAX_FAIR_SHARE of the total and never
+ * less than MIN_BYTES_PER_SECOND.
  */
 const FAIR_SHARE_FACTOR = 4
 const MAX_FAIR_SHARE = 0.5
 const MIN_BYTES_PER_SECOND = 4096
-/** For so long after the log was shortened, in milliseconds, hosts keep to their share. */
+/** Hosts stay throttled for this long after a stream was shortened. */
 const THROTTLE_PERIOD_MS = 60_000
-/** Past this share of the room no host may have more of it than so much of all, divided among all. */
+/**
+ * Row quotas apply from usage `from` until it falls to `until`. The hosts share the fraction `rows` equally.
+ */
 const ROW_QUOTA_THRESHOLDS = { from: 0.8, until: 0.75, rows: 0.5 }
 const MIN_ROW_QUOTA_BYTES = 64 * 1024
 
-/** What the data take in the memory of Redis, and may take, in bytes. */
+/** Redis memory used by data (`taken`) and available for it (`most`), in bytes. */
 interface DataMemory {
   readonly taken: number
   readonly most: number
@@ -80,7 +81,7 @@ interface DataMemory {
 
 interface StreamUsage {
   readonly bytes: number
-  /** Since when it has entries, ms since the epoch; now, if it has none. */
+  /** Time of the oldest entry in Unix milliseconds, or the current time if the stream is empty. */
   readonly oldest: number
 }
 
@@ -88,14 +89,13 @@ export interface RetentionInput extends DataMemory {
   readonly log: StreamUsage
   readonly stats: StreamUsage
   readonly hosts: number
-  /** So much of the log is left as long as there is any room. */
+  /** Log retention that is kept unless memory is critical. */
   readonly minLogRetentionMs: number
 }
 
 /**
- * Of the answers of INFO memory and CONFIG GET. What Redis holds for connections, for replicas and for its
- * disk is no data: nobody shortens the past of others by connecting, or by changes that a replica has not
- * read yet. The room for all that is on top (server/redis/config.ts).
+ * Parses the replies of INFO memory and CONFIG GET. Client, replication and AOF buffers are not data, so
+ * connections or a lagging replica cannot shorten retention. server/redis/config.ts budgets them separately.
  */
 export function parseDataMemory(info: string, config: readonly string[]): DataMemory {
   const memory = new RedisInfo(info)
@@ -104,31 +104,31 @@ export function parseDataMemory(info: string, config: readonly string[]): DataMe
     memory.number('mem_clients_normal') +
     memory.number('mem_total_replication_buffers') +
     memory.number('mem_aof_buffer')
-  const most = memory.number('maxmemory') - setting('maxmemory-clients') - setting('repl-backlog-size')
+  const budgetBytes = memory.number('maxmemory') - setting('maxmemory-clients') - setting('repl-backlog-size')
   return {
     taken: Math.max(0, memory.number('used_memory') - buffers),
-    most: memory.number('maxmemory') === 0 ? Number.MAX_SAFE_INTEGER : Math.max(0, most),
+    most: memory.number('maxmemory') === 0 ? Number.MAX_SAFE_INTEGER : Math.max(0, budgetBytes),
   }
 }
 
 /**
- * How far back the log of changes and the stream of statistics reach: a day, and less while memory is short.
- * A host that makes it short is slowed down, and so shortens its own past.
+ * Adapts the retention of the change log and the statistics stream: one day, or less under memory pressure. A
+ * host that causes the pressure is throttled, so it loses only its own history.
  */
 export class StreamRetention {
   private logMs = MAX_RETENTION_MS
   private statsMs = MAX_RETENTION_MS
   private shortenedAt = Number.NEGATIVE_INFINITY
-  /** What a host's share of the log is, in bytes a second; undefined: nobody has looked. */
+  /** Each host's share of the log; undefined before the first call of `adapt`. */
   fairBytesPerSecond: number | undefined
-  /** Whether no host may add more than that for long: the log or the statistics are short of room. */
+  /** True while hosts are held to that share, because a stream is short of memory. */
   isThrottling = false
-  /** How many bytes the rows of a host may take; undefined: there is room. */
+  /** Limit on the size of each host's rows; undefined while memory is sufficient. */
   rowQuotaBytes: number | undefined
 
   /**
-   * Called once a second by the master.
-   * @returns the times before which entries may go, ms since the epoch
+   * Called once a second on the master.
+   * @returns the cutoff times for trimming, in Unix milliseconds
    */
   adapt(
     { taken, most, log, stats, hosts, minLogRetentionMs }: RetentionInput,
@@ -139,7 +139,8 @@ export class StreamRetention {
       taken > within * most || (taken > beyond * most && bytes > budget * most)
     const next = (ms: number, { oldest }: StreamUsage, shrink: boolean, minMs: number) => {
       if (!shrink) return Math.min(MAX_RETENTION_MS, Math.max(MIN_REGROWTH_MS, ms * GROW_FACTOR))
-      // What it keeps is not more than there is: from a day it would come down to that in a minute only.
+      // Start from what the stream actually holds; shrinking from a full day would take a minute to have
+      // effect.
       const retainedMs = Math.min(ms, Math.max(0, now - oldest))
       return isCritical ? retainedMs / 2 : Math.max(Math.min(ms, minMs), retainedMs * SHRINK_FACTOR)
     }

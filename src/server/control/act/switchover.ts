@@ -13,7 +13,7 @@ import { createPinVerifier } from '../decide/tls-mode.ts'
 import type { ControlView } from '../decide/types.ts'
 import { requireAddressed } from './deps.ts'
 
-/** Both halves of a planned change of the master: this server hands over, or takes over. */
+/** Executes this server's side of a switchover, as the old master or as the candidate. */
 export class SwitchoverExecutor {
   private readonly paths: Paths
   private readonly address: string | undefined
@@ -42,19 +42,19 @@ export class SwitchoverExecutor {
     const self = requireAddressed(this.address)
     const peers = requireAddressed(this.peers)
     const redis = await this.local.redis()
-    const seen = view.peers.get(to)
-    if (seen && 'report' in seen && seen.report.protocol >= PROTOCOL.localAdministration)
+    const observation = view.peers.get(to)
+    if (observation && 'report' in observation && observation.report.protocol >= PROTOCOL.localAdministration)
       await demoteMaster(redis, to, (offset) => peers.promote(to, offset), this.getTlsVerifier(to))
     else await this.demoteToLegacyPeer(redis, self, to)
     await peers.wakeUp(to)
   }
 
-  /** How `ip` is judged where it is spoken with over TLS; undefined while that is not necessary. */
+  /** Returns the certificate check for a connection to `ip`, or undefined while clear text is allowed. */
   getTlsVerifier(ip: string): ReturnType<typeof createPinVerifier> | undefined {
     return isRedisTlsOnly(this.paths) ? createPinVerifier(this.state, ip) : undefined
   }
 
-  /** The cts-auth of build f0105f5 cannot be asked to take over: its Redis is told, as its administrator. */
+  /** The cts-auth of build f0105f5 has no promotion route, so log in to its Redis and promote it directly. */
   private async demoteToLegacyPeer(redis: Redis, self: string, to: string): Promise<void> {
     const login = { username: LEGACY_ADMIN_USER, password: this.secrets().legacyAdmin }
     const candidate = await connectRedis({ host: to, port: REDIS_PORT, login })
@@ -65,7 +65,7 @@ export class SwitchoverExecutor {
     }
   }
 
-  /** Makes the Redis of this server the master, because `master` hands over to it and is at this offset. */
+  /** Promotes the local Redis at this offset, at the request of `master`. */
   async promote(master: string, offset: number, isAwaited: () => boolean): Promise<void> {
     this.state.requireMember()
     await promoteAtOffset(await this.local.redis(), requireAddressed(this.address), master, offset, isAwaited)

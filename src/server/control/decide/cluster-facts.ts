@@ -7,13 +7,10 @@ import type {
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import type { ControlDecision, ControlView } from './types.ts'
 
-/**
- * For how long a Sentinel must have no majority to be believed, in milliseconds: longer than from one look to
- * the next.
- */
+/** Quorum loss counts only after this time, which is longer than one poll interval. */
 const QUORUM_LOSS_GRACE_MS = 700
 
-/** The servers that answered, by address. */
+/** The reports of the servers that responded. */
 export type ReportsByAddress = ReadonlyMap<string, ServerReport>
 
 export function collectReports({
@@ -27,9 +24,8 @@ export function collectReports({
 }
 
 /**
- * What the clock that marks are written by, the master's, said when these reports were made, ms since the
- * epoch: the age of a mark is to be judged by it, because clocks of servers differ by any amount. Where the
- * master's is not known, it is the clock of who has the copy.
+ * Returns the master's clock at the time of the reports, in Unix milliseconds. Heartbeat ages must use this
+ * clock, because the servers' clocks can differ arbitrarily. Falls back to the reporting server's clock.
  */
 export function getHeartbeatClock(
   report: ServerReport,
@@ -40,13 +36,12 @@ export function getHeartbeatClock(
   return writer?.clock ?? report.clock ?? now
 }
 
-/** How many of so many servers are more than half of them. */
+/** Returns the smallest majority of this many servers. */
 export const quorumSize = (servers: number) => Math.floor(servers / 2) + 1
 
 /**
- * The list that this server was told for a cluster that is to be. A member of the cluster that ended (`left`)
- * has the list of that one until it leaves, too: a cluster was formed with it, while its operator had still
- * to type the command.
+ * Returns the list that a server was given for a new cluster. A member of the dissolved cluster (`left`)
+ * keeps that cluster's list until it leaves, which must not count as its operator's consent to a new one.
  */
 export function getPendingServerList(
   { desired }: ServerReport,
@@ -55,7 +50,7 @@ export function getPendingServerList(
   return desired?.formed && desired.clusterId === left?.clusterId ? undefined : desired?.order
 }
 
-/** The members of this server's cluster among them. */
+/** Returns the reports of the members of this server's cluster. */
 export function collectMemberReports(seen: Pick<ControlView, 'mine' | 'peers'>): Map<string, ServerReport> {
   const clusterId = seen.mine.desired?.clusterId
   return new Map(
@@ -63,30 +58,26 @@ export function collectMemberReports(seen: Pick<ControlView, 'mine' | 'peers'>):
   )
 }
 
-/** Those of them whose Redis says that it is a master. */
+/** Returns the addresses whose Redis reports the master role. */
 export function listMasters(members: ReportsByAddress): string[] {
   return [...members.values()].filter((r) => r.redis?.role === 'master').map((r) => r.ip)
 }
 
-/**
- * The member that says that it is the master; of several, the one that a majority of the Sentinels names, or
- * the first.
- */
+/** Returns the master's report. Among several masters it prefers the Sentinels' choice, then the first. */
 export function findMasterReport(reports: readonly ServerReport[]): ServerReport | undefined {
   const members = new Map(reports.filter((r) => r.desired?.formed).map((r) => [r.ip, r]))
   const masters = listMasters(members)
-  const named = findSentinelMaster(members)?.ip
-  return members.get(masters.find((ip) => ip === named) ?? masters[0] ?? '')
+  const sentinelMaster = findSentinelMaster(members)?.ip
+  return members.get(masters.find((ip) => ip === sentinelMaster) ?? masters[0] ?? '')
 }
 
-/** Whether a Sentinel is replacing the master at this moment. */
 export function isFailoverInProgress(members: ReportsByAddress): boolean {
   return [...members.values()].some((r) => r.sentinel?.failover)
 }
 
 /**
- * Whether a Sentinel names this server in a newer epoch than the majority has: the others learn that within
- * 2 s. Told to fail over meanwhile, they would choose yet another master.
+ * Returns true if a Sentinel has `ip` as master in a newer epoch than the majority. The others learn that
+ * within 2 s; a forced failover in the meantime would elect yet another master.
  */
 export function isNamedInNewerEpoch(ip: string, members: ReportsByAddress): boolean {
   const epoch = findSentinelMaster(members)?.epoch ?? 0
@@ -94,10 +85,9 @@ export function isNamedInNewerEpoch(ip: string, members: ReportsByAddress): bool
 }
 
 /**
- * The master that a majority of the cluster's Sentinels names, with the epoch they name it in. One that is in
- * the middle of a failover still names the lost master, and has the epoch of the next one as soon as it has
- * seen the promotion. With that epoch the replica that was promoted looked like a master of before, and the
- * other one did not follow it: 0.9 s more without writes in every second failover (measured).
+ * Returns the master that a majority of Sentinels agree on, with its epoch. A Sentinel in mid-failover still
+ * reports the old master but already has the new epoch, so its epoch is ignored if possible. Otherwise the
+ * promoted replica would look outdated, which added 0.9 s without writes to every second failover (measured).
  */
 export function findSentinelMaster(reports: ReportsByAddress): { ip: string; epoch: number } | undefined {
   const votes = new Map<string, SentinelReport[]>()
@@ -113,36 +103,35 @@ export function findSentinelMaster(reports: ReportsByAddress): { ip: string; epo
 }
 
 /**
- * Who is the master now. A majority of Sentinels decides, if what it names is a master, or cannot be asked;
- * without a majority, the only master that is seen, or of several the one with the newest epoch; and where
- * none is seen, the one that cannot be asked and that a replica has a link to. Its cts-auth was killed while
- * a server was replaced, so that only one Sentinel was left that named it: the others elected a second
- * master beside it, which went on working (1 of some 30 whole test runs).
+ * Determines the current master, in order of preference:
+ * 1. The Sentinel majority's choice, if it is a master or its cts-auth is unreachable.
+ * 2. The reported master with the highest epoch.
+ * 3. An unreachable server that a replica is linked to. Without this rule, a master whose cts-auth dies
+ *   during a server replacement, with only one Sentinel left, would get a second master elected beside it.
  */
 export function findCurrentMaster(
   reports: ReportsByAddress,
   order: readonly string[],
-  named: string | undefined,
+  sentinelMaster: string | undefined,
   masters: readonly string[],
 ): string | undefined {
-  if (named !== undefined) {
-    if (masters.includes(named)) return named
-    const report = reports.get(named)
-    if (!report) return named
+  if (sentinelMaster !== undefined) {
+    if (masters.includes(sentinelMaster)) return sentinelMaster
+    const report = reports.get(sentinelMaster)
+    if (!report) return sentinelMaster
   }
   const getEpoch = (ip: string) => reports.get(ip)!.redis!.epoch
   const [newest] = [...masters].sort((a, b) => getEpoch(b) - getEpoch(a))
   return newest ?? order.find((ip) => !reports.has(ip) && hasReplica(reports, ip))
 }
 
-/** Redis calls a link up for 20 s in which nothing came over it: `lost` is known within a second. */
+/** Redis reports a silent link as up for 20 s, whereas `lost` is known within a second. */
 const hasReplica = (reports: ReportsByAddress, master: string) =>
   [...reports.values()].some(({ redis }) => redis?.linkUp && !redis.lost && redis.follows === master)
 
 /**
- * Whether this Sentinel has no majority, and not just for a moment. One that starts a second before the
- * others holds them for lost until it has reached them (83 ms, measured), as does one that was held up for a
- * second itself.
+ * Returns true for a lasting loss of quorum. A Sentinel that starts a second before its peers, or stalls for
+ * a second, briefly considers them down (83 ms, measured).
  */
 export function lacksQuorum({ quorum, noQuorumMs }: SentinelReport): boolean {
   return !quorum && noQuorumMs >= QUORUM_LOSS_GRACE_MS
@@ -155,7 +144,7 @@ export function findHighestEpoch(reports: ReportsByAddress): number {
   )
 }
 
-/** A Redis that has just loaded its data lets the network in. */
+/** Enables network clients once Redis has loaded its data. */
 export const ENABLE_CLIENTS_DECISION: ControlDecision = {
   action: { do: 'open' },
   reason: controllerReasons.create('redis-loaded'),
@@ -165,14 +154,13 @@ export function noAction(reason: ControllerReason): ControlDecision {
   return { action: { do: 'nothing' }, reason }
 }
 
-/** The Sentinel here is started, to watch this master. */
+/** Returns the decision to start the local Sentinel for this master. */
 export function decideSentinelStart(
   reports: ReportsByAddress,
   master: string,
   reason: ControllerReason,
 ): ControlDecision {
-  // Sentinels that name two masters in one epoch never agree: where another one names another, this is a new
-  // epoch.
+  // Sentinels with different masters in one epoch never converge, so a disagreement needs a new epoch.
   const disputed = [...reports.values()].some((r) => r.sentinel && r.sentinel.master !== master)
   return {
     action: { do: 'start-sentinel', master, epoch: findHighestEpoch(reports) + (disputed ? 1 : 0) },

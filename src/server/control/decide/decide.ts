@@ -34,20 +34,19 @@ import { decideTlsMode } from './tls-mode.ts'
 import type { ControlDecision, ControlView } from './types.ts'
 
 /**
- * What this server does next: a pure function of what is seen, so that it can be tested from any state. It
- * acts on its own Redis and Sentinel only; the servers agree because they decide by the same rules from the
+ * Decides this server's next action. It is a pure function of the view, so it can be tested from any state. A
+ * server acts only on its own Redis and Sentinel; the servers agree because they apply the same rules to the
  * same reports.
  *
- * A server lives through: alone (no list: a master of its own) -> waiting (it has a list, the others are not
- * there yet or were told another one) -> member. A member's Redis is always *started* as a replica: of the
- * master, if a majority of Sentinels names one or exactly one is seen, and else of nobody ("fenced"). So what
- * starts never writes; only a Sentinel's failover or, when all were down, the election below makes a master.
- * That prevents the old master that comes back as a second one, and the empty one that comes back as the only
- * one.
+ * A server goes from standalone (no list) through forming (it has a list, but its peers are unreachable or
+ * have a different one) to member. A member's Redis always starts as a replica: of the master, if a Sentinel
+ * majority names one or exactly one is seen, and otherwise fenced. Only a Sentinel failover or an election
+ * creates a master. So an old master cannot return as a second one, and an empty server cannot return as the
+ * only one.
  *
- * Election after a full stop (nobody is a master, no Sentinel runs): the newest copy by (epoch, marker,
- * applied) is promoted by its own server once a majority is present; every member gives one vote an epoch
- * (server/control/act/executor.ts), so that two halves that see each other badly cannot elect two.
+ * After a full stop (no master, no Sentinel), the server with the newest data by (epoch, heartbeat, applied
+ * batches) promotes itself once a majority is present. Each member votes once per epoch
+ * (server/control/act/executor.ts), so a partial partition cannot elect two masters.
  */
 export function decideNextAction(view: ControlView): ControlDecision {
   const desired = view.mine.desired
@@ -56,16 +55,13 @@ export function decideNextAction(view: ControlView): ControlDecision {
   return decideMember(view, desired.order)
 }
 
-/**
- * How long a dead master's own server leaves it to the Sentinels to replace it before it starts it again,
- * fenced.
- */
+/** Time that a dead master's server leaves for a failover before it restarts Redis fenced. */
 const MASTER_RESTART_DELAY_MS = 7000
-/** How long two may say that they are the master before the older one gives way, in milliseconds. */
+/** Time that two masters may coexist before the older one is demoted. */
 const SPLIT_BRAIN_GRACE_MS = 1500
 /**
- * How long a replica may follow another than the named master: in a failover the Sentinels move it before
- * they say so.
+ * Time that a replica may follow a master other than the Sentinels' choice. During a failover they repoint it
+ * before they announce the new master.
  */
 const WRONG_MASTER_GRACE_MS = 5000
 function decideStandalone(view: ControlView): ControlDecision {
@@ -73,7 +69,7 @@ function decideStandalone(view: ControlView): ControlDecision {
   const { redis, sentinel } = mine
   if (redis?.loading) return noAction(controllerReasons.create('redis-loading'))
   if (redis?.closed) return ENABLE_CLIENTS_DECISION
-  // cluster.json is gone, the data is not: to go on alone with it would make a second cluster.
+  // cluster.json is gone but the data is not. Running standalone with it would create a second cluster.
   if (redis && redis.clusterId !== '' && redis.clusterId !== mine.left?.clusterId) {
     return noAction(controllerReasons.create('lost-cluster', { cluster: redis.clusterId }))
   }
@@ -114,8 +110,7 @@ function decideFormation(view: ControlView, order: readonly string[]): ControlDe
   if (formedPeer && hasOwnData && order[0] === self) {
     return noAction(controllerReasons.create('own-data', { server: formedPeer.ip, self }))
   }
-  // Also for a first server that lost its disk: the cluster goes on without it, and it must not begin another
-  // one.
+  // This includes a first server that lost its disk: the cluster still exists, so it must not form another.
   if (formedPeer)
     return {
       action: { do: 'join', member: formedPeer.ip },
@@ -123,18 +118,18 @@ function decideFormation(view: ControlView, order: readonly string[]): ControlDe
     }
   const base = decideStandalone(view)
   if (base.action.do !== 'mark' || !mine.redis) return base
-  // Until all three are there, this server goes on as it is, and says what it waits for.
+  // Until all three servers are ready, keep running standalone and report what is missing.
   const wait = (reason: ControllerReason): ControlDecision => ({ ...base, reason })
   for (const ip of order.filter((other) => other !== self)) {
-    const seen = view.peers.get(ip)
-    if (!seen || 'unreachable' in seen)
+    const observation = view.peers.get(ip)
+    if (!observation || 'unreachable' in observation)
       return wait(
         controllerReasons.create('waiting-for-server', {
           server: ip,
-          why: seen?.unreachable ?? unreachableReasons.create('not-asked'),
+          why: observation?.unreachable ?? unreachableReasons.create('not-asked'),
         }),
       )
-    const peerList = getPendingServerList(seen.report, mine.left)
+    const peerList = getPendingServerList(observation.report, mine.left)
     if (!peerList) return wait(controllerReasons.create('waiting-for-operator', { server: ip, order }))
     if (peerList.join(' ') !== order.join(' ')) {
       return wait(controllerReasons.create('other-list', { server: ip, theirs: peerList, ours: order }))
@@ -155,13 +150,13 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
   const { mine, self } = view
   const members = collectMemberReports(view)
   const agreed = findSentinelMaster(members)
-  const named = agreed?.ip
-  // One whose copy is older than the Sentinels' choice was the master before it: frozen or cut off, and back
-  // now. The newest copy comes first, so that all choose the same of two.
+  const sentinelMaster = agreed?.ip
+  // Ignore a master whose epoch is older than the Sentinels': it is an old master back from a freeze or a
+  // partition. Sort by newest data, so that all servers pick the same one.
   const masters = listMasters(members)
-    .filter((ip) => ip === named || members.get(ip)!.redis!.epoch >= (agreed?.epoch ?? 0))
+    .filter((ip) => ip === sentinelMaster || members.get(ip)!.redis!.epoch >= (agreed?.epoch ?? 0))
     .sort((a, b) => (hasNewerData(members.get(a)!, members.get(b)!, order) ? -1 : 1))
-  const master = findCurrentMaster(members, order, named, masters)
+  const master = findCurrentMaster(members, order, sentinelMaster, masters)
   const redis = mine.redis
 
   const newer = decideMembershipUpdate(view, members)
@@ -169,7 +164,7 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
   if (!redis) {
     if (mine.redisProblem)
       return noAction(controllerReasons.create('redis-silent', { problem: mine.redisProblem }))
-    return decideRedisStart(view, members, named, master)
+    return decideRedisStart(view, members, sentinelMaster, master)
   }
   if (redis.loading) return noAction(controllerReasons.create('redis-loading'))
   if (redis.closed) return ENABLE_CLIENTS_DECISION
@@ -186,20 +181,20 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
   const sentinelDue = startsSentinel && isReadyForSentinel(view, members, collectReports(view).size, master)
   const staleSentinel = decideStaleSentinelRestart(view, members, order, master)
   if (staleSentinel) return staleSentinel
-  const disagreement = decideDisagreeingSentinelRestart(view, members, named)
+  const disagreement = decideDisagreeingSentinelRestart(view, members, sentinelMaster)
   if (disagreement) return disagreement
   const restart = decideRollingRestart(view, members, order)
   if (restart) return restart
   const priority = findSwitchoverCandidate(view, members) === self && redis.role === 'replica' ? 1 : 100
-  if (redis.priority !== priority && !(named !== self && redis.role === 'master')) {
+  if (redis.priority !== priority && !(sentinelMaster !== self && redis.role === 'master')) {
     const reason = controllerReasons.create(priority === 1 ? 'next-master' : 'equal-priority')
     return { action: { do: 'prioritize', priority }, reason }
   }
 
   if (redis.role === 'master') {
-    // Only a master that is seen at work takes this one's place: in the middle of a failover the Sentinels
-    // still name the dead one, and the replica that they have just promoted must not go back to it. And not
-    // at once: in a switchover two are masters for a few milliseconds, and only the first is seen as one.
+    // Yield only to a master that is seen running: in mid-failover the Sentinels still report the dead one,
+    // and the promoted replica must not return to it. Wait first, because a switchover has two masters for a
+    // few milliseconds, and only the old one is recognized.
     if (master !== undefined && master !== self && masters.includes(master)) {
       if (view.splitBrainMs < SPLIT_BRAIN_GRACE_MS || isFailoverInProgress(members)) {
         return noAction(controllerReasons.create('rival-master', { server: master }))
@@ -209,12 +204,16 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
         reason: controllerReasons.create('giving-way', { server: master }),
       }
     }
-    if (named !== undefined && named !== self && hasSwitchedOverToSelf(named, view, members, masters)) {
+    if (
+      sentinelMaster !== undefined &&
+      sentinelMaster !== self &&
+      hasSwitchedOverToSelf(sentinelMaster, view, members, masters)
+    ) {
       if (isFailoverInProgress(members)) return noAction(controllerReasons.create('sentinels-learning'))
       if (!isNamedInNewerEpoch(self, members))
         return {
           action: { do: 'finish-switchover' },
-          reason: controllerReasons.create('took-over', { server: named }),
+          reason: controllerReasons.create('took-over', { server: sentinelMaster }),
         }
     }
     if (sentinelDue) return decideSentinelStart(members, self, controllerReasons.create('watching-replicas'))
@@ -229,14 +228,15 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
   }
 
   const change =
-    decideFollowPromoted(view, members, masters) ?? decideFastFailover(view, members, order, named)
+    decideFollowPromoted(view, members, masters) ?? decideFastFailover(view, members, order, sentinelMaster)
   if (change) return change
   if (master === undefined || hasSentinelFailoverStalled(view, members, master))
-    return decideElection(view, members, order, named)
+    return decideElection(view, members, order, sentinelMaster)
   const fenced = redis.follows === undefined
   const followed = redis.follows === undefined ? undefined : members.get(redis.follows)?.redis
-  // Without Sentinels that agree nobody else moves it, and they do not start before every replica is online.
-  const isUnmanaged = named === undefined && (!redis.linkUp || followed?.role === 'replica')
+  // Without a Sentinel majority nothing else repoints the replica, and Sentinels start only once it is
+  // online.
+  const isUnmanaged = sentinelMaster === undefined && (!redis.linkUp || followed?.role === 'replica')
   const followsWrongMaster =
     redis.follows !== master &&
     masters.includes(master) &&
@@ -257,17 +257,14 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
     : noAction(controllerReasons.create('waiting-for-link', { server: redis.follows! }))
 }
 
-/**
- * The store and the other members say which configuration is the newest; a server that is not in it any more
- * leaves.
- */
+/** Adopts the newest membership known to the store or the peers. A server that is no longer in it leaves. */
 function decideMembershipUpdate(view: ControlView, members: ReportsByAddress): ControlDecision | undefined {
   const { redis, desired } = view.mine
   const current = redis && (redis.role === 'master' || redis.linkUp) && redis.clusterId === desired!.clusterId
   const stored =
     current && redis.servers.length > 0 ? { order: redis.servers, generation: redis.generation } : undefined
-  // The store's comes first: of two lists of one generation, made by two masters that did not see each other,
-  // it counts.
+  // The store's list comes first: it wins when two partitioned masters wrote different lists in one
+  // generation.
   const known = [
     ...(stored ? [stored] : []),
     ...[...view.peers.values()].flatMap(({ newer }) => newer ?? []),
@@ -299,9 +296,8 @@ function decideMembershipUpdate(view: ControlView, members: ReportsByAddress): C
 }
 
 /**
- * This server has written down that it goes on alone. It does so once another has that too, or has left
- * because of it: a server that was cut off would else begin a second life, beside that of the others with a
- * master of their own.
+ * Completes a committed change to standalone once a peer has seen it. Otherwise a partitioned server would
+ * continue standalone while the others elect their own master.
  */
 function decideDisableHa(
   { mine, peers, self }: ControlView,
@@ -319,16 +315,16 @@ function decideDisableHa(
   }
 }
 
-/** The Redis of a member is not running: as what is it started? */
+/** Decides how to start a member's stopped Redis. */
 function decideRedisStart(
   view: ControlView,
   reports: ReportsByAddress,
-  named: string | undefined,
+  sentinelMaster: string | undefined,
   master: string | undefined,
 ): ControlDecision {
   const { self } = view
   if (master !== undefined && master !== self) {
-    if (view.isAofCorrupt && isAuthoritativeMaster(reports, named, master))
+    if (view.isAofCorrupt && isAuthoritativeMaster(reports, sentinelMaster, master))
       return {
         action: { do: 'put-damaged-aside' },
         reason: controllerReasons.create('copy-damaged', { server: master }),
@@ -339,7 +335,7 @@ function decideRedisStart(
     }
   }
   const sinceDeathMs = view.sinceLocalMasterDiedMs
-  if (named === self && sinceDeathMs !== undefined && sinceDeathMs < MASTER_RESTART_DELAY_MS) {
+  if (sentinelMaster === self && sinceDeathMs !== undefined && sinceDeathMs < MASTER_RESTART_DELAY_MS) {
     return decideFailoverRequest(self, reports) ?? noAction(controllerReasons.create('master-died'))
   }
   return {
@@ -349,15 +345,15 @@ function decideRedisStart(
 }
 
 /**
- * Whether this master certainly has what is acknowledged, so that a damaged copy may make room for one of it:
- * it says itself that it is the master, has its data, and a majority of the Sentinels names it. A lone master
- * that no majority names may be one of before, and what is damaged here the only newer copy.
+ * Returns true if the master certainly has all acknowledged writes, so that corrupt local data may be
+ * replaced: it reports the role, has loaded its data, and has a Sentinel majority. A master without that
+ * majority may be outdated, and the corrupt data may be the only newer copy.
  */
 function isAuthoritativeMaster(
   reports: ReportsByAddress,
-  named: string | undefined,
+  sentinelMaster: string | undefined,
   master: string,
 ): boolean {
   const redis = reports.get(master)?.redis
-  return named === master && redis?.role === 'master' && !redis.loading && redis.clusterId !== ''
+  return sentinelMaster === master && redis?.role === 'master' && !redis.loading && redis.clusterId !== ''
 }

@@ -9,69 +9,70 @@ import {
 } from './cluster-facts.ts'
 import type { ControlDecision, ControlView } from './types.ts'
 
-/** How long an election waits for the third server when only two are there, in milliseconds. */
+/** Time that an election with two servers present waits for the third. */
 const WAIT_FOR_THIRD_MS = 8000
-/** How long nobody must have been the master before Sentinels are set aside for an election. */
+/** Time without a master before the Sentinels are stopped for an election. */
 const ELECTION_DELAY_MS = 4000
 
 /**
- * For how long the Sentinels may try to replace a lost master, in milliseconds. They never do it after a TILT
- * of 30 s, in which every replica's link has been down for longer than they allow (10 x down-after), nor
- * after a RESET, which forgets the replicas.
+ * Time that the Sentinels get to replace a lost master. They never succeed after a 30 s TILT, which leaves
+ * every replica's link down for longer than they allow (10 x down-after), or after a RESET, which forgets the
+ * replicas.
  */
 const SENTINEL_FAILOVER_GRACE_MS = 20_000
 
 /**
- * Whether the Sentinel there is replacing the master. One whose clock was set, or that was held up in its own
- * failover, stands still for 30 s (TILT), and another one begins again (25 and 35 s without a master,
- * measured).
+ * A failover on a Sentinel in TILT does not count: that Sentinel is passive for 30 s after a clock jump or a
+ * stall. Waiting for it left the cluster without a master for 25 to 35 s (measured).
  */
 const isActivelyFailingOver = ({ sentinel }: ServerReport) => sentinel?.failover === true && !sentinel.tilt
 
 /**
- * Whether the Sentinels have not replaced the lost master `named` for so long that the servers choose
- * another, or cannot, as all of them stand still. That its cts-auth cannot be asked is not enough: no replica
- * has a link to it, and every Sentinel holds it for lost (or its server does, where it stands still).
+ * Returns true if the servers should elect a master themselves, because the Sentinels have failed to replace
+ * `named` in time or are all in TILT. An unreachable cts-auth is not enough: no replica may be linked, and
+ * every Sentinel (or its server, during TILT) must consider the master lost.
  */
 export function hasSentinelFailoverStalled(
   view: ControlView,
   reports: ReportsByAddress,
-  named: string,
+  sentinelMaster: string,
 ): boolean {
   const seen = [...reports.values()]
   const timedOut = view.leaderlessMs > SENTINEL_FAILOVER_GRACE_MS && !seen.some(isActivelyFailingOver)
   const allInTilt = seen.every((r) => !r.sentinel || r.sentinel.tilt)
   const isLost = ({ sentinel, redis }: ServerReport) =>
     !sentinel || sentinel.masterDown || (sentinel.tilt && redis?.lost !== undefined)
-  const gone = reports.get(named)?.redis?.role === 'replica' || seen.every(isLost)
+  const gone = reports.get(sentinelMaster)?.redis?.role === 'replica' || seen.every(isLost)
   return (
     (timedOut || allInTilt) &&
     gone &&
     !seen.some((r) => r.redis?.linkUp) &&
-    reports.get(named)?.redis?.role !== 'master'
+    reports.get(sentinelMaster)?.redis?.role !== 'master'
   )
 }
 
-/** This server is up as a replica, and nobody that it sees is the master. */
+/** Decides for a running replica that sees no master. */
 export function decideElection(
   view: ControlView,
   reports: ReportsByAddress,
   order: readonly string[],
-  named: string | undefined,
+  sentinelMaster: string | undefined,
 ): ControlDecision {
   const { mine, self } = view
   const present = [...reports.values()].filter((r) => r.redis && !r.redis.loading)
-  // Replicas that lost their master a moment ago are the Sentinels' business: they promote the best of them.
-  // Those that do not agree on whom they lost never will.
+  // Sentinel handles replicas that have just lost their master, and promotes the best one. It cannot if the
+  // Sentinels disagree on which master was lost.
   const canSentinelsFailOver =
-    named !== undefined &&
-    !hasSentinelFailoverStalled(view, reports, named) &&
-    present.some((r) => r.redis!.everLinked && r.ip !== named)
+    sentinelMaster !== undefined &&
+    !hasSentinelFailoverStalled(view, reports, sentinelMaster) &&
+    present.some((r) => r.redis!.everLinked && r.ip !== sentinelMaster)
   if (canSentinelsFailOver) {
-    // A master that comes back faster than its loss is noticed answers their pings, and would not be replaced
-    // for 20 s.
+    // A master that restarts before its loss is noticed answers pings again, and Sentinel would not replace
+    // it for 20 s.
     const request =
-      named === self && mine.redis!.follows === undefined ? decideFailoverRequest(self, reports) : undefined
+      sentinelMaster === self && mine.redis!.follows === undefined
+        ? decideFailoverRequest(self, reports)
+        : undefined
     return request ?? noAction(controllerReasons.create('sentinels-choosing'))
   }
   const [previousMaster] = listMasters(reports)
@@ -94,8 +95,7 @@ export function decideElection(
     return noAction(controllerReasons.create('waiting-for-third'))
   }
   const newest = present.reduce((best, r) => (hasNewerData(r, best, order) ? r : best))
-  // Servers that have joined and copied nothing yet must not go on alone: all there is may be on the first
-  // one.
+  // Servers that joined but have not synced must not elect without the third, which may hold all the data.
   if (newest.redis!.clusterId !== mine.desired!.clusterId && present.length < order.length) {
     return noAction(controllerReasons.create('no-copy'))
   }
@@ -107,45 +107,45 @@ export function decideElection(
 }
 
 /**
- * The master is lost, and a majority of the servers has found that out: the Sentinel of the first of them
- * replaces it, without waiting until every Sentinel holds it for lost. One asks, so that no two Sentinels
- * vote for themselves, which costs 5 s (measured on a busy machine: 2 of 5 failovers).
+ * Once a majority of servers has detected the master's loss, the first eligible one triggers a failover
+ * without waiting for Sentinel's timeout. Only one does, because a split vote between Sentinels costs 5 s (2
+ * of 5 failovers on a busy machine).
  */
 export function decideFastFailover(
   view: ControlView,
   members: ReportsByAddress,
   order: readonly string[],
-  named: string | undefined,
+  sentinelMaster: string | undefined,
 ): ControlDecision | undefined {
   const { mine, self } = view
-  if (named === undefined || mine.redis?.follows !== named || !mine.redis.lost) return undefined
-  if (hasSentinelFailoverStalled(view, members, named)) return undefined
-  // What its own server sees counts more than what others do not.
-  if (members.get(named)?.redis || listMasters(members).length > 0) return undefined
+  if (sentinelMaster === undefined || mine.redis?.follows !== sentinelMaster || !mine.redis.lost)
+    return undefined
+  if (hasSentinelFailoverStalled(view, members, sentinelMaster)) return undefined
+  // The master's own report outweighs the peers' failed probes.
+  if (members.get(sentinelMaster)?.redis || listMasters(members).length > 0) return undefined
   if ([...members.values()].some(isActivelyFailingOver)) return undefined
   const agreed = order.filter((ip) => {
     const redis = members.get(ip)?.redis
-    return redis?.follows === named && redis.lost !== undefined
+    return redis?.follows === sentinelMaster && redis.lost !== undefined
   })
   if (agreed.length < quorumSize(order.length)) return undefined
   const eligible = agreed.filter((ip) => {
     const { sentinel, redis } = members.get(ip)!
-    // One that was told to forget its replicas (RESET) has none to promote.
-    return sentinel?.master === named && sentinel.replicas > 0 && !sentinel.tilt && redis!.everLinked
+    // After SENTINEL RESET, a Sentinel knows no replica to promote.
+    return sentinel?.master === sentinelMaster && sentinel.replicas > 0 && !sentinel.tilt && redis!.everLinked
   })
   if (eligible[0] === undefined) return undefined
   if (eligible[0] !== self)
-    return noAction(controllerReasons.create('replacing-there', { server: named, by: eligible[0] }))
+    return noAction(controllerReasons.create('replacing-there', { server: sentinelMaster, by: eligible[0] }))
   return {
-    action: { do: 'fail-over', from: named },
-    reason: controllerReasons.create('replacing-here', { server: named, seenBy: agreed }),
+    action: { do: 'fail-over', from: sentinelMaster },
+    reason: controllerReasons.create('replacing-here', { server: sentinelMaster, seenBy: agreed }),
   }
 }
 
 /**
- * In a failover the Sentinels read the roles once a second, and only then move the other replica, without
- * which the new master takes no writes. Which one was promoted can be seen at once, and so it is followed at
- * once.
+ * Follows a newly promoted master at once. During a failover Sentinel reads roles only once a second before
+ * it repoints the other replica, and the new master rejects writes until then.
  */
 export function decideFollowPromoted(
   { mine, self }: ControlView,
@@ -167,7 +167,7 @@ export function decideFollowPromoted(
   }
 }
 
-/** Whether a's copy is newer than b's; equal copies are ordered by the operator's list. */
+/** Returns true if `a` has newer data than `b`. The server list order breaks ties. */
 export function hasNewerData(a: ServerReport, b: ServerReport, order: readonly string[]): boolean {
   const rank = (r: ServerReport) => [r.redis!.epoch, r.redis!.marker, r.redis!.applied, -order.indexOf(r.ip)]
   const [x, y] = [rank(a), rank(b)]
@@ -175,10 +175,7 @@ export function hasNewerData(a: ServerReport, b: ServerReport, order: readonly s
   return i >= 0 && x[i]! > y[i]!
 }
 
-/**
- * The master of this server is certainly gone: the first other server's Sentinel is asked to promote without
- * waiting.
- */
+/** The local master is known to be dead: asks the first eligible peer's Sentinel to fail over immediately. */
 export function decideFailoverRequest(self: string, members: ReportsByAddress): ControlDecision | undefined {
   const peers = [...members.values()].filter((r) => r.ip !== self)
   if (peers.some(isActivelyFailingOver)) return undefined

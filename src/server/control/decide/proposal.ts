@@ -2,18 +2,18 @@ import type { DesiredConfig, Proposal, ServerReport } from '../../../model/clust
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { isRestored } from './restore.ts'
 
-/** How long a change may wait, e.g. for a new server's own operator, in milliseconds. */
+/** Long, because a proposal may wait for an operator to configure the new server. */
 const PROPOSAL_TIMEOUT_MS = 3600 * 1000
 
-/** How a change ended: it is made, or why it is not. */
+/** Either 'made' or the reason why the proposal was not applied. */
 export type ProposalOutcome = 'made' | ControllerReason
 
-/** The servers of changes that members were asked for: they are spoken with before they belong. */
+/** Returns the servers in the members' proposals, which are contacted before they are members. */
 export function listProposedServers(reports: readonly ServerReport[]): string[] {
   return reports.flatMap(({ desired, proposal }) => (desired?.formed ? (proposal?.order ?? []) : []))
 }
 
-/** The servers that are not in this one's list, and were told of a list that a member was asked for. */
+/** Returns the servers outside the local list that have been given a list that a member proposes. */
 export function listJoiningServers(
   reports: readonly ServerReport[],
   localOrder: readonly string[] | undefined,
@@ -29,10 +29,10 @@ export function listJoiningServers(
 }
 
 /**
- * How a change ended that was asked for on this server: carried out, refused by the master, overtaken by
- * another one, or given up; undefined while it goes on.
- * @param desired the list of this server
- * @param now ms since the epoch, by the clock of this server
+ * Returns how a local proposal ended (applied, rejected, superseded or timed out), or undefined while it is
+ * pending.
+ * @param desired this server's cluster configuration
+ * @param now Unix milliseconds by this server's clock
  */
 export function findProposalOutcome(
   proposal: Proposal,

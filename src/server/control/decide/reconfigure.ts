@@ -11,20 +11,16 @@ import {
 } from './restore.ts'
 import type { ControlDecision, ControlView } from './types.ts'
 
-/**
- * How far a replica may be behind for a switchover to it, in seconds of replication lag; what is missing is
- * waited for then.
- */
+/** Highest replication lag of a switchover candidate. The switchover itself waits for the remainder. */
 export const MAX_SWITCHOVER_LAG_SECONDS = 2
 
 /**
- * What the master does about a change that an operator asked for. Only the master carries changes out, and a
- * change is made by writing it to the store, so that two operators, or two halves of a network, cannot make
- * two.
+ * Decides the master's next step for an operator's proposal. Only the master applies changes, by writing them
+ * to the store, so two operators or two sides of a partition cannot apply conflicting ones.
  *
- * First the server that the list begins with becomes the master, then the list is written down; if it names a
- * new server, that one joins and the one it replaces leaves by the list. Whatever dies between two steps, the
- * next round, on whoever is the master then, finds the proposal and the state as they are.
+ * First the server at the head of the new list becomes master, then the list is committed. Servers join and
+ * leave according to the committed list. After a crash between steps, the next master resumes from the
+ * proposal and the current state.
  */
 export function decideProposal(
   view: ControlView,
@@ -56,7 +52,7 @@ export function decideProposal(
   if (first !== view.self) return decideSwitchover(view, members, first)
   if (view.mine.redis!.replicas.every(({ lag }) => lag > MAX_SWITCHOVER_LAG_SECONDS))
     return { wait: controllerReasons.create('waiting-for-confirmation') }
-  // Until they name this server they may choose another, and with the list the proposal would be over.
+  // Until the Sentinels recognize this master they may elect another, and committing would end the proposal.
   if ((findSentinelMaster(members)?.ip ?? first) !== first)
     return { wait: controllerReasons.create('waiting-for-calm') }
   return {
@@ -66,25 +62,31 @@ export function decideProposal(
 }
 
 /**
- * Whether `named`, the master of the Sentinels, has handed over to this server. Where its cts-auth cannot say
- * so, the Redis here can: untold, the Sentinels choose a master of their own after 4 s. A former master that
- * was cut off has its successor among its replicas, too. But it was not prepared, its epoch is older, and it
- * has not heard of that replica since.
- * @param masters those whose copy is not older than the Sentinels' choice
+ * Returns true if `named`, the Sentinels' master, has switched over to this server. If its cts-auth is
+ * unreachable, the local Redis provides the evidence; left uninformed, the Sentinels would elect their own
+ * master after 4 s. A partitioned old master also lists its successor as a replica, but it lacks priority 1,
+ * has an older epoch, and has had no recent acknowledgment.
+ * @param masters the masters whose epoch is not older than the Sentinels'
  */
 export function hasSwitchedOverToSelf(
-  named: string,
+  sentinelMaster: string,
   { mine, self }: ControlView,
   members: ReportsByAddress,
   masters: readonly string[],
 ): boolean {
-  const namedReport = members.get(named)
+  const namedReport = members.get(sentinelMaster)
   if (namedReport) return namedReport.redis?.follows === self
   const { priority, replicas } = mine.redis!
-  return priority === 1 && masters.includes(self) && replicas.some(({ ip, lag }) => ip === named && lag <= 1)
+  return (
+    priority === 1 &&
+    masters.includes(self) &&
+    replicas.some(({ ip, lag }) => ip === sentinelMaster && lag <= 1)
+  )
 }
 
-/** The server that a change makes the master next; it prepares for that itself. */
+/**
+ * Returns the server that a pending change will make master. That server prepares itself for the switchover.
+ */
 export function findSwitchoverCandidate(view: ControlView, members: ReportsByAddress): string | undefined {
   const steppingDown = [...members.values()].find(
     (r) => r.stepsDown?.to !== undefined && r.redis?.role === 'master',
@@ -96,7 +98,7 @@ export function findSwitchoverCandidate(view: ControlView, members: ReportsByAdd
   return findJoinBlocker(view, members, proposal) === undefined ? proposal.order[0] : undefined
 }
 
-/** The oldest proposal that would change something and was not refused. */
+/** Returns the oldest proposal that would change something and has not been rejected. */
 function findNextProposal(view: ControlView, members: ReportsByAddress): Proposal | undefined {
   const order = view.mine.desired!.order.join(' ')
   const restored = view.mine.redis?.restored?.id
@@ -108,7 +110,7 @@ function findNextProposal(view: ControlView, members: ReportsByAddress): Proposa
     .sort((a, b) => a.at - b.at || (a.id < b.id ? -1 : 1))[0]
 }
 
-/** Why a replacement cannot begin yet: its own operator has to have told the new server too. */
+/** Returns why a replacement cannot start yet: the operator must also run `add server` on the new server. */
 function findJoinBlocker(
   { mine, peers }: ControlView,
   members: ReportsByAddress,
@@ -117,11 +119,11 @@ function findJoinBlocker(
   const joining = proposal.order.find((ip) => !mine.desired!.order.includes(ip))
   if (joining === undefined) return undefined
   if ([...members.values()].some((r) => r.greets.includes(joining))) return undefined
-  const seen = peers.get(joining)
-  if (!seen || 'unreachable' in seen)
+  const observation = peers.get(joining)
+  if (!observation || 'unreachable' in observation)
     return controllerReasons.create('waiting-for-server', {
       server: joining,
-      why: seen?.unreachable ?? unreachableReasons.create('not-asked'),
+      why: observation?.unreachable ?? unreachableReasons.create('not-asked'),
     })
   return controllerReasons.create('waiting-for-operator', { server: joining, order: proposal.order })
 }

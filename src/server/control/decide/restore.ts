@@ -3,22 +3,18 @@ import { type ControllerReason, controllerReasons } from '../../../model/message
 import { findMasterReport, type ReportsByAddress } from './cluster-facts.ts'
 import type { ControlDecision, ControlView } from './types.ts'
 
-/** A change goes on later, for this reason. */
+/** A change cannot proceed yet, for this reason. */
 export interface DeferredDecision {
   readonly wait: ControllerReason
 }
 
-/**
- * A backup that is staged and that nobody goes on with is dropped after this time, in milliseconds: cts-auth
- * may be restarting.
- */
+/** An abandoned staged backup is dropped after this time, which allows for a cts-auth restart. */
 const ORPHAN_TIMEOUT_MS = 5000
 
 /**
- * A restore, as the master carries it out: the data are staged in the store by then, by the server where it
- * was asked for. Agents are held back, every server that follows puts what it holds aside, and then one call
- * swaps what is staged with what is there. Until that call everything is as it was; after it, every copy has
- * the new state in the order of replication.
+ * Decides the master's next step in a restore, whose data the proposing server has already staged. Agents are
+ * fenced, every linked server saves a safety copy, and then one call swaps in the staged data. Nothing
+ * changes before that call, and replicas receive the swap in replication order.
  */
 export function decideRestore(
   view: ControlView,
@@ -29,9 +25,8 @@ export function decideRestore(
 ): ControlDecision | DeferredDecision {
   const { staged } = view.mine.redis!
   if (staged?.id !== id || !staged.ready) {
-    // The others' reports are read beside this server's own: they may say already that it is to be restored,
-    // when this one was read before all of it was there (seen on a busy machine). The next look is later than
-    // both.
+    // Reports are read concurrently, so a peer's may show the proposal while the local one predates the end
+    // of staging. Wait one round before rejecting.
     if (!view.unstagedMs) return { wait: controllerReasons.create('looking-at-staged', { name }) }
     return refuse(controllerReasons.create('staged-lost'))
   }
@@ -50,8 +45,7 @@ export function decideRestore(
 }
 
 /**
- * The same on a single server, which is asked for it here; `why` is what it says where nothing is to be
- * restored.
+ * Decides the next restore step on a standalone server. `idleReason` applies if there is nothing to restore.
  */
 export function decideStandaloneRestore(view: ControlView, idleReason: ControllerReason): ControlDecision {
   const { mine, self } = view
@@ -72,15 +66,12 @@ export function decideStandaloneRestore(view: ControlView, idleReason: Controlle
   return 'action' in next ? next : { ...heartbeat, reason: next.wait }
 }
 
-/** Ends a change that is not made. */
+/** Returns a function that builds the decision to reject this proposal. */
 export const createRejecter =
   ({ id }: Proposal) =>
   (reason: ControllerReason): ControlDecision => ({ action: { do: 'refuse', id, reason }, reason })
 
-/**
- * What this server holds is put aside as soon as agents wait for that: nothing is acknowledged that is not in
- * it.
- */
+/** Starts the safety copy once agents are fenced, so that it contains every acknowledged write. */
 export function decideSafetyCopy({ mine }: ControlView): ControlDecision | undefined {
   const staged = mine.redis?.staged
   if (!staged?.fenced || mine.aside?.id === staged.id) return undefined
@@ -90,7 +81,7 @@ export function decideSafetyCopy({ mine }: ControlView): ControlDecision | undef
   }
 }
 
-/** Who staged it has died, or it was refused: all is as before, and agents go on. */
+/** Drops a staged backup that was rejected or abandoned, which also unfences the agents. */
 export function decideDropStaged(
   { mine, stagedOrphanMs = 0 }: ControlView,
   members: ReportsByAddress,
@@ -103,9 +94,9 @@ export function decideDropStaged(
 }
 
 /**
- * Whether the backup of this proposal is in the store, and would be in that of the next master too. A replica
- * counts only with its link up: the master of before has it in its file when it comes back, and drops it for
- * what its successor holds (seen after Redis had died within the swap).
+ * Returns true if the restore is in the store and would survive a failover. A replica counts only with its
+ * link up: a crashed master comes back with the restore in its AOF, but discards it when it syncs from its
+ * successor.
  */
 export function isRestored(id: string, reports: readonly ServerReport[], formed: boolean): boolean {
   const restoredOn = reports.filter(({ redis }) => redis?.restored?.id === id)

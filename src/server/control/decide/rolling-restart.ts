@@ -4,10 +4,9 @@ import type { ReportsByAddress } from './cluster-facts.ts'
 import type { ControlDecision, ControlView } from './types.ts'
 
 /**
- * What runs here with the settings of another version is restarted with those of this one, as is a
- * Sentinel that was started by somebody else. Only while all servers are there and in order, and one server
- * after the other: an upgrade of the packages costs no failover and no write. A master's Redis goes on until
- * another is the master.
+ * Restarts services that run with another release's settings, and corrects the INFO period of a Sentinel that
+ * cts-auth did not start. Restarts happen one server at a time and only while all servers are healthy, so an
+ * upgrade causes no failover and loses no write. A master's Redis keeps running until it becomes a replica.
  */
 export function decideRollingRestart(
   { mine, self }: ControlView,
@@ -33,16 +32,15 @@ export function decideRollingRestart(
 }
 
 /**
- * A master of build f0105f5 hands over by logging in to its successor's Redis, so in an upgrade the servers
- * that are new already let it, and no longer than that: once all members are there, and none is so old, it
- * may not.
+ * A master of build f0105f5 switches over by logging in to the candidate's Redis. Upgraded servers allow that
+ * login until all members are reachable and none runs that build.
  */
 export function decideLegacyAdminAccess(
   { mine }: ControlView,
   members: ReportsByAddress,
   order: readonly string[],
 ): ControlDecision | undefined {
-  // What f0105f5 started knows that log-in as its administrator's.
+  // A Redis started by f0105f5 already has this user as its administrator.
   if (mine.outdated?.includes('redis')) return undefined
   const legacy = [...members.values()].find(({ protocol }) => protocol < PROTOCOL.localAdministration)
   const isAllowed = mine.redis?.letsFormerIn === true

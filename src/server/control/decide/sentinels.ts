@@ -2,22 +2,16 @@ import { controllerReasons } from '../../../model/messages/controller-reasons.ts
 import { isFailoverInProgress, type ReportsByAddress } from './cluster-facts.ts'
 import type { ControlDecision, ControlView } from './types.ts'
 
-/** When a member's Sentinel is started, and when it is restarted: the part of the decision about it. */
+/** Decides when a member's Sentinel is started and restarted. */
 
-/**
- * For the same strangers a Sentinel is restarted at most this often, in milliseconds: they may name
- * themselves again.
- */
+/** Minimum time between restarts for the same removed servers, which may announce themselves again. */
 const MIN_RESTART_INTERVAL_MS = 30_000
-/**
- * For how long a Sentinel may watch another master than the others do, in milliseconds: it is told every 2 s,
- * and learns at the first word.
- */
+/** Time that a Sentinel may disagree with the majority. Hello messages correct it within 2 s. */
 const MAX_DISAGREEMENT_MS = 8000
 
 /**
- * A Sentinel that knows servers of a former list would count them for its majority. It is restarted with
- * the list of now; one server after the other, and only while the master is up and no failover is going on.
+ * Restarts a Sentinel that still knows removed servers, because it would count them toward its majority.
+ * Servers restart one at a time, and only while the master is up and no failover is in progress.
  */
 export function decideStaleSentinelRestart(
   view: ControlView,
@@ -25,53 +19,52 @@ export function decideStaleSentinelRestart(
   order: readonly string[],
   master: string | undefined,
 ): ControlDecision | undefined {
-  const stale = (ip: string) =>
+  const listRemovedServers = (ip: string) =>
     members.get(ip)?.sentinel?.knows.filter((known) => !order.includes(known)) ?? []
-  const strangers = stale(view.self)
-  if (strangers.length === 0 || master === undefined || members.get(master)?.redis?.role !== 'master')
+  const removedServers = listRemovedServers(view.self)
+  if (removedServers.length === 0 || master === undefined || members.get(master)?.redis?.role !== 'master')
     return undefined
   if (isFailoverInProgress(members) || [...members.values()].some((r) => r.sentinel?.masterDown))
     return undefined
-  const isRepeat = strangers.every((ip) => view.restartedFor.includes(ip))
+  const isRepeat = removedServers.every((ip) => view.restartedFor.includes(ip))
   if (isRepeat && view.sinceSentinelRestartMs < MIN_RESTART_INTERVAL_MS) return undefined
-  // Its epoch is taken from the store when it starts again: an older one would name a master that nobody
-  // believes.
+  // The restarted Sentinel takes its epoch from the store. With an older epoch, its peers would ignore it.
   if (view.mine.redis!.epoch < view.mine.sentinel!.epoch) return undefined
-  if (order.slice(0, order.indexOf(view.self)).some((ip) => stale(ip).length > 0)) return undefined
+  if (order.slice(0, order.indexOf(view.self)).some((ip) => listRemovedServers(ip).length > 0))
+    return undefined
   return {
-    action: { do: 'stop-sentinel', removedServers: strangers },
-    reason: controllerReasons.create('strangers', { servers: strangers }),
+    action: { do: 'stop-sentinel', removedServers: removedServers },
+    reason: controllerReasons.create('strangers', { servers: removedServers }),
   }
 }
 
 /**
- * A Sentinel follows a newer epoch only. Two failovers had the same one, where it was started for the first
- * while the second began: it watched the former master for ever, as a master that is down, and was no help to
- * anybody (seen in 2 of 4 whole test runs on a loaded machine). It is restarted, with the master and the
- * epoch of the others.
+ * Restarts a Sentinel that keeps monitoring a different master than the majority. Sentinel adopts only a
+ * higher epoch, so one that was started during a second failover with the same epoch would monitor the old
+ * master forever.
  */
 export function decideDisagreeingSentinelRestart(
   view: ControlView,
   members: ReportsByAddress,
-  named: string | undefined,
+  sentinelMaster: string | undefined,
 ): ControlDecision | undefined {
   const { sentinel } = view.mine
-  if (!sentinel || named === undefined || sentinel.master === named) return undefined
+  if (!sentinel || sentinelMaster === undefined || sentinel.master === sentinelMaster) return undefined
   if (view.sentinelDisagreesMs < MAX_DISAGREEMENT_MS || sentinel.tilt || isFailoverInProgress(members))
     return undefined
-  // It says itself that its own master is down, which is none any more: what the others say counts.
+  // Ignore the local Sentinel's master-down flag, which refers to the old master.
   const isMasterDown = [...members.values()].some((r) => r.ip !== view.self && r.sentinel?.masterDown)
-  if (isMasterDown || members.get(named)?.redis?.role !== 'master') return undefined
+  if (isMasterDown || members.get(sentinelMaster)?.redis?.role !== 'master') return undefined
   if (view.sinceSentinelRestartMs < MIN_RESTART_INTERVAL_MS) return undefined
   return {
     action: { do: 'stop-sentinel' },
-    reason: controllerReasons.create('sentinel-astray', { watches: sentinel.master, master: named }),
+    reason: controllerReasons.create('sentinel-astray', { watches: sentinel.master, master: sentinelMaster }),
   }
 }
 
 /**
- * Sentinels start last, on a server that is the master or linked to it: the first of them when every
- * reachable server is online as a replica, so that none begins with an incomplete picture.
+ * Sentinels start last, on the master or a linked replica. The first one waits until every reachable server
+ * is an online replica, so that none starts with an incomplete topology.
  */
 export function isReadyForSentinel(
   view: ControlView,

@@ -14,12 +14,11 @@ import { collectMemberReports, collectReports, listMasters, type ReportsByAddres
 import type { ControlDecision, ControlView } from './types.ts'
 
 /**
- * Between clear text and TLS only. Addresses and ports stay the same, so that nothing which names a server
- * has to change; what listens there does, while it runs. The master goes first: a replica that did would find
- * nobody who speaks as it does. Its link is made again at once, and goes on where it was. The Sentinels,
- * which keep their connections meanwhile, are restarted once all that answer have changed: all at the same
- * time, as two that speak differently do not hear each other.
- * @param master the Redis of the master, as it says itself
+ * Decides the next step in switching between clear text and TLS-only. Addresses and ports stay the same, and
+ * Redis is reconfigured while it runs. The master switches first, because a replica that did could not
+ * connect; replication then reconnects and resumes. Once every reachable Redis has switched, all Sentinels
+ * restart together, because Sentinels in different modes cannot communicate.
+ * @param master the master's own Redis report
  */
 export function decideTlsMode(
   { mine }: ControlView,
@@ -41,21 +40,23 @@ export function decideTlsMode(
   return { action: { do: 'stop-sentinel' }, reason: controllerReasons.create('sentinel-other-way') }
 }
 
-/** Has a running Redis speak over TLS only, or in clear text too. Rejects with what it refuses. */
+/** Switches a running Redis to TLS-only, or back to also accepting clear text. */
 export async function setRedisTlsOnly(redis: Redis, paths: Paths, tlsOnly: boolean): Promise<void> {
   const set = (...settings: (string | number)[]) => redis.call('CONFIG', 'SET', ...settings)
   if (tlsOnly) {
     await set('tls-ca-cert-file', paths.peerCaBundle, 'tls-replication', 'yes')
     await set('port', 0, 'tls-port', REDIS_PORT)
-    // What is connected in clear text would stay so.
+    // Existing clear-text connections would otherwise stay open.
     await redis.call('CLIENT', 'KILL', 'USER', 'default')
   } else await set('tls-port', toTlsPort(REDIS_PORT), 'port', REDIS_PORT, 'tls-replication', 'no')
   await redis.call('CLIENT', 'KILL', 'TYPE', 'master')
-  // The programs here read there how it is to be spoken with.
+  // Local programs read the mode from the configuration file.
   await redis.call('CONFIG', 'REWRITE')
 }
 
-/** Whether a Redis that is started now is to speak over TLS only; as before, where no master says. */
+/**
+ * Returns the TLS mode for a Redis about to start: the master's setting if known, or else the previous mode.
+ */
 export function shouldStartTlsOnly(view: ControlView, paths: Paths): boolean {
   if (!view.mine.desired?.formed) return isRedisTlsOnly(paths)
   const members = collectMemberReports(view)
@@ -64,7 +65,7 @@ export function shouldStartTlsOnly(view: ControlView, paths: Paths): boolean {
   return redis ? redis.clearText === 'refused' : isRedisTlsOnly(paths)
 }
 
-/** Judges whom this server's cts-auth speaks with over TLS: by the certificate that is pinned on 9001. */
+/** Returns a check that a peer's Redis certificate was issued by the identity pinned for `ip`. */
 export function createPinVerifier(state: ClusterState, ip: string): (socket: TLSSocket) => void {
   return (socket) => {
     if (getSignerFingerprint(socket) !== state.pin(ip))
@@ -72,12 +73,12 @@ export function createPinVerifier(state: ClusterState, ip: string): (socket: TLS
   }
 }
 
-/** Of how many certificates the fingerprints are kept: a rogue server may show another each time. */
+/** Bounds the cache, because a rogue peer could present a new certificate every time. */
 const MAX_CACHED_FINGERPRINTS = 16
 
 /**
- * The certificates of the members, which their Redis and Sentinels believe where they speak TLS with each
- * other: of those that the list or a change names, as pinned. What was known of one that is silent stays.
+ * Maintains the CA file with which Redis and Sentinel verify their peers over TLS. It holds the pinned
+ * certificates of members and proposed servers, and retains those of unreachable members.
  */
 export class PeerCaBundle {
   private readonly paths: Paths
@@ -86,14 +87,14 @@ export class PeerCaBundle {
   private readonly fingerprints = new Map<string, string | undefined>()
   private readonly warn: (message: string) => void
 
-  /** @param warn is told what was damaged and is rewritten */
+  /** @param warn called if the file's path had to be repaired */
   constructor(paths: Paths, state: ClusterState, warn: (message: string) => void) {
     this.paths = paths
     this.state = state
     this.warn = warn
   }
 
-  /** Writes them down. @returns whether they are others than before */
+  /** Rewrites the file if necessary. @returns whether it changed */
   update(view: ControlView): boolean {
     const { peerCaBundle } = this.paths
     const previous = this.written ?? readIfRegularFile(peerCaBundle) ?? ''
@@ -116,7 +117,7 @@ export class PeerCaBundle {
     return text !== previous
   }
 
-  /** The same few come in each round: to read them each time was 2 % of all that cts-auth does. */
+  /** Cached, because parsing the same certificates in every round took 2% of cts-auth's CPU time. */
   private getFingerprint(pem: string): string | undefined {
     if (this.fingerprints.size > MAX_CACHED_FINGERPRINTS) this.fingerprints.clear()
     if (!this.fingerprints.has(pem)) this.fingerprints.set(pem, parseFingerprint(pem))

@@ -1,73 +1,73 @@
 import type { ClusterMembership, PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
 import type { ControllerReason } from '../../../model/messages/controller-reasons.ts'
 
-/** Everything a decision is made from. Times in milliseconds. */
+/** All input of a control decision. */
 export interface ControlView {
   readonly self: string
   readonly mine: ServerReport
-  /** The other servers of the desired order. */
+  /** The other servers in the list or in a proposal. */
   readonly peers: ReadonlyMap<string, PeerObservation>
-  /** How long no reachable server has been a master. */
+  /** Time since any reachable server was a master. */
   readonly leaderlessMs: number
-  /**
-   * How long it is since this server's Redis was seen running as the master (undefined: it was not, in this
-   * life of cts-auth).
-   */
+  /** Time since the local Redis was last seen as master; undefined if this process has not seen that. */
   readonly sinceLocalMasterDiedMs?: number
-  /** How long this server's Redis and another member's have both been masters. */
+  /** Time for which the local Redis and another member's have both been masters. */
   readonly splitBrainMs: number
-  /** How long ago the Sentinel here was stopped to be restarted. */
+  /** Time since the local Sentinel was last stopped for a restart. */
   readonly sinceSentinelRestartMs: number
-  /** The strangers that it knew then. */
+  /** The removed servers that caused that restart. */
   readonly restartedFor: readonly string[]
-  /** How long this server's Redis has followed another than the master that the Sentinels name. */
+  /** Time for which the local Redis has followed a master other than the Sentinels' choice. */
   readonly wrongMasterMs: number
-  /** How long the Sentinel here has watched another master than the one that the Sentinels name. */
+  /** Time for which the local Sentinel has disagreed with the majority about the master. */
   readonly sentinelDisagreesMs: number
-  /** How long a backup has been staged here that nobody goes on with; undefined: there is none. */
+  /** Time for which a locally staged backup has been abandoned; undefined if there is none. */
   readonly stagedOrphanMs?: number
-  /**
-   * How long a restore has been asked for whose backup is not (all) staged here, in this server's eyes;
-   * undefined: there is none.
-   */
+  /** Time for which a proposed restore has not been completely staged locally; undefined if there is none. */
   readonly unstagedMs?: number
-  /** Whether the running Redis has the library and the settings that its role calls for. */
+  /** True if the running Redis has the Lua library and the settings for its role. */
   readonly isConfigApplied: boolean
-  /** The Redis here has ended again and again while it loaded its data, and they are damaged. */
+  /** True if the local Redis repeatedly exited while loading, and its append-only file is corrupt. */
   readonly isAofCorrupt?: boolean
 }
 
-/** What the loop does next, and why. One action at a time; then it looks again. */
+/**
+ * One step of the control loop. The `do` value prefixes the step's log line: `mark` writes the master's
+ * heartbeat, `settle` applies the master's settings, `open` enables network clients, and `put-aside` saves a
+ * safety copy before a restore.
+ */
 export type ControlAction =
   | { readonly do: 'nothing' }
   | { readonly do: 'start-redis'; readonly as: 'fenced' | { readonly replicaOf: string } }
   | { readonly do: 'follow'; readonly master: string }
-  /** Puts the damaged data of the stopped Redis here aside: it starts empty, and copies its master. */
+  /** Archives the stopped Redis's corrupt data, so that it starts empty and syncs from the master. */
   | { readonly do: 'put-damaged-aside' }
   | { readonly do: 'form' }
   | { readonly do: 'join'; readonly member: string }
   | { readonly do: 'open' }
-  /** Whether a master of build f0105f5 may log in here to hand over. */
+  /** Enables or disables the login that a master of build f0105f5 needs for a switchover. */
   | { readonly do: 'let-former-in'; readonly enabled: boolean }
-  /** Whether the Redis here speaks over TLS only. */
+  /** Enables or disables TLS-only mode. */
   | { readonly do: 'refuse-clear-text'; readonly enabled: boolean }
   | { readonly do: 'promote'; readonly epoch: number }
   | { readonly do: 'promote-alone' }
   | { readonly do: 'settle'; readonly minReplicas: 0 | 1 }
   | { readonly do: 'start-sentinel'; readonly master: string; readonly epoch: number }
-  /** `strangers`: servers that it knows and that are no members; what still runs of them is sent away. */
+  /**
+   * `removedServers` are non-members that Sentinel still knows; they are detached if they are still running.
+   */
   | { readonly do: 'stop-sentinel'; readonly removedServers?: readonly string[] }
   | { readonly do: 'stop-redis' }
-  /** Has the Sentinel here read roles and priorities as often as a switchover needs it. */
+  /** Shortens the local Sentinel's INFO period to what a switchover needs. */
   | { readonly do: 'hasten-sentinel' }
   | { readonly do: 'ask-failover'; readonly of: string }
-  /** The Sentinel here replaces this master, which is lost. */
+  /** Makes the local Sentinel replace this lost master. */
   | { readonly do: 'fail-over'; readonly from: string }
   | { readonly do: 'finish-switchover' }
   | { readonly do: 'prioritize'; readonly priority: 1 | 100 }
-  /** `ended`: the cluster is no more; else it goes on without this server. */
+  /** Leaves the cluster and archives the data. `ended` is set if the cluster was dissolved. */
   | { readonly do: 'retire'; readonly ended?: ClusterMembership }
-  /** Goes on as a single server with the data: the cluster has ended in this generation. */
+  /** Continues standalone with the data; the cluster was dissolved in this generation. */
   | { readonly do: 'leave'; readonly generation: number }
   | { readonly do: 'adopt'; readonly order: readonly string[]; readonly generation: number }
   | { readonly do: 'switch-over'; readonly to: string }

@@ -8,8 +8,8 @@ import { formatTable } from '../../../text/format/table.ts'
 import { formatWriteGap, type WriteGap } from '../../../text/format/write-gap.ts'
 
 /**
- * One change of master, or its election again after a stop of all: then `from` is `to`. Times are ms since
- * the epoch, by the new master's clock.
+ * One master change. After a full stop the same server may be reelected, so `from` can equal `to`. Times are
+ * Unix milliseconds by the new master's clock.
  */
 export interface MasterChange extends Partial<WriteGap> {
   readonly time: number
@@ -17,18 +17,18 @@ export interface MasterChange extends Partial<WriteGap> {
   readonly to: string
   readonly why: string
   readonly epoch: number
-  /** How many batches agents sent again because they had seen no answer. */
+  /** Number of batches that agents resent because they had received no acknowledgment. */
   readonly resent: number
 }
 
-/** How long after a change agents may still send again, in milliseconds. */
+/** Time after a master change during which resent batches are attributed to it. */
 const RESEND_WINDOW_MS = 30_000
 
 /**
- * The last `count` changes of master that the store has, the newest first. The write gap is the longest time
- * without any write between the last mark of the old master and the first of the new one: marks are a second
- * apart, the log's entries in between make it exact. It is absent for the first master, and where the log
- * does not reach back.
+ * Reads the last `count` master changes, newest first. The write gap is the longest time without a write
+ * between the old master's last heartbeat and the new master's first. Heartbeats are a second apart; log
+ * entries in between make the gap exact. It is absent for the first master and where the log has been
+ * trimmed.
  */
 export async function readMasterChanges(redis: Redis, prefix: string, count = 100): Promise<MasterChange[]> {
   const keys = buildStoreKeys(prefix)
@@ -43,7 +43,7 @@ export async function readMasterChanges(redis: Redis, prefix: string, count = 10
       last > 0
         ? ((await redis.xrange(keys.log, last, time + RESEND_WINDOW_MS, 'COUNT', 20_000)) as RawStreamEntry[])
             .map(parseLogEntry)
-            // What the servers saw themselves is written by the new master as soon as it is one.
+            // Skip the servers' own entries, which the new master writes as soon as it is promoted.
             .filter(({ seq }) => seq !== 0)
         : []
     const points = [last, ...entries.map((entry) => parseEntryTime(entry.id)).filter((t) => t <= time), time]
@@ -76,10 +76,7 @@ export function formatFailoverHistory(changes: readonly MasterChange[]): string 
   )
 }
 
-/**
- * The JSON of the same: points in time are seconds since the epoch, and lengths seconds; what is not known is
- * null.
- */
+/** Timestamps are Unix seconds, durations are seconds, and unknown values are null. */
 export function toFailoverHistoryJson(changes: readonly MasterChange[]): object {
   return {
     changes: changes.map((change) => {
@@ -93,7 +90,7 @@ export function toFailoverHistoryJson(changes: readonly MasterChange[]): object 
         epoch,
         gapSeconds: known && !known.stopped ? known.gap / 1000 : null,
         stopSeconds: known?.stopped ? known.gap / 1000 : null,
-        // The key of build f0105f5: milliseconds, and absent if unknown.
+        // Legacy key of build f0105f5: milliseconds, and absent if unknown.
         ...(known ? { gap: known.gap } : {}),
         exact: known?.exact ?? null,
         resent,
@@ -107,8 +104,7 @@ function hasWriteGap(change: Partial<WriteGap>): change is WriteGap {
 }
 
 /**
- * The longest step between neighbours; the first and the last point are marks, those between are agents'
- * writes.
+ * Finds the longest interval between points. The first and last are heartbeats; the rest are agent writes.
  */
 function computeWriteGap(points: readonly number[], causeText: string): WriteGap {
   const gaps = points.slice(1).map((point, i) => point - points[i]!)
@@ -118,8 +114,8 @@ function computeWriteGap(points: readonly number[], causeText: string): WriteGap
 }
 
 /**
- * Whether writes had stopped before the master changed. A switchover is over or given up within seconds, and
- * up to it the former master marks its copy: a longer gap began before it.
+ * Returns true if writes had stopped before the master changed. A switchover completes or aborts within
+ * seconds, and the old master writes heartbeats until then, so a longer gap began earlier.
  */
 function hadStoppedBefore(causeText: string, gap: number): boolean {
   const cause = parseMasterChangeCause(causeText)

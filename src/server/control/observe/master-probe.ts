@@ -3,20 +3,16 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { RedisReport } from '../../../model/cluster/report.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
 
-/** How long a connection to the master may take until nothing answers there, in milliseconds. */
 const CONNECT_TIMEOUT_MS = 250
-/** For how long nothing must have answered until the master's machine is held for lost, in milliseconds. */
+/** The master's machine is considered lost once connection attempts have gone unanswered for this long. */
 const LOST_AFTER_MS = 600
-/**
- * A report waits this long for an answer that is on its way, in milliseconds: a refusal takes one round trip.
- */
+/** Time that a report waits for a probe in flight. A refusal takes only one round trip. */
 const RESULT_WAIT_MS = 20
 
 /**
- * Whether the master that the Redis here follows is lost, which can be known sooner than Sentinel may say so.
- * Sentinel sees pings without an answer, and cannot tell a process that stands still for two seconds from one
- * that is gone. Who connects can: the kernel accepts for a process that is stopped or starved, it refuses
- * where none listens, and where there is no machine nothing answers.
+ * Detects the loss of the local replica's master sooner than Sentinel can. Sentinel only sees unanswered
+ * pings, so it cannot distinguish a stalled process from a dead one. A TCP connect can: the kernel accepts
+ * for a stalled process, refuses if nothing listens, and stays silent if the machine is gone.
  */
 export class MasterProbe {
   private readonly localAddress: string | undefined
@@ -30,8 +26,8 @@ export class MasterProbe {
   }
 
   /**
-   * @param redis what the Redis here says.
-   * @returns how its master was lost; undefined while it is not, or is not known to be
+   * @param redis the local Redis's report
+   * @returns how the master was lost, or undefined if it is not known to be lost
    */
   async check(redis: RedisReport | undefined): Promise<RedisReport['lost']> {
     const master = redis?.follows
@@ -43,14 +39,14 @@ export class MasterProbe {
       this.inFlight = undefined
     })
     await Promise.race([this.inFlight, delay(RESULT_WAIT_MS)])
-    // A link that is up is to a Redis that lives: what refuses is then something before it.
+    // If the replication link is up, Redis is alive and the refusal comes from something in between.
     if (this.refused) return redis!.linkUp ? undefined : 'refuses'
     return this.silentSince !== undefined && performance.now() - this.silentSince >= LOST_AFTER_MS
       ? 'silent'
       : undefined
   }
 
-  /** Whether something is wrong with the master, so that to look again is urgent. */
+  /** True if the last probe failed, so the control loop should poll faster. */
   get isSuspect(): boolean {
     return this.refused || this.silentSince !== undefined
   }

@@ -12,10 +12,10 @@ import { parseFieldPairs } from '../../redis/admin-connections.ts'
 import { FENCE_ADDRESS } from '../../redis/config.ts'
 import { SENTINEL_INFO_PERIOD_MS } from '../../redis/sentinel.ts'
 
-/** The part of a server's report that its processes answer: what is running, and what it says. */
+/** The part of a server's report that comes from its Redis and Sentinel. */
 export interface LocalProbeResult {
   readonly redis?: RedisReport
-  /** Set when the process runs but does not answer: then it must not be started a second time. */
+  /** Set if the process is running but unresponsive, in which case it must not be started again. */
   readonly redisProblem?: string
   readonly sentinel?: Omit<SentinelReport, 'noQuorumMs'>
   readonly sentinelProblem?: string
@@ -81,7 +81,7 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
   pipeline.call('ACL', 'GETUSER', LEGACY_ADMIN_USER)
   const [info, config, cluster, applied, defaultUser, legacyAdmin] = ((await pipeline.exec()) ?? []).map(
     ([error, value]) => {
-      // While it loads its data Redis answers INFO and refuses the rest.
+      // While loading its data, Redis responds to INFO and rejects other commands.
       if (error && !error.message.startsWith('LOADING')) throw error
       return error ? undefined : value
     },
@@ -151,18 +151,18 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
   }
 }
 
-/** As Redis reckons before every command (getMaxmemoryState): what it holds for replicas does not count. */
+/** Mirrors Redis's check before each command (getMaxmemoryState), which excludes replica buffers. */
 function isMemoryFull(info: RedisInfo): boolean {
   const maxBytes = info.number('maxmemory')
   return maxBytes > 0 && info.number('used_memory') - info.number('mem_not_counted_for_evict') > maxBytes
 }
 
-/** Of the answer of ACL GETUSER: `flags`, a list of them, `passwords` ... */
+/** @param user the reply of ACL GETUSER: `flags`, an array of flags, `passwords`, ... */
 function isUserDisabled(user: readonly unknown[] | undefined): boolean {
   return (user?.[user.indexOf('flags') + 1] as string[] | undefined)?.includes('off') === true
 }
 
-/** What the store says of restores: the fields as netq_restore writes them. */
+/** Parses the fields that netq_restore writes. */
 function parseRestoreFields([id, at, ready, fence, restored]: readonly (string | null)[]): Pick<
   RedisReport,
   'staged' | 'restored'
@@ -186,7 +186,7 @@ async function readSentinelReport(
   pipeline.call('SENTINEL', 'SENTINELS', SENTINEL_MASTER_NAME)
   pipeline.call('SENTINEL', 'DEBUG')
   const [master, quorum, info, replicas, sentinels, periods] = (await pipeline.exec()) ?? []
-  // It was told to forget the cluster: a Sentinel that watches nothing is none, and is restarted.
+  // After SENTINEL REMOVE it monitors nothing. Report it as absent, so that it is restarted.
   if (/No such master/.test(master?.[0]?.message ?? '')) return undefined
   if (master?.[0]) throw master[0]
   const masterFields = parseFieldPairs(master![1] as string[])
@@ -215,7 +215,7 @@ async function readSentinelReport(
     tilt: new RedisInfo(info?.[1]).text('sentinel_tilt') === '1',
     failover: flags.includes('failover_in_progress'),
     masterDown: flags.includes('s_down') || flags.includes('o_down'),
-    // It cannot be asked.
+    // Sentinel has no command that reports this setting.
     ...(/^tls-replication yes$/m.test(readIfRegularFile(paths.sentinelConfig) ?? '')
       ? { onlyTls: true }
       : {}),

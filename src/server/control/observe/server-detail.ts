@@ -11,48 +11,49 @@ import { parseValidity } from '../../pki/x509.ts'
 import { getHeartbeatClock } from '../decide/cluster-facts.ts'
 import { formatReplicas, type ServerRow, toServersJson } from './server-status.ts'
 
-/* The output of `netq config ts show server <ip>`. */
+/* Output of `netq config ts show server <ip>`. */
 
-/** The detail of one server in JSON: its line, and what it says of itself, or why it does not. */
-export function toServerDetailJson(line: ServerRow, seen: PeerObservation): object {
-  const [summary] = (toServersJson([line]) as { servers: object[] }).servers
-  const common = { ...summary, ...(seen.newer ? { newer: seen.newer } : {}) }
-  if (!('report' in seen)) return { ...common, unreachable: unreachableReasons.format(seen.unreachable) }
-  const { certificate: _, redis, sentinel, ...report } = seen.report
+/** Returns the server's row with its report, or with the reason why it is unreachable. */
+export function toServerDetailJson(row: ServerRow, observation: PeerObservation): object {
+  const [summary] = (toServersJson([row]) as { servers: object[] }).servers
+  const common = { ...summary, ...(observation.newer ? { newer: observation.newer } : {}) }
+  if (!('report' in observation))
+    return { ...common, unreachable: unreachableReasons.format(observation.unreachable) }
+  const { certificate: _, redis, sentinel, ...report } = observation.report
   const replicas = redis?.replicas.map((replica) => ({ ...replica, lagSeconds: replica.lag }))
   const wireReport = { ...encodeServerReport(report), ...(redis ? { redis: { ...redis, replicas } } : {}) }
   return {
     ...common,
     report: {
       ...(convertTimesToSeconds(wireReport, ['at', 'time', 'markerTime', 'clock']) as object),
-      // `noQuorumMs`, like `lag` above, is the key of build f0105f5.
+      // `noQuorumMs`, like `lag` above, is a legacy key of build f0105f5.
       ...(sentinel ? { sentinel: { ...sentinel, noQuorumSeconds: sentinel.noQuorumMs / 1000 } } : {}),
     },
   }
 }
 
 /**
- * The detail of one server, a line each, in the order in which an operator asks.
- * @param agents what the store says of the agents and their spools, if it answers
- * @param master what the master says, if it answers
+ * Returns the details of one server as label and value pairs, most important first.
+ * @param agents summary of the agents and their spools, if the store responds
+ * @param master the master's report, if it responds
  */
 export function buildServerDetail(
-  line: ServerRow,
-  seen: PeerObservation,
+  row: ServerRow,
+  observation: PeerObservation,
   now: number,
   agents: string | undefined,
   master: ServerReport | undefined,
 ): [string, string][] {
   const rows: [string, string][] = [
-    ['Server', line.server],
-    ['Role', line.role],
-    ['Master', line.master],
-    ['Replicas', formatReplicas(line)],
-    ['Status', serverStatuses.format(line.status)],
-    ['Last Changed', line.since === undefined ? '-' : formatAge(now - line.since)],
+    ['Server', row.server],
+    ['Role', row.role],
+    ['Master', row.master],
+    ['Replicas', formatReplicas(row)],
+    ['Status', serverStatuses.format(row.status)],
+    ['Last Changed', row.since === undefined ? '-' : formatAge(now - row.since)],
     ...(agents === undefined ? [] : [['Agents', agents] as [string, string]]),
   ]
-  if (!('report' in seen)) return rows
+  if (!('report' in observation)) return rows
   const {
     redis,
     sentinel,
@@ -66,8 +67,8 @@ export function buildServerDetail(
     policed,
     certificate,
     doorFingerprint,
-  } = seen.report
-  const heartbeatClock = getHeartbeatClock(seen.report, master, now)
+  } = observation.report
+  const heartbeatClock = getHeartbeatClock(observation.report, master, now)
   rows.push(['Version', version], ['Protocol', String(protocol)], ['Fingerprint', fingerprint])
   if (doorFingerprint) rows.push(['HTTPS fingerprint', doorFingerprint])
   if (certificate) rows.push(['Certificate', formatValidity(certificate, now)])
@@ -124,7 +125,6 @@ export function buildServerDetail(
   return rows
 }
 
-/** Until when a certificate is valid, or why it is not. */
 function formatValidity(pem: string, now: number): string {
   const day = (ms: number) => new Date(ms).toISOString().slice(0, 10)
   const dates = parseValidity(pem)

@@ -11,30 +11,23 @@ import { formatAge } from '../../../text/format/duration.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { findSentinelMaster, getHeartbeatClock, lacksQuorum } from '../decide/cluster-facts.ts'
 
-/** One line of `netq config ts show server`. */
+/** One row of `netq config ts show server`. The fields are JSON keys. */
 export interface ServerRow {
   readonly server: string
   readonly role: string
   readonly master: string
-  /** Of a master: the replicas that it hears, in the order of the list. */
+  /** For a master: its responsive replicas, in server list order. */
   readonly replicas: readonly string[]
-  /** The others that it still has a connection to, and for how long it has not heard them, in seconds. */
+  /** For a master: replicas that are still connected but have stopped acknowledging. */
   readonly silentReplicas: readonly { readonly server: string; readonly silentSeconds: number }[]
   readonly status: ServerStatus
-  /** Since when the line is as it is, ms since the epoch; undefined if not known here. See status-age.ts. */
+  /** Time of the row's last change in Unix milliseconds, if known. See status-age.ts. */
   readonly since?: number
 }
 
-/**
- * By address, what the store says: the role of a server, and when the master or the list changed last, ms
- * since the epoch.
- */
+/** Each server's stored role and the time of the last master or membership change, by address. */
 export type StoredRoles = ReadonlyMap<string, StoredRole>
 
-/**
- * What the lines are made from: this server's report, its peers', and the roles with their times from the
- * local store.
- */
 export interface ServerRowsInput {
   readonly mine: ServerReport
   readonly peers: ReadonlyMap<string, PeerObservation>
@@ -45,10 +38,10 @@ export interface ServerRowsInput {
 export function buildServerRows({ mine, peers, roles, now }: ServerRowsInput): ServerRow[] {
   const order = mine.desired?.order ?? [mine.ip]
   const reports = new Map<string, ServerReport>([[mine.ip, mine]])
-  for (const [ip, seen] of peers) if ('report' in seen) reports.set(ip, seen.report)
+  for (const [ip, observation] of peers) if ('report' in observation) reports.set(ip, observation.report)
   const formed = mine.desired?.formed === true
   const master = formed ? findDisplayedMaster(reports) : undefined
-  // By address, as on the page: a line stays where it is when the master changes.
+  // Sort by address, as NetQ does, so that rows keep their position when the master changes.
   return [...order].sort(compareAddresses).map((ip) => {
     const report = reports.get(ip)
     const redis = report?.redis
@@ -67,8 +60,10 @@ export function buildServerRows({ mine, peers, roles, now }: ServerRowsInput): S
   })
 }
 
-const getUnreachableReason = (seen: PeerObservation | undefined): UnreachableReason =>
-  seen && 'unreachable' in seen ? seen.unreachable : unreachableReasons.create('not-asked')
+const getUnreachableReason = (observation: PeerObservation | undefined): UnreachableReason =>
+  observation && 'unreachable' in observation
+    ? observation.unreachable
+    : unreachableReasons.create('not-asked')
 
 function splitReplicas(
   redis: RedisReport | undefined,
@@ -85,7 +80,7 @@ function splitReplicas(
   }
 }
 
-/** The cell `Replicas`; a replica that is not heard says so, with the age of its last word. */
+/** Formats the Replicas cell, including how long a replica has been unresponsive. */
 export function formatReplicas({ replicas, silentReplicas }: ServerRow): string {
   const silent = silentReplicas.map(
     ({ server, silentSeconds }) => `${server} (unresponsive for ${formatAge(silentSeconds * 1000)})`,
@@ -98,7 +93,7 @@ function compareAddresses(a: string, b: string): number {
   return toNumber(a) - toNumber(b)
 }
 
-/** The page's table. */
+/** Formats the table of `netq config ts show server`. */
 export function formatServerTable(rows: readonly ServerRow[], now: number): string {
   return formatTable(
     ['Server', 'Role', 'Master', 'Replicas', 'Status', 'Last Changed'],
@@ -113,7 +108,7 @@ export function formatServerTable(rows: readonly ServerRow[], now: number): stri
   )
 }
 
-/** The JSON of the same: times are seconds since the epoch, and `state` is the value of the status. */
+/** Times are Unix seconds, and `state` is the structured form of the status. */
 export function toServersJson(rows: readonly ServerRow[]): object {
   return {
     servers: rows.map(({ since, status, ...rest }) => ({
@@ -125,18 +120,19 @@ export function toServersJson(rows: readonly ServerRow[]): object {
 }
 
 /**
- * The master: what a majority of Sentinels names, else the only one that says it is. In a failover the
- * Sentinels name the lost one for up to a second more; who has a replica is the master by then.
+ * Returns the master chosen by a majority of Sentinels, or else the only server that claims the role. During
+ * a failover the Sentinels report the lost master for up to a second longer; a claimant with a replica wins
+ * then.
  */
 function findDisplayedMaster(reports: ReadonlyMap<string, ServerReport>): string | undefined {
   const members = new Map([...reports].filter(([, r]) => r.desired?.formed))
   const masters = [...members.values()].filter((r) => r.redis?.role === 'master')
-  const named = findSentinelMaster(members)?.ip
-  if (masters.some((r) => r.ip === named)) return named
+  const sentinelMaster = findSentinelMaster(members)?.ip
+  if (masters.some((r) => r.ip === sentinelMaster)) return sentinelMaster
   const only = masters.length === 1 ? masters[0] : undefined
-  const isNamedLost = named !== undefined && !members.has(named)
+  const isNamedLost = sentinelMaster !== undefined && !members.has(sentinelMaster)
   if (only && (!isNamedLost || only.redis!.replicas.length > 0)) return only.ip
-  return named
+  return sentinelMaster
 }
 
 function determineRole(ip: string, report: ServerReport | undefined, master: string | undefined): string {

@@ -1,49 +1,46 @@
 import { serverStatuses, stripVolatileFacts } from '../../../model/messages/server-status.ts'
 import type { ServerRow } from './server-status.ts'
 
-/**
- * What a change of master or of the list brings about is over by then, in milliseconds: rows that are well
- * have its age.
- */
+/** A row that becomes ok within this time of a master or membership change is dated to that change. */
 const CONVERGENCE_MS = 30_000
 
 /**
- * Since when each row of `show server` is as it is, for its column Last Changed. The store says when the
- * master or the list changed last, which is a change of all rows; that a row changed otherwise (a server is
- * lost, hangs, is back) each server sees by itself. Until it has seen a change, a row that is ok is as old as
- * the store says, and another one at least as old as this server has seen it.
+ * Tracks the Last Changed column of `show server`. The store records the last master or membership change,
+ * which affects all rows. Each server observes other changes (a peer is lost, hangs or returns) itself. Until
+ * it has seen one, an ok row has the stored time, and any other row the time when this server first saw it.
  */
 export class StatusAges {
-  private readonly seen = new Map<string, { readonly row: string; readonly at: number | undefined }>()
+  private readonly seen = new Map<string, { readonly signature: string; readonly at: number | undefined }>()
 
   /**
-   * The same lines with the time of their last change. It has to be told of every look at the servers.
-   * @param lines `since`: when the master or the list changed last, if that is known, ms since the epoch, as
-   * `now`
+   * Returns the rows with the time of their last change. Must be called for every poll of the servers.
+   * @param rows their `since` is the stored time of the last master or membership change, if known
    */
-  update(lines: readonly ServerRow[], now: number): ServerRow[] {
+  update(rows: readonly ServerRow[], now: number): ServerRow[] {
     for (const server of this.seen.keys())
-      if (!lines.some((line) => line.server === server)) this.seen.delete(server)
-    return lines.map((line) => {
-      const since = pickChangeTime(line, this.trackChange(line, now))
-      const { since: _, ...rest } = line
+      if (!rows.some((row) => row.server === server)) this.seen.delete(server)
+    return rows.map((row) => {
+      const since = pickChangeTime(row, this.trackChange(row, now))
+      const { since: _, ...rest } = row
       return since === undefined ? rest : { ...rest, since }
     })
   }
 
-  /** When this row was last seen to change. */
-  private trackChange(line: ServerRow, now: number): number | undefined {
-    const { server, role, master, replicas, status } = line
-    const row = [role, master, replicas.join(), serverStatuses.format(stripVolatileFacts(status))].join(' ')
+  /** Returns the time at which this server last saw the row change. */
+  private trackChange(row: ServerRow, now: number): number | undefined {
+    const { server, role, master, replicas, status } = row
+    const signature = [role, master, replicas.join(), serverStatuses.format(stripVolatileFacts(status))].join(
+      ' ',
+    )
     const previous = this.seen.get(server)
-    if (previous?.row === row) return previous.at
+    if (previous?.signature === signature) return previous.at
     const at = previous || status.code !== 'ok' ? now : undefined
-    this.seen.set(server, { row, at })
+    this.seen.set(server, { signature, at })
     return at
   }
 }
 
-/** @param observed when this server saw the row change last, if it did */
+/** @param observed the time at which this server last saw the row change, if it did */
 function pickChangeTime(
   { since: stored, status }: ServerRow,
   observed: number | undefined,

@@ -2,17 +2,14 @@ import type { PeerObservation, ServerReport } from '../../../model/cluster/repor
 import { collectReports, findSentinelMaster } from '../decide/cluster-facts.ts'
 import type { ControlAction, ControlView } from '../decide/types.ts'
 
-/** For how long whoever stages a backup may be silent between two parts of it, in milliseconds. */
+/** A staged backup without progress for this long is considered abandoned. */
 const STAGING_IDLE_TIMEOUT_MS = 5000
-/**
- * For how long the loop may be in a hurry; a cluster that nobody can help does not keep its servers busy.
- * Milliseconds.
- */
+/** Limits fast polling, so that a cluster that cannot recover does not keep its servers busy. */
 const MAX_FAST_POLL_MS = 30_000
 
 /**
- * What the loop keeps between two rounds: since when something has been so. A restart loses none of it for
- * good: it is only later that something has been so for long enough.
+ * Tracks how long conditions have held across rounds of the control loop. Losing this state in a restart only
+ * delays decisions.
  */
 export class ConditionTimers {
   private readonly now: () => number
@@ -25,7 +22,8 @@ export class ConditionTimers {
   private splitBrainSince: number | undefined
   private stagedOrphanSince: number | undefined
   /**
-   * What was said of a staging at last, and since when nothing else was: not by the clocks of two masters.
+   * The last staging progress seen, and when it changed. Timed locally, because two masters' clocks may
+   * differ.
    */
   private staged: { readonly progress: string; readonly since: number } | undefined
   private unstaged: { readonly id: string; readonly since: number } | undefined
@@ -34,13 +32,13 @@ export class ConditionTimers {
   private sentinelRestarted = Number.NEGATIVE_INFINITY
   private restartedFor: readonly string[] = []
 
-  /** @param now a time in milliseconds that goes on evenly, whatever is done to the clock */
+  /** @param now a monotonic clock in milliseconds */
   constructor(now: () => number) {
     this.now = now
     this.leaderSeen = now()
   }
 
-  /** What was just seen, with how long it has been so. */
+  /** Combines the latest reports with the durations of their conditions. */
   buildView(self: string, mine: ServerReport, peers: ReadonlyMap<string, PeerObservation>): ControlView {
     const now = this.now()
     const reports = collectReports({ mine, peers })
@@ -55,12 +53,14 @@ export class ConditionTimers {
     const unstaged = findUnstagedRestore(mine, reports)
     if (unstaged === undefined) this.unstaged = undefined
     else if (this.unstaged?.id !== unstaged) this.unstaged = { id: unstaged, since: now }
-    const named = findSentinelMaster(reports)?.ip
+    const sentinelMaster = findSentinelMaster(reports)?.ip
     const followsWrongMaster =
-      named !== undefined && mine.redis?.follows !== undefined && mine.redis.follows !== named
+      sentinelMaster !== undefined &&
+      mine.redis?.follows !== undefined &&
+      mine.redis.follows !== sentinelMaster
     this.wrongMasterSince = followsWrongMaster ? (this.wrongMasterSince ?? now) : undefined
     const sentinelDisagrees =
-      named !== undefined && mine.sentinel !== undefined && mine.sentinel.master !== named
+      sentinelMaster !== undefined && mine.sentinel !== undefined && mine.sentinel.master !== sentinelMaster
     this.sentinelDisagreesSince = sentinelDisagrees ? (this.sentinelDisagreesSince ?? now) : undefined
     return {
       self,
@@ -79,7 +79,7 @@ export class ConditionTimers {
     }
   }
 
-  /** An action on what `mine` said was done. */
+  /** Records a completed action. `mine` is the report on which it was decided. */
   recordAction(action: ControlAction, mine: ServerReport): void {
     if (action.do === 'settle') this.appliedConfigKey = toConfigKey(mine)
     if (action.do === 'stop-sentinel') {
@@ -88,9 +88,7 @@ export class ConditionTimers {
     }
   }
 
-  /**
-   * Whether a backup is staged that no server has asked for: it is still being read, or who read it is gone.
-   */
+  /** Returns true if a staged backup has no proposal and its staging has stopped making progress. */
   private isOrphan({ redis }: ServerReport, reports: ReadonlyMap<string, ServerReport>): boolean {
     const now = this.now()
     if (!redis?.staged) {
@@ -104,14 +102,14 @@ export class ConditionTimers {
     return !isProposed && now - this.staged.since > STAGING_IDLE_TIMEOUT_MS
   }
 
-  /** For how long the Sentinel here has had no majority, in milliseconds. */
+  /** Returns how long the local Sentinel has been without quorum, in milliseconds. */
   trackQuorumLoss(sentinel: { readonly quorum: boolean } | undefined): number {
     const now = this.now()
     this.noQuorumSince = sentinel && !sentinel.quorum ? (this.noQuorumSince ?? now) : undefined
     return now - (this.noQuorumSince ?? now)
   }
 
-  /** Whether every look counts: a cluster has no master, or `alarmed` says that it may have lost it. */
+  /** Returns true while the cluster has no master or its master is suspect. */
   needsFastPoll(formed: boolean, isMasterSuspect: boolean): boolean {
     const now = this.now()
     this.urgentSince = formed && (this.leaderless || isMasterSuspect) ? (this.urgentSince ?? now) : undefined
@@ -119,7 +117,7 @@ export class ConditionTimers {
   }
 }
 
-/** The id of a restore that is asked for and whose backup is not ready here. */
+/** Returns the ID of a proposed restore whose backup is not completely staged in the local store. */
 function findUnstagedRestore(
   { redis }: ServerReport,
   reports: ReadonlyMap<string, ServerReport>,
@@ -130,7 +128,7 @@ function findUnstagedRestore(
     .find((id) => id !== ready && id !== redis?.restored?.id)
 }
 
-/** What settings depend on: when any of it changes they are applied again. */
+/** The inputs of the master's settings. When any changes, the settings are applied again. */
 function toConfigKey({ redis, desired }: ServerReport): string {
   return `${redis?.role} ${redis?.clusterId} ${desired?.formed} ${desired?.generation} ${redis?.minReplicas}`
 }
