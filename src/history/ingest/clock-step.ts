@@ -17,10 +17,10 @@ export class ClockStepDetector {
   private gap: HistoryGap | undefined
 
   /**
-   * @param time what the clock says, ms since the epoch; a new time was said after `newest` was written
-   * @param newestEntryMs when the newest entry was written by its id, ms since the epoch
-   * @param at a time in milliseconds that goes on evenly
-   * @returns of which time nothing is known, when that is new; the beginning stays
+   * @param time the master's clock in ms since the epoch; a new value postdates the newest entry
+   * @param newestEntryMs the timestamp in the ID of the newest entry
+   * @param at a monotonic time in milliseconds
+   * @returns the gap if it is new or has grown; its start never changes
    */
   observe(time: number, newestEntryMs: number, at = performance.now()): HistoryGap | undefined {
     const { lastSample, gap } = this

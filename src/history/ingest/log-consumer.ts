@@ -169,7 +169,7 @@ export class LogConsumer {
     }
   }
 
-  /** Begins with the rows as they are now. @param gapReason what was before is unknown; absent: nothing was */
+  /** Takes a new baseline. `gapReason` explains the gap since the last checkpoint, if there is one. */
   private async rebaseline(handle: StoreHandle, restored: string, gapReason?: string): Promise<number> {
     const { chunks, startMs, newest, replid } = await readBaseline(handle, this.db)
     const previous = this.db.readCheckpoint()

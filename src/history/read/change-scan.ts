@@ -2,7 +2,7 @@ import { setImmediate as turnOfLoop } from 'node:timers/promises'
 import { applyChange, type Chunk, type RowChange, type TableState } from '../storage/chunk.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 import { indexChangesByTable } from '../storage/row-changes.ts'
-import { Shelf } from './newest-buffer.ts'
+import { NewestBuffer } from './newest-buffer.ts'
 import { readCorruptRangesAt, replayChunk, TIME_SLICE_MS } from './snapshot-reader.ts'
 
 /** A change of one row. `before` is absent for a new row, `after` for a deleted one. */
@@ -17,7 +17,7 @@ export interface Transition {
   readonly before?: string | undefined
   readonly after?: string | undefined
   /** The row was deleted because its host was decommissioned. */
-  readonly withHost?: true
+  readonly isDecommission?: true
 }
 
 /** The half-open range (from, to], in ms since the epoch. */
@@ -104,10 +104,7 @@ function selectUncompacted(
   return uncompacted.length === 0 || db.hasChunkAfter(hostname, table, at) ? [] : uncompacted
 }
 
-/**
- * Without generators and `...`, as a query may ask for millions of changes.
- * @param uncompacted what is not packed yet
- */
+/** Avoids generators and object spread, because a query may scan millions of changes. */
 function emitChanges(
   db: HistoryDb,
   { hostname, table }: Series,
@@ -133,12 +130,12 @@ function emitChanges(
       const before = state.get(key)?.row
       if (key === '' && after === undefined)
         for (const [removedKey, { row }] of state)
-          emit({ hostname, table, key: removedKey, at, changed, before: row, withHost: true })
+          emit({ hostname, table, key: removedKey, at, changed, before: row, isDecommission: true })
       else if (before !== after) emit({ hostname, table, key, at, changed, before, after })
       applyChange(state, change)
     }
     if (next.done) return
-    ;({ ms, piece: chunk } = next.value)
+    ;({ ms, chunk: chunk } = next.value)
   }
 }
 
@@ -158,9 +155,9 @@ function emitDifferences(
 }
 
 /**
- * Does something for each host, and lets others be answered in between. @returns false if time was up before
- * the end
- * @param deadline as performance.now() has it
+ * Visits each host, yielding to the event loop in between.
+ * @param deadline on the performance.now() clock
+ * @returns false if the deadline passed first
  */
 export async function forEachHost(
   hosts: readonly string[],
@@ -190,10 +187,9 @@ export interface NewestChanges<T> {
 const FIRST_WINDOW_MS = 15 * 60_000
 
 /**
- * Looks for changes from the newest on, a while after the other, until there are so many, or time is up: then
- * the whiles that are complete are the answer.
- * @param counts whether all of them are to be counted, however few are kept
- * @param select what to keep of a change; undefined: it is not asked for
+ * Searches backward in growing windows until it has `limit` changes. On timeout it returns the completed
+ * windows. With `countAll` it scans the whole range to count the matches.
+ * @param select maps a change to a result, or to undefined to skip it
  */
 export async function findNewestChanges<T>(
   db: HistoryDb,
@@ -206,7 +202,7 @@ export async function findNewestChanges<T>(
   select: (change: Transition) => T | undefined,
 ): Promise<NewestChanges<T>> {
   const deadline = performance.now() + timeoutMs
-  const buffer = new Shelf<T>(limit)
+  const buffer = new NewestBuffer<T>(limit)
   let [since, count] = [request.to, 0]
   for (let windowMs = FIRST_WINDOW_MS; since > request.from && (countAll || !buffer.isFull); windowMs *= 4) {
     const range = { from: Math.max(request.from, since - windowMs), to: since }

@@ -4,7 +4,7 @@ const MAX_CHARS = 16 * 2 ** 20
 interface TimedChange {
   readonly at: number
   readonly before?: string | undefined
-  readonly listAfter?: string | undefined
+  readonly after?: string | undefined
 }
 
 interface Entry<T> {
@@ -15,7 +15,7 @@ interface Entry<T> {
 }
 
 /** Bounded buffer that retains the newest N changes, up to MAX_CHARS of row data. */
-export class Shelf<T> {
+export class NewestBuffer<T> {
   private readonly capacity: number
   private entries: Entry<T>[] = []
   private chars = 0
@@ -31,8 +31,8 @@ export class Shelf<T> {
     return this.isTruncated || this.entries.length >= this.capacity
   }
 
-  add({ at, before = '', listAfter = '' }: TimedChange, value: T): void {
-    const chars = before.length + listAfter.length
+  add({ at, before = '', after = '' }: TimedChange, value: T): void {
+    const chars = before.length + after.length
     this.entries.push({ at, sequence: this.count++, chars, value })
     this.chars += chars
     if (this.entries.length > 2 * this.capacity || this.chars > 2 * MAX_CHARS) this.trim()

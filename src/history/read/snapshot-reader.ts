@@ -183,7 +183,7 @@ export function readStateAt(db: HistoryDb, host: string, table: string, at: numb
   return replayChunk(chunk, parseTableChanges(entries, table), at)
 }
 
-/** @param uncompacted what is not packed yet */
+/** Replays a chunk, then the changes that are not compacted yet, up to `at`. */
 export function replayChunk(
   chunk: Chunk | undefined,
   uncompacted: readonly RowChange[],

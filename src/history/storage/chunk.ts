@@ -36,10 +36,8 @@ const DECOMPRESS_OPTIONS = { maxOutputLength: MAX_TEXT_BYTES, chunkSize: TYPICAL
 const COMPRESS_OPTIONS = { params: { [constants.ZSTD_c_checksumFlag]: 1 } }
 
 /**
- * Each row once, however often it came, as what flaps has few; and sorted, as texts that are alike take the
- * least next to each other: a third less than all of them in the order of the log. The rows of the base are
- * what came first.
- * @param maxBytes bytes of its text
+ * Stores each distinct row once, since a flapping object has few, and sorts the rows so that similar ones
+ * compress together. That is a third smaller than log order. The base rows are encoded as the first changes.
  */
 export function encodeChunk({ base, changes }: Chunk, maxBytes = MAX_TEXT_BYTES): Buffer {
   const rows = [...base].map(([key, { taken: at, changed, row }]) => ({ at, changed, key, row }))

@@ -131,9 +131,9 @@ export class HistoryDb extends AgentRecords {
     table: string,
     from: number,
     to: number,
-  ): Generator<{ ms: number; piece: Chunk }> {
+  ): Generator<{ ms: number; chunk: Chunk }> {
     for (const { id, ms, bytes } of this.readStoredChunksBetween(host, table, from, to))
-      yield { ms, piece: decodeChunk(bytes, id) }
+      yield { ms, chunk: decodeChunk(bytes, id) }
   }
 
   /** Like `readChunksBetween`, without decoding. */

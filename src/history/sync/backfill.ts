@@ -123,14 +123,18 @@ export class HistoryBackfill {
   private async chooseTransfer(db: HistoryDb, oldest: number): Promise<Transfer | undefined> {
     const gaps = readMissingRanges(db, oldest)
     if (gaps.length === 0) return undefined
-    const offers: (Transfer & { readonly span: HistoryAvailability })[] = []
+    const offers: (Transfer & { readonly availability: HistoryAvailability })[] = []
     for (const server of await this.peers.listServers()) {
       if ((this.backoffUntil.get(server) ?? 0) > performance.now()) continue
       try {
-        const span = await this.peers.fetchAvailability(server)
+        const availability = await this.peers.fetchAvailability(server)
         for (const gap of gaps) {
-          const range = findBackfillRange(gap, gap.only ? narrowToSeries(span, gap.only) : span, oldest)
-          if (range) offers.push({ server, gap, span, ...range })
+          const range = findBackfillRange(
+            gap,
+            gap.only ? narrowToSeries(availability, gap.only) : availability,
+            oldest,
+          )
+          if (range) offers.push({ server, gap, availability, ...range })
         }
       } catch (error) {
         // Unreachable peers are reported elsewhere, and the next step retries.
@@ -139,38 +143,38 @@ export class HistoryBackfill {
     }
     const [best] = offers.sort((a, b) => b.until - b.from - (a.until - a.from))
     if (!best) return undefined
-    const { span, ...transfer } = best
+    const { availability, ...transfer } = best
     db.writeTransaction(() => {
       db.setTransfer(JSON.stringify(transfer))
-      if (!transfer.gap.only) adoptCutoffs(db, span, transfer)
+      if (!transfer.gap.only) adoptCutoffs(db, availability, transfer)
     })
     return transfer
   }
 }
 
 /** Copies the peer's per-host and per-table cutoffs: what it pruned will be missing here too. */
-function adoptCutoffs(db: HistoryDb, span: HistoryAvailability, { from, gap }: Transfer): void {
-  for (const { host, since } of span.shortened)
+function adoptCutoffs(db: HistoryDb, availability: HistoryAvailability, { from, gap }: Transfer): void {
+  for (const { host, since } of availability.shortened)
     if (since > from) db.setHostCutoff(host, Math.min(since, gap.until))
   const tableCutoffs = new Map(db.readTableCutoffs().map(({ table, since }) => [table, since]))
-  for (const { table, since } of span.tables)
+  for (const { table, since } of availability.tables)
     if (since > Math.max(from, tableCutoffs.get(table) ?? 0))
       db.setTableCutoff(table, Math.min(since, gap.until))
 }
 
 /** Narrows a peer's availability to one table of one host. */
 function narrowToSeries(
-  span: HistoryAvailability,
+  availability: HistoryAvailability,
   only: NonNullable<MissingRange['only']>,
 ): HistoryAvailability {
   const cutoffs = [
-    ...span.shortened.filter(({ host }) => host === only.host),
-    ...span.tables.filter(({ table }) => table === only.table),
+    ...availability.shortened.filter(({ host }) => host === only.host),
+    ...availability.tables.filter(({ table }) => table === only.table),
   ]
   return {
-    ...span,
-    begin: Math.max(span.begin, ...cutoffs.map(({ since }) => since)),
-    gaps: [...span.gaps, ...span.damages.filter((range) => matchesSeries(only, range))].sort(
+    ...availability,
+    begin: Math.max(availability.begin, ...cutoffs.map(({ since }) => since)),
+    gaps: [...availability.gaps, ...availability.damages.filter((range) => matchesSeries(only, range))].sort(
       (a, b) => a.from - b.from,
     ),
   }

@@ -93,7 +93,6 @@ export interface ExportPage {
   readonly next?: PageCursor
 }
 
-/** @param maxBytes bytes with which a portion ends */
 export function readExportPage(db: HistoryDb, request: ExportRequest, maxBytes = MAX_PAGE_BYTES): ExportPage {
   return db.readTransaction(() => {
     const deadline = performance.now() + 5 * TIME_SLICE_MS

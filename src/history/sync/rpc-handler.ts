@@ -18,10 +18,9 @@ import { readAvailability, readExportPage } from './export.ts'
 const MAX_REQUEST_BYTES = 4096
 
 /**
- * Answers what the other servers ask of this one's past. Their questions come by way of cts-auth, which alone
- * knows who they are.
- * @param path of the file
- * @param onCorruptChunk is told the number of a piece that somebody cannot read
+ * Serves statistics, corruption reports and peer requests on the history socket. Peer requests arrive through
+ * cts-auth, which authenticates them.
+ * @param onCorruptChunk receives the ID of a chunk that a reader failed to decode
  */
 export function createHistoryRpcServer(
   getDb: () => HistoryDb,

@@ -37,13 +37,11 @@ export const checkAllHandler: QueryHandler = {
     )
     // Skip checks that the operator has not configured.
     const runnable = prepared.filter(({ missingInput }) => missingInput === undefined)
-    const judged = await runChecks(runnable, params, sources, at)
-    const { results } = judged
+    const run = await runChecks(runnable, params, sources, at)
+    const { results } = run
     const comparison =
-      params.args.against === true
-        ? await compareWithEarlier(runnable, judged, params, sources, at)
-        : undefined
-    const notes = [...judged.notes, ...(comparison?.notes ?? [])]
+      params.args.against === true ? await compareWithEarlier(runnable, run, params, sources, at) : undefined
+    const notes = [...run.notes, ...(comparison?.notes ?? [])]
     const rows = results.map(({ verdict, counts, failed, unknown }, i) => ({
       check: toCheckName(runnable[i]!.line),
       verdict,
@@ -51,9 +49,9 @@ export const checkAllHandler: QueryHandler = {
       failed: failed.length,
       unknown: unknown.length,
     }))
-    const hasPorts = rows.some(({ check, judged }) => check === 'interfaces' && judged > 0)
+    const hasPorts = rows.some(({ check, judged: run }) => check === 'interfaces' && run > 0)
     const absent = rows.filter(
-      ({ judged, unknown }, i) => judged + unknown === 0 && mayBeAbsent(runnable[i]!, hasPorts),
+      ({ judged: run, unknown }, i) => run + unknown === 0 && mayBeAbsent(runnable[i]!, hasPorts),
     )
     const counted = absent.some(({ check }) => check === 'agents') ? rows : subtractList(rows, absent)
     const verdict =

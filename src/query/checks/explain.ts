@@ -40,11 +40,10 @@ export interface FailureExplanation {
 }
 
 /**
- * Looks back from now for the moment at which each failure began. The rows are changed back, one moment at
- * which the tables concerned changed after the other, and the check's own tests judge them each time: so what
- * came and went is found, too, and nothing is read twice.
- * @param snapshot by which the check failed
- * @param range the past up to the moment of that
+ * Searches backward for the start of each failure. It reverts the relevant rows one timestamp at a time and
+ * reruns the check's own tests, so it also finds transient changes and reads nothing twice.
+ * @param snapshot the state in which the check failed
+ * @param range the history up to that snapshot
  */
 export async function explainFailures(
   check: CheckDefinition,
@@ -130,15 +129,15 @@ async function searchOnsets(
   const from = readIntactStart(range, hosts, tables)
   let [pending, earlier, searchedFrom] = [failed.filter((found) => !onsets.has(found)), snapshot, range.to]
   for (
-    let most = FIRST_BATCH_CHANGES;
+    let batchSize = FIRST_BATCH_CHANGES;
     pending.length > 0 && searchedFrom > from && performance.now() < deadline;
-    most *= 4
+    batchSize *= 4
   ) {
     const scan = { hosts: [...hosts], tables: [...tables], from, to: searchedFrom }
     const { found, since } = await findNewestChanges(
       range.file,
       scan,
-      { limit: most, timeoutMs: deadline - performance.now(), countAll: false },
+      { limit: batchSize, timeoutMs: deadline - performance.now(), countAll: false },
       (transition) => {
         const change = parseTransition(transition)
         return change && { at: transition.at, change }

@@ -15,9 +15,8 @@ interface NumberedReport {
 const NODE_COUNTERS: readonly SummaryCounter[] = ['nodes', 'judgedNodes', 'failedNodes', 'unknownNodes']
 
 /**
- * The answer in that form, whose scripts find `passed` where all is well. What could not be judged has not
- * passed: it is among the unverified.
- * @param formatFindings what was found, as a table
+ * Renders the per-test format of NetQ 2.4 and later. Scripts look for `passed` in it, so unknown findings are
+ * listed as unverified and do not pass.
  */
 export function renderNumbered(
   report: NumberedReport,

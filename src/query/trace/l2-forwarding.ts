@@ -80,7 +80,7 @@ export interface ArrivedPath extends PartialPath {
 }
 
 /** Routes an encapsulated packet to a remote VTEP. */
-type Underlay = (vtep: string, partial: PartialPath) => PathStream
+type Underlay = (vtep: string, path: PartialPath) => PathStream
 
 /**
  * Follows a frame from the sending interface to the owner of its destination MAC address: across cables,
@@ -103,19 +103,19 @@ export class L2Forwarder {
     name: string,
     vlan: number | null,
     frame: EthernetFrame,
-    partial: PartialPath,
+    path: PartialPath,
   ): PathStream<TracePath | ArrivedPath> {
-    const { hostname } = getLastHop(partial)
+    const { hostname } = getLastHop(path)
     const device = this.network.links(hostname).get(name)
     if (!device) {
-      yield markUnknown(partial, unknownReasons.create('no-interface', { hostname, interface: name }))
+      yield markUnknown(path, unknownReasons.create('no-interface', { hostname, interface: name }))
       return
     }
     if (!device.isUp) {
-      yield markDropped(partial, dropReasons.create('interface-down', { hostname, interface: name }))
+      yield markDropped(path, dropReasons.create('interface-down', { hostname, interface: name }))
       return
     }
-    const next = limitMtu(partial, device.mtu)
+    const next = limitMtu(path, device.mtu)
     if (device.type === 'vlan' && device.parent !== null)
       yield* this.transmit(device.parent, Number(device.vlans[0]), frame, next)
     else if (device.type === 'macvlan' && device.parent !== null)
@@ -132,17 +132,16 @@ export class L2Forwarder {
     vlan: number | null,
     from: string | undefined,
     frame: EthernetFrame,
-    partial: PartialPath,
+    path: PartialPath,
   ): PathStream<TracePath | ArrivedPath> {
     yield undefined
-    const { hostname } = getLastHop(partial)
+    const { hostname } = getLastHop(path)
     const visitKey = `${hostname} ${bridge.name} ${vlan} ${frame.mac}`
     if (frame.flooded?.has(visitKey)) return
     frame.flooded?.add(visitKey)
-    const next = markVisited(partial, visitKey)
+    const next = markVisited(path, visitKey)
     const blocker = this.network.findBlocker(hostname, linkTable, macTable)
-    if (!next)
-      yield markDropped(partial, dropReasons.create('bridging-loop', { hostname, bridge: bridge.name }))
+    if (!next) yield markDropped(path, dropReasons.create('bridging-loop', { hostname, bridge: bridge.name }))
     else if (blocker) yield markUnknown(next, blocker)
     else {
       const localInterface = this.network.findMacOwner(bridge, vlan, frame.mac, hostname)
@@ -163,15 +162,15 @@ export class L2Forwarder {
   private deliverToBridge(
     bridge: TraceInterface,
     vlan: number | null,
-    partial: PartialPath,
+    path: PartialPath,
   ): TracePath | ArrivedPath {
-    if (vlan === null || vlan === bridge.pvid) return { ...partial, interface: bridge.name }
-    const { hostname } = getLastHop(partial)
+    if (vlan === null || vlan === bridge.pvid) return { ...path, interface: bridge.name }
+    const { hostname } = getLastHop(path)
     const [svi] = this.network.findVlanInterfaces(hostname, bridge.name, vlan)
-    if (svi?.isUp) return { ...partial, interface: svi.name }
+    if (svi?.isUp) return { ...path, interface: svi.name }
     const location = { hostname, interface: (svi ?? bridge).name }
     return markDropped(
-      partial,
+      path,
       svi
         ? dropReasons.create('interface-down', location)
         : dropReasons.create('vlan-missing', { ...location, vlan }),
@@ -183,15 +182,15 @@ export class L2Forwarder {
     name: string,
     vlan: number | null,
     frame: EthernetFrame,
-    partial: PartialPath,
+    path: PartialPath,
   ): PathStream<TracePath | ArrivedPath> {
-    const { hostname } = getLastHop(partial)
+    const { hostname } = getLastHop(path)
     const port = this.network.links(hostname).get(name)
     const isVlanAware = this.network.isVlanAware(hostname, port?.master)
     if (port && vlan !== null && isVlanAware && !isInRanges(port.vlans, vlan))
-      yield markDropped(partial, dropReasons.create('vlan-missing', { hostname, interface: name, vlan }))
+      yield markDropped(path, dropReasons.create('vlan-missing', { hostname, interface: name, vlan }))
     // The PVID is also untagged on egress.
-    else yield* this.transmit(name, vlan === port?.pvid ? null : vlan, frame, partial)
+    else yield* this.transmit(name, vlan === port?.pvid ? null : vlan, frame, path)
   }
 
   /** Floods a frame to every port of the VLAN. Copies that do not reach the destination are not reported. */
@@ -200,9 +199,9 @@ export class L2Forwarder {
     vlan: number | null,
     from: string | undefined,
     { mac: address, flooded }: EthernetFrame,
-    partial: PartialPath,
+    path: PartialPath,
   ): PathStream<TracePath | ArrivedPath> {
-    const { hostname } = getLastHop(partial)
+    const { hostname } = getLastHop(path)
     const facts = { hostname, bridge: bridge.name, mac: address }
     const visitKey = `${hostname} ${bridge.name} ${vlan} ${address}`
     const frame = { mac: address, flooded: flooded ?? new Set([visitKey]) }
@@ -216,7 +215,7 @@ export class L2Forwarder {
         !this.network.isBlocked(hostname, port.name) &&
         (vlan === null || !isVlanAware || isInRanges(port.vlans, vlan)),
     )
-    const next = addPathWarning(partial, pathWarnings.create('flooded', facts))
+    const next = addPathWarning(path, pathWarnings.create('flooded', facts))
     const reached: ArrivedPath[] = []
     let unknown: TracePath | undefined
     for (const result of this.floodPorts(ports, from, vlan, frame, next))
@@ -225,7 +224,7 @@ export class L2Forwarder {
       else if (result.end.verdict === 'unknown') unknown ??= result
     if (reached.length > 0) yield* reached
     else if (unknown) yield unknown
-    else if (!flooded) yield markDropped(partial, dropReasons.create('mac-nowhere', facts))
+    else if (!flooded) yield markDropped(path, dropReasons.create('mac-nowhere', facts))
   }
 
   private *floodPorts(
@@ -233,19 +232,19 @@ export class L2Forwarder {
     from: string | undefined,
     vlan: number | null,
     frame: EthernetFrame,
-    partial: PartialPath,
+    path: PartialPath,
   ): PathStream<TracePath | ArrivedPath> {
-    const { hostname } = getLastHop(partial)
+    const { hostname } = getLastHop(path)
     const fromTunnel = from !== undefined && this.network.links(hostname).get(from)?.type === 'vxlan'
     const blocker = this.network.findBlocker(hostname, vxlanTable)
     for (const port of ports) {
-      if (port.type !== 'vxlan') yield* this.egressPort(port.name, vlan, frame, partial)
+      if (port.type !== 'vxlan') yield* this.egressPort(port.name, vlan, frame, path)
       // Split horizon: each VTEP replicates to all others itself.
       else if (fromTunnel) continue
-      else if (blocker) yield markUnknown(partial, blocker)
+      else if (blocker) yield markUnknown(path, blocker)
       else
         for (const vtep of findVni(this.network, hostname, port.name, vlan)?.floodList ?? [])
-          yield* this.encapsulate(port.name, vlan, vtep, frame, partial)
+          yield* this.encapsulate(port.name, vlan, vtep, frame, path)
     }
   }
 
@@ -254,9 +253,9 @@ export class L2Forwarder {
     bond: TraceInterface,
     vlan: number | null,
     frame: EthernetFrame,
-    partial: PartialPath,
+    path: PartialPath,
   ): PathStream<TracePath | ArrivedPath> {
-    const { hostname } = getLastHop(partial)
+    const { hostname } = getLastHop(path)
     const links = this.network.links(hostname)
     const members = bond.active.flatMap((name) => links.get(name) ?? [])
     const peers = new Map(
@@ -266,8 +265,8 @@ export class L2Forwarder {
       ]),
     )
     if (peers.size === 0)
-      yield markDropped(partial, dropReasons.create('interface-down', { hostname, interface: bond.name }))
-    const next = this.network.listBondWarnings(hostname, bond).reduce(addPathWarning, partial)
+      yield markDropped(path, dropReasons.create('interface-down', { hostname, interface: bond.name }))
+    const next = this.network.listBondWarnings(hostname, bond).reduce(addPathWarning, path)
     for (const member of peers.values()) yield* this.transmitOnCable(member, vlan, frame, next)
   }
 
@@ -275,10 +274,10 @@ export class L2Forwarder {
     port: TraceInterface,
     vlan: number | null,
     frame: EthernetFrame,
-    partial: PartialPath,
+    path: PartialPath,
   ): PathStream<TracePath | ArrivedPath> {
-    const localPort = { hostname: getLastHop(partial).hostname, interface: port.name }
-    const sent = updateLastHop(limitMtu(partial, port.mtu), { outPort: port.name, outVlan: vlan })
+    const localPort = { hostname: getLastHop(path).hostname, interface: port.name }
+    const sent = updateLastHop(limitMtu(path, port.mtu), { outPort: port.name, outVlan: vlan })
     const lldpPeer = this.network.findLldpPeer(localPort)
     const ends = lldpPeer
       ? [lldpPeer]
@@ -295,17 +294,17 @@ export class L2Forwarder {
     end: PortRef,
     vlan: number | null,
     frame: EthernetFrame,
-    partial: PartialPath,
+    path: PartialPath,
   ): PathStream<TracePath | ArrivedPath> {
     const blocker = this.network.findBlocker(end.hostname, linkTable)
     const peer = blocker ? undefined : this.network.resolvePort(end)
     const remotePort = { hostname: end.hostname, interface: peer?.name ?? end.interface }
-    if (blocker) yield markUnknown(partial, blocker)
-    else if (!peer) yield markUnknown(partial, unknownReasons.create('no-interface', remotePort))
-    else if (!peer.isUp) yield markDropped(partial, dropReasons.create('interface-down', remotePort))
+    if (blocker) yield markUnknown(path, blocker)
+    else if (!peer) yield markUnknown(path, unknownReasons.create('no-interface', remotePort))
+    else if (!peer.isUp) yield markDropped(path, dropReasons.create('interface-down', remotePort))
     else {
       const [mtu, peerMtu] = [port.mtu ?? 0, peer.mtu ?? 0]
-      const localPort = { hostname: getLastHop(partial).hostname, interface: port.name }
+      const localPort = { hostname: getLastHop(path).hostname, interface: port.name }
       const facts = {
         ...localPort,
         mtu,
@@ -313,8 +312,7 @@ export class L2Forwarder {
         peerInterface: remotePort.interface,
         peerMtu,
       }
-      const next =
-        mtu === peerMtu ? partial : addPathWarning(partial, pathWarnings.create('mtu-differs', facts))
+      const next = mtu === peerMtu ? path : addPathWarning(path, pathWarnings.create('mtu-differs', facts))
       const hop = { hostname: remotePort.hostname, inPort: remotePort.interface, inVlan: vlan }
       yield* this.receive(peer, vlan, frame, limitMtu(appendHop(next, hop), peer.mtu))
     }
@@ -325,33 +323,33 @@ export class L2Forwarder {
     port: TraceInterface,
     tag: number | null,
     frame: EthernetFrame,
-    partial: PartialPath,
+    path: PartialPath,
   ): PathStream<TracePath | ArrivedPath> {
-    const { hostname } = getLastHop(partial)
+    const { hostname } = getLastHop(path)
     const links = this.network.links(hostname)
     const master = port.master === null ? undefined : links.get(port.master)
     const location = { hostname, interface: port.name }
     // Linux matches subinterfaces before the bridge, so `peerlink.4094` bypasses the bridge of `peerlink`.
     const [subinterface] = tag === null ? [] : this.network.findVlanInterfaces(hostname, port.name, tag)
-    if (subinterface) yield* this.receive(subinterface, null, frame, partial)
-    else if (master?.type === 'bond') yield* this.receive(master, tag, frame, partial)
+    if (subinterface) yield* this.receive(subinterface, null, frame, path)
+    else if (master?.type === 'bond') yield* this.receive(master, tag, frame, path)
     else if (this.network.isBlocked(hostname, port.name))
-      yield markDropped(partial, dropReasons.create('blocked', location))
+      yield markDropped(path, dropReasons.create('blocked', location))
     else if (master?.type === 'bridge') {
       const isVlanAware = this.network.isVlanAware(hostname, master.name)
       const vlan = isVlanAware ? (tag ?? port.pvid) : tag
       if (isVlanAware && (vlan === null || !isInRanges(port.vlans, vlan)))
         yield markDropped(
-          partial,
+          path,
           dropReasons.create('vlan-missing', { ...location, ...(vlan === null ? {} : { vlan }) }),
         )
-      else yield* this.switchFrame(master, vlan, port.name, frame, partial)
+      else yield* this.switchFrame(master, vlan, port.name, frame, path)
     } else if (tag !== null)
-      yield markDropped(partial, dropReasons.create('vlan-missing', { ...location, vlan: tag }))
+      yield markDropped(path, dropReasons.create('vlan-missing', { ...location, vlan: tag }))
     else {
       const localInterface = this.network.findMacOwner(port, null, frame.mac, hostname)
-      if (localInterface !== undefined) yield { ...partial, interface: localInterface }
-      else yield markDropped(partial, dropReasons.create('mac-elsewhere', { ...location, mac: frame.mac }))
+      if (localInterface !== undefined) yield { ...path, interface: localInterface }
+      else yield markDropped(path, dropReasons.create('mac-elsewhere', { ...location, mac: frame.mac }))
     }
   }
 
@@ -386,20 +384,20 @@ export class L2Forwarder {
   private *decapsulate(
     vni: number,
     frame: EthernetFrame,
-    partial: PartialPath,
+    path: PartialPath,
   ): PathStream<TracePath | ArrivedPath> {
-    const { hostname } = getLastHop(partial)
+    const { hostname } = getLastHop(path)
     const blocker = this.network.findBlocker(hostname, linkTable, vxlanTable)
     if (blocker) {
-      yield markUnknown(partial, blocker)
+      yield markUnknown(path, blocker)
       return
     }
     const mapping = this.network.vnis(hostname).find((result) => result.vni === vni)
     const links = this.network.links(hostname)
     const port = mapping && links.get(mapping.interface)
-    if (!port) yield markDropped(partial, dropReasons.create('vni-missing', { hostname, vni }))
+    if (!port) yield markDropped(path, dropReasons.create('vni-missing', { hostname, vni }))
     else if (!port.isUp)
-      yield markDropped(partial, dropReasons.create('interface-down', { hostname, interface: port.name }))
-    else yield* this.receive(port, mapping.vlan === port.pvid ? null : mapping.vlan, frame, partial)
+      yield markDropped(path, dropReasons.create('interface-down', { hostname, interface: port.name }))
+    else yield* this.receive(port, mapping.vlan === port.pvid ? null : mapping.vlan, frame, path)
   }
 }

@@ -40,13 +40,13 @@ export class L3Forwarder {
     yield undefined
     const { hostname } = getLastHop(path)
     const next = markVisited(path, `${hostname} ${vrf} ${ip}`)
-    const unknown = this.network.findRoutingBlocker(ip, hostname)
+    const blocker = this.network.findRoutingBlocker(ip, hostname)
     if (!next) {
       yield markDropped(path, dropReasons.create('routing-loop', { hostname, vrf }))
       return
     }
-    if (unknown) {
-      yield markUnknown(next, unknown)
+    if (blocker) {
+      yield markUnknown(next, blocker)
       return
     }
     const best = this.findRoute(hostname, vrf, ip)
@@ -70,8 +70,8 @@ export class L3Forwarder {
    * @param tag the VLAN tag on the egress interface; null if untagged
    */
   *bridge(out: TraceInterface, tag: number | null, address: string, path: PartialPath): PathStream {
-    for (const candidate of this.l2.transmit(out.name, tag, { mac: address }, path))
-      yield !candidate || 'end' in candidate ? candidate : markDelivered(candidate, candidate.interface)
+    for (const result of this.l2.transmit(out.name, tag, { mac: address }, path))
+      yield !result || 'end' in result ? result : markDelivered(result, result.interface)
   }
 
   private *forwardToNextHop(
@@ -117,9 +117,9 @@ export class L3Forwarder {
   }
 
   private *send(out: TraceInterface, frame: EthernetFrame, ip: string, path: PartialPath): PathStream {
-    for (const candidate of this.l2.transmit(out.name, null, frame, path))
-      if (!candidate || 'end' in candidate) yield candidate
-      else yield* this.receive(candidate, ip)
+    for (const result of this.l2.transmit(out.name, null, frame, path))
+      if (!result || 'end' in result) yield result
+      else yield* this.receive(result, ip)
   }
 
   private receive({ interface: name, ...path }: ArrivedPath, ip: string): PathStream {
@@ -139,17 +139,17 @@ export class L3Forwarder {
   private findNeighborMac(lookup: { hostname: string; interface: string; ip: string }): string | undefined {
     const row = this.network
       .rows(neighborTable, lookup.hostname)
-      .find((candidate) => candidate.ipAddress === lookup.ip && candidate.interface === lookup.interface)
+      .find((result) => result.ipAddress === lookup.ip && result.interface === lookup.interface)
     return row && String(row.macAddress)
   }
 
   /** Returns the MAC address for an IP address on another node, if it is unambiguous. */
   private findOwnerMac(ip: string, hostname: string): string | undefined {
-    const owners = this.network.findPortsByIp(ip).filter((candidate) => candidate.hostname !== hostname)
+    const owners = this.network.findPortsByIp(ip).filter((result) => result.hostname !== hostname)
     const addresses = owners.map(
-      (candidate) =>
-        !this.network.findBlocker(candidate.hostname, linkTable) &&
-        this.network.links(candidate.hostname).get(candidate.interface)?.macAddress,
+      (result) =>
+        !this.network.findBlocker(result.hostname, linkTable) &&
+        this.network.links(result.hostname).get(result.interface)?.macAddress,
     )
     const [first, ...others] = new Set(addresses)
     return first && others.length === 0 ? first : undefined

@@ -30,7 +30,7 @@ export class SnapshotLoader {
   private ips: ReadonlySet<string> = new Set()
   private readonly routes = new Map<string, ReadonlySet<string>>()
 
-  /** @param snapshot the agents; no table has to be there */
+  /** @param snapshot needs only the agents, no tables */
   constructor(snapshot: CheckSnapshot, store: StoreReader) {
     this.snapshot = snapshot
     this.store = store

@@ -58,9 +58,9 @@ function parseStalePathTimes(row: Row): ReadonlyMap<string, string> {
 }
 
 /**
- * A test of the sessions whose other end has an agent. The others, such as those with a provider, are not
- * among what it says that it has judged.
- * @param findDifferences each in a few words; undefined: there is nothing to compare
+ * Creates a test that compares both ends of a session. Sessions whose peer has no agent, such as those to a
+ * provider, are not counted.
+ * @param findDifferences returns undefined if there is nothing to compare
  */
 function createPeerComparisonTest(
   name: string,

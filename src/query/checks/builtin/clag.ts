@@ -12,7 +12,7 @@ const toSubject = (row: Row) => ({ peer: String(row.peer ?? '-'), sysMac: String
 
 const toStrings = (value: FieldValue | undefined) => (Array.isArray(value) ? value.map(String) : [])
 
-/** A test of the one row that a switch of a pair has. @param findProblem what is wrong; undefined: nothing */
+/** Creates a test of a switch's clag row. */
 function createRowTest(name: string, findProblem: (row: Row) => string | undefined): CheckTest {
   return {
     name,

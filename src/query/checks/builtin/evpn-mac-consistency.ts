@@ -101,8 +101,8 @@ function createViewChecker(views: readonly VtepView[], isConverged: (stored: Sto
   const majorityMacs = new Map(
     [...neighbors].map(([ip, entries]) => [ip, findMostCommon(entries.map(({ row }) => row.macAddress))]),
   )
-  return (own: VtepView): string[] => [
-    ...[...own.macs].flatMap(([address, stored]) => {
+  return (view: VtepView): string[] => [
+    ...[...view.macs].flatMap(([address, stored]) => {
       const actual = listVteps(stored.row)
       const expectedVteps = (locations.get(address) ?? []).map(({ vtep }) => vtep)
       const isWrong =
@@ -113,10 +113,11 @@ function createViewChecker(views: readonly VtepView[], isConverged: (stored: Sto
     }),
     ...views.flatMap(({ vtep, localMacs: remoteMacs }) => {
       const sample = remoteMacs.slice(0, MAX_SAMPLED_MACS)
-      const isUnknown = vtep !== own.vtep && sample.length > 0 && !sample.some((entry) => own.macs.has(entry))
+      const isUnknown =
+        vtep !== view.vtep && sample.length > 0 && !sample.some((entry) => view.macs.has(entry))
       return isUnknown ? [`no MACs learned from VTEP ${vtep}`] : []
     }),
-    ...own.neighbors.flatMap(({ row }) => {
+    ...view.neighbors.flatMap(({ row }) => {
       const expected = majorityMacs.get(row.ipAddress)
       return row.macAddress === expected
         ? []

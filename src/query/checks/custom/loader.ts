@@ -27,19 +27,19 @@ const MAX_SQL_CHARS = 4000
  */
 export class CustomCheckLoader {
   private readonly directory: string
-  private cache: { readonly key: string; readonly checks: Promise<CustomCheck[]> } | undefined
+  private cache: { readonly key: string; readonly load: Promise<CustomCheck[]> } | undefined
 
   constructor(directory: string) {
     this.directory = directory
   }
 
   /** Returns no checks if the directory is missing. Rejects with the errors of all files combined. */
-  async checks(): Promise<CustomCheck[]> {
+  async load(): Promise<CustomCheck[]> {
     const paths = listCheckFiles(this.directory)
     const texts = paths.slice(0, MAX_CHECKS).map((path) => readFileIfExists(path) ?? '')
     const key = JSON.stringify([paths, texts])
-    if (this.cache?.key !== key) this.cache = { key, checks: parseChecks(this.directory, paths, texts) }
-    return this.cache.checks
+    if (this.cache?.key !== key) this.cache = { key, load: parseChecks(this.directory, paths, texts) }
+    return this.cache.load
   }
 }
 
@@ -78,7 +78,7 @@ async function parseCheck(path: string, text: string): Promise<CustomCheck> {
   const name = basename(path).replace(/\.ya?ml$/, '')
   const file = await parseYamlFile(path, text)
   const isQuery = Object.hasOwn(file.value, 'query')
-  const parsed = (await loadSchemas())[isQuery ? 'ofQuery' : 'ofRows'].safeParse(file.value)
+  const parsed = (await loadSchemas())[isQuery ? 'sqlCheck' : 'tableCheck'].safeParse(file.value)
   const errors = [
     ...(TOKEN_NAME_PATTERN.test(name)
       ? []
@@ -117,12 +117,12 @@ async function loadSchemas() {
   const message = z.string(messageRule).regex(/^[^\0-\x1f\x7f]{1,200}$/, messageRule)
   const queryRule = `\`query\` must be SQL of at most ${MAX_SQL_CHARS} characters`
   const query = z.string(queryRule).max(MAX_SQL_CHARS, queryRule)
-  const ofQuery = sectionSchema(
+  const sqlCheck = sectionSchema(
     z,
     { query, message },
     'an SQL check must be a map with the keys query and message',
   )
-  const ofRows = sectionSchema(
+  const tableCheck = sectionSchema(
     z,
     {
       table: z.string('`table` must name the table to check, such as link'),
@@ -143,7 +143,7 @@ async function loadSchemas() {
   ).refine(({ must, at_least: atLeast }) => atLeast > 0 || Object.keys(must).length > 0, {
     message: 'the check needs `must` or `at_least`; without either it can never fail',
   })
-  return { ofQuery, ofRows }
+  return { sqlCheck, tableCheck }
 }
 
 /** Parses the query without running it. */

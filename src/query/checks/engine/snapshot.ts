@@ -72,8 +72,8 @@ export class CheckSnapshot {
   }
 
   /**
-   * Reads these tables of all hosts: what is at the far end of a cable may be any of them.
-   * @param matches which rows are asked about, such as those of one VRF
+   * Loads tables for all hosts, since any of them may be the peer of a selected host.
+   * @param matches selects rows, such as those of one VRF
    */
   static async load(
     tables: readonly Table[],

@@ -67,7 +67,7 @@ test('limits the size of chunks with long rows', () => {
   for (const ms of [100, 103, 119])
     expect(readStateAt(db, 'leaf01', 'link', ms).get('swp1')?.row === row(ms)).toBe(true)
   const chunks = [...db.readChunksBetween('leaf01', 'link', 0, 200)]
-  const longest = Math.max(...chunks.map(({ piece: chunk }) => chunk.changes.length))
+  const longest = Math.max(...chunks.map(({ chunk: chunk }) => chunk.changes.length))
   expect(longest * row(100).length).toBeLessThan(2 ** 20)
   db.close()
 })

@@ -3,7 +3,7 @@ import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/que
 
 const session = (hostname: string, state: string) =>
   stored(hostname, { vrf: 'default', peerName: 'swp51', peerHostname: 'spine01', state })
-/** One session that failed, and a leaf that is not heard of. */
+/** One failed session and one silent leaf. */
 const reader = new FakeReader(
   [agent('leaf01'), agent('leaf02'), agent('leaf03', { seen: NOW - HOUR }), agent('spine01')],
   { bgp: [session('leaf01', 'established'), session('leaf02', 'failed')] },
@@ -11,7 +11,7 @@ const reader = new FakeReader(
 const check = (args: Readonly<Record<string, string | true>>) =>
   show({ question: 'check-bgp', args: { numbered: true, ...args } }, reader, NOW)
 
-it('a check has the form of NetQ 2.4, too, with each test by itself', async () => {
+it('prints the per-test format of NetQ 2.4', async () => {
   const { body, exit } = await check({ include: true, tests: '0' })
   expect(exit).toBe(1)
   expect(body).toBe(`bgp check result summary:
@@ -45,7 +45,7 @@ leaf03      its agent is Rotten: not heard for 1h:0m:0s  -
 `)
 })
 
-it('its JSON has the names of that form, and calls nothing passed that was not judged', async () => {
+it('uses the JSON keys of NetQ 2.4, and does not pass unknown results', async () => {
   const { body } = await check({ json: true, exclude: true, tests: '3' })
   const { tests, ...answer } = JSON.parse(body)
   expect(answer).toEqual({
@@ -63,6 +63,6 @@ it('its JSON has the names of that form, and calls nothing passed that was not j
   expect(tests['Router ID Test']).toMatchObject({ passed: false, enabled: false })
 })
 
-it('is refused with what it has no place for', async () => {
+it('rejects explain', async () => {
   await expect(check({ explain: true })).rejects.toThrow('The numbered form has no place for what explain')
 })

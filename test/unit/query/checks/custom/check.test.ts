@@ -23,7 +23,7 @@ async function check(rows: ReturnType<typeof link>[], silent: readonly string[] 
   const hosts = [...new Set(rows.map(({ hostname }) => hostname))].map((name) =>
     agent(name, silent.includes(name) ? { seen: NOW - HOUR } : {}),
   )
-  const loadChecks = () => new CustomCheckLoader(directory).checks()
+  const loadChecks = () => new CustomCheckLoader(directory).load()
   const request = { question: 'check-own', args: { json: true } } as const
   const reader = new FakeReader(hosts, { link: rows })
   const { body, exit, warnings } = await show(request, reader, NOW, undefined, [], undefined, {
@@ -76,7 +76,7 @@ it('reports all errors of all files at once, with line numbers', async () => {
   write('a.yml', 'table: interfaces\nmust: {state: up}\nmessage: down\n')
   write('b.yml', "table: link\nwhere: {speed: 10}\nmust:\n  mtu: '> much'\n  color: red\nwhen: now\n")
   write('c.yml', 'table: link\nmessage: nothing\n')
-  const errors = await new CustomCheckLoader(directory).checks().catch((error: ConfigError) => error.lines)
+  const errors = await new CustomCheckLoader(directory).load().catch((error: ConfigError) => error.lines)
   expect((errors as string[]).map((item) => item.replace(`${directory}/`, '')).sort()).toEqual([
     expect.stringMatching(/^a\.yml, line 1: there is no table `interfaces`; there are: link, /),
     expect.stringMatching(/^b\.yml, line 1: `message` must say what is wrong /),
@@ -90,13 +90,13 @@ it('reports all errors of all files at once, with line numbers', async () => {
 
 it('reloads a changed file even if its mtime is unchanged', async () => {
   const checks = new CustomCheckLoader(directory)
-  expect(await checks.checks()).toEqual([])
+  expect(await checks.load()).toEqual([])
   write('uplinks.yml', uplinks)
   utimesSync(join(directory, 'uplinks.yml'), 0, 0)
-  expect(await checks.checks()).toMatchObject([{ name: 'uplinks', atLeast: 2 }])
+  expect(await checks.load()).toMatchObject([{ name: 'uplinks', atLeast: 2 }])
   write('uplinks.yml', uplinks.replace('at_least: 2', 'at_least: 4'))
   utimesSync(join(directory, 'uplinks.yml'), 0, 0)
-  expect(await checks.checks()).toMatchObject([{ atLeast: 4 }])
+  expect(await checks.load()).toMatchObject([{ atLeast: 4 }])
 })
 
 it('warns if no custom check is defined', async () => {
@@ -139,7 +139,7 @@ it('a query over the changes of the last hour passes only if that history is com
   onTestFinished(() => history.close())
   history.add(NOW - 3 * HOUR, 'leaf01', { link: link('leaf01', 'swp1').row })
   history.add(NOW - HOUR / 2, 'leaf01', { link: link('leaf01', 'swp1', { state: 'down' }).row })
-  const loadChecks = () => new CustomCheckLoader(directory).checks()
+  const loadChecks = () => new CustomCheckLoader(directory).load()
   const request = (at: number, args = {}) =>
     show(
       { question: 'check-own', args },
@@ -168,6 +168,6 @@ it.each([
   ["attach '/tmp/x' as x", 'cannot be answered: not authorized'],
 ])('rejects a file with %s', async (sql, message) => {
   writeQuery(sql)
-  const errors = await new CustomCheckLoader(directory).checks().catch((error: ConfigError) => error.lines)
+  const errors = await new CustomCheckLoader(directory).load().catch((error: ConfigError) => error.lines)
   expect(errors).toEqual([`${directory}/sql.yml, line 1: the query ${message}`])
 })
