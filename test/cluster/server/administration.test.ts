@@ -25,15 +25,15 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.end())
 
-const three = ['ts01', 'ts02', 'ts03']
-/** A line of CLIENT LIST of an administrator that has come over the network. */
+const names = ['ts01', 'ts02', 'ts03']
+/** Matches a CLIENT LIST line of an administrator connected over the network. */
 const OVER_NETWORK = new RegExp(`^.* addr=[0-9.]+:\\d+ .* user=(${ADMIN_USER}|${LEGACY_ADMIN_USER}) .*$`, 'm')
 
 /**
- * Watches, again and again, who is connected to Redis and Sentinel of these servers.
- * @returns who came over the network so far, and the end of it
+ * Polls the clients of Redis and Sentinel on these servers.
+ * @returns the administrators seen over the network so far, and a function that stops polling
  */
-async function watched(servers: readonly LabServer[]) {
+async function watchAdminClients(servers: readonly LabServer[]) {
   const seen: string[] = []
   const watches = servers.flatMap((server) =>
     (['redisSocket', 'sentinelSocket'] as const).map((of) =>
@@ -49,15 +49,15 @@ async function watched(servers: readonly LabServer[]) {
   }
 }
 
-/** On the master only its own cts-auth has one connection as this user; the notifier does not run here. */
-const TWO_AS_NOTIFIER = new RegExp(`user=${NOTIFIER_USER} [^]* user=${NOTIFIER_USER} `)
+/** The notifier is not running, so the master's own cts-auth should be the only client with this user. */
+const TWO_NOTIFIER_CLIENTS = new RegExp(`user=${NOTIFIER_USER} [^]* user=${NOTIFIER_USER} `)
 
-test('the notifier is configured on a replica, and nobody logs in to the master for it', async () => {
-  const { master } = await cluster.waitForAgreement(three)
-  const ofMaster = cluster.servers.find(({ address }) => address === master)!
+test("configures the notifier from a replica without logging in to the master's Redis", async () => {
+  const { master } = await cluster.waitForAgreement(names)
+  const masterServer = cluster.servers.find(({ address }) => address === master)!
   const replica = cluster.servers.find(({ address }) => address !== master)!
   let seen = 0
-  const end = await whenReplyMatches(ofMaster, 'CLIENT LIST', TWO_AS_NOTIFIER, () => {
+  const end = await whenReplyMatches(masterServer, 'CLIENT LIST', TWO_NOTIFIER_CLIENTS, () => {
     seen += 1
   })
   for (const level of ['debug', 'warning', 'info', 'error', 'debug'])
@@ -73,15 +73,15 @@ test('the notifier is configured on a replica, and nobody logs in to the master 
     )
   }
   expect(seen).toBe(0)
-  // It is seen where it is so.
-  const login = { username: NOTIFIER_USER, password: readSecrets(ofMaster.paths)!.notifier }
+  // Confirm that the watch does detect such a connection.
+  const login = { username: NOTIFIER_USER, password: readSecrets(masterServer.paths)!.notifier }
   const redis = await connect({ host: master, port: REDIS_PORT, login })
-  await until('that one is seen', () => seen > 0)
+  await until('the connection is detected', () => seen > 0)
   redis.disconnect()
   end()
 })
 
-test('each server has an administrator of its own, with a password that no other server has', async () => {
+test('gives each server its own administrator password', async () => {
   const passwords = cluster.servers.map(({ paths }) => readAdminPassword(paths))
   expect(new Set(passwords).size).toBe(3)
   expect(passwords).not.toContain(undefined)
@@ -92,7 +92,7 @@ test('each server has an administrator of its own, with a password that no other
       expect(statSync(socket).mode & 0o077).toBe(0)
     for (const service of ['redis', 'sentinel'] as const)
       expect(await callAsAdmin(server, service, 'ACL', 'USERS')).not.toContain(LEGACY_ADMIN_USER)
-    const [other] = passwords.filter((one) => one !== readAdminPassword(paths))
+    const [other] = passwords.filter((password) => password !== readAdminPassword(paths))
     const login = { username: ADMIN_USER, password: other! }
     await expect(connect({ path: paths.redisSocket, login })).rejects.toThrow('refused the log-in')
     const former = { username: LEGACY_ADMIN_USER, password: readSecrets(paths)!.legacyAdmin }
@@ -102,14 +102,14 @@ test('each server has an administrator of its own, with a password that no other
   }
 })
 
-test('a master that has lost its log-in for administration makes another, is itself restarted with it, and nothing is lost', async () => {
-  const { master } = await cluster.waitForAgreement(three)
+test('regenerates a lost administrator password on the master and restarts Redis without losing data', async () => {
+  const { master } = await cluster.waitForAgreement(names)
   const { name, paths, services } = cluster.servers.find(({ address }) => address === master)!
   const before = readAdminPassword(paths)
   await services.stop('cts-auth')
   rmSync(paths.adminPassword)
   await services.start('cts-auth')
-  await until('its Redis and its Sentinel take the new log-in', async () => {
+  await until('Redis and Sentinel accept the new password', async () => {
     const password = readAdminPassword(paths)
     if (password === undefined || password === before) return false
     for (const path of [paths.redisSocket, paths.sentinelSocket])
@@ -117,28 +117,28 @@ test('a master that has lost its log-in for administration makes another, is its
     return true
   })
   expect(statSync(paths.adminPassword).mode & 0o777).toBe(0o600)
-  await cluster.waitForAgreement(three)
-  expect(await cluster.findViolations(three), name).toBe('')
+  await cluster.waitForAgreement(names)
+  expect(await cluster.findViolations(names), name).toBe('')
 })
 
-test('nobody administers over the network: not to hand over, and not to restore', async () => {
-  const { master: a } = await cluster.waitForAgreement(three)
-  // Not the list that there is, which is no change.
+test('never administers Redis over the network, even for a switchover or a restore', async () => {
+  const { master: a } = await cluster.waitForAgreement(names)
+  // The list must differ from the current one, or nothing would change.
   const [c, b] = cluster.addresses.filter((ip) => ip !== a) as [string, string]
-  const { seen, end } = await watched(cluster.servers)
+  const { seen, end } = await watchAdminClients(cluster.servers)
   expect(await cluster.addServers('ts03', [b, a, c])).toMatchObject({ status: 0 })
-  expect((await cluster.waitForAgreement(three)).master).toBe(b)
+  expect((await cluster.waitForAgreement(names)).master).toBe(b)
   const ts01 = cluster.getServer('ts01')
   expect(await runOn(ts01, 'cts-backup')).toMatchObject({ status: 0 })
   const name = listBackups(ts01.paths)[0]!.name
   expect(await cluster.netq('ts01', 'config', 'ts', 'restore', name, 'yes')).toMatchObject({ status: 0 })
-  await cluster.waitForAgreement(three)
+  await cluster.waitForAgreement(names)
   expect(seen).toEqual([])
-  // It is seen where it is so.
+  // Confirm that the watch does detect such a connection.
   const former = cluster.servers.find(({ address }) => address === a)!
   const login = { username: ADMIN_USER, password: readAdminPassword(former.paths)! }
   const redis = await connect({ host: a, port: REDIS_PORT, login })
-  await until('that one is seen', () => seen.includes(`${former.name} redisSocket`))
+  await until('the connection is detected', () => seen.includes(`${former.name} redisSocket`))
   redis.disconnect()
   end()
 })

@@ -9,24 +9,24 @@ const form = async () => {
   await cluster.form()
 }
 
-/** All that the three say when it is in order: this master, in this order. */
-function inOrder(master: string, order: readonly string[]): string[] {
+/** The expected `show server` rows of a healthy cluster. */
+function healthyRows(master: string, order: readonly string[]): string[] {
   return [...order].sort().map((ip) => `${ip} ${ip === master ? 'master' : 'replica'} ${master} ok`)
 }
 
-/** Waits until a server says just this. */
-async function shows(name: string, lines: readonly string[]): Promise<void> {
+/** Waits until `show server` prints exactly these rows. */
+async function waitForRows(name: string, lines: readonly string[]): Promise<void> {
   await until(`${name} shows it`, async () => {
     expect(await cluster.showServers(name)).toEqual(lines)
     return true
   })
 }
 
-describe('changing the master by a new order', () => {
+describe('switching the master by reordering the server list', () => {
   beforeAll(form)
   afterAll(() => cluster.end())
 
-  test('is harmless on every server, as the page has it, and says what is so', async () => {
+  test('can be repeated on every server, as the NetQ 1.2 HA guide instructs', async () => {
     const [a, b, c] = cluster.addresses as [string, string, string]
     expect((await cluster.addServers('ts01', [b, a, c])).status).toBe(0)
     for (const name of ['ts02', 'ts03']) {
@@ -34,15 +34,19 @@ describe('changing the master by a new order', () => {
       expect(again).toMatchObject({ status: 0, err: '' })
       expect(again.out).toContain(`${b} is the master. Nothing was changed.`)
     }
-    for (const name of ['ts01', 'ts02', 'ts03']) await shows(name, inOrder(b, [b, a, c]))
+    for (const name of ['ts01', 'ts02', 'ts03']) await waitForRows(name, healthyRows(b, [b, a, c]))
   })
 
-  test('to a server that is down is refused, and nothing changes', async () => {
+  test('is rejected if the new master is down', async () => {
     const [a, b, c] = cluster.addresses as [string, string, string]
     await cluster.getServer('ts01').kill()
-    await until('it is seen', async () => /unreachable/.test((await cluster.showServers('ts02'))[0]!))
+    await until('the server is shown as unreachable', async () =>
+      /unreachable/.test((await cluster.showServers('ts02'))[0]!),
+    )
     const { status, out } = await cluster.addServers('ts02', [a, b, c])
-    expect(out).toContain(`${a} cannot be the master: cts-auth on ${a} is not running. Nothing was changed.`)
+    expect(out).toContain(
+      `${a} cannot become the master: cts-auth on ${a} is not running. Nothing was changed.`,
+    )
     expect(status).toBe(1)
     await until('nothing has changed', async () => {
       const lines = await cluster.showServers('ts02')
@@ -55,7 +59,7 @@ describe('replacing a server', () => {
   beforeEach(form)
   afterEach(() => cluster.end())
 
-  test('a replica, as the page has it: off, then the command on every server; what was replaced stays out', async () => {
+  test('replaces a stopped replica as the NetQ 1.2 HA guide instructs, and keeps it out afterward', async () => {
     const [a, b] = cluster.addresses as [string, string, string]
     await cluster.load()
     const fresh = await cluster.newServer('ts04')
@@ -66,7 +70,7 @@ describe('replacing a server', () => {
     )
     expect((await cluster.addServers('ts02', order)).status).toBe(0)
     expect((await cluster.addServers('ts04', order)).status).toBe(0)
-    for (const name of ['ts01', 'ts02', 'ts04']) await shows(name, inOrder(a, order))
+    for (const name of ['ts01', 'ts02', 'ts04']) await waitForRows(name, healthyRows(a, order))
     await cluster.getServer('ts03').start()
     await until('ts03 knows that it was replaced', async () => {
       expect(await cluster.showServers('ts03')).toEqual([
@@ -78,53 +82,53 @@ describe('replacing a server', () => {
     expect(await cluster.findViolations(['ts01', 'ts02', 'ts04'])).toBe('')
   })
 
-  test('the master itself, in one command: it hands over first', async () => {
+  test('replaces the master in one command, with a switchover first', async () => {
     const [a, b, c] = cluster.addresses as [string, string, string]
     await cluster.load()
     const fresh = await cluster.newServer('ts04')
     const order = [b, c, fresh.address]
     await cluster.addServers('ts04', order)
     const { status, out } = await cluster.addServers('ts02', order)
-    expect(out).toContain(`${a} is the master now; ${b} is to be the master`)
-    expect(out).toContain(`${fresh.address} takes the place of ${a}.`)
+    expect(out).toContain(`The current master is ${a}; the new master will be ${b}`)
+    expect(out).toContain(`${fresh.address} replaces ${a}.`)
     expect(status).toBe(0)
-    await shows('ts02', inOrder(b, order))
+    await waitForRows('ts02', healthyRows(b, order))
     expect(await cluster.findViolations(['ts02', 'ts03', 'ts04'])).toBe('')
   })
 })
 
-test('a replica, and then the master, whose disk was lost, comes back under its old address', async () => {
+test('a replica and then the master rejoin at their old addresses after losing their disks', async () => {
   await form()
   onTestFinished(() => cluster.end())
-  for (const name of ['ts03', 'ts01']) await losesItsDisk(name)
+  for (const name of ['ts03', 'ts01']) await loseDiskAndRejoin(name)
 })
 
-async function losesItsDisk(name: string): Promise<void> {
+async function loseDiskAndRejoin(name: string): Promise<void> {
   await cluster.load()
   const lost = cluster.getServer(name)
   await lost.kill()
   const other = name === 'ts01' ? 'ts02' : 'ts01'
-  await until('the others go on', async () =>
+  await until('the remaining servers have a master', async () =>
     (await cluster.showServers(other)).some((l) => / master .* ok$/.test(l)),
   )
   rmSync(lost.paths.root, { recursive: true, force: true })
   await lost.start()
-  // The others do not know it by its new certificate: it says what is to be typed on one of them.
-  let typed = ''
-  await until('it is told what to do', async () => {
+  // The peers reject its new certificate, so it prints the trust command to run on one of them.
+  let command = ''
+  await until('it prints the trust command', async () => {
     const { status, out } = await cluster.addServers(name)
-    typed = /netq (config ts trust server \S+ fingerprint \S+)$/m.exec(out)?.[1] ?? ''
-    return status === 1 && typed !== ''
+    command = /netq (config ts trust server \S+ fingerprint \S+)$/m.exec(out)?.[1] ?? ''
+    return status === 1 && command !== ''
   })
-  // It may still take the server for one that is away.
-  await until(`${other} says the same`, async () =>
-    (await cluster.addServers(other)).out.includes(`netq ${typed}`),
+  // The peer may still consider the server unreachable.
+  await until(`${other} prints the same command`, async () =>
+    (await cluster.addServers(other)).out.includes(`netq ${command}`),
   )
-  const believed = await cluster.netq(other, ...typed.split(' '))
-  const third = cluster.servers.find((one) => one !== lost && one.name !== other)!
-  expect(believed).toMatchObject({
+  const trusted = await cluster.netq(other, ...command.split(' '))
+  const third = cluster.servers.find((server) => server !== lost && server.name !== other)!
+  expect(trusted).toMatchObject({
     status: 0,
-    out: `The new certificate of ${lost.address} is believed from now on.\n${third.address} believes it too.\n`,
+    out: `The new certificate of ${lost.address} is now trusted.\nIt is also trusted on ${third.address}.\n`,
   })
   await cluster.waitUntilHealthy(name)
   expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')

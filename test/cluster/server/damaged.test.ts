@@ -8,7 +8,7 @@ import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 
 const names = ['ts01', 'ts02', 'ts03']
-// One for all: each test mends what it damages, and the last leaves what cannot be mended.
+// The tests share one cluster. Each recovers from its corruption, except the last.
 let cluster: TestCluster
 beforeAll(async () => {
   cluster = new TestCluster()
@@ -16,24 +16,24 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.end())
 
-const logOf = ({ paths }: LabServer) => readFileSync(paths.logs['cts-auth'], 'utf8')
+const readLog = ({ paths }: LabServer) => readFileSync(paths.logs['cts-auth'], 'utf8')
 
-/** What somebody who restores a backup, or a script of theirs, makes of a file. */
-function folderInPlaceOf(path: string): void {
+/** Replaces a file with a directory, as a faulty restore script might. */
+function replaceWithDirectory(path: string): void {
   rmSync(path)
   mkdirSync(join(path, 'inside'), { recursive: true })
 }
 
-/** The names that what was in the place of this file has by now. */
-const asideOf = (path: string) =>
+/** Lists the quarantined copies of a file. */
+const listQuarantined = (path: string) =>
   listDirectory(dirname(path))
     .map((name) => join(dirname(path), name))
-    .filter((one) => one.startsWith(`${path}.damaged-`))
+    .filter((candidate) => candidate.startsWith(`${path}.damaged-`))
 
-test('a member with folders in the place of all its files mends them, keeps its certificate, and says so', async () => {
+test('repairs and logs files that were replaced by directories, and keeps its certificate', async () => {
   const server = cluster.getServer('ts03')
   const { paths } = server
-  const known = loadIdentity(paths).fingerprint
+  const fingerprint = loadIdentity(paths).fingerprint
   const files = [
     paths.clusterState,
     paths.identityKey,
@@ -49,33 +49,33 @@ test('a member with folders in the place of all its files mends them, keeps its 
     paths.peerCaBundle,
   ]
   await server.kill()
-  for (const file of files) folderInPlaceOf(file)
+  for (const file of files) replaceWithDirectory(file)
   await server.start()
   await cluster.waitForAgreement(names)
-  expect(loadIdentity(paths).fingerprint).toBe(known)
+  expect(loadIdentity(paths).fingerprint).toBe(fingerprint)
   for (const file of files) {
-    const aside = asideOf(file)
-    expect(aside.map(listDirectory), file).toEqual([['inside']])
-    expect(logOf(server)).toContain(file)
-    expect(logOf(server)).toContain(aside[0])
+    const quarantined = listQuarantined(file)
+    expect(quarantined.map(listDirectory), file).toEqual([['inside']])
+    expect(readLog(server)).toContain(file)
+    expect(readLog(server)).toContain(quarantined[0])
   }
 })
 
-test('copies that are damaged themselves are written again', async () => {
+test('rewrites corrupt backup copies of its files', async () => {
   const server = cluster.getServer('ts03')
   const { paths } = server
   const files = [paths.clusterStateCopy, paths.identityCopy, paths.secretsCopy]
   await server.kill()
-  for (const file of files) folderInPlaceOf(file)
+  for (const file of files) replaceWithDirectory(file)
   await server.start()
   await cluster.waitForAgreement(names)
   for (const file of files) {
     expect(statSync(file).mode & 0o777).toBe(0o600)
-    expect(asideOf(file).map(listDirectory), file).toEqual([['inside']])
+    expect(listQuarantined(file).map(listDirectory), file).toEqual([['inside']])
   }
 })
 
-test('a member whose key is damaged with its copy joins its cluster again', async () => {
+test('rejoins the cluster when both the key and its copy are lost', async () => {
   const server = cluster.getServer('ts02')
   const { paths } = server
   await server.kill()
@@ -83,39 +83,41 @@ test('a member whose key is damaged with its copy joins its cluster again', asyn
   writeFileSync(paths.secrets, 'garbage')
   await server.start()
   await cluster.waitForAgreement(names)
-  expect(logOf(server)).toContain(`${paths.secrets} was damaged, and is kept as ${asideOf(paths.secrets)[0]}`)
+  expect(readLog(server)).toContain(
+    `${paths.secrets} was damaged, and is kept as ${listQuarantined(paths.secrets)[0]}`,
+  )
 })
 
 test.each([
-  ['cut off', (path: string) => truncateSync(path, 20)],
+  ['truncated', (path: string) => truncateSync(path, 20)],
   ['empty', (path: string) => truncateSync(path, 0)],
-  ['something else', (path: string) => writeFileSync(path, 'garbage')],
-])('files of a member that are %s are mended, too', async (_, damage) => {
+  ['garbage', (path: string) => writeFileSync(path, 'garbage')],
+])('repairs files that are %s', async (_, corrupt) => {
   const server = cluster.getServer('ts02')
   const { paths } = server
   await server.kill()
   for (const file of [paths.clusterState, paths.identityCertificate, paths.secrets, paths.adminPassword])
-    damage(file)
+    corrupt(file)
   await server.start()
   await cluster.waitForAgreement(names)
 })
 
-test('a master whose configurations become folders while it runs goes on, and they are written again', async () => {
+test('rewrites configuration files that become directories on a running master', async () => {
   const server = cluster.getServer('ts01')
   const { paths } = server
   const files = [paths.redisConfig, paths.sentinelConfig]
-  for (const file of files) folderInPlaceOf(file)
+  for (const file of files) replaceWithDirectory(file)
   await server.services.restart('cts-auth')
-  // First the Sentinel; Redis once another is the master.
-  await until('the Sentinel has its file', () => asideOf(paths.sentinelConfig).length === 1)
+  // Sentinel's file is repaired first, and that of Redis after a switchover.
+  await until('the Sentinel has its file', () => listQuarantined(paths.sentinelConfig).length === 1)
   const { master } = await cluster.waitForAgreement(names)
   expect(master).toBe(server.address)
   await cluster.addServers('ts01', [cluster.addresses[1]!, cluster.addresses[0]!, cluster.addresses[2]!])
-  await until('Redis has its file', () => asideOf(paths.redisConfig).length === 1)
+  await until('Redis has its file', () => listQuarantined(paths.redisConfig).length === 1)
   await cluster.waitForAgreement(names)
 })
 
-test('a member that lost its certificate and the copy of it says what to type on another server', async () => {
+test('logs the trust command to run when both the certificate and its copy are lost', async () => {
   const server = cluster.getServer('ts03')
   const { paths } = server
   await server.kill()
@@ -123,21 +125,24 @@ test('a member that lost its certificate and the copy of it says what to type on
   rmSync(paths.identityCopy)
   await server.start()
   await cluster.waitUntilResponsive('ts03')
-  const [, typed = ''] = /type on one of them: netq (config ts trust server .*)$/m.exec(logOf(server)) ?? []
-  const { out } = await cluster.netq('ts01', ...typed.split(' '))
-  for (const said of ['is believed from now on', 'believes it too']) expect(out).toContain(said)
+  const [, command = ''] =
+    /type on one of them: netq (config ts trust server .*)$/m.exec(readLog(server)) ?? []
+  const { out } = await cluster.netq('ts01', ...command.split(' '))
+  for (const expectLogged of ['is now trusted', 'It is also trusted on']) expect(out).toContain(expectLogged)
   await cluster.waitForAgreement(names)
 })
 
-test('what cannot be mended is named in one sentence, and nothing is changed', async () => {
+test('reports an unrecoverable file and leaves it untouched', async () => {
   const server = cluster.getServer('ts03')
   const { paths } = server
-  const said = (sentence: string) =>
-    until(`it says: ${sentence}`, () => logOf(server).split('\n').at(-2)!.includes(sentence))
+  const expectLogged = (message: string) =>
+    until(`it logs: ${message}`, () => readLog(server).split('\n').at(-2)!.includes(message))
   await server.kill()
   rmSync(paths.clusterStateCopy)
-  folderInPlaceOf(paths.clusterState)
+  replaceWithDirectory(paths.clusterState)
   await server.services.start('cts-auth')
-  await said(`cannot start: ${paths.clusterState} is damaged. It was left as it is: restore it, or remove it`)
+  await expectLogged(
+    `cannot start: ${paths.clusterState} is damaged. It was left as it is: restore it, or remove it`,
+  )
   expect(listDirectory(paths.clusterState)).toEqual(['inside'])
 })

@@ -13,7 +13,7 @@ beforeEach(() => {
 })
 afterEach(() => cluster.end())
 
-test('a demo that is started again keeps the list; a killed server of it is started again with what it had', async () => {
+test('the demo keeps its server list across restarts, and restarts a killed server with the same services', async () => {
   const [a, b, c] = cluster.addresses as [string, string, string]
   const form = () => formCluster(cluster, new Progress(process.stderr))
   await cluster.start()
@@ -29,7 +29,7 @@ test('a demo that is started again keeps the list; a killed server of it is star
   await form()
   expect((await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])).order).toBe(`${b} ${a} ${c}`)
 
-  // As the demo tells: kill -9 of all that its files name.
+  // Kill every process in the PID files, as the demo suggests.
   const { pids } = server.paths
   for (const name of readdirSync(pids))
     process.kill(Number.parseInt(readFileSync(join(pids, name), 'utf8'), 10), 'SIGKILL')
@@ -39,7 +39,7 @@ test('a demo that is started again keeps the list; a killed server of it is star
   await cluster.waitUntilResponsive('ts01')
   expect((await cluster.netq('ts01', 'config', 'ts', 'show', 'server')).status).toBe(0)
   expect(await server.services.running('netq-notifier')).toBeDefined()
-  await until('it is in order again', async () => {
+  await until('it is healthy again', async () => {
     const shown = await cluster.showServers('ts01')
     if (shown.some((line) => !line.endsWith(' ok'))) throw new Error(shown.join('; '))
     return true

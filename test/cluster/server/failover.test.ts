@@ -3,7 +3,7 @@ import { Progress } from '../../../lab/demo/progress.ts'
 import { runSmokeTest } from '../../../lab/demo/smoke-test.ts'
 import { TestCluster } from '../../support/cluster.ts'
 
-test('kills the master under load: nothing acknowledged is lost, nothing is doubled, order is kept', async () => {
+test('loses, duplicates and reorders no acknowledged change when the master is killed under load', async () => {
   const cluster = new TestCluster()
   onTestFinished(() => cluster.end())
   expect(await runSmokeTest(cluster, new Progress(process.stdout))).toBe(0)

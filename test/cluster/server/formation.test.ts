@@ -4,126 +4,125 @@ import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: TestCluster
-/** Another one for each test of these, on which nothing runs yet. */
-function newForEach(): void {
+/** Creates a stopped cluster for each test. */
+function createClusterForEach(): void {
   beforeEach(() => {
     cluster = new TestCluster()
   })
   afterEach(() => cluster.end())
 }
 
-const shown = (name: string) => cluster.showServers(name)
-const addServers = (name: string, words?: readonly string[]) => cluster.addServers(name, words)
+const showServers = (name: string) => cluster.showServers(name)
+const addServers = (name: string, args?: readonly string[]) => cluster.addServers(name, args)
 
 describe('formation', () => {
-  newForEach()
+  createClusterForEach()
 
   test.each([
     ['ts03', 'ts01', 'ts02'],
     ['ts02', 'ts03', 'ts01'],
-  ])(
-    'runs in the order %s, %s, %s without waiting, and ends with the first address as the master',
-    async (...names) => {
-      await cluster.start()
-      const [a, b, c] = cluster.addresses
-      await Promise.all(names.map((name) => cluster.waitUntilResponsive(name)))
-      const first = await addServers(names[0]!)
-      expect(first.out).toContain('1 of 3 servers are configured.')
-      expect((await addServers(names[1]!)).out).toContain('2 of 3 servers are configured.')
-      const last = await addServers(names[2]!)
-      expect(last).toMatchObject({ status: 0, err: '' })
-      expect(last.out).toContain(`HA mode is on: ${a} is the master, ${b} and ${c} are its replicas.`)
-      for (const name of names) {
-        await until(`${name} shows the same`, async () => {
-          expect(await shown(name)).toEqual([
-            `${a} master ${a} ok`,
-            `${b} replica ${a} ok`,
-            `${c} replica ${a} ok`,
-          ])
-          return true
-        })
-      }
-    },
-  )
+  ])('makes the first address the master when run on %s, %s and %s without waiting', async (...names) => {
+    await cluster.start()
+    const [a, b, c] = cluster.addresses
+    await Promise.all(names.map((name) => cluster.waitUntilResponsive(name)))
+    const first = await addServers(names[0]!)
+    expect(first.out).toContain('1 of 3 servers are configured.')
+    expect((await addServers(names[1]!)).out).toContain('2 of 3 servers are configured.')
+    const last = await addServers(names[2]!)
+    expect(last).toMatchObject({ status: 0, err: '' })
+    expect(last.out).toContain(`HA mode is on: ${a} is the master, ${b} and ${c} are its replicas.`)
+    for (const name of names) {
+      await until(`${name} shows the same`, async () => {
+        expect(await showServers(name)).toEqual([
+          `${a} master ${a} ok`,
+          `${b} replica ${a} ok`,
+          `${c} replica ${a} ok`,
+        ])
+        return true
+      })
+    }
+  })
 
-  test('goes on by itself when servers were told different lists and the operator puts it right', async () => {
+  test('completes once the operator corrects mismatched server lists', async () => {
     await cluster.start()
     const [a, b, c] = cluster.addresses
     await Promise.all(['ts01', 'ts02', 'ts03'].map((name) => cluster.waitUntilResponsive(name)))
     await addServers('ts01')
     const other = await addServers('ts02', [b!, a!, c!])
-    expect(other.out).toContain(`${a} was given another list: ${a} ${b} ${c}.`)
+    expect(other.out).toContain(`${a} has a different server list: ${a} ${b} ${c}.`)
     expect(other.status).toBe(1)
     await addServers('ts02')
     expect((await addServers('ts03')).out).toContain(`HA mode is on: ${a} is the master`)
   })
 
-  test('refuses what is no list in one clear sentence each, and changes nothing', async () => {
+  test('rejects an invalid server list with a one-line error and changes nothing', async () => {
     await cluster.start()
-    await until('ts01 is ok', async () => (await shown('ts01'))[0]!.endsWith(' ok'))
-    const before = await shown('ts01')
-    for (const [words, sentence] of [
+    await until('ts01 is ok', async () => (await showServers('ts01'))[0]!.endsWith(' ok'))
+    const before = await showServers('ts01')
+    for (const [args, message] of [
       [['ts01', '127.0.0.6', '127.0.0.7'], /ts01 is not an IPv4 address\. You cannot use DNS names here/],
       [['127.0.0.5', '127.0.0.5', '127.0.0.7'], /127\.0\.0\.5 is given twice/],
       [['127.0.0.5', '127.0.0.6'], /2 addresses were given, and a cluster has exactly three/],
       [['127.0.0.5', '127.0.0.6', '127.0.0.7', '127.0.0.8'], /4 addresses were given/],
       [['127.0.0.5', '127.0.0.6', '127.0.0.7'], /None of .* is an address of this server/],
     ] as const) {
-      const { status, err, out } = await addServers('ts01', words)
+      const { status, err, out } = await addServers('ts01', args)
       expect(out).toBe('')
-      expect(err).toMatch(sentence)
+      expect(err).toMatch(message)
       expect(err).toMatch(/Nothing was changed/)
       expect(err.trim().split('\n')).toHaveLength(1)
       expect(status).toBe(1)
-      expect(await shown('ts01')).toEqual(before)
+      expect(await showServers('ts01')).toEqual(before)
     }
   })
 })
 
 describe('after a crash', () => {
-  // One for all: each test goes on with what the one before has left.
+  // The tests share one cluster and run in order.
   beforeAll(async () => {
     cluster = new TestCluster()
     await cluster.form()
   })
   afterAll(() => cluster.end())
 
-  test('the old master comes back as a replica, and all three say so', async () => {
+  test('the old master rejoins as a replica on all three servers', async () => {
     const [a, b, c] = cluster.addresses
     const old = cluster.getServer('ts01')
     await old.kill()
-    await until('another is the master', async () =>
-      (await shown('ts02')).some((line) => /master .* ok$/.test(line)),
+    await until('another server is the master', async () =>
+      (await showServers('ts02')).some((line) => /master .* ok$/.test(line)),
     )
-    await until('the old one is shown as lost', async () => {
-      const [first] = await shown('ts02')
+    await until('the old master is shown as unreachable', async () => {
+      const [first] = await showServers('ts02')
       expect(first).toMatch(`${a} replica`)
       expect(first).toMatch('unreachable: cts-auth')
       return true
     })
     await old.start()
     await until('all are ok', () => cluster.allOk(old))
-    const now = (await shown('ts01')).find((line) => / master /.test(line))!.split(' ')[0]!
-    expect([b, c]).toContain(now)
+    const master = (await showServers('ts01')).find((line) => / master /.test(line))!.split(' ')[0]!
+    expect([b, c]).toContain(master)
     for (const { name } of cluster.servers) {
       await until(`${name} shows the same`, async () => {
-        const lines = cluster.addresses.map((ip) => `${ip} ${ip === now ? 'master' : 'replica'} ${now} ok`)
-        expect(await shown(name)).toEqual(lines)
+        const lines = cluster.addresses.map(
+          (ip) => `${ip} ${ip === master ? 'master' : 'replica'} ${master} ok`,
+        )
+        expect(await showServers(name)).toEqual(lines)
         return true
       })
     }
   })
 
-  test('a master that is killed and started again at once never comes back as the master of an older copy', async () => {
+  test('a master that restarts immediately does not become a second, stale master', async () => {
     const server = await cluster.master()
     await server.kill()
     await server.start()
     await until('all are ok', () => cluster.allOk(cluster.getServer('ts02')))
-    const masters = (await shown('ts02')).filter((line) => / master /.test(line))
+    const masters = (await showServers('ts02')).filter((line) => / master /.test(line))
     expect(masters).toHaveLength(1)
   })
 
-  test('all three come back after a power loss, with what they held', async () => {
+  test('all three servers recover their data after a power loss', async () => {
     await cluster.netq(undefined, 'config', 'add', 'server', ...cluster.addresses)
     await cluster.netq(undefined, 'config', 'restart', 'agent')
     const count = async () => (await cluster.netq('ts03', 'show', 'interfaces', 'count')).out

@@ -9,27 +9,27 @@ import { expectAccurateResult } from '../../support/interrupted.ts'
 import { whenLogged } from '../../support/triggers.ts'
 import { until } from '../../support/until.ts'
 
-/** For how long the network is cut, in milliseconds. */
-const CUT_MS = 15_000
+const PARTITION_MS = 15_000
 
-/**
- * Cuts two off from each other when this is logged, and heals that after a while; resolves when it is healed.
- */
-function cutWhen(on: LabServer, pattern: RegExp, a: string, b: string): Promise<void> {
-  let cut = 0
-  const forget = whenLogged(on, pattern, () => {
+/** Partitions two servers when the pattern is logged. Resolves after the partition has healed. */
+function partitionWhenLogged(on: LabServer, pattern: RegExp, a: string, b: string): Promise<void> {
+  let partitionedAt = 0
+  const unwatch = whenLogged(on, pattern, () => {
     network.partition(a, b)
-    cut = Date.now()
+    partitionedAt = Date.now()
   })
-  return until(`${pattern} is logged, and the cut is over`, () => cut > 0 && Date.now() - cut > CUT_MS)
+  return until(
+    `${pattern} is logged, and the partition has lasted long enough`,
+    () => partitionedAt > 0 && Date.now() - partitionedAt > PARTITION_MS,
+  )
     .then(() => network.heal())
-    .finally(forget)
+    .finally(unwatch)
 }
 
-/** The list that a server has, and that nothing is asked for there any more. */
-function listOn(ground: FailoverRig, address: string): string {
+/** Returns a server's list, or a placeholder while it has a pending change. */
+function readServerList(rig: FailoverRig, address: string): string {
   const { desired, proposal } = JSON.parse(
-    readFileSync(ground.getServer(address).paths.clusterState, 'utf8'),
+    readFileSync(rig.getServer(address).paths.clusterState, 'utf8'),
   ) as {
     desired?: { order: string[] }
     proposal?: object
@@ -37,55 +37,55 @@ function listOn(ground: FailoverRig, address: string): string {
   return proposal ? 'a change is under way' : (desired?.order.join(' ') ?? '')
 }
 
-// Both are steps, and who does a step always logs it. What the other one waits for meanwhile is logged only
-// if it looks in time: "waiting for the successor" was passed over in one run of four.
+// Trigger on actions, which are always logged. A wait is logged only if a poll happens to see it, which one
+// run in four missed.
 test.each([
-  ['the successor prepares', 1, /prioritize: .* next master/],
-  ['the master hands over', 0, /switch-over: /],
+  ['the successor prepares', 1, /prioritize: .* switchover candidate/],
+  ['the master demotes itself', 0, /switch-over: /],
 ])(
-  'a change of master whose two servers are cut off from each other when %s ends in one of two states',
-  async (_, who, moment) => {
-    const ground = await createNamespacedRig()
-    const [a, b, c] = ground.addresses
-    const load = await ground.load({ kind: 'agent', count: 3 })
-    const healed = cutWhen(ground.getServer(ground.addresses[who]!), moment, a, b)
-    const change = ground.add('ts03', [b, a, c])
+  'a switchover either completes or is abandoned if its servers are partitioned when %s',
+  async (_, serverIndex, trigger) => {
+    const rig = await createNamespacedRig()
+    const [a, b, c] = rig.addresses
+    const load = await rig.load({ kind: 'agent', count: 3 })
+    const healed = partitionWhenLogged(rig.getServer(rig.addresses[serverIndex]!), trigger, a, b)
+    const change = rig.add('ts03', [b, a, c])
     await healed
     const { out } = await change
-    const master = await ground.waitUntilHealthy()
+    const master = await rig.waitUntilHealthy()
     await until('all three have one list', () => {
-      return new Set(ground.addresses.map((ip) => listOn(ground, ip))).size === 1
+      return new Set(rig.addresses.map((ip) => readServerList(rig, ip))).size === 1
     })
-    const order = listOn(ground, a)
+    const order = readServerList(rig, a)
     expect([`${a} ${b} ${c}`, `${b} ${a} ${c}`]).toContain(order)
     expectAccurateResult(out, { master, order })
     if (/Nothing was changed/.test(out)) expect(order).toBe(`${a} ${b} ${c}`)
-    await ground.expectNothingLost(load)
+    await rig.expectNothingLost(load)
   },
 )
 
-test('a replacement whose new server is cut off from the master is made once the network is whole', async () => {
-  const ground = await createNamespacedRig()
-  const [a, b, c] = ground.addresses
-  const load = await ground.load({ kind: 'agent', count: 3 })
-  const { cluster } = ground
+test('a replacement completes after a partition between the new server and the master heals', async () => {
+  const rig = await createNamespacedRig()
+  const [a, b, c] = rig.addresses
+  const load = await rig.load({ kind: 'agent', count: 3 })
+  const { cluster } = rig
   cluster.add(
     new LabServer('ts04', SPARE_ADDRESS, join(cluster.folder, 'ts04'), network.inside(SPARE_ADDRESS)),
   )
   await cluster.start()
   const wanted = [a, b, SPARE_ADDRESS]
-  await until('the new server is told', async () => (await ground.add('ts04', wanted)).status === 0)
-  const healed = cutWhen(ground.getServer(a), /commit: /, a, SPARE_ADDRESS)
-  const change = ground.add('ts02', wanted)
+  await until('the new server is configured', async () => (await rig.add('ts04', wanted)).status === 0)
+  const healed = partitionWhenLogged(rig.getServer(a), /commit: /, a, SPARE_ADDRESS)
+  const change = rig.add('ts02', wanted)
   await healed
   const { out, status } = await change
   expect(out).toContain(`${a} is the master, ${b} and ${SPARE_ADDRESS} are its replicas; all three agree.`)
   expect(status).toBe(0)
-  await until('the replaced server is a single one', async () => {
-    return (await ground.showServers('ts03')).join() === `${c} master ${c} ok`
+  await until('the replaced server is standalone', async () => {
+    return (await rig.showServers('ts03')).join() === `${c} master ${c} ok`
   })
   const [replaced] = cluster.servers.splice(2, 1)
-  expect(await ground.waitUntilHealthy()).toBe(a)
-  await ground.expectNothingLost(load)
+  expect(await rig.waitUntilHealthy()).toBe(a)
+  await rig.expectNothingLost(load)
   cluster.add(replaced!)
 })

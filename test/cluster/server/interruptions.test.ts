@@ -19,28 +19,28 @@ import { until } from '../../support/until.ts'
 
 loadedClusterForAll()
 
-describe('a change of master', () => {
-  /** Who logs what: s the successor, m the master before it, t the third. */
+describe('a switchover', () => {
+  /** The log line of each step, and its server: s is the successor, m the old master. */
   const steps = [
-    ['s', /prioritize: this server is to be the next/],
-    ['m', /mark: \S+ prepares/],
+    ['s', /prioritize: this server is the switchover candidate/],
+    ['m', /mark: \S+ is preparing/],
     ['m', /switch-over: /],
     ['s', /finish-switchover: /],
     ['s', /commit: /],
     ['m', /adopt: /],
-    ['s', /prioritize: all servers have equal/],
+    ['s', /prioritize: restoring the default/],
   ] as const
 
-  test('ends in the new state when cts-auth of the master or of its successor is killed between any two steps', async () => {
+  test('completes when cts-auth on the master or its successor is killed between any two steps', async () => {
     let { master, order } = await cluster.waitForAgreement(three)
     let kills = 0
-    const moments = (['m', 's'] as const).flatMap((victim) => steps.map((step) => ({ victim, step })))
-    for (const { victim, step } of sample('kills in a change of master', moments, 5)) {
-      const [who, pattern] = step
+    const triggers = (['m', 's'] as const).flatMap((victim) => steps.map((step) => ({ victim, step })))
+    for (const { victim, step } of sample('kills in a change of master', triggers, 5)) {
+      const [actor, pattern] = step
       const [, next = '', third = ''] = [master, ...order.split(' ').filter((ip) => ip !== master)]
-      const by = { m: getServer(master), s: getServer(next) }
+      const servers = { m: getServer(master), s: getServer(next) }
       const wanted = [next, master, third]
-      const { out, killed } = await interruptChange(by[who], pattern, by[victim], () =>
+      const { out, killed } = await interruptChange(servers[actor], pattern, servers[victim], () =>
         cluster.addServers(getServer(third).name, wanted),
       )
       const now = await cluster.waitForAgreement(three)
@@ -53,56 +53,56 @@ describe('a change of master', () => {
     expect(await cluster.findViolations(three)).toBe('')
   })
 
-  test('loses nothing when cts-auth of the master is killed within the hand-over itself', async () => {
+  test('loses nothing when cts-auth on the master is killed during the demotion', async () => {
     let { master, order } = await cluster.waitForAgreement(three)
-    // Between the promotion and the next step is less than a millisecond: of three kills at the first of
-    // these moments one came there (measured), and two before the promotion.
+    // The window after the promotion is under a millisecond. Of three kills on this trigger, one hit it
+    // (measured) and two came before the promotion.
     const begins = ['CONFIG GET repl-ping-replica-period', /3600/] as const
-    const moments = [begins, begins, ['ROLE', /slave/] as const]
-    for (let round = 0; moments.length > 0 && round < 8; round++) {
-      const [command, pattern] = moments[0]!
+    const triggers = [begins, begins, ['ROLE', /slave/] as const]
+    for (let round = 0; triggers.length > 0 && round < 8; round++) {
+      const [command, pattern] = triggers[0]!
       const [, next = '', third = ''] = [master, ...order.split(' ').filter((ip) => ip !== master)]
       const former = getServer(master)
       const kill = await prepareKill(former, 'cts-auth')
-      let struck = 0
-      const strike = () => {
+      let killedAt = 0
+      const killNow = () => {
         kill()
-        struck = Date.now()
+        killedAt = Date.now()
       }
-      const forget = await whenReplyMatches(former, command, pattern, strike, { restMs: 0 })
-      const answer = cluster.addServers(getServer(third).name, [next, master, third])
-      // A test that is held up for the 3 ms that it takes sees nothing of it: then another time.
-      if (await waitForKill(answer, () => struck)) {
-        moments.shift()
+      const unwatch = await whenReplyMatches(former, command, pattern, killNow, { restMs: 0 })
+      const result = cluster.addServers(getServer(third).name, [next, master, third])
+      // If the test stalls for the 3 ms that a switchover takes, it misses the trigger and retries.
+      if (await waitForKill(result, () => killedAt)) {
+        triggers.shift()
         await restartKilled(former)
       }
-      const { out } = await answer
-      forget()
+      const { out } = await result
+      unwatch()
       const now = await cluster.waitForAgreement(three)
       expectAccurateResult(out, now)
-      // Two masters for a while, or the third promoted by the Sentinels meanwhile: the change is made all the
-      // same.
+      // The change must complete even if there were briefly two masters, or the Sentinels promoted the third
+      // server.
       expect(now).toEqual({ master: next, order: [next, master, third].join(' ') })
       ;({ master, order } = now)
     }
-    expect(moments).toEqual([])
+    expect(triggers).toEqual([])
     expect(await cluster.findViolations(three)).toBe('')
   })
 
-  test('is finished by the successor where cts-auth of the master dies after the hand-over, and stays away', async () => {
+  test('is completed by the successor if cts-auth on the old master dies after the demotion', async () => {
     const { master, order } = await cluster.waitForAgreement(three)
     const [next = '', third = ''] = order.split(' ').filter((ip) => ip !== master)
     const log = () => readFileSync(getServer(next).paths.logs['cts-auth'], 'utf8')
     const before = log().length
     const change = () => cluster.addServers(getServer(third).name, [next, master, third])
-    // No kill hits that moment for certain: it comes before, and the last step is taken in its name.
+    // A kill cannot hit that window reliably, so kill earlier and perform the demotion from the test.
     await interruptChange(
       getServer(next),
-      /prioritize: this server is to be the next/,
+      /prioritize: this server is the switchover candidate/,
       getServer(master),
       change,
       async () => {
-        await until(`${master} has handed over`, async () => {
+        await until(`${master} is demoted`, async () => {
           const [from, to] = await Promise.all([
             openAdminConnection(getServer(master)),
             openAdminConnection(getServer(next)),
@@ -137,7 +137,7 @@ describe('a change of master', () => {
     expect(await cluster.findViolations(three)).toBe('')
   })
 
-  test('is made once where two operators ask for two in the same instant, again and again', async () => {
+  test('applies only one of two simultaneous requests', async () => {
     let { master, order } = await cluster.waitForAgreement(three)
     for (const _ of sample('two operators at once', Array.from({ length: 10 }), 3)) {
       const [, b = '', c = ''] = [master, ...order.split(' ').filter((ip) => ip !== master)]
@@ -145,15 +145,15 @@ describe('a change of master', () => {
         [b, master, c],
         [c, b, master],
       ]
-      const answers = await Promise.all(
+      const results = await Promise.all(
         lists.map((list) => cluster.addServers(getServer(list[0]!).name, list)),
       )
       const now = await cluster.waitForAgreement(three)
       expect(lists.map((list) => list.join(' '))).toContain(now.order)
       expect(now.order.split(' ')[0]).toBe(now.master)
-      for (const [i, { out, status }] of answers.entries()) {
+      for (const [i, { out, status }] of results.entries()) {
         if (lists[i]!.join(' ') === now.order) expect(status, out).toBe(0)
-        else if (status !== 0) expect(out).toMatch(/changed meanwhile|was asked for on/)
+        else if (status !== 0) expect(out).toMatch(/was changed .*in the meantime|Another change is pending/)
       }
       ;({ master, order } = now)
     }
@@ -161,8 +161,8 @@ describe('a change of master', () => {
   })
 })
 
-describe('the command', () => {
-  test('may be killed after any of its lines: what it began is done', async () => {
+describe('an interrupted command', () => {
+  test('completes its change when the CLI is killed after any line of output', async () => {
     let { master, order } = await cluster.waitForAgreement(three)
     for (const lines of sample('the command killed in a change', [1, 2, 3, 4], 2)) {
       const wanted = [...order.split(' ').slice(1), order.split(' ')[0]!]
@@ -178,7 +178,7 @@ describe('the command', () => {
     expect(await cluster.findViolations(three)).toBe('')
   })
 
-  test('reset-cluster ends well when cts-auth where it was typed is killed after any of its lines', async () => {
+  test('reset-cluster recovers when the local cts-auth is killed after any line of output', async () => {
     const before = await cluster.waitForAgreement(three)
     for (const lines of sample('cts-auth killed in a reset', [1, 2, 3, 4], 2)) {
       const kill = await prepareKill(cluster.getServer('ts02'), 'cts-auth')
@@ -190,17 +190,17 @@ describe('the command', () => {
       expect(await cluster.waitForAgreement(three)).toEqual(before)
     }
     const { out, status } = await cluster.netq('ts02', 'config', 'ts', 'reset-cluster', 'yes')
-    expect(out).toMatch(/The cluster is reset\.\n$/)
+    expect(out).toMatch(/The cluster has been reset\.\n$/)
     expect(status).toBe(0)
     expect(await cluster.findViolations(three)).toBe('')
   })
 
-  test('a Sentinel does not go back behind the epoch of its own file, and one that was told to forget all is restarted', async () => {
+  test('a Sentinel keeps the epoch in its own file, and is restarted if its master is removed', async () => {
     const before = await cluster.waitForAgreement(three)
     const server = cluster.getServer('ts03')
     for (const name of ['cts-auth', 'sentinel'] as const) await server.services.stop(name)
     const path = server.paths.sentinelConfig
-    // As if it alone had seen a failover to its end: that is in its file, and in no report.
+    // Simulate a failover that only this Sentinel saw complete: the epoch is in its file but in no report.
     const [, now] = /^sentinel config-epoch \S+ (\d+)/m.exec(readFileSync(path, 'utf8'))!
     const epoch = String(Number(now) + 50)
     const changed = readFileSync(path, 'utf8').replace(/^(sentinel config-epoch \S+) \d+/m, `$1 ${epoch}`)
@@ -208,8 +208,8 @@ describe('the command', () => {
     await server.services.start('cts-auth')
     await until('all Sentinels name the master in that epoch', async () => {
       const known = await Promise.all(
-        cluster.servers.map((one) =>
-          callAsAdmin(one, 'sentinel', 'SENTINEL', 'MASTER', SENTINEL_MASTER_NAME),
+        cluster.servers.map((member) =>
+          callAsAdmin(member, 'sentinel', 'SENTINEL', 'MASTER', SENTINEL_MASTER_NAME),
         ),
       )
       return (known as string[][]).every((fields) => fields[fields.indexOf('config-epoch') + 1] === epoch)
@@ -220,7 +220,7 @@ describe('the command', () => {
     expect(await cluster.findViolations(three)).toBe('')
   })
 
-  test('del server and add server in the same instant: one of them is so, on all servers', async () => {
+  test('applies either del server or a simultaneous add server, consistently on all servers', async () => {
     const { master, order } = await cluster.waitForAgreement(three)
     const [, b = '', c = ''] = order.split(' ')
     const wanted = [b, master, c]
@@ -235,11 +235,11 @@ describe('the command', () => {
     if ((await cluster.readServerList('ts01')) === '') {
       expect(off).toMatchObject({ status: 0, out: expect.stringMatching(/HA mode is off\.\n$/) })
       expect(changed.out).not.toMatch(/all three agree/)
-      const alone = /(\S+) goes on as a single server/.exec(off.out)![1]!
+      const alone = /(\S+) continues as a standalone server/.exec(off.out)![1]!
       for (const name of three) await cluster.waitUntilStandalone(name)
       expect(await cluster.findViolations([getServer(alone).name])).toBe('')
     } else {
-      expect(off.out).toMatch(/changed meanwhile|was asked for on/)
+      expect(off.out).toMatch(/was changed .*in the meantime|Another change is pending/)
       expect(off.status).toBe(1)
       await cluster.waitForAgreement(three)
       expect(await cluster.findViolations(three)).toBe('')

@@ -9,69 +9,62 @@ import { following } from '../../support/server/model/reports.ts'
 import { until } from '../../support/until.ts'
 
 /**
- * A cluster whose Sentinels would take a minute to hold anybody for lost: what happens sooner is the servers'
- * doing.
+ * Creates a cluster whose Sentinels take a minute to detect a failure, so that any faster failover is due to
+ * cts-auth.
  */
 async function withSlowSentinels(): Promise<FailoverRig> {
-  const ground = await createNamespacedRig()
-  for (const address of ground.addresses)
-    await ground.sentinel(
-      address,
-      'SENTINEL',
-      'SET',
-      SENTINEL_MASTER_NAME,
-      'down-after-milliseconds',
-      '60000',
-    )
-  return ground
+  const rig = await createNamespacedRig()
+  for (const address of rig.addresses)
+    await rig.sentinel(address, 'SENTINEL', 'SET', SENTINEL_MASTER_NAME, 'down-after-milliseconds', '60000')
+  return rig
 }
 
-test('a master that is gone is replaced by the servers: one that falls silent, and one whose processes die', async () => {
-  const ground = await withSlowSentinels()
-  const [a, b, c] = ground.addresses
-  const load = await ground.load({ kind: 'agent', count: 3 })
+test('fails over when the master is isolated, and when its processes die', async () => {
+  const rig = await withSlowSentinels()
+  const [a, b, c] = rig.addresses
+  const load = await rig.load({ kind: 'agent', count: 3 })
   network.isolate(a)
-  const second = await ground.waitForPromotion(b, c)
+  const second = await rig.waitForPromotion(b, c)
   network.heal()
-  expect(await ground.waitUntilHealthy()).toBe(second)
-  await ground.getServer(second).kill()
-  const third = await ground.waitForPromotion(...ground.addresses.filter((ip) => ip !== second))
-  await ground.getServer(second).start()
-  expect(await ground.waitUntilHealthy()).toBe(third)
-  await ground.expectNothingLost(load)
+  expect(await rig.waitUntilHealthy()).toBe(second)
+  await rig.getServer(second).kill()
+  const third = await rig.waitForPromotion(...rig.addresses.filter((ip) => ip !== second))
+  await rig.getServer(second).start()
+  expect(await rig.waitUntilHealthy()).toBe(third)
+  await rig.expectNothingLost(load)
 })
 
-test('a master that only stands still is not replaced by them, nor one that a single server cannot reach', async () => {
-  const ground = await withSlowSentinels()
-  const [a, b] = ground.addresses
-  const load = await ground.load({ kind: 'agent', count: 3 })
-  await ground.pause(a, 'redis')
+test('does not fail over when the master is only paused, or unreachable from one server', async () => {
+  const rig = await withSlowSentinels()
+  const [a, b] = rig.addresses
+  const load = await rig.load({ kind: 'agent', count: 3 })
+  await rig.pause(a, 'redis')
   const paused = Date.now()
-  await until('it has stood still for long', () => Date.now() - paused > 5000)
-  await ground.resume(a, 'redis')
-  expect(await ground.waitUntilHealthy()).toBe(a)
+  await until('it has been paused for 5 s', () => Date.now() - paused > 5000)
+  await rig.resume(a, 'redis')
+  expect(await rig.waitUntilHealthy()).toBe(a)
   network.partition(a, b)
-  const cut = Date.now()
-  await until('it was cut off from one for long', () => Date.now() - cut > 5000)
+  const partitionedAt = Date.now()
+  await until('it has been partitioned for 5 s', () => Date.now() - partitionedAt > 5000)
   network.heal()
-  expect(await ground.waitUntilHealthy()).toBe(a)
-  await ground.expectNothingLost(load)
+  expect(await rig.waitUntilHealthy()).toBe(a)
+  await rig.expectNothingLost(load)
 })
 
-test('what refuses connections is lost once the link to it is down; what accepts them is not', async () => {
+test('considers the master down if it refuses connections and the replication link is down', async () => {
   const [master, self] = freshAddresses()
-  const watch = new MasterProbe(self)
+  const probe = new MasterProbe(self)
   const orphan = following(master, { linkUp: false })
-  await until('it refuses', async () => (await watch.check(orphan)) === 'refuses')
-  expect(watch.isSuspect).toBe(true)
-  // The link of before is up: that Redis lives, whatever refuses new ones.
-  expect(await watch.check(following(master, { silentSeconds: 1 }))).toBeUndefined()
+  await until('it refuses', async () => (await probe.check(orphan)) === 'refuses')
+  expect(probe.isSuspect).toBe(true)
+  // An established link proves that Redis is alive, even if new connections are refused.
+  expect(await probe.check(following(master, { silentSeconds: 1 }))).toBeUndefined()
   const accepts = createServer().listen(REDIS_PORT, master)
   try {
-    await until('it accepts', async () => (await watch.check(orphan)) === undefined && !watch.isSuspect)
+    await until('it accepts', async () => (await probe.check(orphan)) === undefined && !probe.isSuspect)
   } finally {
     accepts.close()
   }
-  expect(await watch.check(following(master, { silentSeconds: 0 }))).toBeUndefined()
-  expect(await watch.check(undefined)).toBeUndefined()
+  expect(await probe.check(following(master, { silentSeconds: 0 }))).toBeUndefined()
+  expect(await probe.check(undefined)).toBeUndefined()
 })

@@ -4,7 +4,7 @@ import { waitForAofFlush } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 
-// One for all: each test goes on with what the one before has left.
+// The tests share one cluster and run in order.
 let cluster: TestCluster
 beforeAll(async () => {
   cluster = new TestCluster()
@@ -12,16 +12,16 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.end())
 
-const ts = (on: string, ...words: string[]) => cluster.netq(on, 'config', 'ts', ...words)
+const ts = (on: string, ...args: string[]) => cluster.netq(on, 'config', 'ts', ...args)
 
 describe('netq config ts', () => {
-  test('add server dry-run says what would be done, and does nothing', async () => {
+  test('add server dry-run prints the plan and changes nothing', async () => {
     const [a, b, c] = cluster.addresses as [string, string, string]
     const { out, status } = await ts('ts01', 'add', 'server', b, a, c, 'dry-run')
     expect(out.split('\n')).toEqual([
-      `${a} is the master now; ${b} is to be the master.`,
-      `${b} is reachable and has version ${VERSION}.`,
-      `${c} is reachable and has version ${VERSION}.`,
+      `The current master is ${a}; the new master will be ${b}.`,
+      `${b} is reachable and runs version ${VERSION}.`,
+      `${c} is reachable and runs version ${VERSION}.`,
       'This was a dry run: nothing was changed.',
       '',
     ])
@@ -31,22 +31,22 @@ describe('netq config ts', () => {
     })
   })
 
-  test('show server config shows what was configured against what is', async () => {
+  test('show server config compares the configured and actual state', async () => {
     const [a, b] = cluster.addresses as [string, string, string]
-    // What a server does changes from moment to moment; what it comes to is what it is.
-    await until('ts02 does nothing but follow the master', async () => {
+    // The activity changes from poll to poll, so wait for the steady state.
+    await until('ts02 is an idle replica', async () => {
       const { out } = await ts('ts02', 'show', 'server', 'config')
       expect(out).toMatch(/^Server +Configured +Generation +Actual +Sentinel +Doing\n/)
-      expect(out).toMatch(new RegExp(`\n${b} .* 1 +replica of ${a} +watches ${a} +a replica of ${a}`))
+      expect(out).toMatch(new RegExp(`\n${b} .* 1 +replica of ${a} +watches ${a} +replicating from ${a}`))
       return true
     })
   })
 
-  test('show history has a stop of all, after which the same server is the master', async () => {
+  test('show history records a full stop even if the master stays the same', async () => {
     const [a] = cluster.addresses as [string, string, string]
     const [master, ...replicas] = cluster.servers
     await Promise.all(replicas.map((server) => server.kill()))
-    // A replica that has more is rightly elected.
+    // Flush first, or a replica with newer data would rightly win the election.
     await waitForAofFlush(master!)
     await master!.kill()
     await Promise.all(cluster.servers.map((server) => server.start()))
@@ -63,36 +63,36 @@ describe('netq config ts', () => {
     await cluster.waitUntilHealthy('ts01')
   })
 
-  test('reset-cluster says what it would do, asks, and makes damaged Sentinels new without touching data', async () => {
+  test('reset-cluster prints its plan, requires confirmation, and rebuilds the Sentinels without touching data', async () => {
     const [a] = cluster.addresses
     await cluster.load()
-    const asked = await ts('ts02', 'reset-cluster')
-    expect(asked.out).toContain(`${a} is the master and stays it; no data are touched.`)
-    expect(asked.err).toBe('Nothing was changed. To do it, add the word: yes\n')
-    expect(asked.status).toBe(1)
+    const plan = await ts('ts02', 'reset-cluster')
+    expect(plan.out).toContain(`${a} remains the master; no data is modified.`)
+    expect(plan.err).toBe('Nothing was changed. To do it, add the word: yes\n')
+    expect(plan.status).toBe(1)
     const { out, status } = await ts('ts02', 'reset-cluster', 'yes')
-    expect(out).toContain('The cluster is reset.')
+    expect(out).toContain('The cluster has been reset.')
     expect(status).toBe(0)
     await cluster.waitUntilHealthy('ts01')
     expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')
   })
 
-  test('with both replicas gone the master takes no writes and says so; with one back everything arrives', async () => {
+  test('the master reports a write outage without replicas, and loses nothing once one returns', async () => {
     const [a] = cluster.addresses
     await cluster.load()
     await Promise.all([cluster.getServer('ts02').kill(), cluster.getServer('ts03').kill()])
     await until(
-      'the screen says so',
+      'show server reports the outage',
       async () => (await cluster.showServers('ts01'))[0] === `${a} master ${a} no writes: no replica`,
     )
-    await until('agents are called waiting, not rotten', async () => {
+    await until('agents are Waiting, not Rotten', async () => {
       const { out } = await cluster.netq('ts01', 'show', 'agents')
       return /load1 +Waiting/.test(out) && !/Rotten/.test(out)
     })
-    await until('the history says that it may lack what is new', async () =>
+    await until('show history warns about the outage', async () =>
       (await ts('ts01', 'show', 'history')).err.startsWith('NO WRITES: '),
     )
-    await until('in JSON, too', async () => {
+    await until('the JSON output has the warning', async () => {
       const { notes } = JSON.parse((await ts('ts01', 'show', 'history', 'json')).out)
       expect(notes).toMatchObject([{ code: 'no-writes' }])
       return true
@@ -105,26 +105,23 @@ describe('netq config ts', () => {
     ]) {
       expect(await ts('ts01', ...setting)).toMatchObject({
         out: '',
-        err: 'The master takes no writes now: no replica is connected to it. Nothing was changed; look with: netq config ts check\n',
+        err: 'The master is not accepting writes: no replica is connected. Nothing was changed. For details: netq config ts check\n',
         status: 2,
       })
     }
     await cluster.getServer('ts02').start()
-    await until(
-      'writes are taken again',
-      async () => (await cluster.showServers('ts01'))[0] === `${a} master ${a} ok`,
-    )
+    await until('writes resume', async () => (await cluster.showServers('ts01'))[0] === `${a} master ${a} ok`)
     await cluster.getServer('ts03').start()
     await cluster.waitUntilHealthy('ts01')
     expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')
   })
 
-  test('show history names every change of master with its reason and its write gap', async () => {
+  test('show history lists every change of master with its cause and write gap', async () => {
     const begun = Date.now() / 1000
     const [a, b, c] = cluster.addresses as [string, string, string]
     await cluster.load()
     await cluster.addServers('ts01', [b, a, c])
-    // The new master writes it down after it is one; what no replica has of that goes with its server.
+    // The new master records the change after its promotion. Wait for it to replicate before the kill.
     for (const name of ['ts01', 'ts03']) {
       await until(`${name} has the switchover in its history`, async () => {
         const { changes } = JSON.parse((await ts(name, 'show', 'history', 'json')).out)
@@ -132,7 +129,7 @@ describe('netq config ts', () => {
       })
     }
     await cluster.getServer('ts02').kill()
-    await until('another is the master', async () =>
+    await until('another server is the master', async () =>
       (await cluster.showServers('ts01')).some((l) => / master .* ok$/.test(l)),
     )
     await until('the changes are in the history', async () => {
@@ -150,7 +147,7 @@ describe('netq config ts', () => {
       expect(changes.at(-1)).toMatchObject({ from: '', to: a, why: 'started as a single server' })
       expect(switchover).toMatchObject({ from: a, to: b, why: 'switchover' })
       expect(crash).toMatchObject({ from: b, why: 'failover: the master was lost' })
-      // In seconds, and no longer than this test.
+      // The values are in seconds and within the duration of this test.
       for (const { gapSeconds, stopSeconds, time } of [switchover!, crash!]) {
         expect(gapSeconds ?? stopSeconds).toBeGreaterThan(0)
         expect(gapSeconds ?? stopSeconds).toBeLessThan(Date.now() / 1000 - begun + 2)
@@ -166,7 +163,7 @@ describe('netq config ts', () => {
     })
   })
 
-  test('del server turns HA off: the master goes on alone with everything, and can form a cluster again', async () => {
+  test('del server leaves the master standalone with all data, and the cluster can be formed again', async () => {
     const [a, b] = cluster.addresses as [string, string, string]
     await cluster.waitUntilHealthy('ts01')
     expect((await cluster.addServers('ts01')).status).toBe(0)
@@ -178,7 +175,7 @@ describe('netq config ts', () => {
     const { out, status } = await ts('ts02', 'del', 'server', 'yes')
     expect(out).toContain('HA mode is off.')
     expect(status).toBe(0)
-    await until('both are single servers', async () => {
+    await until('both servers are standalone', async () => {
       expect(await cluster.showServers('ts01')).toEqual([`${a} master ${a} ok`])
       expect(await cluster.showServers('ts02')).toEqual([`${b} master ${b} ok`])
       return true

@@ -4,7 +4,7 @@ import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 
-// One for all: each test goes on with what the one before has left.
+// The tests share one cluster and run in order.
 let cluster: TestCluster
 beforeAll(async () => {
   cluster = new TestCluster()
@@ -15,26 +15,30 @@ afterAll(() => cluster.end())
 const ALL = ['ts01', 'ts02', 'ts03']
 const stepDown = (on: string) => cluster.netq(on, 'config', 'ts', 'step-down')
 
-/** How often the Sentinel of a server reads roles, in milliseconds, by its own word. */
-async function periodOf(name: string): Promise<number> {
-  const said = (await callAsAdmin(cluster.getServer(name), 'sentinel', 'SENTINEL', 'DEBUG')) as string[]
-  return Number(said[said.indexOf('INFO-PERIOD') + 1])
+/** Returns the interval at which a server's Sentinel polls roles, in milliseconds. */
+async function readInfoPeriod(name: string): Promise<number> {
+  const reply = (await callAsAdmin(cluster.getServer(name), 'sentinel', 'SENTINEL', 'DEBUG')) as string[]
+  return Number(reply[reply.indexOf('INFO-PERIOD') + 1])
 }
 
 describe('stepping down', () => {
-  test('hands over to the next in step, and the next time not to the one that has just stepped down', async () => {
+  test('switches over to the next in-sync replica, skipping one that has just stepped down', async () => {
     const [a, b, c] = cluster.addresses as [string, string, string]
     await cluster.load()
     const first = await stepDown('ts01')
-    expect(first.out).toBe(`${a} hands over to ${b}.\n${b} is the master; ${a} may be stopped.\n`)
+    expect(first.out).toBe(
+      `Switching over from ${a} to ${b}.\n${b} is the master; ${a} can now be stopped.\n`,
+    )
     expect(first.status).toBe(0)
     const again = await stepDown('ts01')
     expect(again).toMatchObject({
-      out: `${a} is not the master: there is nothing to hand over.\n`,
+      out: `${a} is not the master, so no switchover is needed.\n`,
       status: 0,
     })
     const second = await stepDown('ts02')
-    expect(second.out).toBe(`${b} hands over to ${c}.\n${c} is the master; ${b} may be stopped.\n`)
+    expect(second.out).toBe(
+      `Switching over from ${b} to ${c}.\n${c} is the master; ${b} can now be stopped.\n`,
+    )
     const { master, order } = await cluster.waitForAgreement(ALL)
     expect([master, order]).toEqual([c, [a, b, c].join(' ')])
     await until('both are in the history of a replica', async () => {
@@ -47,18 +51,18 @@ describe('stepping down', () => {
   })
 })
 
-describe('what runs with the settings of another version', () => {
-  test('a Sentinel that somebody else started reads the roles as often as the others', async () => {
-    expect(await periodOf('ts02')).toBe(500)
+describe('a process with an outdated configuration', () => {
+  test('a Sentinel that cts-auth did not start gets the fast polling interval', async () => {
+    expect(await readInfoPeriod('ts02')).toBe(500)
     const { services } = cluster.getServer('ts02')
-    // Else cts-auth may see it gone, and end this one to start its own.
+    // Otherwise cts-auth could notice the restart and replace this Sentinel with its own.
     await services.stop('cts-auth')
     await services.restart('sentinel')
     await services.start('cts-auth')
-    await until('it does', async () => (await periodOf('ts02')) === 500)
+    await until('the interval is restored', async () => (await readInfoPeriod('ts02')) === 500)
   })
 
-  test('is restarted with those of this one, one server at a time, and nothing is lost', async () => {
+  test('is restarted one server at a time, without losing data', async () => {
     const master = await cluster.master()
     await cluster.load()
     const before = new Map<string, string>()
@@ -69,22 +73,22 @@ describe('what runs with the settings of another version', () => {
       for (const path of [paths.redisConfig, paths.sentinelConfig])
         writeFileSync(path, readFileSync(path, 'utf8').replace(/^# settings .*$/m, '# settings 0'))
     }
-    const ends = async () => {
-      const now = new Map<string, string>()
+    const listNotRestarted = async () => {
+      const current = new Map<string, string>()
       for (const { name, services } of cluster.servers)
         for (const service of ['redis', 'sentinel'] as const)
-          now.set(`${name} ${service}`, JSON.stringify(await services.running(service)))
-      return [...before].filter(([key, process]) => now.get(key) === process).map(([key]) => key)
+          current.set(`${name} ${service}`, JSON.stringify(await services.running(service)))
+      return [...before].filter(([key, process]) => current.get(key) === process).map(([key]) => key)
     }
     await Promise.all(cluster.servers.map(({ services }) => services.start('cts-auth')))
-    await until('all but the Redis of the master are new', async () => {
-      expect(await ends()).toEqual([`${master.name} redis`])
+    await until("everything but the master's Redis has restarted", async () => {
+      expect(await listNotRestarted()).toEqual([`${master.name} redis`])
       return true
     })
     expect((await cluster.waitForAgreement(ALL)).master).toBe(master.address)
     expect((await stepDown(master.name)).status).toBe(0)
-    await until('that one, too', async () => {
-      expect(await ends()).toEqual([])
+    await until("the former master's Redis has restarted", async () => {
+      expect(await listNotRestarted()).toEqual([])
       return true
     })
     await cluster.waitForAgreement(ALL)
@@ -92,16 +96,16 @@ describe('what runs with the settings of another version', () => {
   })
 })
 
-test('to step down is refused at once where no server could take over, and the master stays it', async () => {
+test('step-down fails immediately if no replica can take over', async () => {
   const master = await cluster.master()
-  await Promise.all(cluster.servers.map((one) => (one === master ? undefined : one.kill())))
+  await Promise.all(cluster.servers.map((server) => (server === master ? undefined : server.kill())))
   await until('the replicas are gone', async () => {
     const { name, address } = master
     return (await cluster.showServers(name)).includes(`${address} master ${address} no writes: no replica`)
   })
-  const asked = performance.now()
+  const startedAt = performance.now()
   const { out, status } = await stepDown(master.name)
-  expect(out).toBe('No replica is in step with this server, so none can take over. Nothing was changed.\n')
+  expect(out).toBe('Cannot step down: no replica is in sync with this server. Nothing was changed.\n')
   expect(status).toBe(1)
-  expect(performance.now() - asked).toBeLessThan(5000)
+  expect(performance.now() - startedAt).toBeLessThan(5000)
 })

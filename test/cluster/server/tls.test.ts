@@ -26,37 +26,35 @@ beforeAll(async () => {
 afterAll(() => cluster.end())
 
 const names = ['ts01', 'ts02', 'ts03']
-const pathsOf = (host: string) => resolvePaths(join(cluster.folder, 'agents', host))
-const statusOf = (paths: Paths) => JSON.parse(readFileSync(paths.agentStatus, 'utf8')) as AgentStatus
-const fingerprintOf = (name: string) => loadIdentity(cluster.getServer(name).paths).fingerprint
-const known = () =>
+const agentPaths = (host: string) => resolvePaths(join(cluster.folder, 'agents', host))
+const readStatus = (paths: Paths) => JSON.parse(readFileSync(paths.agentStatus, 'utf8')) as AgentStatus
+const readFingerprint = (name: string) => loadIdentity(cluster.getServer(name).paths).fingerprint
+const expectedPins = () =>
   names
-    .map((name) => `${cluster.getServer(name).address} ${fingerprintOf(name)}`)
+    .map((name) => `${cluster.getServer(name).address} ${readFingerprint(name)}`)
     .sort()
     .join('\n')
-const knownTo = (paths: Paths) =>
+const readPins = (paths: Paths) =>
   readFileSync(paths.agentServers, 'utf8').trim().split('\n').sort().join('\n')
 
-/** The ports of a server on which those are connected who have not logged in. */
+/** Returns the ports that clients of the default user are connected to. */
 async function portsUsed(name: string): Promise<string[]> {
   const list = String(await callAsAdmin(cluster.getServer(name), 'redis', 'CLIENT', 'LIST'))
   const lines = list.split('\n').filter((line) => / user=default /.test(line))
   return [...new Set(lines.map((line) => / laddr=\S+:(\d+) /.exec(line)?.[1] ?? ''))].filter(Boolean)
 }
 
-/**
- * Waits until that is so: a replica that comes has not logged in for a moment, and has the port in the clear.
- */
+/** Waits, because a connecting replica is briefly unauthenticated on the clear-text port. */
 const expectTlsOnly = (name: string) =>
-  until(`all speak TLS with ${name}`, async () => {
+  until(`all clients use TLS with ${name}`, async () => {
     expect(await portsUsed(name)).toEqual([String(toTlsPort(REDIS_PORT))])
     return true
   })
 
-/** One agent of its own, until the end of the test at most. */
-function started(host: string) {
-  const paths = pathsOf(host)
-  // What an earlier agent of this name said would pass for the word of this one.
+/** Starts an agent that is stopped at the end of the test. */
+function startAgent(host: string) {
+  const paths = agentPaths(host)
+  // Remove the status file of any earlier agent with this name.
   rmSync(paths.agentStatus, { force: true })
   const { agent } = createSyntheticAgent({
     host,
@@ -66,10 +64,10 @@ function started(host: string) {
     history: { watch: () => ({}) },
   })
   agent.start()
-  const status = async (what: string, ready: (status: AgentStatus) => boolean) => {
+  const status = async (description: string, ready: (status: AgentStatus) => boolean) => {
     let seen: AgentStatus | undefined
-    await until(what, () => {
-      seen = statusOf(paths)
+    await until(description, () => {
+      seen = readStatus(paths)
       if (ready(seen)) return true
       throw new Error(JSON.stringify(seen))
     })
@@ -84,27 +82,27 @@ function started(host: string) {
   return { paths, status, stop }
 }
 
-/** Resolves once it is connected, and knows the certificates of all servers. */
-async function agentNamed(host: string) {
-  const agent = started(host)
+/** Starts an agent, and waits until it is connected and has pinned all servers. */
+async function startPinnedAgent(host: string) {
+  const agent = startAgent(host)
   await agent.status('it is connected over TLS', ({ state, secure }) => state === 'connected' && !!secure)
-  await until('it knows all', () => knownTo(agent.paths) === known())
+  await until('it has pinned all servers', () => readPins(agent.paths) === expectedPins())
   return agent
 }
 
-test('agents push over TLS, know all servers after the first, and go on over TLS through a failover', async () => {
+test('agents push over TLS, learn all pins from the first server, and keep using TLS after a failover', async () => {
   await cluster.load()
   const { master } = await cluster.waitForAgreement(names)
   const first = cluster.servers.find(({ address }) => address === master)!
   await expectTlsOnly(first.name)
-  await until('the cluster has vouched for all', () => knownTo(pathsOf('load1')) === known())
-  await expect.poll(() => statusOf(pathsOf('load1'))).toMatchObject({ state: 'connected', secure: true })
+  await until('the agent has pinned all servers', () => readPins(agentPaths('load1')) === expectedPins())
+  await expect.poll(() => readStatus(agentPaths('load1'))).toMatchObject({ state: 'connected', secure: true })
 
   await first.kill()
   const others = names.filter((name) => name !== first.name)
   let successor: string | undefined
   await until('the agents have another master', () => {
-    const { state, master: now } = statusOf(pathsOf('load1'))
+    const { state, master: now } = readStatus(agentPaths('load1'))
     successor = now
     return state === 'connected' && now !== master
   })
@@ -116,67 +114,67 @@ test('agents push over TLS, know all servers after the first, and go on over TLS
   expect(await cluster.findViolations(names)).toBe('')
 })
 
-test('a server that is not the known one is told nothing; screen and log say what to do', async () => {
-  // Not left running: one that has found all well asks again after a minute only.
-  await (await agentNamed('wary')).stop()
-  const folder = mkdtempSync(join(tmpdir(), 'rogue-'))
+test('an agent sends nothing to a server with the wrong certificate, and reports what to do', async () => {
+  // Stop the agent, since a healthy one probes the other servers only once a minute.
+  await (await startPinnedAgent('wary')).stop()
+  const directory = mkdtempSync(join(tmpdir(), 'rogue-'))
   const { master } = await cluster.waitForAgreement(names)
   const lost = cluster.servers.findLast(({ address }) => address !== master)!
-  let told = ''
+  let received = ''
   const callers: Socket[] = []
-  const heard = (socket: Socket) => {
+  const onConnection = (socket: Socket) => {
     callers.push(socket)
-    socket.on('error', () => {}).on('data', (data) => (told += data))
+    socket.on('error', () => {}).on('data', (data) => (received += data))
   }
-  const rogue = loadIdentity(resolvePaths(folder))
-  ensureRedisCertificate(resolvePaths(folder), rogue)
-  const { storeKey, storeCertificate } = resolvePaths(folder)
+  const rogue = loadIdentity(resolvePaths(directory))
+  ensureRedisCertificate(resolvePaths(directory), rogue)
+  const { storeKey, storeCertificate } = resolvePaths(directory)
   const pair = { key: readFileSync(storeKey), cert: readFileSync(storeCertificate) }
   const servers = [REDIS_PORT, SENTINEL_PORT].flatMap((port) => [
-    { port, server: createServer(heard) },
-    { port: toTlsPort(port), server: createTlsServer(pair, heard).on('tlsClientError', () => {}) },
+    { port, server: createServer(onConnection) },
+    { port: toTlsPort(port), server: createTlsServer(pair, onConnection).on('tlsClientError', () => {}) },
   ])
   try {
     await lost.kill()
     await Promise.all(servers.map(({ server, port }) => once(server.listen(port, lost.address), 'listening')))
-    const agent = started('wary')
-    const why = new RegExp(
-      `its certificate is not the one of the first time, ${fingerprintOf(lost.name)}, but ${rogue.fingerprint}: if it was reinstalled, remove its line from ${agent.paths.agentServers}$`,
+    const agent = startAgent('wary')
+    const mismatch = new RegExp(
+      `its certificate is not the one of the first time, ${readFingerprint(lost.name)}, but ${rogue.fingerprint}: if it was reinstalled, remove its line from ${agent.paths.agentServers}$`,
     )
     await agent.status(
-      'it has asked there, and goes on with the master',
-      ({ state, tried }) => state === 'connected' && why.test(tried[lost.address]?.why ?? ''),
+      'it has probed the impostor and is connected to the master',
+      ({ state, tried }) => state === 'connected' && mismatch.test(tried[lost.address]?.why ?? ''),
     )
-    // The Sentinels of the others, which have log-ins, come knocking in clear text: not this agent.
-    expect(told).not.toMatch(/^(FCALL|ROLE\r|GET-MASTER)/im)
+    // The other servers' Sentinels connect in clear text, so look only for the agent's commands.
+    expect(received).not.toMatch(/^(FCALL|ROLE\r|GET-MASTER)/im)
   } finally {
     for (const { server } of servers) server.close()
     for (const socket of callers) socket.destroy()
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(directory, { recursive: true, force: true })
     await lost.restart()
   }
   await cluster.waitForAgreement(names)
 })
 
 test.each([
-  ['a replica', 'as the master vouches for it'],
-  ['the master and a replica', 'as the one that is known vouches for them'],
-])('%s installed afresh while the agent was away: it reports again, %s', async (which) => {
-  const agent = await agentNamed('returning')
+  ['a replica', 'using the pin from the master'],
+  ['the master and a replica', 'using the pins from the unchanged server'],
+])('an agent reconnects after %s got a new certificate while it was stopped, %s', async (which) => {
+  const agent = await startPinnedAgent('returning')
   await agent.stop()
   const { master } = await cluster.waitForAgreement(names)
   const replica = cluster.servers.find(({ address }) => address !== master)!
   const others = cluster.servers.filter(({ address }) => which !== 'a replica' && address === master)
   const before = [replica, ...others].reduce(
-    (lines, { name }, i) => lines.replace(fingerprintOf(name), Array(32).fill(`A${i}`).join(':')),
+    (lines, { name }, i) => lines.replace(readFingerprint(name), Array(32).fill(`A${i}`).join(':')),
     readFileSync(agent.paths.agentServers, 'utf8'),
   )
   writeFileSync(agent.paths.agentServers, before)
-  await agentNamed('returning')
+  await startPinnedAgent('returning')
 })
 
-test('without TLS an agent goes on as before, until there is TLS; one that has seen TLS there waits', async () => {
-  await (await agentNamed('knowing')).stop()
+test('a new agent falls back to clear text while TLS is unavailable, and an agent with pins waits', async () => {
+  await (await startPinnedAgent('knowing')).stop()
   const listen = (port: number) =>
     Promise.all(
       cluster.servers.map((server) =>
@@ -184,8 +182,8 @@ test('without TLS an agent goes on as before, until there is TLS; one that has s
       ),
     )
   await listen(0)
-  // As with a package of before: what the first remembers is its list, and no certificate.
-  const [fresh, old] = [started('unknowing'), started('knowing')]
+  // The first agent has a server list but no pins, as after an upgrade from an older package.
+  const [fresh, old] = [startAgent('unknowing'), startAgent('knowing')]
   try {
     const { secure } = await fresh.status('it is connected', ({ state }) => state === 'connected')
     expect(secure).toBe(false)
@@ -197,14 +195,14 @@ test('without TLS an agent goes on as before, until there is TLS; one that has s
   } finally {
     await listen(toTlsPort(REDIS_PORT))
   }
-  for (const agent of [fresh, old]) await agent.status('it speaks TLS', ({ secure }) => secure === true)
+  for (const agent of [fresh, old]) await agent.status('it uses TLS', ({ secure }) => secure === true)
 })
 
-test('a handshake that is late once is no reason for clear text; a port that never answers is', async () => {
+test('falls back to clear text after repeated handshake timeouts, but not after one', async () => {
   const [host] = freshAddresses()
   const silent = createServer((socket) => socket.on('error', () => {}).resume())
   const { address } = cluster.getServer('ts01')
-  // The page's port leads to a real Redis.
+  // The clear-text port forwards to a real Redis.
   const clear = createServer((socket) => pipeline(socket, connect(REDIS_PORT, address), socket, () => {}))
   onTestFinished(() => void [silent, clear].map((server) => server.close()))
   await once(silent.listen(toTlsPort(REDIS_PORT), host), 'listening')
@@ -216,5 +214,5 @@ test('a handshake that is late once is no reason for clear text; a port that nev
     return !secure
   }
   await expect(isClear()).rejects.toThrow(`:${toTlsPort(REDIS_PORT)} did not answer in time`)
-  await until('it goes on in clear text', isClear)
+  await until('it falls back to clear text', isClear)
 })

@@ -28,43 +28,43 @@ async function signal(server: LabServer, name: 'redis' | 'sentinel', kind: 'SIGS
   process.kill((await server.services.running(name))!.pid, kind)
 }
 
-/** All three are single servers, and the first has every change once. */
+/** Checks that the servers are standalone and that ts01 has every change exactly once. */
 async function expectOff(...names: readonly string[]): Promise<void> {
   for (const name of names) await cluster.waitUntilStandalone(name)
   expect(await cluster.findViolations(['ts01'])).toBe('')
 }
 
-describe('HA is turned off', () => {
-  test('while a Sentinel is frozen, and cts-auth of the master is killed in the middle of it', async () => {
+describe('turning HA off', () => {
+  test('completes with a frozen Sentinel, when cts-auth on the master is killed midway', async () => {
     const [one, two] = [cluster.getServer('ts01'), cluster.getServer('ts02')]
     await signal(two, 'sentinel', 'SIGSTOP')
-    let answer: ReturnType<typeof turnOff> | undefined
+    let result: ReturnType<typeof turnOff> | undefined
     const { killed } = await interruptChange(one, /commit: /, one, () => {
-      answer = turnOff('ts03')
-      return answer
+      result = turnOff('ts03')
+      return result
     })
     expect(killed).toBe(true)
-    expect(await answer).toMatchObject({ status: 0, out: expect.stringMatching(/HA mode is off\.\n$/) })
+    expect(await result).toMatchObject({ status: 0, out: expect.stringMatching(/HA mode is off\.\n$/) })
     await expectOff('ts01', 'ts02', 'ts03')
   })
 
-  test('while no replica can confirm it: the master waits, and goes on alone when one has', async () => {
+  test('waits until a replica can acknowledge it', async () => {
     const one = cluster.getServer('ts01')
     for (const name of ['ts02', 'ts03']) await signal(cluster.getServer(name), 'redis', 'SIGSTOP')
     const waits = new Promise<void>((resolve) => {
-      // The second, if it has seen the replicas fall behind before it came to write the list.
-      whenLogged(one, /commit: no replica|waiting for a replica that can confirm/, resolve)
+      // The second pattern appears if the master notices the lagging replicas before it writes the list.
+      whenLogged(one, /commit: no replica|waiting for a replica that can acknowledge/, resolve)
     })
-    const answer = turnOff('ts01')
+    const result = turnOff('ts01')
     await waits
-    // It must not go on alone yet: the others may be alive behind a cut, with a master of their own.
+    // It must not become standalone yet: the others could be partitioned off with their own master.
     expect(await cluster.readServerList('ts01')).toBe(`${a} ${b} ${c}`)
     for (const name of ['ts02', 'ts03']) await signal(cluster.getServer(name), 'redis', 'SIGCONT')
-    expect(await answer).toMatchObject({ status: 0, out: expect.stringMatching(/HA mode is off\.\n$/) })
+    expect(await result).toMatchObject({ status: 0, out: expect.stringMatching(/HA mode is off\.\n$/) })
     await expectOff('ts01', 'ts02', 'ts03')
   })
 
-  test('and the Redis of the master dies before it has the settings of a single server', async () => {
+  test('completes when Redis on the master dies before it gets the standalone configuration', async () => {
     const one = cluster.getServer('ts01')
     const kill = await prepareKill(one, 'redis')
     whenLogged(one, /stop-sentinel: HA is off/, kill)
@@ -72,7 +72,7 @@ describe('HA is turned off', () => {
     await expectOff('ts01', 'ts02', 'ts03')
   })
 
-  test('and on again, while an agent was away: it belongs to the new cluster, and goes on', async () => {
+  test('and on again lets an agent that was stopped resume with the new cluster', async () => {
     let acknowledged = 0
     const watch = () => ({
       spooled: () => {},
@@ -99,7 +99,7 @@ describe('HA is turned off', () => {
     await after.stop()
   })
 
-  test('and on again, and the one that an agent knew is lost: it finds the others', async () => {
+  test('and on again lets an agent find the other servers when the only one that it knew fails', async () => {
     const node = { host: 'away2', root: join(cluster.folder, 'agents', 'away2'), servers: cluster.addresses }
     let acknowledged: string[] = []
     const watch = () => ({
@@ -114,7 +114,7 @@ describe('HA is turned off', () => {
       return agent
     }
     const before = run()
-    // Else it may come to one of the others first, when that is a server of its own already.
+    // Otherwise the agent could first connect to a replica that has already become standalone.
     await until('its changes are acknowledged', () => acknowledged.length > 0)
     expect((await turnOff('ts01')).status).toBe(0)
     const state = resolvePaths(node.root).agentState
@@ -126,30 +126,30 @@ describe('HA is turned off', () => {
     await cluster.getServer('ts01').kill()
     acknowledged = []
     const after = run()
-    await until('another has its changes', () => acknowledged.length > 0)
+    await until('another server acknowledges its changes', () => acknowledged.length > 0)
     expect(acknowledged).not.toContain(a)
     await after.stop()
   })
 
-  test('and on again while a server has still to leave: it is waited for, and its operator is heard', async () => {
+  test('and on again waits for a server that is still leaving, and accepts its add server command', async () => {
     const three = cluster.getServer('ts03')
-    // What is frozen takes its time to end, and the server is a member for as long.
+    // A frozen Redis is slow to stop, which keeps the server a member for longer.
     await signal(three, 'redis', 'SIGSTOP')
     expect((await turnOff('ts01')).status).toBe(0)
     await cluster.waitUntilStandalone('ts02')
     for (const name of ['ts01', 'ts02'])
       expect((await cluster.addServers(name)).out).toMatch(new RegExp(`Now run the same command on .*${c}`))
-    const answer = cluster.addServers('ts03')
-    // After 10 s its cts-auth has killed it.
+    const result = cluster.addServers('ts03')
+    // cts-auth kills it after 10 s, so it may be gone.
     await signal(three, 'redis', 'SIGCONT').catch(() => {})
-    expect(await answer).toMatchObject({ status: 0, out: expect.stringContaining('HA mode is on') })
+    expect(await result).toMatchObject({ status: 0, out: expect.stringContaining('HA mode is on') })
     expect(await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])).toEqual({
       master: a,
       order: `${a} ${b} ${c}`,
     })
   })
 
-  test('and a member that was away returns to a cluster of others, or of the same, that was formed since', async () => {
+  test('makes a member that was down standalone, even if a new cluster was formed meanwhile', async () => {
     await cluster.getServer('ts03').kill()
     expect((await turnOff('ts01')).status).toBe(0)
     await cluster.waitUntilStandalone('ts02')
@@ -168,9 +168,10 @@ describe('HA is turned off', () => {
 
     await fourth.kill()
     expect((await turnOff('ts02')).status).toBe(0)
-    // The list is taken back before it comes true, and given again: what ended here before is not forgotten.
+    // Withdraw the list before the cluster forms, then set it again. The dissolved cluster must be
+    // remembered.
     await cluster.addServers('ts01', others)
-    expect((await turnOff('ts01')).out).toMatch(/It waits for no other server any more/)
+    expect((await turnOff('ts01')).out).toMatch(/It is no longer waiting to form a cluster/)
     await cluster.waitUntilStandalone('ts01')
     for (const name of ['ts01', 'ts02']) expect((await cluster.addServers(name, others)).status).toBe(0)
     await fourth.start()
@@ -184,7 +185,7 @@ describe('HA is turned off', () => {
   })
 })
 
-test('a replaced server whose cts-auth is dead is sent away by the members, and is never the master', async () => {
+test('the members evict a replaced server whose cts-auth is down, so that it never becomes the master', async () => {
   const [one, three] = [cluster.getServer('ts01'), cluster.getServer('ts03')]
   const fourth = await cluster.newServer('ts04')
   await three.services.kill('cts-auth')
@@ -194,7 +195,7 @@ test('a replaced server whose cts-auth is dead is sent away by the members, and 
   expect(out).not.toContain('Now run the same command')
   expect(status).toBe(0)
   await cluster.waitForAgreement(['ts01', 'ts02', 'ts04'])
-  await until('its Sentinel watches nothing, and its Redis follows nobody', async () => {
+  await until('its Sentinel monitors no master and its Redis is fenced', async () => {
     const masters = await callAsAdmin(three, 'sentinel', 'SENTINEL', 'MASTERS')
     const [, followed] = (await callAsAdmin(three, 'redis', 'ROLE')) as string[]
     return (masters as unknown[]).length === 0 && followed === '127.0.0.1'

@@ -12,7 +12,7 @@ import { until } from '../../support/until.ts'
 
 const NAMES = ['ts01', 'ts02', 'ts03']
 
-/** Two leaves and a spine, and a cable to exit01, which has no agent. */
+/** Two leaves and a spine, with a link to exit01, which has no agent. */
 const network = new FakeNetwork()
   .node('leaf01', '10.0.0.11')
   .node('leaf02', '10.0.0.12')
@@ -23,24 +23,23 @@ const network = new FakeNetwork()
 const session = { vrf: 'default', peerName: 'swp51', peerHostname: 'spine01', state: 'established' }
 for (const leaf of ['leaf01', 'leaf02']) network.put('bgp', leaf, session)
 
-/** Has each agent read its node again. */
-const readings: (() => void)[] = []
+/** One callback per agent that makes it collect its node again. */
+const collectors: (() => void)[] = []
 
-/** An agent on a node of that network. */
-function agentOn(host: string, { folder, addresses }: TestCluster): Agent {
+function createAgent(host: string, { folder, addresses }: TestCluster): Agent {
   return createLabAgent({
     ...{ host, root: join(folder, 'agents', host), servers: addresses, heartbeatMs: 1000, observer: {} },
     createSource: (onRows) => {
       const readAll = () => {
         for (const table of tables) {
-          const own = network.rows(table.name).filter(({ hostname }) => hostname === host)
-          const whole = own.map(({ row }) =>
+          const hostRows = network.rows(table.name).filter(({ hostname }) => hostname === host)
+          const fullRows = hostRows.map(({ row }) =>
             Object.fromEntries(table.fields.map((field) => [field, row[field] ?? null])),
           )
-          onRows(table, whole)
+          onRows(table, fullRows)
         }
       }
-      readings.push(readAll)
+      collectors.push(readAll)
       return { start: readAll, readAll, stop: async () => {} }
     },
   })
@@ -50,12 +49,12 @@ let cluster: TestCluster
 let agents: Agent[] = []
 beforeAll(async () => {
   cluster = new TestCluster()
-  // It would be started again where it was killed, as soon as it is asked.
+  // Otherwise a query would restart netqd on the killed server.
   for (const server of cluster.servers) server.startsNetqdOnDemand = false
   await cluster.form()
-  // Else the first rows of the agents are changes on one server, and were there before on another.
+  // Start history first, or the initial rows would be changes on one server and the baseline on another.
   await cluster.startHistory()
-  agents = [...network.agents.keys()].map((host) => agentOn(host, cluster))
+  agents = [...network.agents.keys()].map((host) => createAgent(host, cluster))
   for (const agent of agents) agent.start()
 })
 afterAll(() =>
@@ -65,41 +64,41 @@ afterAll(() =>
   ),
 )
 
-interface Checked {
+interface CheckResult {
   readonly check: string
   readonly verdict: string
 }
-interface Answer {
-  readonly checks: readonly Checked[]
+interface CheckResponse {
+  readonly checks: readonly CheckResult[]
   readonly notes?: readonly { readonly code: string }[]
 }
 
 /**
- * All checks of the network as a server answers them; undefined: it does not answer. Of the servers
- * themselves something else is true while one is lost.
+ * Returns the results of `check all` on a server, or undefined if it does not respond. The cluster check is
+ * omitted, because it rightly changes when a server fails.
  */
-async function checkedOn(name: string): Promise<Answer | undefined> {
+async function runChecks(name: string): Promise<CheckResponse | undefined> {
   const { out, status } = await cluster.netq(name, 'check', 'all', 'json')
   if (status === EXIT.failed) return undefined
-  const answer = JSON.parse(out) as Answer
-  return { ...answer, checks: answer.checks.filter(({ check }) => check !== 'cluster') }
+  const response = JSON.parse(out) as CheckResponse
+  return { ...response, checks: response.checks.filter(({ check }) => check !== 'cluster') }
 }
 
-/** Resolves to what all three say, once they say the same, with these verdicts in it. */
-async function allSay(verdicts: Readonly<Record<string, string>>): Promise<readonly Checked[]> {
-  let said: readonly Checked[] = []
-  await until(`all three servers say ${JSON.stringify(verdicts)}`, async () => {
-    const answers = await Promise.all(NAMES.map(checkedOn))
-    said = answers[0]!.checks
-    for (const answer of answers) expect(answer!.checks).toEqual(said)
-    expect(Object.fromEntries(said.map(({ check, verdict }) => [check, verdict]))).toMatchObject(verdicts)
+/** Waits until all three servers return the same results with these verdicts, and returns them. */
+async function waitForVerdicts(verdicts: Readonly<Record<string, string>>): Promise<readonly CheckResult[]> {
+  let results: readonly CheckResult[] = []
+  await until(`all three servers report ${JSON.stringify(verdicts)}`, async () => {
+    const responses = await Promise.all(NAMES.map(runChecks))
+    results = responses[0]!.checks
+    for (const response of responses) expect(response!.checks).toEqual(results)
+    expect(Object.fromEntries(results.map(({ check, verdict }) => [check, verdict]))).toMatchObject(verdicts)
     return true
   })
-  return said
+  return results
 }
 
-/** Since when the check fails by each server, and what changed before. */
-function explained(check: string) {
+/** Returns each server's explanation of a failing check. */
+function explainOnAll(check: string) {
   return Promise.all(
     NAMES.map(async (name) => {
       const { out } = await cluster.netq(name, 'check', check, 'explain', 'json')
@@ -109,25 +108,26 @@ function explained(check: string) {
   )
 }
 
-/** Where an answer differs. Of what a server has not heard of for long it may say that it is unknown. */
-function differences({ checks, notes = [] }: Answer, right: readonly Checked[]): Checked[] {
-  const isOld = notes.some(({ code }) => code === 'stale' || code === 'no-writes')
-  const isSame = (one: Checked, i: number) =>
-    isDeepStrictEqual(one, right[i]) || (isOld && ['unknown', right[i]!.verdict].includes(one.verdict))
-  return checks.filter((one, i) => !isSame(one, i))
+/** Returns the results that differ from the expected ones. A server with stale data may report unknown. */
+function differences({ checks, notes = [] }: CheckResponse, expected: readonly CheckResult[]): CheckResult[] {
+  const isStale = notes.some(({ code }) => code === 'stale' || code === 'no-writes')
+  const isSame = (result: CheckResult, i: number) =>
+    isDeepStrictEqual(result, expected[i]) ||
+    (isStale && ['unknown', expected[i]!.verdict].includes(result.verdict))
+  return checks.filter((result, i) => !isSame(result, i))
 }
 
-test('the three servers judge alike before, in and after a failover', async () => {
-  await allSay({ agents: 'passed', bgp: 'passed', mtu: 'unknown', ospf: 'unknown' })
+test('all three servers return the same check results before, during and after a failover', async () => {
+  await waitForVerdicts({ agents: 'passed', bgp: 'passed', mtu: 'unknown', ospf: 'unknown' })
   network.change('leaf02', 'swp51', { mtu: 1500 })
   network
     .drop('bgp', ({ hostname }) => hostname === 'leaf02')
     .put('bgp', 'leaf02', { ...session, state: 'failed' })
-  for (const read of readings) read()
-  const right = await allSay({ agents: 'passed', bgp: 'failed', mtu: 'failed', ospf: 'unknown' })
-  let causes: Awaited<ReturnType<typeof explained>> = []
-  await until('all of them know since when', async () => {
-    causes = await explained('bgp')
+  for (const read of collectors) read()
+  const expected = await waitForVerdicts({ agents: 'passed', bgp: 'failed', mtu: 'failed', ospf: 'unknown' })
+  let causes: Awaited<ReturnType<typeof explainOnAll>> = []
+  await until('all servers report the start of the failure', async () => {
+    causes = await explainOnAll('bgp')
     for (const cause of causes) expect(cause).toEqual(causes[0])
     expect(causes[0]!.failedNodes).toMatchObject([{ hostname: 'leaf02', failingSince: expect.any(Number) }])
     return true
@@ -139,26 +139,26 @@ test('the three servers judge alike before, in and after a failover', async () =
   const { master } = await cluster.waitForAgreement(NAMES)
   const lost = cluster.servers.find(({ address }) => address === master)!
   const others = NAMES.filter((name) => name !== lost.name)
-  // It dies while each of them is at work on an answer.
-  const [dying, underWay] = [checkedOn(lost.name), others.map(checkedOn)]
+  // Kill the master while every server is running the checks.
+  const [dying, inFlight] = [runChecks(lost.name), others.map(runChecks)]
   await lost.kill()
-  const answers = await Promise.all(underWay)
-  await until('another one takes over', async () => {
-    answers.push(...(await Promise.all(others.map(checkedOn))))
+  const responses = await Promise.all(inFlight)
+  await until('another server is the master', async () => {
+    responses.push(...(await Promise.all(others.map(runChecks))))
     return (await cluster.showServers(others[0]!)).some(
       (line) => / master /.test(line) && !line.startsWith(master),
     )
   })
-  answers.push(...(await Promise.all(others.map(checkedOn))))
-  expect(answers).not.toContain(undefined)
-  const given = [...answers, await dying].filter((answer) => answer !== undefined)
-  expect(given.flatMap((answer) => differences(answer, right))).toEqual([])
+  responses.push(...(await Promise.all(others.map(runChecks))))
+  expect(responses).not.toContain(undefined)
+  const given = [...responses, await dying].filter((response) => response !== undefined)
+  expect(given.flatMap((response) => differences(response, expected))).toEqual([])
 
   await lost.restart()
   await cluster.waitForAgreement(NAMES)
-  expect(await allSay({ bgp: 'failed' })).toEqual(right)
-  await until('all of them say the same of since when', async () => {
-    expect(await explained('bgp')).toEqual(causes)
+  expect(await waitForVerdicts({ bgp: 'failed' })).toEqual(expected)
+  await until('all servers give the same explanation', async () => {
+    expect(await explainOnAll('bgp')).toEqual(causes)
     return true
   })
 })

@@ -10,26 +10,26 @@ import { hasInflux, needsInflux } from '../../support/influx.ts'
 import { SampledHosts } from '../../support/sampled-hosts.ts'
 import { until } from '../../support/until.ts'
 
-/** One cluster for all of these: each begins with three servers that hold everything, and ends so. */
-let ground: FailoverRig
+/** The tests share one cluster. Each starts and ends with all samples on all three servers. */
+let rig: FailoverRig
 let hosts: SampledHosts
 
 beforeEach(needsInflux)
 beforeAll(async () => {
   if (!hasInflux) return
-  ground = FailoverRig.onLoopback()
-  for (const server of ground.cluster.servers) server.extras = ['netq-influxdb', 'netq-stats-pushd']
-  await ground.form()
-  hosts = new SampledHosts(ground.cluster.folder, ground.addresses, 50, 500)
+  rig = FailoverRig.onLoopback()
+  for (const server of rig.cluster.servers) server.extras = ['netq-influxdb', 'netq-stats-pushd']
+  await rig.form()
+  hosts = new SampledHosts(rig.cluster.folder, rig.addresses, 50, 500)
   hosts.start()
 })
 afterAll(async () => {
   await hosts?.stop()
-  await ground?.stop()
+  await rig?.stop()
 })
 
-/** Every sample that a server's InfluxDB holds, in the order of the text. */
-async function held({ paths }: LabServer): Promise<string[]> {
+/** Returns all samples in a server's InfluxDB, sorted. */
+async function readSamples({ paths }: LabServer): Promise<string[]> {
   const now = Date.now()
   const points = await new InfluxStore(toInfluxEndpoint(paths)).readPoints({
     from: now - 3_600_000,
@@ -38,100 +38,99 @@ async function held({ paths }: LabServer): Promise<string[]> {
   return points.sort()
 }
 
-/** Waits until everything that was sampled is in each of the three InfluxDBs, once, and nothing else is. */
+/** Waits until each InfluxDB has exactly the generated samples. */
 async function expectEqual(): Promise<void> {
   hosts.pause()
   await until('all samples are acknowledged', () => hosts.acknowledged())
-  const made = [...hosts.made].sort()
-  for (const server of ground.cluster.servers) {
+  const generated = [...hosts.made].sort()
+  for (const server of rig.cluster.servers) {
     const { name, paths } = server
     let points: string[] = []
     await until(`${name} holds all samples`, async () => {
-      points = await held(server)
-      if (points.length !== made.length) {
-        const said = [paths.logs['netq-stats-pushd'], paths.logs['netq-influxdb']].map((log) =>
+      points = await readSamples(server)
+      if (points.length !== generated.length) {
+        const logs = [paths.logs['netq-stats-pushd'], paths.logs['netq-influxdb']].map((log) =>
           readFileSync(log, 'utf8').slice(-1500),
         )
-        throw new Error(`${points.length} of ${made.length}; it said: ${said.join('\n')}`)
+        throw new Error(`${points.length} of ${generated.length}; logs: ${logs.join('\n')}`)
       }
       return true
     })
-    expect(points.join('\n') === made.join('\n'), `${name} holds what was sampled`).toBe(true)
+    expect(points.join('\n') === generated.join('\n'), `${name} holds what was sampled`).toBe(true)
   }
   hosts.resume()
 }
 
-/** Waits until that many more samples were made. */
-async function more(samples: number): Promise<void> {
+async function waitForSamples(samples: number): Promise<void> {
   const enough = hosts.made.length + samples
-  await until('more samples are made', () => hosts.made.length >= enough)
+  await until('more samples are generated', () => hosts.made.length >= enough)
 }
 
-test('the samples of 50 hosts are in all three InfluxDBs, digit for digit', async () => {
-  await more(500)
+test('stores the exact samples of 50 hosts in all three InfluxDBs', async () => {
+  await waitForSamples(500)
   await expectEqual()
 })
 
-test('the loss of the master in the middle of it makes no difference', async () => {
-  const master = ground.getServer(await ground.waitUntilHealthy())
-  await more(200)
+test('loses no samples in a failover', async () => {
+  const master = rig.getServer(await rig.waitUntilHealthy())
+  await waitForSamples(200)
   await master.kill()
-  await more(500)
+  await waitForSamples(500)
   await master.start()
-  await ground.waitUntilHealthy()
+  await rig.waitUntilHealthy()
   await expectEqual()
 })
 
-test('an InfluxDB that is killed in the middle of writes has everything when it is back', async () => {
-  const { services } = ground.cluster.servers[1]!
+test('loses no samples when InfluxDB is killed during writes', async () => {
+  const { services } = rig.cluster.servers[1]!
   await services.kill('netq-influxdb')
-  await more(300)
+  await waitForSamples(300)
   await services.start('netq-influxdb')
-  await more(100)
+  await waitForSamples(100)
   await services.kill('netq-influxdb')
   await services.start('netq-influxdb')
   await expectEqual()
 })
 
-test('a server that was down takes what it missed out of the stream', async () => {
-  const ts03 = ground.cluster.servers[2]!
+test('catches up from the stream after a server was down', async () => {
+  const ts03 = rig.cluster.servers[2]!
   await ts03.kill()
-  await more(300)
+  await waitForSamples(300)
   await ts03.start()
   await expectEqual()
 })
 
-test('a server that was down for longer than the stream reaches takes it from the others', async () => {
-  const master = await ground.waitUntilHealthy()
-  const down = ground.cluster.servers.find(({ address }) => address !== master)!
+test('backfills from the peers after a server was down for longer than the stream is retained', async () => {
+  const master = await rig.waitUntilHealthy()
+  const down = rig.cluster.servers.find(({ address }) => address !== master)!
   await down.stop()
-  await more(300)
+  await waitForSamples(300)
   hosts.pause()
   await until('the others have written everything', async () => {
-    const others = ground.cluster.servers.filter((one) => one !== down)
-    const counts = await Promise.all(others.map(async (one) => (await held(one)).length))
+    const others = rig.cluster.servers.filter((server) => server !== down)
+    const counts = await Promise.all(others.map(async (server) => (await readSamples(server)).length))
     return hosts.acknowledged() && counts.every((count) => count === hosts.made.length)
   })
-  const { stats } = buildStoreKeys(readSecrets(ground.getServer(master).paths)!.prefix)
-  await ground.redis(master, 'XTRIM', stats, 'MAXLEN', '3')
+  const { stats } = buildStoreKeys(readSecrets(rig.getServer(master).paths)!.prefix)
+  await rig.redis(master, 'XTRIM', stats, 'MAXLEN', '3')
   hosts.resume()
-  await more(100)
+  await waitForSamples(100)
   await down.start()
   await expectEqual()
 })
 
-test('a server whose database is lost, and with it how far it was, has everything again', async () => {
-  await new InfluxStore(toInfluxEndpoint(ground.cluster.servers[1]!.paths)).query('DROP DATABASE "netq"')
-  await more(100)
+test('refills a dropped database, including its checkpoint', async () => {
+  await new InfluxStore(toInfluxEndpoint(rig.cluster.servers[1]!.paths)).query('DROP DATABASE "netq"')
+  await waitForSamples(100)
   await expectEqual()
 })
 
-test('the screen shows rates and totals of the local InfluxDB', async () => {
-  const { out } = await ground.cluster.netq('ts02', 'host7', 'show', 'interface-stats', 'swp2')
+test('shows rates and totals from the local InfluxDB', async () => {
+  const { out } = await rig.cluster.netq('ts02', 'host7', 'show', 'interface-stats', 'swp2')
   const [title, heads, , row] = out.split('\n')
   expect(title).toBe('Matching interface-stats records:')
   expect(heads).toMatch(/^Hostname {2,}Interface {2,}RX Rate {2,}TX Rate {2,}RX Bytes {2,}TX Bytes/)
   expect(row).toMatch(/^host7 +swp2 +\d+\.\d kbit\/s +0 bit\/s +\d+ +0 +0 +0 +0 +\d/)
-  const json = JSON.parse((await ground.cluster.netq('ts02', 'show', 'interface-stats', 'json')).out)
+  const json = JSON.parse((await rig.cluster.netq('ts02', 'show', 'interface-stats', 'json')).out)
   expect(json['interface-stats']).toHaveLength(100)
 })

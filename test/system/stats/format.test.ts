@@ -9,7 +9,7 @@ import { needsInflux, TestInflux } from '../../support/influx.ts'
 
 const TIME_MS = Date.UTC(2026, 11, 1)
 
-test('the statistics state of version 1 is read; a newer one is refused and keeps its retention', async () => {
+test('reads state of format version 1, and rejects a newer one without changing its retention', async () => {
   needsInflux()
   const server = new TestInflux()
   onTestFinished(() => server.remove())

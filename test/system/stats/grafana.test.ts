@@ -20,7 +20,7 @@ const file = join(import.meta.dirname, '../../../docs/grafana/netq-interface-sta
 const dashboard = JSON.parse(readFileSync(file, 'utf8')) as Dashboard
 
 let influx: TestInflux
-let door: InfluxReadProxy
+let proxy: InfluxReadProxy
 beforeEach(needsInflux)
 beforeAll(async () => {
   if (!hasInflux) return
@@ -32,26 +32,26 @@ beforeAll(async () => {
   const sample = (n: number) => ({ id: '', host: 'leaf01', time: String(Date.now() - n * 15_000) })
   const entries = [1, 2, 3, 4, 5, 6].map((n) => ({ ...sample(n), lines: `swp1\t${counters(100 - n)}` }))
   await database.write(entries.flatMap(entryToPoints))
-  door = new InfluxReadProxy(influx.place)
-  await door.open(influx.address, INFLUX_PROXY_PORT)
+  proxy = new InfluxReadProxy(influx.place)
+  await proxy.open(influx.address, INFLUX_PROXY_PORT)
 })
 afterAll(async () => {
-  await door?.close()
+  await proxy?.close()
   await influx?.remove()
 })
 
-/** The query as Grafana sends it, with one host and interface chosen. */
-async function ask(query: string): Promise<{ values: unknown[][] }[]> {
+/** Runs a query as Grafana would, with one host and interface selected. */
+async function runQuery(query: string): Promise<{ values: unknown[][] }[]> {
   const q = query
     .replaceAll('$hostname', 'leaf01')
     .replaceAll('$interface', 'swp1')
     .replaceAll('$timeFilter', 'time >= now() - 1h')
     .replaceAll('$__interval', '30s')
   const url = `http://${influx.address}:${INFLUX_PROXY_PORT}/query?${new URLSearchParams({ db: 'netq', q })}`
-  const answer = await fetch(url, {
+  const response = await fetch(url, {
     headers: { authorization: formatBasicAuth('grafana', influx.passwords()[1]) },
   })
-  const { results } = (await answer.json()) as {
+  const { results } = (await response.json()) as {
     results: { series?: { values: unknown[][] }[]; error?: string }[]
   }
   expect(results[0]!.error).toBeUndefined()
@@ -59,13 +59,13 @@ async function ask(query: string): Promise<{ values: unknown[][] }[]> {
 }
 
 it.each(dashboard.templating.list)('the variable $query has a value', async ({ query }) => {
-  expect((await ask(query))[0]!.values).toHaveLength(1)
+  expect((await runQuery(query))[0]!.values).toHaveLength(1)
 })
 
 it.each(dashboard.panels.flatMap(({ title, targets }) => targets.map(({ query }) => ({ title, query }))))(
   'the panel $title shows a rate: $query',
   async ({ query }) => {
-    const [series] = await ask(query)
+    const [series] = await runQuery(query)
     expect(series!.values.length).toBeGreaterThan(0)
     expect(series!.values.every(([, rate]) => Number(rate) > 0)).toBe(true)
   },

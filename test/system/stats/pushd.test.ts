@@ -16,8 +16,8 @@ import { hasInflux, needsInflux, TestInflux } from '../../support/influx.ts'
 import { startStore } from '../../support/redis.ts'
 import { until } from '../../support/until.ts'
 
-describe('points', () => {
-  it('have every counter, digit for digit', () => {
+describe('line protocol', () => {
+  it('includes every counter at full precision', () => {
     const [point] = entryToPoints({
       id: '1-0',
       host: 'leaf01',
@@ -30,7 +30,7 @@ describe('points', () => {
     )
   })
 
-  it('have nothing that InfluxDB would refuse', () => {
+  it('clamps or drops values that InfluxDB would reject', () => {
     const lines = 'swp1\t{"rx_bytes":18446744073709551615,"rx_drop":"many","other":5}'
     const [point] = entryToPoints({ id: '1-0', host: 'leaf01', time: '1', lines })
     expect(point).toContain('rx_bytes=9223372036854775807i,')
@@ -38,7 +38,7 @@ describe('points', () => {
     expect(point).not.toContain('other')
   })
 
-  it('come from CSV as they went in', () => {
+  it('round-trips through CSV', () => {
     const csv =
       'name,tags,time,hostname,interface,...\ninterface_stats,,5,leaf01,swp1,9007199254740993,2,3,4,5,6,7,8,9,10,11,12\n'
     expect(csvToPoints(csv)).toEqual([
@@ -50,34 +50,34 @@ describe('points', () => {
   })
 })
 
-test('minutes in which another server has another number of samples are fetched, joined while they are few', () => {
+test('fetches the minutes whose counts differ, merged up to the size limit', () => {
   const minute = (n: number) => n * 60_000
-  const theirs = [1, 2, 3, 5, 6, 9].map((n) => [minute(n), 4] as const)
-  const mine = [
+  const remote = [1, 2, 3, 5, 6, 9].map((n) => [minute(n), 4] as const)
+  const local = [
     [minute(1), 4],
     [minute(5), 3],
     [minute(9), 5],
   ] as const
-  const ranges = findRangesToFetch(mine, theirs, 8).map(({ from, to }) => `${from / 60_000}-${to / 60_000}`)
+  const ranges = findRangesToFetch(local, remote, 8).map(({ from, to }) => `${from / 60_000}-${to / 60_000}`)
   expect(ranges).toEqual(['2-4', '5-7', '9-10'])
-  expect(findRangesToFetch([], theirs, 3)).toHaveLength(6)
+  expect(findRangesToFetch([], remote, 3)).toHaveLength(6)
 })
 
-test('a host brings so many names of interfaces into InfluxDB, and is named; others go on', () => {
-  const said: string[] = []
-  const say = (sentence: string) => void said.push(sentence)
-  const interfaces = new CardinalityLimiter({ debug: say, info: say, warning: say, error: say })
+test('limits the interfaces of one host, logs it once, and leaves other hosts unaffected', () => {
+  const logged: string[] = []
+  const record = (message: string) => void logged.push(message)
+  const limiter = new CardinalityLimiter({ debug: record, info: record, warning: record, error: record })
   const sampled = (host: string, ...names: string[]) => {
     const lines = names.map((name) => `${name}\t{"rx_bytes":1}`).join('\n')
-    const points = entryToPoints(interfaces.limit({ id: '1-0', host, time: '1', lines }))
+    const points = entryToPoints(limiter.limit({ id: '1-0', host, time: '1', lines }))
     return points.map((point) => /interface=(\S+)/.exec(point)![1])
   }
-  const madeUp = Array.from({ length: MAX_INTERFACES_PER_HOST + 100 }, (_, i) => `swp${i}`)
-  expect(sampled('rogue', ...madeUp)).toEqual(madeUp.slice(0, MAX_INTERFACES_PER_HOST))
+  const manyNames = Array.from({ length: MAX_INTERFACES_PER_HOST + 100 }, (_, i) => `swp${i}`)
+  expect(sampled('rogue', ...manyNames)).toEqual(manyNames.slice(0, MAX_INTERFACES_PER_HOST))
   expect(sampled('rogue', 'eth0', 'eth1')).toEqual([])
   expect(sampled('rogue', 'swp1', 'eth0')).toEqual(['swp1'])
   expect(sampled('leaf01', 'eth0')).toEqual(['eth0'])
-  expect(said).toEqual(['rogue has told of more than 2000 interfaces: samples of the others are left out'])
+  expect(logged).toEqual(['rogue reported more than 2000 interfaces; dropping samples from the extra ones'])
 })
 
 describe('netq-stats-pushd', () => {
@@ -86,13 +86,13 @@ describe('netq-stats-pushd', () => {
   let database: InfluxStore
   let stream: StatsStream
   let root: string
-  const said: string[] = []
-  const say = (sentence: string) => void said.push(sentence)
-  const log = { debug() {}, info: say, warning: say, error: say }
+  const logged: string[] = []
+  const record = (message: string) => void logged.push(message)
+  const log = { debug() {}, info: record, warning: record, error: record }
 
   beforeEach(async () => {
     needsInflux()
-    said.length = 0
+    logged.length = 0
     store = await startStore()
     influx = new TestInflux()
     root = mkdtempSync(join(tmpdir(), 'ps-'))
@@ -110,10 +110,10 @@ describe('netq-stats-pushd', () => {
     rmSync(root, { recursive: true, force: true })
   })
 
-  const pushd = () =>
+  const createWriter = () =>
     new StatsWriter({
       stream,
-      database,
+      store: database,
       passwords: () => influx.passwords(),
       retentionDays: 30,
       onGap: () => {},
@@ -127,87 +127,89 @@ describe('netq-stats-pushd', () => {
     return points.map((point) => Number(point.split(' ').at(-1))).sort()
   }
 
-  it('goes on where this InfluxDB ends, and back by ten minutes when the master is another', async () => {
+  it('resumes from the checkpoint, and rewinds ten minutes after a change of master', async () => {
     await influx.start()
     const now = Date.now() - 100_000
     await add(`${now}-0`, now)
-    await pushd().step()
+    await createWriter().step()
     expect(await database.readCheckpoint()).toMatchObject({ id: `${now}-0` })
-    // The next master never had that entry, and its clock is 5 s behind.
+    // The new master never received that entry, and its clock is 5 s behind.
     await store.admin.call('REPLICAOF', '127.0.0.1', '1')
     await store.admin.call('REPLICAOF', 'NO', 'ONE')
     await store.admin.del(key())
     await add(`${now - 5000}-0`, now - 4000)
     await add(`${now - 4000}-0`, now)
-    await pushd().step()
+    await createWriter().step()
     expect(await times()).toEqual([now - 4000, now])
     expect(await database.readCheckpoint()).toMatchObject({ id: `${now - 4000}-0` })
     expect(await database.listGaps()).toEqual([])
   })
 
-  it('takes the largest batches that the store takes, though together they are more than InfluxDB takes at once', async () => {
+  it('splits the largest possible batches across several InfluxDB writes', async () => {
     await influx.start()
-    // All of them in one minute, by which they are counted.
+    // Keep all samples within one minute, the unit of counting.
     const now = Math.floor(Date.now() / 60_000) * 60_000 - 120_000
-    const most =
+    const counterNames =
       '"rx_bytes","rx_packets","rx_errs","rx_drop","rx_frame","tx_bytes","tx_packets","tx_errs","tx_drop","tx_colls"'
-    const counters = most.replaceAll('",', '":9223372036854775807,').replace(/$/, ':9223372036854775807')
+    const counters = counterNames
+      .replaceAll('",', '":9223372036854775807,')
+      .replace(/$/, ':9223372036854775807')
     const lines = Array.from({ length: 1000 }, (_, i) => `${'p'.repeat(60)}${i}\t{${counters}}`).join('\n')
     for (let i = 0; i < 50; i++)
       await store.admin.xadd(key(), `${now + i}-0`, 'h', 'h'.repeat(200), 't', now + i, 'd', lines)
-    await pushd().step()
+    await createWriter().step()
     expect(await database.readCheckpoint()).toMatchObject({ id: `${now + 49}-0` })
     expect(await database.countByMinute({ from: now - 60_000, to: now + 60_000 })).toHaveLength(1)
-    expect(said).toEqual([])
+    expect(logged).toEqual([])
   })
 
-  it('notes the time up to which the stream no longer reaches back, until it is filled', async () => {
+  it('records a gap when the stream was trimmed, until the gap is closed', async () => {
     await influx.start()
     const now = Date.now() - 100_000
     for (let i = 0; i < 3; i++) await add(`${now + i}-0`, now + i)
-    await pushd().step()
+    await createWriter().step()
     expect(await database.listGaps()).toEqual([])
     for (let i = 10; i < 20; i++) await add(`${now + i}-0`, now + i)
     await store.admin.xtrim(key(), 'MAXLEN', 2)
-    await pushd().step()
+    await createWriter().step()
     expect(await database.listGaps()).toEqual([now + 18])
     expect((await times()).slice(3)).toEqual([now + 18, now + 19])
     await database.closeGap(now + 18)
-    await pushd().step()
+    await createWriter().step()
     expect(await database.listGaps()).toEqual([])
   })
 
-  it('leaves out what is older than what is kept, says so once, and writes the rest', async () => {
+  it('drops samples older than the retention, logs that once, and writes the rest', async () => {
     await influx.start()
     const now = Date.now() - 1000
-    const one = pushd()
+    const one = createWriter()
     for (let i = 0; i < 3; i++) {
       await add(`${now + 2 * i}-0`, now - 31 * 86_400_000 - i, 'swp2')
       await add(`${now + 2 * i + 1}-0`, now + i)
       await one.step()
     }
     expect(await times()).toEqual([now, now + 1, now + 2])
-    expect(said.filter((sentence) => sentence.includes('points beyond retention policy'))).toHaveLength(1)
+    expect(logged.filter((message) => message.includes('points beyond retention policy'))).toHaveLength(1)
   })
 
-  it('waits for an InfluxDB that does not run, says so once, and loses nothing', async () => {
+  it('waits for a stopped InfluxDB, logs that once, and loses nothing', async () => {
     const now = Date.now() - 1000
     await add(`${now}-0`, now)
-    const one = pushd()
+    const one = createWriter()
     const loop = new BackgroundLoop('statistics', log, () => one.step())
     try {
-      const sentence = `statistics: InfluxDB (${influx.place.socket}) is not running`
-      await until('that is said', () => said.includes(sentence))
+      const message = `statistics: InfluxDB (${influx.place.socket}) is not running`
+      await until('the failure is logged', () => logged.includes(message))
       await influx.start()
       await until('the sample is written', async () => (await times()).length === 1)
-      await until('that is over', () => said.includes('statistics: goes on'))
+      await until('the recovery is logged', () => logged.includes('statistics: goes on'))
       await influx.kill()
       await add(`${now + 1}-0`, now + 1)
       await influx.start()
       await until('the next sample is written', async () => (await times()).length === 2)
-      // Between the two it may say that an InfluxDB which is just starting closed its connection.
-      const once = said.slice(0, said.indexOf('statistics: goes on'))
-      expect(once.filter((one) => one === sentence)).toHaveLength(1)
+      // In between, it may also log that the starting InfluxDB closed the connection.
+      const once = logged.slice(0, logged.indexOf('statistics: goes on'))
+      expect(once.filter((one) => one === message)).toHaveLength(1)
     } finally {
       await loop.stop()
     }

@@ -23,14 +23,19 @@ const agents = [agent('leaf01', {}, { stats: true }), agent('spine01', {}, { sta
 
 const links = ['swp2', 'swp10', 'swp11'].map((port) => stored('leaf01', { interface: port }))
 
-const nobody = () => Promise.reject(new Error('nobody asks'))
+const unused = () => Promise.reject(new Error('not expected to be called'))
 
-/** What netqd answers; `end` is when the newest entry of the stream was written. */
-async function shown(args: Record<string, string | true>, hostname?: string, end?: number, markerTime = now) {
+/** Returns the output of the query. `end` is the time of the newest stream entry. */
+async function runQuery(
+  args: Record<string, string | true>,
+  hostname?: string,
+  end?: number,
+  markerTime = now,
+) {
   const health = { markerTime, writableSince: now - 1e9 }
   const reader = Object.assign(new FakeReader(agents, { link: links }, health), { statsEnd: async () => end })
   const request = { question: 'interface-stats', args, ...(hostname ? { hostname } : {}) }
-  const { body, notes: known } = await executeQuery(
+  const { body, warnings: warnings } = await executeQuery(
     request,
     {
       ...{
@@ -39,28 +44,28 @@ async function shown(args: Record<string, string | true>, hostname?: string, end
         statistics: database,
         suppressions: async () => [],
       },
-      ...{ servers: nobody, blueprint: nobody, customChecks: nobody, snapshots: nobody },
+      ...{ servers: unused, blueprint: unused, customChecks: unused, snapshots: unused },
     },
     now,
   )
-  return [...(args.json ? [] : known.map((note) => `${queryWarnings.format(note)}\n`)), body].join('')
+  return [...(args.json ? [] : warnings.map((note) => `${queryWarnings.format(note)}\n`)), body].join('')
 }
 
 describe('show interface-stats', () => {
   beforeEach(needsInflux)
 
-  it('says what is missing before netq-stats-pushd has made the database', async () => {
-    await expect(shown({})).rejects.toThrow(
+  it('reports the missing database before netq-stats-pushd has created it', async () => {
+    await expect(runQuery({})).rejects.toThrow(
       /^this server has no interface statistics to show: InfluxDB .* database not found: netq \(services netq-influxdb, netq-stats-pushd\)$/,
     )
   })
 
-  it('shows rates and totals, host by host, in natural order', async () => {
+  it('shows rates and totals per host, in natural order', async () => {
     await database.ensureDatabase(30)
     const sample = (host: string, port: string, secondsAgo: number, counters: string) =>
       entryToPoints({ id: '', host, time: String(now - secondsAgo * 1000), lines: `${port}\t{${counters}}` })
     await database.write([
-      // In another of InfluxDB's shards, in which an interface must not be counted once more.
+      // This sample is in another shard, which must not count the interface twice.
       ...sample('leaf01', 'swp10', 25 * 3600, '"rx_bytes":0'),
       ...sample('leaf01', 'swp10', 7200, '"rx_bytes":1'),
       ...sample('leaf01', 'swp10', 60, '"rx_bytes":1000,"tx_bytes":5'),
@@ -69,7 +74,7 @@ describe('show interface-stats', () => {
       ...sample('spine01', 'swp1', 30, '"tx_bytes":10'),
       ...sample('spine01', 'swp1', 0, '"tx_bytes":85'),
     ])
-    expect(await shown({})).toBe(
+    expect(await runQuery({})).toBe(
       `Matching interface-stats records:
 Hostname    Interface    RX Rate     TX Rate    RX Bytes    TX Bytes    RX Packets    TX Packets    RX Multicast    Over
 ----------  -----------  ----------  ---------  ----------  ----------  ------------  ------------  --------------  ------
@@ -80,19 +85,22 @@ spine01     swp1         0 bit/s     20 bit/s   0           75          0       
     )
   })
 
-  it('shows errors and drops, of one interface, in a range that is given in either order', async () => {
-    const words = { interface: 'swp10', errors: true } as const
-    const text = await shown({ ...words, between: true, 'text-time': 'now', 'text-endtime': '3h' }, 'leaf01')
-    const [, heads, , row] = text.split('\n')
-    expect(heads!.split(/ {2,}/)).toEqual([
+  it('shows the errors and drops of one interface, for a range given in either order', async () => {
+    const args = { interface: 'swp10', errors: true } as const
+    const text = await runQuery(
+      { ...args, between: true, 'text-time': 'now', 'text-endtime': '3h' },
+      'leaf01',
+    )
+    const [, headers, , row] = text.split('\n')
+    expect(headers!.split(/ {2,}/)).toEqual([
       ...['Hostname', 'Interface', 'RX Errors', 'RX Drops', 'RX Frame'],
       ...['TX Errors', 'TX Drops', 'TX Carrier', 'TX Colls', 'Over'],
     ])
     expect(row!.split(/ {2,}/)).toEqual(['leaf01', 'swp10', '0', '3', '0', '0', '0', '0', '0', '2h:0m:0s'])
   })
 
-  it('gives the figures as JSON', async () => {
-    const { 'interface-stats': records } = JSON.parse(await shown({ interface: 'swp10', json: true }))
+  it('prints JSON', async () => {
+    const { 'interface-stats': records } = JSON.parse(await runQuery({ interface: 'swp10', json: true }))
     expect(records).toEqual([
       expect.objectContaining({
         hostname: 'leaf01',
@@ -106,7 +114,7 @@ spine01     swp1         0 bit/s     20 bit/s   0           75          0       
     ])
   })
 
-  it('joins them to the rows of the tables in SQL', async () => {
+  it('joins the statistics to other tables in SQL', async () => {
     const sql = `select s.hostname, s.interface, rx_drop, samples from interface_stats s
       join link l on l.hostname = s.hostname and l.interface = s.interface where rx_bytes > 0`
     const { body } = await executeQuery(
@@ -118,11 +126,11 @@ spine01     swp1         0 bit/s     20 bit/s   0           75          0       
           statistics: database,
         },
         ...{
-          servers: nobody,
-          blueprint: nobody,
-          customChecks: nobody,
-          snapshots: nobody,
-          suppressions: nobody,
+          servers: unused,
+          blueprint: unused,
+          customChecks: unused,
+          snapshots: unused,
+          suppressions: unused,
         },
       },
       now,
@@ -130,40 +138,38 @@ spine01     swp1         0 bit/s     20 bit/s   0           75          0       
     expect(body).toBe('hostname,interface,rx_drop,samples\nleaf01,swp10,3,2\n')
   })
 
-  it('says what an empty or an old answer means', async () => {
-    expect(await shown({}, 'leaf9')).toBe(
-      'UNKNOWN: no agent called leaf9 has ever reported to these servers.\nNo matching interface-stats records found\n',
+  it('explains empty and stale results with warnings', async () => {
+    expect(await runQuery({}, 'leaf9')).toBe(
+      'UNKNOWN: no agent named leaf9 has ever reported to these servers.\nNo matching interface-stats records found\n',
     )
-    expect(await shown({}, 'spine*')).toMatch(
-      /^OFF: spine\* does not collect interface statistics now\. To turn them on, type on the node: netq config add stats/,
+    expect(await runQuery({}, 'spine*')).toMatch(
+      /^OFF: spine\* is not collecting interface statistics\. To enable them, run netq config add stats/,
     )
     const empty = 'No matching interface-stats records found\n'
-    expect(await shown({ interface: 'swp99' })).toBe(
-      `UNKNOWN: none of these hosts has the interface swp99; there are: swp2, swp10, swp11.\n${empty}`,
+    expect(await runQuery({ interface: 'swp99' })).toBe(
+      `UNKNOWN: interface swp99 was not found on the selected hosts; known values: swp2, swp10, swp11.\n${empty}`,
     )
-    expect(await shown({ interface: 'swp[89]*' }, 'leaf*')).toMatch(/^UNKNOWN: .* the interface swp\[89\]\*/)
-    // It is there, and has no samples in this time.
-    expect(await shown({ interface: 'swp11' })).toBe(empty)
-    // Of hosts that have told nothing yet, nothing is known to be missing.
-    expect(await shown({ interface: 'swp99' }, 'spine01')).not.toContain('UNKNOWN')
+    expect(await runQuery({ interface: 'swp[89]*' }, 'leaf*')).toMatch(/^UNKNOWN: interface swp\[89\]\*/)
+    // The interface exists but has no samples in the range.
+    expect(await runQuery({ interface: 'swp11' })).toBe(empty)
+    // A host that has reported no interfaces yet cannot be said to lack one.
+    expect(await runQuery({ interface: 'swp99' }, 'spine01')).not.toContain('UNKNOWN')
     await database.saveCheckpoint({ id: `${now - 3_600_000}-0`, replid: 'x' })
-    expect(await shown({}, undefined, now)).toMatch(
-      /^BEHIND: samples of the last 1h:0m:0s are not in this server's InfluxDB yet; its netq-stats-pushd writes them\./,
+    expect(await runQuery({}, undefined, now)).toMatch(
+      /^BEHIND: netq-stats-pushd has not yet written the last 1h:0m:0s of samples to this server's InfluxDB\./,
     )
-    expect(await shown({}, undefined, now - 3_600_000)).toMatch(/^Matching/)
-    expect(await shown({}, undefined, now, now - 60_000)).toMatch(/^STALE: .*\nMatching/)
+    expect(await runQuery({}, undefined, now - 3_600_000)).toMatch(/^Matching/)
+    expect(await runQuery({}, undefined, now, now - 60_000)).toMatch(/^STALE: .*\nMatching/)
   })
 
-  it('refuses what is no time', async () => {
-    const between = (from: string, to: string) => shown({ 'text-time': from, 'text-endtime': to })
-    await expect(between('now', 'yesterday')).rejects.toThrow(
-      /^"yesterday" is no time, so nothing was looked up\. A time is now, how long ago/,
-    )
-    await expect(between('5000w', 'now')).rejects.toThrow(/^that is about \d+ samples of 3 interfaces/)
+  it('rejects invalid time ranges', async () => {
+    const between = (from: string, to: string) => runQuery({ 'text-time': from, 'text-endtime': to })
+    await expect(between('now', 'yesterday')).rejects.toThrow(/^Invalid time "yesterday"\. Expected now, /)
+    await expect(between('5000w', 'now')).rejects.toThrow(/about \d+ samples from 3 interfaces/)
     await expect(between('9998-01-01', '9998-01-02')).rejects.toThrow(
-      /^both times are in the future \(it is \S+Z here\), so nothing was looked up$/,
+      /^Invalid time range: both times are in the future \(the server time is \S+Z\)$/,
     )
-    await expect(between('5m', '300s')).rejects.toThrow('both times are the same, so nothing was looked up')
+    await expect(between('5m', '300s')).rejects.toThrow('the start and end are the same')
   })
 })
 
@@ -174,6 +180,6 @@ it.each([
   [999_949, '999.9 kbit/s'],
   [999_960, '1.0 Mbit/s'],
   [12_345_678_901, '12.3 Gbit/s'],
-])('%d bits a second are %s', (bits, text) => {
+])('formats %d bits per second as %s', (bits, text) => {
   expect(formatSiUnits(bits, 'bit/s')).toBe(text)
 })

@@ -7,54 +7,54 @@ import {
   type CounterSample,
   type CounterValues,
   computeCounterIncrease,
+  queryInterfaceUsage,
   sumCounterIncreases,
-  usageIn,
 } from '../../../src/stats/rates.ts'
 import { hasInflux, needsInflux, TestInflux } from '../../support/influx.ts'
 
-const counters = (some: Partial<Record<InterfaceCounter, number>>): CounterValues =>
-  ({ ...Object.fromEntries(INTERFACE_COUNTERS.map((counter) => [counter, 0])), ...some }) as CounterValues
+const counters = (values: Partial<Record<InterfaceCounter, number>>): CounterValues =>
+  ({ ...Object.fromEntries(INTERFACE_COUNTERS.map((counter) => [counter, 0])), ...values }) as CounterValues
 
-/** Only those that grew. */
-const grown = (before: Partial<CounterValues>, after: Partial<CounterValues>) =>
+/** Returns the nonzero increases. */
+const increases = (before: Partial<CounterValues>, after: Partial<CounterValues>) =>
   Object.fromEntries(
     Object.entries(computeCounterIncrease(counters(before), counters(after))).filter(([, by]) => by !== 0),
   )
 
-describe('the increase from one sample to the next', () => {
+describe('the increase between two samples', () => {
   it('is the difference', () => {
-    expect(grown({ rx_bytes: 2 ** 40, rx_errs: 1 }, { rx_bytes: 2 ** 40 + 9, rx_errs: 1 })).toEqual({
+    expect(increases({ rx_bytes: 2 ** 40, rx_errs: 1 }, { rx_bytes: 2 ** 40 + 9, rx_errs: 1 })).toEqual({
       rx_bytes: 9,
     })
   })
 
-  it('goes on from 0 where a 32-bit counter turned over, and the others are the difference', () => {
-    expect(grown({ rx_bytes: 2 ** 32 - 10, rx_packets: 50 }, { rx_bytes: 90, rx_packets: 60 })).toEqual({
+  it('allows for a 32-bit counter that wrapped', () => {
+    expect(increases({ rx_bytes: 2 ** 32 - 10, rx_packets: 50 }, { rx_bytes: 90, rx_packets: 60 })).toEqual({
       rx_bytes: 100,
       rx_packets: 10,
     })
   })
 
-  it('is what all counters are now after a restart, also of those that are larger by now', () => {
+  it('is the new value of every counter after a restart, even of those that are now larger', () => {
     expect(
-      grown(
+      increases(
         { rx_bytes: 9e9, tx_bytes: 5, rx_packets: 7e6 },
         { rx_bytes: 1000, tx_bytes: 40, rx_packets: 10 },
       ),
     ).toEqual({ rx_bytes: 1000, tx_bytes: 40, rx_packets: 10 })
   })
 
-  it('takes a counter that fell from below half a turn to be of a restart', () => {
-    expect(grown({ rx_bytes: 2 ** 31 - 1 }, { rx_bytes: 5 })).toEqual({ rx_bytes: 5 })
+  it('treats a drop from below 2^31 as a restart', () => {
+    expect(increases({ rx_bytes: 2 ** 31 - 1 }, { rx_bytes: 5 })).toEqual({ rx_bytes: 5 })
   })
 })
 
-/** What a node counts: traffic between the samples, restarts, and how many bits its counters have. */
-const story = fc.record({
+/** A node's counter width, and its traffic and restarts between samples. */
+const scenario = fc.record({
   bits: fc.constantFrom(32, 64),
   steps: fc.array(
     fc.record({
-      // Less than half a turn between two samples: more cannot be told from a restart by anyone.
+      // Stay below half the counter range: a larger step cannot be told apart from a restart.
       bytes: fc.integer({ min: 0, max: 2 ** 31 - 1 }),
       packets: fc.integer({ min: 0, max: 2 ** 22 }),
       restart: fc.boolean(),
@@ -63,31 +63,30 @@ const story = fc.record({
   ),
 })
 
-test('the total is what was counted, whatever turns over and restarts', () => {
+test('sums the true traffic across wraps and restarts', () => {
   fc.assert(
-    fc.property(story, ({ bits, steps }) => {
-      const turn = bits === 32 ? 2 ** 32 : Number.POSITIVE_INFINITY
+    fc.property(scenario, ({ bits, steps }) => {
+      const modulus = bits === 32 ? 2 ** 32 : Number.POSITIVE_INFINITY
       let bytes = 3_000_000_000
       let packets = 10_000_000
       const samples: CounterSample[] = [
         { time: 0, counters: counters({ rx_bytes: bytes, rx_packets: packets }) },
       ]
-      let truth = 0
+      let expected = 0
       for (const [i, step] of steps.entries()) {
-        // A restart shows when the packets went down, which they do unless hardly any had been counted
-        // before.
+        // A restart is only detectable if the packet counter decreases.
         const restart = step.restart && packets > step.packets
-        bytes = restart ? step.bytes : (bytes + step.bytes) % turn
+        bytes = restart ? step.bytes : (bytes + step.bytes) % modulus
         packets = restart ? step.packets : packets + step.packets
-        truth += step.bytes
+        expected += step.bytes
         samples.push({ time: i + 1, counters: counters({ rx_bytes: bytes, rx_packets: packets }) })
       }
-      expect(sumCounterIncreases(samples).rx_bytes).toBe(truth)
+      expect(sumCounterIncreases(samples).rx_bytes).toBe(expected)
     }),
   )
 })
 
-describe('what InfluxDB says of a range', () => {
+describe('interface usage from InfluxDB', () => {
   let influx: TestInflux
   let database: InfluxStore
   beforeEach(needsInflux)
@@ -100,7 +99,7 @@ describe('what InfluxDB says of a range', () => {
   })
   afterAll(() => influx?.remove())
 
-  it('is the same as adding up every sample, and counts each interface by itself', async () => {
+  it('matches the sum of all samples, per interface', async () => {
     const start = Date.now() - 60_000
     const interfaces = {
       steady: [100, 200, 350],
@@ -116,9 +115,9 @@ describe('what InfluxDB says of a range', () => {
       })),
     )
     await database.write(entries.flatMap(entryToPoints))
-    // Every sample, and one in each step.
+    // Both the exact and the downsampled query.
     for (const exact of [undefined, 0]) {
-      const usages = await usageIn(database, { from: start - 1, to: Date.now() }, {}, exact)
+      const usages = await queryInterfaceUsage(database, { from: start - 1, to: Date.now() }, {}, exact)
       const shown = usages.map((one) => [one.interface, one.totals.rx_bytes, one.samples, one.to - one.from])
       expect(shown.sort()).toEqual([
         ['restarted', 1_000_040, 3, 30_000],
@@ -126,17 +125,21 @@ describe('what InfluxDB says of a range', () => {
         ['turned', 170, 3, 30_000],
       ])
     }
-    expect(await usageIn(database, { from: start - 1, to: Date.now() }, { interface: "x' OR 1=1" })).toEqual(
-      [],
+    expect(
+      await queryInterfaceUsage(database, { from: start - 1, to: Date.now() }, { interface: "x' OR 1=1" }),
+    ).toEqual([])
+    const one = await queryInterfaceUsage(
+      database,
+      { from: start - 1, to: Date.now() },
+      { interface: 'steady' },
     )
-    const one = await usageIn(database, { from: start - 1, to: Date.now() }, { interface: 'steady' })
     expect(one.map(({ interface: name }) => name)).toEqual(['steady'])
   })
 
-  it('is refused, with what to do, where it would take too long', async () => {
+  it('rejects a range with too many samples', async () => {
     const year = { from: Date.now() - 365 * 86_400_000, to: Date.now() }
-    await expect(usageIn(database, year, {})).rejects.toThrow(
-      /^that is about 6307200 samples of 3 interfaces, more than can be added up at once: name a host or an interface, or a shorter time$/,
-    )
+    await expect(queryInterfaceUsage(database, year, {})).rejects.toMatchObject({
+      reason: { code: 'many-samples', facts: { samples: 6_307_200, interfaces: 3 } },
+    })
   })
 })

@@ -37,7 +37,7 @@ const CATALOGS = {
 /** Lists every code with the types of its `facts`, and the HTTP and exit statuses of the error codes. */
 export function listCodeFacts(): string[] {
   const source = readSource()
-  expect(source.match(/= vocabulary\(/g), 'Add the new catalog of codes to CATALOGS').toHaveLength(
+  expect(source.match(/= defineCatalog\(/g), 'Add the new catalog of codes to CATALOGS').toHaveLength(
     Object.keys(CATALOGS).length,
   )
   // The HTTP listeners have codes outside the catalogs, always written as `404, 'no-page', <message>`.

@@ -1,7 +1,7 @@
 import { demoCommand } from '../../../src/cli/commands/demo.ts'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { getGrammar } from '../../../src/cli/core/command.ts'
-import { parseGlobalOptions } from '../../../src/cli/parse/options.ts'
+import { parseGlobalOptions } from '../../../src/cli/parse/parse.ts'
 import type { GrammarNode } from '../../../src/grammar/grammar.ts'
 import { CLUSTER_HEALTH_STATES } from '../../../src/model/cluster/health.ts'
 import { EXIT } from '../../../src/model/messages/exit.ts'

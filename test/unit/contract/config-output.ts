@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { expect } from 'vitest'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { getGrammar } from '../../../src/cli/core/command.ts'
-import { run } from '../../../src/cli/main.ts'
+import { runCommandLine } from '../../../src/cli/main.ts'
 import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { A, B, C } from '../../support/server/model/reports.ts'
@@ -66,6 +66,6 @@ async function runCli({ root }: Paths, command: string): Promise<{ status: numbe
     err: async () => {},
     confirm: async () => undefined,
   }
-  const status = await run(command.split(' '), { NETQ_ROOT: root }, io)
+  const status = await runCommandLine(command.split(' '), { NETQ_ROOT: root }, io)
   return { status, out }
 }

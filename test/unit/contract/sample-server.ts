@@ -119,7 +119,7 @@ export function writeSampleFiles(paths: Paths): void {
   const files = {
     [paths.netqConfig]: `netq-agent: {servers: [${ORDER}], hostname: leaf01, heartbeat_seconds: 30}\n`,
     [paths.agentStatus]: JSON.stringify(agent),
-    // The CLI believes the agent's status only while the process of the PID file is alive.
+    // The CLI trusts the agent's status only while the process in the PID file is alive.
     [join(paths.pids, 'netq-agent')]: readFileSync('/proc/self/stat', 'utf8'),
     [paths.notifierStatus]: JSON.stringify(notifier),
     [join(paths.backup, formatBackupName('master', now))]: 'backup',

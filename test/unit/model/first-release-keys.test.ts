@@ -6,7 +6,7 @@ import { buildServerRows } from '../../../src/server/control/observe/server-stat
 import { agent, FakeReader, NOW, show } from '../../support/query/fake-reader.ts'
 import { A, asMaster, B, member, sentinel } from '../../support/server/model/reports.ts'
 
-/* JSON keys of build f0105f5 keep their types and units beside the keys that succeeded them. */
+/* The JSON keys of build f0105f5 keep their types and units alongside the keys that superseded them. */
 
 it('show agents has skew, in seconds', async () => {
   const store = new FakeReader([agent('leaf01', { skew: -1500 })])
@@ -42,7 +42,7 @@ it('show server <ip> has noQuorumMs, the lag of replicas in seconds, and newer',
   })
 })
 
-it('show notifier has the mistakes in status too, while there is a status', () => {
+it('show notifier repeats the configuration errors in status, if there is a status', () => {
   const mistakes = ['netq.yml, line 3: unknown key']
   const settings = { logLevel: 'info', integrations: [], filters: [], silences: [] } as const
   const shown = { running: true, master: true, settings, behind: {}, mistakes }

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest'
 import { toAgentEvent, toClusterEvent } from '../../../../src/model/events/system-events.ts'
 import type { EventDraft, Row } from '../../../../src/tables/core/table.ts'
 
-const line = (happening: EventDraft | undefined) =>
-  happening && `${happening.severity} ${happening.message}${happening.recovers ? ' (over)' : ''}`
-const changeOf = (key: string, before: Row | undefined, after: Row | undefined) => ({
+const formatEvent = (draft: EventDraft | undefined) =>
+  draft && `${draft.severity} ${draft.message}${draft.recovers ? ' (over)' : ''}`
+const createChange = (key: string, before: Row | undefined, after: Row | undefined) => ({
   hostname: 'ts01',
   key,
   ...(before && { before }),
@@ -13,7 +13,7 @@ const changeOf = (key: string, before: Row | undefined, after: Row | undefined) 
 })
 type Case = [what: string, before: Row | undefined, after: Row | undefined, told: string | undefined]
 
-describe('agents', () => {
+describe('agent status events', () => {
   const fresh = { status: 'Fresh', reason: 'heard 2s ago' }
   const rotten = { status: 'Rotten', reason: 'not heard for 1m:30s' }
   const waiting = {
@@ -23,237 +23,234 @@ describe('agents', () => {
 
   it.each<Case>([
     [
-      'silent',
+      'an agent goes silent',
       fresh,
       rotten,
-      'ERROR AGENT: leaf01: status changed from Fresh to Rotten: not heard for 1m:30s; what is shown of this host is ' +
-        'from before',
+      'ERROR AGENT: leaf01: status changed from Fresh to Rotten: not heard for 1m:30s; the data shown for this host is stale',
     ],
     [
-      'heard again',
+      'an agent recovers',
       rotten,
       fresh,
       'INFO AGENT: leaf01: status changed from Rotten to Fresh: heard 2s ago (over)',
     ],
     [
-      'not to be heard',
+      'an agent is silent just after a write outage',
       fresh,
       waiting,
       'INFO AGENT: leaf01: status changed from Fresh to Waiting: not heard for 1m:30s, but the servers could take data ' +
-        'only for 3s; nothing is wrong with the agent as far as is known',
+        'only for 3s; no problem with the agent has been detected',
     ],
     [
-      'decommissioned',
+      'an agent is decommissioned',
       rotten,
       undefined,
       'INFO AGENT: leaf01: is not watched any more; it was Rotten (over)',
     ],
-    ['new', undefined, rotten, undefined],
-    ['as silent as before', rotten, { ...rotten, reason: 'not heard for 2m:0s' }, undefined],
-    ['in a row without a status', {}, fresh, undefined],
-  ])('%s', (_, before, after, told) => {
-    expect(line(toAgentEvent(changeOf('leaf01', before, after)))).toBe(told)
+    ['the row is new', undefined, rotten, undefined],
+    ['only the reason changes', rotten, { ...rotten, reason: 'not heard for 2m:0s' }, undefined],
+    ['the previous row has no status', {}, fresh, undefined],
+  ])('%s', (_, before, after, expected) => {
+    expect(formatEvent(toAgentEvent(createChange('leaf01', before, after)))).toBe(expected)
   })
 })
 
-describe('limits', () => {
-  const limited = { state: 'limited', why: 'it has 9 rows, and no host may have more' }
+describe('limit events', () => {
+  const limited = { state: 'limited', why: 'it has reached the per-host limit of 9 rows' }
   const free = { state: 'free' }
   it.each<Case>([
     [
-      'reached',
+      'a limit is reached',
       undefined,
       limited,
-      'ERROR AGENT: ts01: nothing more is taken of it: it has 9 rows, and no host may have more; its agent keeps what changes',
+      'ERROR AGENT: ts01: nothing more is taken of it: it has reached the per-host limit of 9 rows; updates are rejected and spooled on the agent',
     ],
-    ['for another reason', limited, { ...limited, why: 'x' }, undefined],
+    ['only the cause changes', limited, { ...limited, why: 'x' }, undefined],
     [
-      'not any more',
+      'a limit clears',
       limited,
       free,
-      'INFO AGENT: ts01: is below its limits again; what it kept is sent (over)',
+      'INFO AGENT: ts01: is below its limits again; the agent is sending its spooled changes (over)',
     ],
-    ['never', undefined, free, undefined],
-  ])('%s', (_, before, after, told) => {
-    expect(line(toAgentEvent(changeOf('limit reached', before, after)))).toBe(told)
+    ['no limit was reached', undefined, free, undefined],
+  ])('%s', (_, before, after, expected) => {
+    expect(formatEvent(toAgentEvent(createChange('limit reached', before, after)))).toBe(expected)
   })
 })
 
-describe('tables that cannot be read', () => {
+describe('collection failure events', () => {
   const unreadable = { state: 'unreadable', why: 'vtysh did not end within 10 s and was killed' }
   const error =
-    'ERROR AGENT: ts01: bgp cannot be read: vtysh did not end within 10 s and was killed; what is shown of it is from before'
+    'ERROR AGENT: ts01: bgp cannot be read: vtysh did not end within 10 s and was killed; the data shown for this table is stale'
   it.each<Case>([
-    ['of which it is news', undefined, unreadable, error],
-    ['once more', { state: 'readable' }, unreadable, error],
-    ['for another reason', unreadable, { ...unreadable, why: 'killed' }, undefined],
-    ['and can again', unreadable, { state: 'readable' }, 'INFO AGENT: ts01: bgp can be read again (over)'],
+    ['a table fails for the first time', undefined, unreadable, error],
+    ['a table fails again', { state: 'readable' }, unreadable, error],
+    ['only the cause changes', unreadable, { ...unreadable, why: 'killed' }, undefined],
+    ['a table recovers', unreadable, { state: 'readable' }, 'INFO AGENT: ts01: bgp can be read again (over)'],
     [
-      'of an agent that does not say any more',
+      'the agent stops reporting collection health',
       unreadable,
       undefined,
       'INFO AGENT: ts01: whether bgp can be read is not watched any more (over)',
     ],
-    ['of a host that is gone, and could be', { state: 'readable' }, undefined, undefined],
+    ['a healthy host is removed', { state: 'readable' }, undefined, undefined],
   ])('%s', (_, before, after, text) => {
-    const happening = toAgentEvent(changeOf('unreadable bgp', before, after))
-    expect(line(happening)).toBe(text)
-    if (happening) expect(happening).toMatchObject({ type: 'Agent', about: 'bgp' })
+    const draft = toAgentEvent(createChange('unreadable bgp', before, after))
+    expect(formatEvent(draft)).toBe(text)
+    if (draft) expect(draft).toMatchObject({ type: 'Agent', about: 'bgp' })
   })
 })
 
-describe('the master', () => {
+describe('master change events', () => {
   const first = { master: '10.0.0.5', why: 'failover: the master was lost', gapMs: null }
   const failover = { master: '10.0.0.6', why: 'failover: the master was lost', gapMs: 2113, exact: true }
 
   it.each<Case>([
     [
-      'lost',
+      'a failover',
       first,
       failover,
-      'WARNING CLUSTER: the master changed from 10.0.0.5 to 10.0.0.6 (failover: the master was lost); no write was ' +
-        'taken for 2113 ms; agents send again what was not acknowledged; see why 10.0.0.5 was lost',
+      'WARNING CLUSTER: the master changed from 10.0.0.5 to 10.0.0.6 (failover: the master was lost); writes were ' +
+        'unavailable for 2113 ms; agents resend unacknowledged changes; investigate why 10.0.0.5 failed',
     ],
     [
-      'handed over',
+      'a switchover',
       first,
       { master: '10.0.0.6', why: 'switchover', gapMs: 81, exact: true, stopped: false },
-      'INFO CLUSTER: switchover: the master changed from 10.0.0.5 to 10.0.0.6; no write was taken for 81 ms',
+      'INFO CLUSTER: switchover: the master changed from 10.0.0.5 to 10.0.0.6; writes were unavailable for 81 ms',
     ],
     [
-      'handed over, and nobody wrote in between',
+      'a switchover with an inexact write gap',
       first,
       { master: '10.0.0.6', why: 'switchover', gapMs: 1816, exact: false, stopped: false },
-      'INFO CLUSTER: switchover: the master changed from 10.0.0.5 to 10.0.0.6; no write was taken for at most 1816 ms',
+      'INFO CLUSTER: switchover: the master changed from 10.0.0.5 to 10.0.0.6; writes were unavailable for at most 1816 ms',
     ],
     [
-      'handed over when writes had stopped long before',
+      'a switchover during a write outage',
       first,
       { master: '10.0.0.6', why: 'switchover', gapMs: 65_000, exact: false, stopped: true },
-      'INFO CLUSTER: switchover: the master changed from 10.0.0.5 to 10.0.0.6; writes had stopped before, for at most 1m:5s',
+      'INFO CLUSTER: switchover: the master changed from 10.0.0.5 to 10.0.0.6; writes had already stopped, for at most 1m:5s',
     ],
     [
-      'after a full stop',
+      'an election after a full stop',
       first,
       { master: '10.0.0.5', why: 'election after a full stop', gapMs: null },
-      'WARNING CLUSTER: 10.0.0.5 is the master again (election after a full stop); agents send again what was not ' +
-        'acknowledged',
+      'WARNING CLUSTER: 10.0.0.5 is the master again (election after a full stop); agents resend unacknowledged changes',
     ],
-    ['of a new cluster', undefined, { master: '10.0.0.5' }, 'INFO CLUSTER: 10.0.0.5 is the master'],
-    ['with a gap that is known by now', failover, { ...failover, gapMs: 2200 }, undefined],
-    ['nobody knows', first, {}, undefined],
-  ])('%s', (_, before, after, told) => {
-    expect(line(toClusterEvent(changeOf('master', before, after)))).toBe(told)
+    ['the first master', undefined, { master: '10.0.0.5' }, 'INFO CLUSTER: 10.0.0.5 is the master'],
+    ['only the write gap changes', failover, { ...failover, gapMs: 2200 }, undefined],
+    ['the master is unknown', first, {}, undefined],
+  ])('%s', (_, before, after, expected) => {
+    expect(formatEvent(toClusterEvent(createChange('master', before, after)))).toBe(expected)
   })
 })
 
-describe('a server', () => {
+describe('server status events', () => {
   const ok = { status: 'ok', role: 'replica' }
   const lost = { status: 'unreachable: connection refused', role: 'replica' }
 
   it.each<Case>([
     [
-      'lost, a replica',
+      'a replica fails',
       ok,
       lost,
-      'ERROR CLUSTER: replica 10.0.0.7: status changed from ok to unreachable: connection refused; one copy less is ' +
-        'kept current, and writes go on only while a replica is left',
+      'ERROR CLUSTER: replica 10.0.0.7: status changed from ok to unreachable: connection refused; redundancy is ' +
+        'degraded, and writes continue only while at least one replica is connected',
     ],
     [
-      'lost, the master',
+      'the master fails',
       { ...ok, role: 'master' },
       { ...lost, role: 'master' },
-      'ERROR CLUSTER: master 10.0.0.7: status changed from ok to unreachable: connection refused; a replica takes over ' +
-        'if two servers are left, and agents keep their data until then',
+      'ERROR CLUSTER: master 10.0.0.7: status changed from ok to unreachable: connection refused; a replica is promoted ' +
+        'if two servers remain, and agents spool their changes until then',
     ],
     [
-      'lost, the master, whose place another has taken',
+      'the master fails and has been replaced',
       { ...ok, role: 'master' },
       lost,
       'ERROR CLUSTER: master 10.0.0.7: status changed from ok to unreachable: connection refused; another server is the ' +
         'master now',
     ],
     [
-      'back',
+      'the former master recovers',
       { ...lost, role: 'master' },
       ok,
       'INFO CLUSTER: replica 10.0.0.7: status changed from unreachable: connection refused to ok (over)',
     ],
     [
-      'back again',
+      'a replica recovers',
       lost,
       ok,
       'INFO CLUSTER: replica 10.0.0.7: status changed from unreachable: connection refused to ok (over)',
     ],
     [
-      'copying',
+      'a sync starts',
       ok,
       { ...ok, status: 'syncing 12%' },
       'WARNING CLUSTER: replica 10.0.0.7: status changed from ok to syncing 12%',
     ],
-    ['copying on', { ...ok, status: 'syncing 12%' }, { ...ok, status: 'syncing 80%' }, undefined],
-    ['coming back', lost, { ...ok, status: 'syncing 12%' }, undefined],
+    ['a sync progresses', { ...ok, status: 'syncing 12%' }, { ...ok, status: 'syncing 80%' }, undefined],
+    ['a failed server starts syncing', lost, { ...ok, status: 'syncing 12%' }, undefined],
     [
-      'copied and lost again',
+      'the link fails during a sync',
       { ...ok, status: 'syncing 12%' },
       { ...ok, status: 'link down' },
-      'ERROR CLUSTER: replica 10.0.0.7: status changed from syncing 12% to link down; one copy less is kept current, ' +
-        'and writes go on only while a replica is left',
+      'ERROR CLUSTER: replica 10.0.0.7: status changed from syncing 12% to link down; redundancy is degraded, ' +
+        'and writes continue only while at least one replica is connected',
     ],
     [
-      'without a quorum',
+      'the quorum is lost',
       ok,
       { ...ok, status: 'no quorum' },
-      'CRITICAL CLUSTER: replica 10.0.0.7: status changed from ok to no quorum: its Sentinel reaches no majority, so a ' +
-        'lost master may not be replaced until it does',
+      'CRITICAL CLUSTER: replica 10.0.0.7: status changed from ok to no quorum: its Sentinel cannot reach a majority, so ' +
+        'automatic failover may not work',
     ],
     [
-      'replaced',
+      'a server is replaced',
       lost,
       undefined,
       'INFO CLUSTER: replica 10.0.0.7 left the cluster; it was unreachable: connection refused (over)',
     ],
-    ['new', undefined, lost, undefined],
-    ['not judged for a moment', ok, { status: 'unknown', role: 'unknown' }, undefined],
-    ['in another role', ok, { ...ok, role: 'master' }, undefined],
-  ])('%s', (_, before, after, told) => {
-    expect(line(toClusterEvent(changeOf('server 10.0.0.7', before, after)))).toBe(told)
+    ['the row is new', undefined, lost, undefined],
+    ['the status is unknown', ok, { status: 'unknown', role: 'unknown' }, undefined],
+    ['only the role changes', ok, { ...ok, role: 'master' }, undefined],
+  ])('%s', (_, before, after, expected) => {
+    expect(formatEvent(toClusterEvent(createChange('server 10.0.0.7', before, after)))).toBe(expected)
   })
 })
 
-describe('writes', () => {
+describe('write availability events', () => {
   const taken = { taken: true, reason: '', since: 1_000_000 }
   const stopped = { taken: false, reason: 'no replica is connected', since: 1_100_000 }
 
   it.each<Case>([
     [
-      'stopped',
+      'writes stop',
       taken,
       stopped,
-      'CRITICAL CLUSTER: writes have stopped: no replica is connected; agents keep their data and send it when writes ' +
-        'are taken again',
+      'CRITICAL CLUSTER: writes have stopped: no replica is connected; agents spool their changes until writes resume',
     ],
     [
-      'taken again',
+      'writes resume',
       stopped,
       { ...taken, since: 1_165_000 },
-      'INFO CLUSTER: writes are taken again after 1m:5s without; agents send what they kept (over)',
+      'INFO CLUSTER: writes are taken again after an outage of 1m:5s; agents are sending their spooled changes (over)',
     ],
     [
-      'taken again, nobody knows since when',
+      'writes resume after an outage of unknown length',
       { taken: false },
       { taken: true },
-      'INFO CLUSTER: writes are taken again; agents send what they kept (over)',
+      'INFO CLUSTER: writes are taken again; agents are sending their spooled changes (over)',
     ],
-    ['stopped for another reason', stopped, { ...stopped, reason: 'disk full' }, undefined],
-    ['of the first reading', undefined, stopped, undefined],
-    ['in a row of wrong types', { taken: 'yes' }, { taken: 'no' }, undefined],
-  ])('%s', (_, before, after, told) => {
-    expect(line(toClusterEvent(changeOf('writes', before, after)))).toBe(told)
+    ['only the reason changes', stopped, { ...stopped, reason: 'disk full' }, undefined],
+    ['the row is new', undefined, stopped, undefined],
+    ['the row has mistyped fields', { taken: 'yes' }, { taken: 'no' }, undefined],
+  ])('%s', (_, before, after, expected) => {
+    expect(formatEvent(toClusterEvent(createChange('writes', before, after)))).toBe(expected)
   })
 })
 
-describe('names that are asked for', () => {
+describe('pending agent events', () => {
   const quiet = { state: 'quiet', detail: '' }
   const asked = { state: 'asked', detail: 'leaf01, leaf02' }
 
@@ -262,24 +259,24 @@ describe('names that are asked for', () => {
       'names',
       quiet,
       asked,
-      'WARNING CLUSTER: other agents ask for the names of hosts that are known: leaf01, leaf02; nothing of them ' +
-        'is taken; see: netq config ts show enrolment',
+      'WARNING CLUSTER: other agents ask for the names of hosts that are known: leaf01, leaf02; their data ' +
+        'is rejected; for details: netq config ts show enrollment',
     ],
     ['names', asked, quiet, 'INFO CLUSTER: no agent asks for the name of another any more (over)'],
     [
       'enrolment',
       quiet,
       asked,
-      'INFO CLUSTER: new hosts wait to be let in: leaf01, leaf02; see: netq config ts show enrolment',
+      'INFO CLUSTER: new hosts wait to be let in: leaf01, leaf02; for details: netq config ts show enrollment',
     ],
     ['enrolment', asked, quiet, 'INFO CLUSTER: no new host waits any more (over)'],
     ['enrolment', undefined, quiet, undefined],
-  ])('%s', (key, before, after, told) => {
-    expect(line(toClusterEvent(changeOf(key, before as Row, after as Row)))).toBe(told)
+  ])('%s', (key, before, after, expected) => {
+    expect(formatEvent(toClusterEvent(createChange(key, before as Row, after as Row)))).toBe(expected)
   })
 })
 
-describe('room', () => {
+describe('free space events', () => {
   const ok = { state: 'ok', detail: '40 % used' }
   const low = { state: 'low', detail: '91 % used' }
 
@@ -288,22 +285,22 @@ describe('room', () => {
       'memory',
       ok,
       low,
-      'WARNING CLUSTER: server 10.0.0.5: memory changed from ok to low (91 % used); when it is full, no write is taken; until then only the history is shortened',
+      'WARNING CLUSTER: server 10.0.0.5: memory changed from ok to low (91 % used); the change log is trimmed first, and writes stop once memory is full',
     ],
     [
       'disk',
       ok,
       low,
-      'ERROR CLUSTER: server 10.0.0.5: disk changed from ok to low (91 % used); when it is full, no write is taken: free some, or add to it',
+      'ERROR CLUSTER: server 10.0.0.5: disk changed from ok to low (91 % used); writes stop once the disk is full, so free up or add space',
     ],
     ['disk', low, ok, 'INFO CLUSTER: server 10.0.0.5: disk changed from low to ok (40 % used) (over)'],
     ['disk', low, { ...low, detail: '93 % used' }, undefined],
-  ])('%s %j %j', (kind, before, after, told) => {
-    expect(line(toClusterEvent(changeOf(`${kind} 10.0.0.5`, before, after)))).toBe(told)
+  ])('%s %j %j', (kind, before, after, expected) => {
+    expect(formatEvent(toClusterEvent(createChange(`${kind} 10.0.0.5`, before, after)))).toBe(expected)
   })
 })
 
-it('whatever a row has in it, a change is one line or nothing', () => {
+it('produces a single printable line or no event for any row contents', () => {
   const text = fc.string({ unit: 'binary' })
   const key = fc.oneof(
     text,
@@ -325,27 +322,28 @@ it('whatever a row has in it, a change is one line or nothing', () => {
   const row = fc.option(fc.dictionary(field, value) as fc.Arbitrary<Row>, { nil: undefined })
   fc.assert(
     fc.property(key, row, row, (name, before, after) => {
-      for (const happening of [toAgentEvent, toClusterEvent]) {
-        const happened = happening(changeOf(name, before, after))
-        if (!happened) continue
-        expect(happened.message).not.toMatch(/[\x00-\x1f\x7f-\x9f]/)
-        expect(happened.message.length).toBeLessThan(1000)
+      for (const draft of [toAgentEvent, toClusterEvent]) {
+        const event = draft(createChange(name, before, after))
+        if (!event) continue
+        expect(event.message).not.toMatch(/[\x00-\x1f\x7f-\x9f]/)
+        expect(event.message.length).toBeLessThan(1000)
       }
     }),
     { numRuns: 1000 },
   )
 })
 
-it('a status is judged by its value where the row has one, and by its words in a row of a former version', () => {
+it('classifies a status by its code, or by its text in a row from an older version', () => {
   const row = (status: string, code?: string) => ({
     status,
     role: 'replica',
     ...(code === undefined ? {} : { code }),
   })
-  const told = (before: Row, after: Row) => line(toClusterEvent(changeOf('server 10.0.0.7', before, after)))
-  expect(told(row('ok'), row('ok', 'ok'))).toBe(undefined)
-  expect(told(row('ok', 'ok'), row('loads its data', 'loading'))).toBe(
+  const expected = (before: Row, after: Row) =>
+    formatEvent(toClusterEvent(createChange('server 10.0.0.7', before, after)))
+  expect(expected(row('ok'), row('ok', 'ok'))).toBe(undefined)
+  expect(expected(row('ok', 'ok'), row('loads its data', 'loading'))).toBe(
     'WARNING CLUSTER: replica 10.0.0.7: status changed from ok to loads its data',
   )
-  expect(told(row('loading'), row('on fire', 'on-fire'))).toMatch(/^ERROR .* from loading to on fire;/)
+  expect(expected(row('loading'), row('on fire', 'on-fire'))).toMatch(/^ERROR .* from loading to on fire;/)
 })

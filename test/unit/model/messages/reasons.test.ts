@@ -17,57 +17,62 @@ import { encodeServerReport } from '../../../../src/model/protocol/peer-report.t
 import { parseJsonWithSchema } from '../../../../src/model/schemas.ts'
 import { A, B, C, member } from '../../../support/server/model/reports.ts'
 
-const overWire = (report: object) =>
+const roundTrip = (report: object) =>
   parseJsonWithSchema(peerResponseSchemas.report, JSON.stringify(report), 'no report')
-const waits = controllerReasons.create('waiting-for-server', {
+const waiting = controllerReasons.create('waiting-for-server', {
   server: C,
   why: unreachableReasons.create('no-answer', { server: C, ms: 1200 }),
 })
 const refusal = { id: 'p', reason: controllerReasons.create('several-new') }
-const mine = member(A, { doing: waits, refusal })
+const localReport = member(A, { doing: waiting, refusal })
 
-test('a reason arrives as the value that it was, and a former version finds its sentence', () => {
-  const wire = encodeServerReport(mine) as { doing: string; refusal: object }
-  expect(wire.doing).toBe(`waiting for ${C}: cts-auth on ${C} did not answer in 1200 ms`)
+test('sends a reason as a value, with its text for older versions', () => {
+  const wire = encodeServerReport(localReport) as { doing: string; refusal: object }
+  expect(wire.doing).toBe(`waiting for ${C}: cts-auth on ${C} did not respond within 1200 ms`)
   expect(wire.refusal).toMatchObject({
     id: 'p',
     sentence: 'Only one server can be replaced at a time. Nothing was changed',
   })
-  const heard = overWire(wire)
-  expect(heard.doing).toEqual(waits)
-  expect(heard.refusal).toEqual(refusal)
+  const received = roundTrip(wire)
+  expect(received.doing).toEqual(waiting)
+  expect(received.refusal).toEqual(refusal)
 })
 
 test.each([
-  ['of a former version says sentences only', undefined],
-  ['of a newer version has a code that is not known here', { code: 'waiting-for-the-moon', facts: {} }],
-  ['has facts of other kinds', { code: 'waiting-for-server', facts: { server: 7 } }],
+  ['has no code', undefined],
+  ['has an unknown code', { code: 'waiting-for-the-moon', facts: {} }],
+  ['has mistyped facts', { code: 'waiting-for-server', facts: { server: 7 } }],
   ['has no facts', { code: 'waiting-for-server' }],
-  ['is no value', 'waiting'],
-])('a reason that %s costs no more than the value', (_, reason) => {
-  const { doing, refusal } = encodeServerReport(mine) as { doing: string; refusal: { sentence: string } }
-  const changed = reason === undefined ? {} : { reason }
-  const { reason: _1, ...rest } = encodeServerReport(mine) as { reason: unknown }
-  const heard = overWire({
+  ['is not an object', 'waiting'],
+])('falls back to the text of a reason that %s', (_, reason) => {
+  const { doing, refusal } = encodeServerReport(localReport) as {
+    doing: string
+    refusal: { sentence: string }
+  }
+  const extra = reason === undefined ? {} : { reason }
+  const { reason: _1, ...rest } = encodeServerReport(localReport) as { reason: unknown }
+  const received = roundTrip({
     ...rest,
-    ...changed,
-    refusal: { id: 'p', sentence: refusal.sentence, ...changed },
+    ...extra,
+    refusal: { id: 'p', sentence: refusal.sentence, ...extra },
   })
-  expect(heard.doing).toEqual(controllerReasons.create('said', { sentence: doing }))
-  // Words that are always the same are a code, too.
-  expect(heard.refusal).toEqual({ id: 'p', reason: controllerReasons.create('several-new') })
-  expect(overWire({ ...rest, doing: 'this server is the master' }).doing).toEqual(
+  expect(received.doing).toEqual(controllerReasons.create('said', { sentence: doing }))
+  // Fixed text is mapped back to its code.
+  expect(received.refusal).toEqual({ id: 'p', reason: controllerReasons.create('several-new') })
+  expect(roundTrip({ ...rest, doing: 'this server is the master' }).doing).toEqual(
     controllerReasons.create('idle'),
   )
 })
 
-test('what a peer says in a fact is fit for a terminal', () => {
+test('replaces control characters in facts from a peer', () => {
   const reason = controllerReasons.create('failed', { problem: 'a\x1b[2Jb' })
-  expect(controllerReasons.format(overWire({ ...encodeServerReport(mine), reason }).doing)).toBe('a?[2Jb')
+  expect(controllerReasons.format(roundTrip({ ...encodeServerReport(localReport), reason }).doing)).toBe(
+    'a?[2Jb',
+  )
 })
 
-/** One of each code that can be seen of a server, and how it reads. */
-const seen: readonly (readonly [ServerStatus, string])[] = [
+/** Every status that a server can have, with its text. */
+const statusTexts: readonly (readonly [ServerStatus, string])[] = [
   ...(
     [
       ['ok', 'ok'],
@@ -92,7 +97,7 @@ const seen: readonly (readonly [ServerStatus, string])[] = [
       ['stale-sentinel', 'stale sentinel'],
       ['no-quorum', 'no quorum'],
     ] as const
-  ).map(([code, words]): [ServerStatus, string] => [serverStatuses.create(code), words]),
+  ).map(([code, text]): [ServerStatus, string] => [serverStatuses.create(code), text]),
   [
     serverStatuses.create('unreachable', { why: unreachableReasons.create('said', { sentence: 'no' }) }),
     'unreachable: no',
@@ -104,13 +109,13 @@ const seen: readonly (readonly [ServerStatus, string])[] = [
   [serverStatuses.create('not-heard', { by: B }), `not heard by ${B}`],
 ]
 
-test.each(seen)('the status %o is known by its words, too: %s', (status, words) => {
-  expect(serverStatuses.format(status)).toBe(words)
-  expect(decodeStatus({ status: words })).toEqual(status)
+test.each(statusTexts)('decodes the status %o from its text: %s', (status, text) => {
+  expect(serverStatuses.format(status)).toBe(text)
+  expect(decodeStatus({ status: text })).toEqual(status)
   expect(decodeStatus(JSON.parse(JSON.stringify(encodeStatus(status))))).toEqual(status)
 })
 
-test('a status of a newer version keeps its words, and is bad until it is known', () => {
+test('keeps the text of a status from a newer version and treats it as an error', () => {
   const newer = decodeStatus({ status: 'on fire', state: { code: 'on-fire', facts: {} } })
   expect(serverStatuses.format(newer)).toBe('on fire')
   expect([toStatusLevel(newer.code), isRedisUnresponsive(newer), isWriteOutage(newer)]).toEqual([
@@ -120,21 +125,21 @@ test('a status of a newer version keeps its words, and is bad until it is known'
   ])
 })
 
-test('what changes by itself is left out of a steady status', () => {
-  const of = (words: string) => serverStatuses.format(stripVolatileFacts(decodeStatus({ status: words })))
-  expect(of('unreachable: no answer within 1.2 s')).toBe('unreachable')
-  expect(of('syncing 42%')).toBe('syncing')
+test('strips the volatile facts from a status', () => {
+  const strip = (text: string) => serverStatuses.format(stripVolatileFacts(decodeStatus({ status: text })))
+  expect(strip('unreachable: no answer within 1.2 s')).toBe('unreachable')
+  expect(strip('syncing 42%')).toBe('syncing')
   expect(serverStatuses.format(serverStatuses.create('not-heard', { by: B, seconds: 64 }))).toBe(
     `not heard by ${B} for 1m:4s`,
   )
   expect(
     serverStatuses.format(stripVolatileFacts(serverStatuses.create('not-heard', { by: B, seconds: 64 }))),
   ).toBe(`not heard by ${B}`)
-  expect(of(`not heard by ${B} for 1m:4s`)).toBe(`not heard by ${B}`)
-  expect(of('link down')).toBe('link down')
+  expect(strip(`not heard by ${B} for 1m:4s`)).toBe(`not heard by ${B}`)
+  expect(strip('link down')).toBe('link down')
 })
 
-test('the view of a cts-auth that has not been started since the upgrade is understood', () => {
+test('parses the cluster view of a cts-auth that predates status codes', () => {
   const server = { server: A, role: 'master', status: 'no writes: no replica' }
   const view = clusterViewSchema.parse({ self: A, formed: true, servers: [server] })
   expect(view.servers[0]!.status).toEqual(serverStatuses.create('no-writes-replica'))

@@ -3,21 +3,21 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { type ServerStatus, serverStatuses } from '../../../../src/model/messages/server-status.ts'
 
-const page = readFileSync(join(import.meta.dirname, '../../../../docs/operations.md'), 'utf8')
-/** What stands in the words of some of them, as the page has it. */
+const documentation = readFileSync(join(import.meta.dirname, '../../../../docs/operations.md'), 'utf8')
+/** The sample facts that the documentation uses. */
 const facts = { percent: 42, server: '127.0.0.6', by: '127.0.0.5', seconds: 7 }
-/** Not in the column Status of this version. */
+/** This version never shows these in the Status column. */
 const NOT_SHOWN: readonly string[] = ['unknown', 'said']
 
 it.each(serverStatuses.codes.filter((code) => !NOT_SHOWN.includes(code)))(
-  'operations.md says what the status %s means, and what to do',
+  'operations.md documents the status %s',
   (code) => {
-    const words = serverStatuses.format({ code, facts } as unknown as ServerStatus)
-    const named = [`\`${words}\``, `\`${words}: ...\``]
-    const rows = page.split('\n').filter((line) => line.startsWith('| `'))
+    const text = serverStatuses.format({ code, facts } as unknown as ServerStatus)
+    const spellings = [`\`${text}\``, `\`${text}: ...\``]
+    const rows = documentation.split('\n').filter((line) => line.startsWith('| `'))
     expect(
-      rows.filter((row) => named.some((name) => row.includes(name))),
-      words,
+      rows.filter((row) => spellings.some((name) => row.includes(name))),
+      text,
     ).toHaveLength(1)
   },
 )

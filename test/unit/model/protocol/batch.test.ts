@@ -12,7 +12,7 @@ import {
   splitPayload,
 } from '../../../../src/model/protocol/batch.ts'
 
-/** What may stand in a line's field: anything but what ends a field or a line. */
+/** A field may contain anything but tabs and newlines. */
 const field = fc.string({ unit: 'binary', minLength: 1 }).filter((text) => !/[\t\n]/.test(text))
 
 const change: fc.Arbitrary<BatchLine> = fc.oneof(
@@ -24,32 +24,32 @@ const change: fc.Arbitrary<BatchLine> = fc.oneof(
   fc.record({ op: fc.constant('G' as const), from: fc.nat(), to: fc.nat(), reason: field }),
 ) as fc.Arbitrary<BatchLine>
 
-function textOf(one: BatchLine): string {
-  switch (one.op) {
+function encodeLine(line: BatchLine): string {
+  switch (line.op) {
     case 'P':
-      return batchLines.put(one.table, one.key, one.row)
+      return batchLines.put(line.table, line.key, line.row)
     case 'S':
-      return batchLines.syncRow(one.table, one.key, one.row)
+      return batchLines.syncRow(line.table, line.key, line.row)
     case 'A':
-      return batchLines.sample(one.key, one.row)
+      return batchLines.sample(line.key, line.row)
     case 'D':
-      return batchLines.delete(one.table, one.key)
+      return batchLines.delete(line.table, line.key)
     case 'B':
-      return batchLines.beginSync(one.table)
+      return batchLines.beginSync(line.table)
     case 'E':
-      return batchLines.endSync(one.table)
+      return batchLines.endSync(line.table)
     case 'X':
-      return `X\t${one.reason}`
+      return `X\t${line.reason}`
     case 'G':
-      return batchLines.gap(one.from, one.to, one.reason)
+      return batchLines.gap(line.from, line.to, line.reason)
   }
 }
 
-it('what is written is what is read', () => {
+it('round-trips batch lines', () => {
   fc.assert(
     fc.property(fc.array(change, { minLength: 1, maxLength: 600 }), (changes) => {
       const payloads = new PayloadBuilder()
-      for (const one of changes) payloads.add(textOf(one))
+      for (const line of changes) payloads.add(encodeLine(line))
       expect(payloads.finish().flatMap(parsePayload)).toEqual(changes)
     }),
     { numRuns: 50 },
@@ -57,13 +57,13 @@ it('what is written is what is read', () => {
 })
 
 it.each(['', 'Y\tlink\tswp1\t{}', 'P\tlink\tswp1', 'P\t\tswp1\t{}', 'D\tlink', 'B', 'link'])(
-  'a line that is none is read as nothing: %j',
+  'rejects the malformed line %j',
   (text) => {
     expect(parseBatchLine(text)).toBeUndefined()
   },
 )
 
-it('a gap follows the last number before it', () => {
+it('creates a gap batch that follows the last batch before the gap', () => {
   expect(createGapBatch(5, 9, 1000, 'the spool was full')).toEqual({
     prev: 4,
     seq: 9,
@@ -72,27 +72,27 @@ it('a gap follows the last number before it', () => {
   })
 })
 
-it('an entry of the log is read by the names of its fields, whatever follows them', () => {
+it('parses a log entry by field name and ignores unknown fields', () => {
   const fields = ['h', 'leaf01', 'p', '1', 'q', '2', 't', '1000', 'd', 'D\tlink\ta\nD\tlink\tb']
-  const read = {
+  const expected = {
     id: '5-0',
     host: 'leaf01',
     prev: 1,
     seq: 2,
-    // Not after the master was told of it, whatever the agent's clock says.
+    // Capped at the entry's time, whatever the agent's clock says.
     changed: 5,
     text: 'D\tlink\ta\nD\tlink\tb',
     resent: false,
     before: [],
   }
-  expect(parseLogEntry(['5-0', fields])).toEqual(read)
-  expect(splitPayload(read.text)).toHaveLength(2)
+  expect(parseLogEntry(['5-0', fields])).toEqual(expected)
+  expect(splitPayload(expected.text)).toHaveLength(2)
   expect(parseLogEntry(['5000-0', [...fields, 'c', '900']]).changed).toBe(900)
-  const more = [...fields, 'r', '1', 'o', '{"mtu":1}\n', 'newer', 'x']
-  expect(parseLogEntry(['5-0', more])).toEqual({ ...read, resent: true, before: ['{"mtu":1}', ''] })
+  const extended = [...fields, 'r', '1', 'o', '{"mtu":1}\n', 'newer', 'x']
+  expect(parseLogEntry(['5-0', extended])).toEqual({ ...expected, resent: true, before: ['{"mtu":1}', ''] })
 })
 
-it('a stored row is its times and its text', () => {
+it('parses a stored row into its timestamps and text', () => {
   const row = '{"a":"x y z"}'
   expect(parseStoredRowText(`1795446667087 1795446667000 ${row}`)).toEqual({
     taken: 1795446667087,
