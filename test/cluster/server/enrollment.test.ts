@@ -27,9 +27,9 @@ afterAll(() => cluster.end())
 const ts = (on: string, ...words: string[]) => cluster.netq(on, 'config', 'ts', ...words)
 const link = findTable('link')!
 
-/** A node: the real agent with one interface, and its files in a folder of its own. */
-function node(host: string, folder: string, ifname: string) {
-  const root = join(cluster.folder, 'nodes', folder)
+/** Starts a real agent with one interface and its own state directory. */
+function startNode(host: string, directory: string, ifname: string) {
+  const root = join(cluster.folder, 'nodes', directory)
   const row = { ...Object.fromEntries(link.fields.map((field) => [field, null])), interface: ifname }
   let seen = 0
   const agent = createLabAgent({
@@ -61,7 +61,7 @@ function node(host: string, folder: string, ifname: string) {
     status,
     acknowledged: () => seen,
     is: (state: AgentStatus['state']) =>
-      until(`${folder} is ${state}`, () => {
+      until(`${directory} is ${state}`, () => {
         if (status()?.state === state) return true
         throw new Error(status()?.sentence)
       }),
@@ -74,21 +74,21 @@ async function masterServer() {
   return { server, keys: buildStoreKeys(readSecrets(server.paths)!.prefix) }
 }
 
-/** The interfaces that a server shows of a host. */
-async function shown(on: string, host: string): Promise<string> {
+/** Returns a host's interfaces as shown by one server. */
+async function fetchInterfaces(on: string, host: string): Promise<string> {
   const { out } = await cluster.netq(on, host, 'show', 'interfaces', 'json')
   return ((JSON.parse(out).link ?? []) as { interface: string }[]).map((row) => row.interface).join()
 }
-const everywhere = (host: string, interfaces: string) =>
+const waitForInterfaces = (host: string, interfaces: string) =>
   until(`every server shows ${interfaces} of ${host}`, async () => {
-    const all = await Promise.all(['ts01', 'ts02', 'ts03'].map((on) => shown(on, host)))
-    if (all.every((one) => one === interfaces)) return true
+    const all = await Promise.all(['ts01', 'ts02', 'ts03'].map((on) => fetchInterfaces(on, host)))
+    if (all.every((item) => item === interfaces)) return true
     throw new Error(all.join(' | '))
   })
 
-test('attack 3: who takes the name of a silent host is refused, and its rows and numbers stay', async () => {
-  const real = node('leaf01', 'silent', 'swp1')
-  await everywhere('leaf01', 'swp1')
+test("an impostor cannot take a silent host's name, and its rows and sequence number are kept", async () => {
+  const real = startNode('leaf01', 'silent', 'swp1')
+  await waitForInterfaces('leaf01', 'swp1')
   expect(statSync(real.paths.agentSecret).mode & 0o777).toBe(0o600)
   await real.stop()
   const { server, keys } = await masterServer()
@@ -102,16 +102,16 @@ test('attack 3: who takes the name of a silent host is refused, and its rows and
         new IngestSession('', rogue, host, randomUUID()).hello(Date.now(), { secret }),
       ).rejects.toThrow('leaf01 belongs to another agent')
   expect(await callAsAdmin(server, 'redis', 'HGET', keys.agent('leaf01'), 'mark')).toBe(before)
-  const again = node('leaf01', 'silent', 'swp2')
-  await everywhere('leaf01', 'swp2')
+  const again = startNode('leaf01', 'silent', 'swp2')
+  await waitForInterfaces('leaf01', 'swp2')
   expect(again.status()).toMatchObject({ state: 'connected' })
 })
 
-test('a node that was reinstalled asks, is shown, and is let in by an operator; its numbers go on', async () => {
-  const first = node('leaf02', 'before', 'swp1')
-  await everywhere('leaf02', 'swp1')
+test('a reinstalled node is listed as pending, and continues the sequence once approved', async () => {
+  const first = startNode('leaf02', 'before', 'swp1')
+  await waitForInterfaces('leaf02', 'swp1')
   await first.stop()
-  const second = node('leaf02', 'after', 'swp9')
+  const second = startNode('leaf02', 'after', 'swp9')
   await second.is('refused')
   const { sentence, asks, fingerprint } = second.status()!
   expect({ sentence, asks }).toEqual({
@@ -120,7 +120,7 @@ test('a node that was reinstalled asks, is shown, and is let in by an operator; 
     asks: true,
   })
   expect(fingerprint).toMatch(/^([0-9A-F]{4}-){3}[0-9A-F]{4}$/)
-  await until('ts02 shows that it asks', async () => {
+  await until('ts02 shows the pending agent', async () => {
     const { err } = await cluster.netq('ts02', 'leaf02', 'show', 'agents')
     return new RegExp(
       `^ASKING: another agent calls itself leaf02, at 127[.0-9]+ as it says, with the fingerprint ${fingerprint}, for \\d+s; ` +
@@ -130,7 +130,7 @@ test('a node that was reinstalled asks, is shown, and is let in by an operator; 
   })
   const { out } = await cluster.netq('ts03', 'leaf02', 'show', 'agents', 'json')
   expect(JSON.parse(out).agents).toMatchObject([{ hostname: 'leaf02', asking: { fingerprint } }])
-  expect(await shown('ts01', 'leaf02')).toBe('swp1')
+  expect(await fetchInterfaces('ts01', 'leaf02')).toBe('swp1')
   const plan = await ts('ts03', 'accept', 'agent', 'leaf02')
   expect(plan.out).toContain(`leaf02 would be the agent with the fingerprint ${fingerprint}, at 127.`)
   expect(await ts('ts03', 'accept', 'agent', 'Leaf02', 'yes')).toMatchObject({
@@ -138,29 +138,29 @@ test('a node that was reinstalled asks, is shown, and is let in by an operator; 
     out: 'leaf02 is accepted; an agent that waits comes within 10 s.\n',
   })
   await second.is('connected')
-  await everywhere('leaf02', 'swp9')
+  await waitForInterfaces('leaf02', 'swp9')
   await until('it is acknowledged', () => second.acknowledged() > 0)
   const { server, keys } = await masterServer()
   const log = (await callAsAdmin(server, 'redis', 'XRANGE', keys.log, '-', '+')) as [string, string[]][]
-  const own = log
+  const hostEntries = log
     .map(([, fields]) => Object.fromEntries(pairs(fields)))
     .filter(({ h, q }) => h === 'leaf02' && q !== '0')
-  const jumps = own.filter(({ p }, i) => i > 0 && p !== own[i - 1]!.q)
-  expect(own.length).toBeGreaterThan(1)
+  const jumps = hostEntries.filter(({ p }, i) => i > 0 && p !== hostEntries[i - 1]!.q)
+  expect(hostEntries.length).toBeGreaterThan(1)
   expect(jumps).toEqual([])
 
-  const former = node('leaf02', 'before', 'swp1')
-  await former.is('refused')
-  expect(await shown('ts01', 'leaf02')).toBe('swp9')
-  // By the fingerprint that its own screen says, though another may be listed.
-  const named = ['accept', 'agent', 'leaf02', 'fingerprint', former.status()!.fingerprint!]
-  expect(await ts('ts02', ...named, 'yes')).toMatchObject({ status: 0 })
-  await former.is('connected')
-  await everywhere('leaf02', 'swp1')
+  const previous = startNode('leaf02', 'before', 'swp1')
+  await previous.is('refused')
+  expect(await fetchInterfaces('ts01', 'leaf02')).toBe('swp9')
+  // Approve by the fingerprint from the node's own status, because a different agent may be listed.
+  const match = ['accept', 'agent', 'leaf02', 'fingerprint', previous.status()!.fingerprint!]
+  expect(await ts('ts02', ...match, 'yes')).toMatchObject({ status: 0 })
+  await previous.is('connected')
+  await waitForInterfaces('leaf02', 'swp1')
   await second.is('refused')
 })
 
-test('upgrade: an agent that said hello as build f0105f5 does, under a name in capitals, goes on', async () => {
+test('an agent of build f0105f5 with an uppercase hostname keeps its identity after an upgrade', async () => {
   const { server, keys } = await masterServer()
   const root = join(cluster.folder, 'nodes', 'old')
   const id = randomUUID()
@@ -170,8 +170,8 @@ test('upgrade: an agent that said hello as build f0105f5 does, under a name in c
   expect(await callAsAdmin(server, 'redis', 'HGET', keys.owners, 'leaf03')).toBeNull()
   const state = { id, configured: cluster.addresses.slice(0, 3), learned: [], cluster: '' }
   replaceFile(resolvePaths(root).agentState, JSON.stringify(state))
-  const upgraded = node('leaf03', 'old', 'swp3')
-  await everywhere('leaf03', 'swp3')
+  const upgraded = startNode('leaf03', 'old', 'swp3')
+  await waitForInterfaces('leaf03', 'swp3')
   expect(upgraded.status()).toMatchObject({ state: 'connected' })
   expect(await callAsAdmin(server, 'redis', 'HGET', keys.owners, 'leaf03')).toMatch(/^[0-9a-f]{40}$/)
   await expect(new IngestSession('', old, 'Leaf03', id).hello(Date.now())).rejects.toThrow(
@@ -179,24 +179,24 @@ test('upgrade: an agent that said hello as build f0105f5 does, under a name in c
   )
 })
 
-test('new hosts wait for an operator, or come with a token, as is chosen; those that are known stay', async () => {
-  const known = node('leaf04', 'known', 'swp4')
+test('the enrollment mode requires approval or a token for new hosts, and leaves existing hosts alone', async () => {
+  const known = startNode('leaf04', 'known', 'swp4')
   await known.is('connected')
   expect(await ts('ts02', 'set', 'enrolment', 'approve')).toMatchObject({
     status: 0,
     out: 'New hosts wait until an operator lets them in. Hosts that are known stay.\n',
   })
   await until('ts01 has it', async () => /\(approve\)/.test((await ts('ts01', 'show', 'enrolment')).out))
-  const fresh = node('vm1', 'vm1', 'eth0')
+  const fresh = startNode('vm1', 'vm1', 'eth0')
   await fresh.is('refused')
   await until('ts03 lists it', async () => {
     const { out } = await ts('ts03', 'show', 'enrolment', 'json')
     const { enrolment, asking } = JSON.parse(out)
-    const named = asking.find((one: { hostname: string }) => one.hostname === 'vm1')
-    return enrolment === 'approve' && named?.fingerprint === fresh.status()!.fingerprint && !named.known
+    const match = asking.find((item: { hostname: string }) => item.hostname === 'vm1')
+    return enrolment === 'approve' && match?.fingerprint === fresh.status()!.fingerprint && !match.known
   })
   expect((await ts('ts03', 'show', 'enrolment')).out).toMatch(
-    /\nvm1 +to be let in +\d+s +\d+s ago +127[.0-9]+ +/,
+    /\nvm1 +enrollment +\d+s +\d+s ago +127[.0-9]+ +/,
   )
   expect((await cluster.netq('ts03', 'show', 'agents')).err).toContain(
     'ASKING: 1 new host waits to be let in: netq config ts show enrolment',
@@ -207,19 +207,19 @@ test('new hosts wait for an operator, or come with a token, as is chosen; those 
   })
   expect(await ts('ts01', 'accept', 'agent', 'vm*', 'yes')).toMatchObject({ status: 0 })
   await fresh.is('connected')
-  await everywhere('vm1', 'eth0')
+  await waitForInterfaces('vm1', 'eth0')
   expect(known.status()).toMatchObject({ state: 'connected' })
 
   expect(await ts('ts01', 'set', 'enrolment', 'token')).toMatchObject({ status: 0 })
-  const made = await ts('ts03', 'add', 'enrolment-token', 'rack7')
-  expect(made.out).toMatch(/^enrol_[\w-]{43}\n$/)
-  expect(made.err).toMatch(/^This is the enrolment token rack7\. It is shown this once\./)
+  const created = await ts('ts03', 'add', 'enrolment-token', 'rack7')
+  expect(created.out).toMatch(/^enrol_[\w-]{43}\n$/)
+  expect(created.err).toMatch(/^This is the enrolment token rack7\. It is shown this once\./)
   expect(await ts('ts02', 'add', 'enrolment-token', 'rack7')).toMatchObject({ status: 1 })
   const root = join(cluster.folder, 'nodes', 'vm2')
-  replaceFile(resolvePaths(root).agentToken, made.out, 0o600)
-  const withToken = node('vm2', 'vm2', 'eth0')
+  replaceFile(resolvePaths(root).agentToken, created.out, 0o600)
+  const withToken = startNode('vm2', 'vm2', 'eth0')
   await withToken.is('connected')
-  const without = node('vm3', 'vm3', 'eth0')
+  const without = startNode('vm3', 'vm3', 'eth0')
   await without.is('refused')
   expect(without.status()!.sentence).toMatch(
     /^the servers do not know vm3, and take new hosts with a token only/,
@@ -234,7 +234,7 @@ test('new hosts wait for an operator, or come with a token, as is chosen; those 
     'vm4 would be let in with the fingerprint ABCD-EF01-2345-6789, whenever it comes.\n',
   )
   expect(await ts('ts02', ...early, 'yes')).toMatchObject({ status: 0 })
-  await until('ts01 shows whom it waits for', async () =>
+  await until('ts01 shows the pre-approved host', async () =>
     /^vm4 +ABCD-EF01-2345-6789$/m.test((await ts('ts01', 'show', 'enrolment')).out),
   )
   expect(await cluster.netq('ts01', 'decommission', 'VM4', 'yes')).toMatchObject({
@@ -245,12 +245,12 @@ test('new hosts wait for an operator, or come with a token, as is chosen; those 
   await without.is('connected')
 })
 
-test('no secret and no token is in a log, a backup or a support archive', async () => {
+test('an agent secret appears in no file on any server', async () => {
   const secret = readFileIfExists(join(cluster.folder, 'nodes', 'vm1', 'var/lib/netq/agent/secret'))!.trim()
   const folders = cluster.servers.map(({ paths }) => paths.root).filter((root) => existsSync(root))
-  // 1: it is not there; 2: a file went while grep looked. A secret may begin with a dash.
-  for (const folder of folders)
-    await expect.poll(() => spawnSync('grep', ['-rqF', '-e', secret, folder]).status).toBe(1)
+  // grep exits with 1 for no match, and 2 if a file vanished meanwhile. A secret may start with a dash.
+  for (const directory of folders)
+    await expect.poll(() => spawnSync('grep', ['-rqF', '-e', secret, directory]).status).toBe(1)
 })
 
 function pairs(fields: readonly string[]): [string, string][] {

@@ -4,7 +4,7 @@ import { PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../../../src/model
 import { type AdminApiDeps, createAdminApi } from '../../../../src/server/api/routes.ts'
 import { A, asMaster, B, C, D, healthy, ORDER } from '../../../support/server/model/reports.ts'
 
-/** The configuration of A, a member of three: no server behind it, only what they say. */
+/** The admin API of A, a member of three servers, backed by fake reports. */
 const api = createAdminApi({
   self: A,
   address: A,
@@ -28,24 +28,35 @@ const E = '10.0.0.9'
 
 test.each<[what: string, path: string, body: string | object, status: number, code: string, detail: RegExp]>([
   ['no addresses', '/v1/servers', {}, 400, 'addresses-missing', /^The addresses are missing/],
-  ['an address that is none', '/v1/servers', { addresses: ['ts01', B, C] }, 400, 'bad-addresses', /ts01/],
-  ['another list', '/v1/servers', { addresses: [D, B, C] }, 400, 'not-this-server', /^None of /],
-  ['half a question', '/v1/servers', '{"addresses":', 400, 'malformed', /JSON/],
-  ['a restore of nothing', '/v1/restore', {}, 400, 'file-missing', /^The file is missing/],
-  ['samples of everything', '/v1/stats/ask', { server: B }, 400, 'malformed', /no question about statistics/],
+  ['an invalid address', '/v1/servers', { addresses: ['ts01', B, C] }, 400, 'bad-addresses', /ts01/],
   [
-    ...(['samples of a stranger', '/v1/stats/ask', { server: E, what: 'holding', from: 0, to: 1 }] as const),
+    'a list without this server',
+    '/v1/servers',
+    { addresses: [D, B, C] },
+    400,
+    'not-this-server',
+    /^None of /,
+  ],
+  ['truncated JSON', '/v1/servers', '{"addresses":', 400, 'malformed', /JSON/],
+  ['a restore without a file', '/v1/restore', {}, 400, 'file-missing', /^The file is missing/],
+  [
+    'an incomplete statistics query',
+    '/v1/stats/ask',
+    { server: B },
+    400,
+    'malformed',
+    /invalid statistics query/,
+  ],
+  [
+    ...([
+      'a statistics query for a non-member',
+      '/v1/stats/ask',
+      { server: E, what: 'holding', from: 0, to: 1 },
+    ] as const),
     ...([404, 'no-other-server', /10\.0\.0\.9 is no other server/] as const),
   ],
-  [
-    'a server that is none',
-    '/v1/servers/show',
-    { address: E },
-    404,
-    'no-server',
-    /^10\.0\.0\.9 is not a server/,
-  ],
-  ['what nobody knows', '/v1/coffee', {}, 404, 'no-question', /\/v1\/coffee/],
+  ['an unknown server', '/v1/servers/show', { address: E }, 404, 'no-server', /^10\.0\.0\.9 is not a server/],
+  ['an unknown path', '/v1/coffee', {}, 404, 'no-question', /\/v1\/coffee/],
   ['two new servers', '/v1/servers', { addresses: [A, D, E] }, 409, 'several-new', / are new, and only one/],
   [
     'a new server first',
@@ -55,15 +66,15 @@ test.each<[what: string, path: string, body: string | object, status: number, co
     'new-first',
     /is new and cannot be the first/,
   ],
-  ['the history of no Redis', '/v1/history', {}, 503, 'failed', /^redis runs, but it does not answer$/],
-])('%s is refused with a code, and with a sentence', async (_, url, payload, status, code, detail) => {
+  ['a request while Redis is down', '/v1/history', {}, 503, 'failed', /^redis runs, but it does not answer$/],
+])('%s is rejected with a code and a message', async (_, url, payload, status, code, detail) => {
   const headers = { 'content-type': 'application/json' }
-  const answer = await api.inject({ method: 'POST', url, headers, payload })
-  expect([answer.statusCode, answer.headers['content-type']]).toEqual([
+  const response = await api.inject({ method: 'POST', url, headers, payload })
+  expect([response.statusCode, response.headers['content-type']]).toEqual([
     status,
     expect.stringContaining(PROBLEM_CONTENT_TYPE),
   ])
-  const problem = answer.json<ProblemDetails>()
+  const problem = response.json<ProblemDetails>()
   expect(problem).toMatchObject({ type: 'about:blank', status, code, title: expect.any(String) })
   expect(problem.detail).toMatch(detail)
   expect(problem.title).not.toBe('Error')
