@@ -38,14 +38,13 @@ export interface NotifierApiDeps {
   readonly log: Log
   readonly settingsSync: NotifierSettingsSync
   view(): Promise<ClusterView>
-  /** That of the master by this view. Rejects with a sentence. */
+  /** Returns the store of the master in this view. Rejects if there is no master. */
   master(view: ClusterView): Promise<MasterStore>
 }
 
-/** How long a receiver may take for a test, in milliseconds. */
 const TEST_TIMEOUT_MS = 10_000
 
-/** What `netq config ts ... notifier ...` asks of cts-auth. */
+/** Registers the cts-auth routes behind `netq config ts ... notifier ...`. */
 export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierApiDeps): void {
   const { paths, services, local, log } = deps
   const text = 'text/plain'
@@ -73,7 +72,7 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
       ? toRedactedOverview(overview)
       : reply.type(text).send(formatNotifierOverview(overview, paths.notifierLog, Date.now()))
   })
-  // For the completion at a prompt.
+  // Supplies names for shell completion.
   server.post('/v1/notifier/names', async (): Promise<CompletionNames> => {
     const { integrations, filters, silences } = await readNotifierSettings(await local.store())
     const byType = Object.groupBy(integrations, ({ type }) => type)
@@ -99,8 +98,7 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
       return reply.type(text).send(explanation.lines.map((line) => `${line}\n`).join(''))
     },
   )
-  // Of the notifier of this server: it told of what the store could not take, and the master's is asked to
-  // write it down.
+  // The local notifier calls this to have the master record notifications sent during a write outage.
   server.post('/v1/notifier/record', { bodyLimit: MAX_NOTIFIER_BODY_BYTES }, async (request) => {
     const { records } = validateRequest(
       peerRequestSchemas.notifier.options[2],
@@ -136,8 +134,7 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
 }
 
 /**
- * Changes the settings of all servers, from those of now; what was edited by hand on this server is taken in
- * first.
+ * Applies an edit to the cluster-wide settings. Manual changes to the local netq.yml are synchronized first.
  */
 async function editSettings(deps: NotifierApiDeps, change: NotifierEdit): Promise<CommandResult[]> {
   const { settingsSync } = deps
@@ -159,15 +156,13 @@ async function editSettings(deps: NotifierApiDeps, change: NotifierEdit): Promis
         ...(view.formed ? [commandResults.create('used-by-all', { servers: view.servers.length })] : []),
       ]
     } catch (error) {
-      // Somebody else was faster: the same again, from theirs.
+      // On a concurrent change, retry from the new version.
       if (!(error instanceof VersionConflictError)) throw error
     }
   }
 }
 
-/**
- * The sections as they are kept. Throws Declined if they make no sense; there is no file and line to name.
- */
+/** Validates and serializes the sections. Errors have no file or line, because the input is a command. */
 async function validateSections(sections: EditableSections): Promise<string> {
   try {
     return serializeSections(

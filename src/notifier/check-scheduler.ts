@@ -14,19 +14,18 @@ import { formatValidationResultField } from '../store/settings/validations.ts'
 import { CLUSTER_PSEUDO_HOST } from './observer.ts'
 import type { NotifierConnections, Observation } from './store/notifier-store.ts'
 
-/** How often it looks whether one is due, in milliseconds. */
 const POLL_INTERVAL_MS = 2000
-/** netqd gives a check up after 30 s, and others may be before it; milliseconds. */
+/** netqd aborts a check after 30 s, and other checks may be queued ahead of it. */
 const CHECK_TIMEOUT_MS = 120_000
 /**
- * So long after the servers could take data again, agents may not have been heard yet, in milliseconds: what
- * cannot be judged then is judged again, and what nobody asked for waits.
+ * Agents may still be reconnecting for this long after the store becomes writable. Meanwhile, unknown results
+ * are retried and built-in validations wait.
  */
 const SETTLE_TIME_MS = 60_000
 
 const findingsSchema = z.array(z.looseObject({ hostname: z.string(), reason: z.string(), test: z.string() }))
 
-/** What of a check's answer counts here. */
+/** The fields of a check response that the scheduler uses. */
 const checkResponseSchema = z.object({
   verdict: z.enum(['passed', 'failed', 'unknown']),
   failedNodes: findingsSchema,
@@ -37,8 +36,8 @@ const checkResponseSchema = z.object({
 type CheckOutcome = Pick<ValidationResult, 'verdict' | 'judged' | 'failed' | 'unknown' | 'what'>
 
 /**
- * Makes the scheduled checks, on the master. What comes of them is written down as what the servers observe
- * is: so it is in the log, which the notifier tells of, in the past, and in the copy of the next master.
+ * Runs scheduled checks on the master. Results are stored as observations, so they reach the change log, the
+ * notifications, history and the replicas.
  */
 export class CheckScheduler {
   private readonly paths: Paths
@@ -49,7 +48,7 @@ export class CheckScheduler {
     this.local = local
   }
 
-  /** Makes those that are due, one after the other. @returns the milliseconds until the next look */
+  /** Runs the due checks one at a time and returns the delay until the next poll, in milliseconds. */
   async runDueChecks(): Promise<number> {
     const store = await this.local.store()
     if (!(await store.isMaster())) return POLL_INTERVAL_MS
@@ -62,10 +61,10 @@ export class CheckScheduler {
     const { writableSince } = await this.local.reader().health()
     for (const validation of validations) {
       const last = results.get(validation.name)
-      // Of those that nobody asked for none is made at once: a server that starts has other things to do.
+      // Built-in validations do not run immediately, because a starting server is busy.
       const since = last?.at ?? (validation.created === 0 ? writableSince : undefined)
       const now = Date.now()
-      // 0: a server that has just been made the master has not said yet since when it takes data.
+      // `writableSince` is 0 until a newly promoted master has set it.
       const isSettled = writableSince > 0 && now - writableSince > SETTLE_TIME_MS
       if (!isValidationDue(validation, since, now) || (validation.created === 0 && !isSettled)) continue
       const outcome = await this.runCheck(validation)
@@ -77,7 +76,9 @@ export class CheckScheduler {
     return POLL_INTERVAL_MS
   }
 
-  /** What netqd answers; if it does not, nothing is known, and why. */
+  /**
+   * Runs a check through netqd. If the request fails, the result is unknown, with the error as its reason.
+   */
   private async runCheck({ check, args }: Validation): Promise<CheckOutcome> {
     const query = { question: `check-${check}`, args: { ...args, json: true } }
     try {
@@ -127,7 +128,9 @@ const toObservation = (name: string, row: ValidationResult | undefined): Observa
   ...{ table: 'cluster', host: CLUSTER_PSEUDO_HOST, key: `${VALIDATION_KEY_PREFIX}${name}`, row },
 })
 
-/** `leaf01 default swp51: not established`: the columns of a check stand between the host and the reason. */
+/**
+ * Formats a finding as the host, the check's columns and the reason: `leaf01 default swp51: not established`.
+ */
 function formatFinding({ hostname, reason, ...columns }: z.infer<typeof findingsSchema>[number]): string {
   const details = Object.entries(columns).filter(
     ([key, value]) => key !== 'test' && typeof value === 'string',

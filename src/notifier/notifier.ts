@@ -8,7 +8,7 @@ import type { Paths } from '../platform/paths.ts'
 import { CheckScheduler } from './check-scheduler.ts'
 import { NotificationDispatcher } from './dispatch/dispatcher.ts'
 import { PendingRecords } from './dispatch/pending-records.ts'
-import { type AgentStatusResolver, ClusterObserver, type UnreadableTableLister } from './observer.ts'
+import { type AgentStatusGetter, ClusterObserver, type UnreadableTableLister } from './observer.ts'
 import type { NotifierStatus } from './status.ts'
 import { NotifierConnections } from './store/notifier-store.ts'
 import { readNotifierSettings } from './store/settings-sync.ts'
@@ -19,24 +19,24 @@ import {
   WriteOutageAlarm,
 } from './write-outage.ts'
 
-/** How often it looks at the servers, the agents and its settings, in milliseconds. */
+/** The interval for polling the servers, the agents and the settings. */
 const POLL_INTERVAL_MS = 2000
 
 export interface NotifierDeps {
   readonly paths: Paths
   readonly log: Log
-  readonly getAgentStatus: AgentStatusResolver
+  readonly getAgentStatus: AgentStatusGetter
   readonly listUnreadableTables: UnreadableTableLister
-  /** Told how much is to be logged. */
+  /** Applies the configured log level. */
   logLevel(level: LogLevel): void
-  /** Told when a look at the servers has ended, well or not. */
+  /** Called after each poll, whether or not it succeeded. */
   onPollEnd(): void
 }
 
 /**
- * The notifier of one server. On the master it writes down what the servers see of the agents and of each
- * other, and its lanes tell every receiver of what the log says; on a replica it waits to become the master.
- * On any server it tells of the one trouble that cannot go through the log: that nothing can be written.
+ * The notifier of one server. On the master, it records agent and server state and delivers events from the
+ * change log. On a replica, it stands by. Any server can report a write outage, which cannot pass through the
+ * log.
  */
 export class Notifier {
   private readonly deps: NotifierDeps
@@ -50,9 +50,7 @@ export class Notifier {
   private readonly checkScheduler: CheckScheduler
   private pollLoop: BackgroundLoop | undefined
   private checkLoop: BackgroundLoop | undefined
-  /**
-   * When the master last proved that it can be written to, as far as this server knows; ms since the epoch.
-   */
+  /** The time of the latest master heartbeat seen here, in milliseconds since the epoch. */
   private lastHeartbeatMs = 0
 
   constructor(deps: NotifierDeps) {
@@ -87,14 +85,14 @@ export class Notifier {
     this.local.close()
   }
 
-  /** Looks at everything that is not in the log. */
+  /** Polls the state that is not in the change log. */
   private async poll(): Promise<void> {
     const view = await callDaemon(this.paths.ctsAuthSocket, '/v1/view', {}, undefined, {
       schema: clusterViewSchema,
     })
     const { store, reader, health, master } = await this.readLocalState().catch((error: unknown) => {
-      // Without its Redis this server is not the master; it may be one of those that are left to tell that
-      // there is none, once it has had settings and so knows whom.
+      // Without local Redis, this server is not the master, but it may still have to report that there is
+      // none. That needs receivers from an earlier poll.
       if (Object.keys(this.dispatcher.status()).length > 0) this.checkWriteOutage(view, false)
       throw error
     })
@@ -122,8 +120,8 @@ export class Notifier {
   }
 
   /**
-   * Tells that nothing can be written, or can again: of a master that takes no writes, it; of no master,
-   * whoever is left.
+   * Reports the start or end of a write outage. A master that rejects writes reports it itself; if there is
+   * no master, every remaining server does.
    */
   private checkWriteOutage(view: ClusterView, master: boolean): void {
     const reason = master || !findResponsiveMaster(view) ? getWriteOutageReason(view) : undefined
@@ -154,7 +152,7 @@ export class Notifier {
   }
 }
 
-/** The address of the server that takes writes. Throws a sentence if there is none. */
+/** Returns the master's address. Throws if the cluster has no master. */
 export function requireMasterAddress({ servers, formed, self }: ClusterView): string {
   const master = formed ? servers.find(({ role }) => role === 'master')?.server : self
   if (master === undefined)

@@ -8,25 +8,25 @@ import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../model/settings/en
 import { findTable } from '../tables/index.ts'
 import type { Observation } from './store/notifier-store.ts'
 
-/** What to call an agent: see query/core/agent-liveness.ts. */
-export type AgentStatusResolver = (
+/** Returns an agent's status, such as Fresh or Rotten. See query/core/agent-liveness.ts. */
+export type AgentStatusGetter = (
   agent: AgentRecord,
   health: StoreHealth,
   now: number,
 ) => { readonly status: string }
 
 /**
- * The tables that agents cannot read, and since when, ms since the epoch by the servers' clock: see
+ * Lists the tables that agents cannot read. `since` is server time, in milliseconds since the epoch. See
  * query/core/collection-warnings.ts.
  */
 export type UnreadableTableLister = (agents: readonly AgentRecord[]) => readonly {
   readonly hostname: string
   readonly table: string
   readonly since: number
-  readonly why: string
+  readonly reason: string
 }[]
 
-/** What the master's notifier looks at. Times are milliseconds since the epoch. */
+/** The state that the master's notifier sees in one poll. Times are milliseconds since the epoch. */
 export interface ObserverSnapshot {
   readonly agents: readonly AgentRecord[]
   readonly asking: readonly PendingAgent[]
@@ -35,40 +35,36 @@ export interface ObserverSnapshot {
   readonly now: number
 }
 
-/** Room that was low is ok again only above this share, so that it does not come and go. */
+/** Low memory or disk space recovers only above this free ratio, to prevent flapping. */
 const RECOVERED_FREE_RATIO = 0.15
 /**
- * Who is on call is told of a table that could not be read for this long, in milliseconds: three readings
- * that hang in a row (one each 15 s, given up after 10 s). A single slow one is nothing. Its end is told when
- * it was read for as long: of a table that is read now and then two notifications would come each time.
+ * A table is reported only after it has been unreadable for this long: three consecutive polls that time out
+ * (every 15 s, with a 10 s timeout). Recovery needs the same time, so that an intermittent failure does not
+ * flap.
  */
 const UNREADABLE_HOLD_MS = 45_000
-/** So many hosts are named in one row. */
 const MAX_LISTED_HOSTS = 5
-/** The host name under which what concerns the whole cluster is kept. */
+/** The hostname under which cluster-wide observations are stored. */
 export const CLUSTER_PSEUDO_HOST = 'cluster'
 
 /**
- * Compares what is with what was observed last, and gives the rows that differ. A server's status must be the
- * same in two looks in a row: servers that start or hand over pass through states that nobody needs to be
- * told of.
+ * Compares the current state with the stored observations and returns the rows that changed. A server's
+ * status must be the same in two consecutive polls, which hides transient states during startup and
+ * switchover.
  */
 export class ClusterObserver {
-  private readonly getAgentStatus: AgentStatusResolver
+  private readonly getAgentStatus: AgentStatusGetter
   private readonly listUnreadableTables: UnreadableTableLister
   private previousServerRows = new Map<string, string>()
-  /**
-   * Since when tables that were told to be unreadable have been read, "<host> <key>" (tab between) -> ms
-   * since the epoch.
-   */
+  /** The time at which each table reported as unreadable became readable again, keyed by `<host>\t<key>`. */
   private readonly readableSince = new Map<string, number>()
 
-  constructor(getAgentStatus: AgentStatusResolver, listUnreadableTables: UnreadableTableLister) {
+  constructor(getAgentStatus: AgentStatusGetter, listUnreadableTables: UnreadableTableLister) {
     this.getAgentStatus = getAgentStatus
     this.listUnreadableTables = listUnreadableTables
   }
 
-  /** @param observed "<table> <host> <key>" (tabs between) -> row, as the store has it */
+  /** @param observed the stored rows, keyed by `<table>\t<host>\t<key>` */
   findChanges(snapshot: ObserverSnapshot, observed: Readonly<Record<string, string>>): Observation[] {
     const desired = new Map<string, Observation>()
     const put = (table: string, host: string, key: string, row: object | undefined) =>
@@ -104,8 +100,7 @@ export class ClusterObserver {
     for (const { key, hosts } of groupPendingAgents(snapshot))
       put('cluster', CLUSTER_PSEUDO_HOST, key, toHostListRow('asked', hosts, known(CLUSTER_PSEUDO_HOST, key)))
     const { lastChange } = snapshot.view
-    // The gap of an old change is no longer exact once the log has forgotten it: a known change stays as it
-    // was told.
+    // Do not rewrite a recorded master change: its write gap becomes inexact once the log is trimmed.
     if (lastChange && known(CLUSTER_PSEUDO_HOST, 'master')?.at !== lastChange.time) {
       const { time, to, why, gap, exact, stopped } = lastChange
       const known = gap === undefined ? {} : { gapMs: gap, exact, stopped }
@@ -118,7 +113,7 @@ export class ClusterObserver {
     )
   }
 
-  /** What is new of the tables that agents cannot read, or could not. */
+  /** Returns the tables that became unreadable or recovered. */
   private findCollectionChanges(
     snapshot: ObserverSnapshot,
     observed: Readonly<Record<string, string>>,
@@ -132,12 +127,12 @@ export class ClusterObserver {
         .filter((agent) => this.getAgentStatus(agent, snapshot.health, snapshot.now).status === 'Fresh')
         .map(({ hostname }) => hostname),
     )
-    // Of a host that is not heard nothing is known, and that is told already.
+    // Skip unresponsive hosts, which are already reported as such.
     const failures = unreadable
       .filter(({ table, hostname }) => findTable(table) && fresh.has(hostname))
       .filter(({ since }) => snapshot.now - since >= UNREADABLE_HOLD_MS)
-      .map(({ hostname, table, why }) => {
-        return { host: hostname, key: toKey(table), row: { state: 'unreadable', why } }
+      .map(({ hostname, table, reason }) => {
+        return { host: hostname, key: toKey(table), row: { state: 'unreadable', why: reason } }
       })
     const stillUnreadable = new Set(unreadable.map(({ hostname, table }) => `${hostname}\t${toKey(table)}`))
     const agents = new Map(snapshot.agents.map((agent) => [agent.hostname, agent]))
@@ -147,12 +142,12 @@ export class ClusterObserver {
       if (table !== 'agent' || !key.startsWith(UNREADABLE_KEY_PREFIX) || !agent || !isReported(host, key))
         return []
       const tableKey = `${host}\t${key}`
-      // Of a host that is not heard it is not known to be read.
+      // An unresponsive host gives no evidence of recovery.
       if (stillUnreadable.has(tableKey) || !fresh.has(host)) {
         this.readableSince.delete(tableKey)
         return []
       }
-      // An agent of a version that does not say is not known to read it.
+      // An older agent does not report collection health, so delete the row instead of reporting a recovery.
       if (!agent.info.unreadable) return [{ host, key, row: undefined }]
       const since = this.readableSince.get(tableKey) ?? snapshot.now
       this.readableSince.set(tableKey, since)
@@ -160,7 +155,7 @@ export class ClusterObserver {
       this.readableSince.delete(tableKey)
       return [{ host, key, row: { state: 'readable' } }]
     })
-    // Why it cannot be read may change with each reading: that is no news.
+    // The failure reason can change with every poll, so report each table only once.
     return [...failures.filter(({ host, key }) => !isReported(host, key)), ...recoveries]
   }
 
@@ -175,7 +170,7 @@ export class ClusterObserver {
     return stable
   }
 
-  /** Rows of agents that were removed and of servers that were replaced. */
+  /** Returns deletions for the rows of removed agents and replaced servers. */
   private findRemovedRows(
     { agents, view }: ObserverSnapshot,
     observed: Readonly<Record<string, string>>,
@@ -190,7 +185,7 @@ export class ClusterObserver {
   }
 }
 
-/** Of which hosts agents ask for the names: of those that are known, and of new ones. */
+/** Splits the agents pending approval into those that claim a known hostname and those with a new one. */
 function groupPendingAgents({
   asking,
   agents,
@@ -207,8 +202,8 @@ function groupPendingAgents({
 }
 
 /**
- * One row, whoever they are: anybody on the network can ask for the names of all hosts, or send from many
- * addresses, and that is one matter. Which hosts they are is said of the moment when it began.
+ * Builds one row for a whole list of hosts, because an attacker can claim every hostname or use many
+ * addresses. The list is frozen when the condition begins.
  */
 function toHostListRow(
   activeState: 'asked' | 'held',
@@ -221,14 +216,14 @@ function toHostListRow(
   return { state, detail: [...hosts.slice(0, MAX_LISTED_HOSTS), ...overflow].join(', ') }
 }
 
-/** What is told of a host's limits; undefined: it never reached one. */
+/** Returns a host's quota state, or undefined if it has never reached a limit. */
 function toLimitRow(
   limited: QuotaViolation | undefined,
   now: number,
   previous: Readonly<Record<string, unknown>> | undefined,
 ): object | undefined {
   const isLimited = limited !== undefined && now - limited.last < LIMIT_ACTIVE_MS
-  // Which of its limits it is may change with each batch: that is no news.
+  // The limit that was hit can change with every batch, so keep the first reason.
   if (isLimited)
     return previous?.state === 'limited'
       ? previous

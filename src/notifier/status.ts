@@ -2,35 +2,29 @@ import type { Paths } from '../platform/paths.ts'
 import { readVersionedFile } from '../platform/versioned-files.ts'
 import type { ReceiverStatus } from './dispatch/receiver-queue.ts'
 
-/**
- * What the running notifier says of itself in `run/netq/netq-notifier.json`. Times are milliseconds since the
- * epoch.
- */
+/** The contents of `run/netq/netq-notifier.json`. Times are milliseconds since the epoch. */
 export interface NotifierStatus {
   readonly pid: number
   readonly updated: number
-  /** Whether it is the master's, which sends. */
+  /** True on the master, which does the sending. */
   readonly sends: boolean
-  /** By the name of the receiver. */
+  /** Keyed by receiver name. */
   readonly lanes: Readonly<Record<string, ReceiverStatus>>
 }
 
-/**
- * A notifier that has said nothing for longer is not just restarted or upgraded, in milliseconds: it says how
- * it is every 2 s.
- */
+/** Longer than a restart or upgrade takes. A running notifier updates its status every 2 s. */
 const MAX_SILENCE_MS = 30_000
 
 /**
- * For how long the notifier of this server has said nothing, in seconds; undefined while it speaks, and where
- * it has not run since the machine was started: there it is not wanted.
+ * Returns the age of the local notifier's status if it is stale. Returns undefined if the notifier has not
+ * run since boot, which means that it is disabled.
  */
 export function readNotifierSilenceSeconds(paths: Paths, now = Date.now()): number | undefined {
   const { updated = now } = readNotifierStatus(paths) ?? {}
   return now - updated > MAX_SILENCE_MS ? Math.round((now - updated) / 1000) : undefined
 }
 
-/** Undefined if the file is missing, corrupt or of a newer format. */
+/** Returns undefined if the file is missing, corrupt or in a newer format. */
 export function readNotifierStatus(paths: Paths): NotifierStatus | undefined {
   try {
     return JSON.parse(readVersionedFile('notifier-status', paths.notifierStatus) ?? 'null') ?? undefined

@@ -5,38 +5,39 @@ import type { ClusterView } from '../model/protocol/local-api.ts'
 import type { Event } from './channels/types.ts'
 import { CLUSTER_PSEUDO_HOST } from './observer.ts'
 
-/** Since when nothing could be written, ms since the epoch, and why. */
+/** A period in which the store accepts no writes. `since` is in milliseconds since the epoch. */
 export interface WriteOutage {
   readonly since: number
   readonly reason: string
 }
 
-/** How long a trouble must last before it is told, in milliseconds: a failover is over sooner. */
+/** Longer than a normal failover, which should not raise the alarm. */
 const ALARM_DELAY_MS = 8000
 
 /**
- * The one trouble that cannot go through the store: that the store takes no writes. The master tells of it
- * when nothing confirms its writes; any other server when no server is the master. It is told at once, by
- * this server, once; the id is made from the last mark of the master that this server saw: a restart tells of
- * the same stop under the same id, and those of several servers lie within seconds of each other (netq_record
- * reckons with that).
+ * Raises one alarm per write outage, and its recovery. These events cannot pass through the store. The event
+ * ID comes from the last master heartbeat seen, so it survives a restart, and the IDs from different servers
+ * are within seconds of each other, which netq_record relies on to deduplicate.
  */
 export class WriteOutageAlarm {
-  /** The stop that was told, and whose end is to be told. */
+  /** The outage that was reported and still needs a recovery event. */
   reported: WriteOutage | undefined
   private since: number | undefined
-  /** The last mark when the trouble was first seen: a later look may have one of after its end already. */
+  /**
+   * The heartbeat time when the outage was first seen. A later poll could already see one from after the
+   * recovery.
+   */
   private heartbeatAtStart = 0
 
-  /** @param reported by an earlier life of this process */
+  /** @param reported the outage that a previous process reported */
   constructor(reported?: WriteOutage) {
     this.reported = reported
   }
 
   /**
-   * @param reason why nothing can be written, or undefined if it can
-   * @param lastHeartbeatMs when the master last proved that it can be written to, ms since the epoch
-   * @returns an event to be told at once, if there is one
+   * @param reason the reason that writes fail, or undefined if they succeed
+   * @param lastHeartbeatMs the time of the last master heartbeat, in milliseconds since the epoch
+   * @returns an event to send immediately, if any
    */
   evaluate(reason: string | undefined, lastHeartbeatMs: number, now: number): Event | undefined {
     if (reason === undefined) {
@@ -68,18 +69,17 @@ export class WriteOutageAlarm {
   }
 }
 
-/** The server that is the master and, as this view has it, answers. */
 export function findResponsiveMaster({
   servers,
   formed,
   self,
 }: ClusterView): ClusterView['servers'][number] | undefined {
-  // Until the cluster is formed, or with HA off, this server is the one that its agents write to.
+  // Before the cluster is formed, or with HA off, agents write to this server.
   const members = formed ? servers : servers.filter(({ server }) => server === self)
   return members.find(({ role, status }) => role === 'master' && !isRedisUnresponsive(status))
 }
 
-/** Why no write is possible as this view has it; undefined if some server is a master that takes them. */
+/** Returns undefined if the view has a master that accepts writes. */
 export function getWriteOutageReason(view: ClusterView): string | undefined {
   const master = findResponsiveMaster(view)
   if (!master) return 'the cluster has no master, or the master is not responding'

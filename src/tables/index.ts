@@ -23,7 +23,7 @@ import { bgpDetailsTable } from './routing/bgp-details.ts'
 import { evpnTable } from './routing/evpn.ts'
 import { ospfTable } from './routing/ospf.ts'
 
-/** Every table there is: the agent collects them, the store keeps them, the command shows them. */
+/** All network tables. */
 export const tables: readonly Table[] = [
   linkTable,
   portTable,
@@ -52,7 +52,7 @@ export const tables: readonly Table[] = [
 ]
 
 const byName = new Map(tables.map((table) => [table.name, table]))
-/** The first table whose rows each of these completes. */
+/** Maps each joined table to the first table that joins it. */
 const parentByJoinedTable = new Map(
   tables
     .flatMap(({ name, shows }) =>
@@ -61,34 +61,26 @@ const parentByJoinedTable = new Map(
     .reverse(),
 )
 
-/**
- * The name by which operators know a table: its title, if it has one; one that only completes another table's
- * rows goes by that one's.
- */
+/** Returns the name that operators see for a table. A joined table uses the name of its parent. */
 export function getTableTitle(name: string): string {
   return parentByJoinedTable.get(name) ?? findTable(name)?.title ?? name
 }
 
 /**
- * The tables that are shown by themselves. Those that only complete others, as received prefixes do, change
- * all the time.
+ * The tables that have their own queries. Excludes join-only tables such as BGP prefix counts, which change
+ * constantly.
  */
 export const visibleTables: readonly Table[] = tables.filter(({ shows }) => shows.length > 0)
 
-/** What operators call them. */
 export const visibleTableTitles: readonly string[] = [
   ...new Set(visibleTables.map(({ name, title = name }) => title)),
 ]
 
-/** The table of this name, or undefined if there is none. */
 export function findTable(name: string): Table | undefined {
   return byName.get(name)
 }
 
-/**
- * The table whose rows answer the question of this name, and the show that says how; undefined: no table's
- * rows do.
- */
+/** Returns the query spec with this name and its table, or undefined if it is not a table query. */
 export function findTableQuery(
   queryName: string,
 ): { readonly table: Table; readonly show: TableQuerySpec } | undefined {
@@ -99,7 +91,7 @@ export function findTableQuery(
   return undefined
 }
 
-/** The tables that a question names by one of `shownNames`; all, where it names none. */
+/** Returns the tables whose title is a keyword in the arguments, or all visible tables if there is none. */
 export function selectTables(args: QueryArguments): readonly Table[] {
   const title = visibleTableTitles.find((name) => args[name] === true)
   return visibleTables.filter(({ name }) => title === undefined || getTableTitle(name) === title)

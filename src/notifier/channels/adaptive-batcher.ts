@@ -1,23 +1,21 @@
 import type { Notification, SendResult } from './types.ts'
 
-/** What became of one message to a receiver. Problems are sentences without secrets. */
+/** The result of sending one message. `problem` never contains secrets. */
 export type DeliveryResult =
-  /** `count`: how many of the notifications were in it, from the first; absent: all. */
+  /** `count` is the number of leading notifications that the message included; by default, all. */
   | { readonly outcome: 'accepted'; readonly count?: number }
   | { readonly outcome: 'retry'; readonly problem: string; readonly retryAfterMs?: number }
   | { readonly outcome: 'refused'; readonly problem: string }
 
 /**
- * Sends notifications in messages that have several of them. When the receiver refuses a message, half as
- * many are tried, until the one is found that it will not take: no other is lost by it. After that one the
- * messages begin small and double, so that a receiver that refuses everything is asked once for each
- * notification and not nine times (500 halved).
+ * Sends notifications in batches. A rejected batch is halved until the offending notification is isolated, so
+ * that no other is lost. The size then doubles with each success, so a receiver that rejects everything gets
+ * one request per notification instead of nine.
  */
 export class AdaptiveBatcher {
   private readonly maxSize: number
   private size: number
 
-  /** @param maxSize how many notifications a message may have */
   constructor(maxSize: number) {
     this.maxSize = maxSize
     this.size = maxSize

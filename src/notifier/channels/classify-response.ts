@@ -1,15 +1,18 @@
 /**
- * What a receiver means by its answer. `later`: not now. `address`: it does not take the key or the address,
- * which an operator puts right. `message`: it will never take this very message.
+ * `retry` is a temporary failure. `bad-credentials` means that an operator must fix the key or URL.
+ * `bad-message` means that the receiver will never accept this message.
  */
 export type ReceiverResponseClass = 'accepted' | 'retry' | 'bad-credentials' | 'bad-message'
 
-/** The other statuses of 4xx are about the address or the key: a revoked webhook, a proxy's 404 overnight. */
+/**
+ * Other 4xx statuses are retried, because they concern the URL or key: a revoked webhook, or a proxy's
+ * temporary 404.
+ */
 const BAD_MESSAGE_STATUSES = [400, 413, 415, 422]
-/** Of these, statuses that receivers also give for a wrong key: PagerDuty and Slack 400, Opsgenie 422. */
+/** Statuses that receivers also return for a wrong key: 400 by PagerDuty and Slack, 422 by Opsgenie. */
 const AMBIGUOUS_STATUSES = [400, 422]
 
-/** How receivers name a wrong key or address, in their own words or codes. */
+/** Matches the phrases and codes that receivers use for a wrong key or URL. */
 const BAD_CREDENTIALS_PATTERN = new RegExp(
   [
     /\b(routing|integration|service|api|access|auth|authentication|subscription)[ _-]?(key|id)s?\b/,
@@ -24,19 +27,19 @@ const BAD_CREDENTIALS_PATTERN = new RegExp(
     .join('|'),
   'i',
 )
-/** How they say that the message is none. */
+/** Matches the codes that receivers use for an invalid message. */
 const BAD_MESSAGE_PATTERN =
   /invalid_(payload|blocks|arguments)|no_text|msg_too_long|too_many_attachments|missing_text/i
 
 /**
- * Judges by the status and what the receiver says in the body: some say 200 and no (Slack's API and others
- * `"ok": false`; Teams "... returned HTTP error 429"), and some say 400 for a key that is wrong.
+ * Classifies a response by status and body. Some receivers return 200 with an error (`"ok": false` from
+ * Slack's API, "returned HTTP error 429" from Teams), and some return 400 for a wrong key.
  */
 export function classifyResponse(status: number, body: string): ReceiverResponseClass {
   const parsed = parseBody(body)
   if (status >= 200 && status < 300) {
     if (!isFailureBody(body, parsed)) return 'accepted'
-    // Teams passes the status of what is behind it on in its text.
+    // Teams reports its backend's status in the body.
     const upstreamStatus = /\breturned HTTP error (\d{3})/i.exec(body)?.[1]
     if (upstreamStatus !== undefined) return classifyResponse(Number(upstreamStatus), '')
     const reason = extractReason(body, parsed)
@@ -54,10 +57,10 @@ export function classifyResponse(status: number, body: string): ReceiverResponse
 
 type ResponseBody = Readonly<Record<string, unknown>>
 
-/** Fields in which a receiver says how it went, in a word. */
+/** Fields that hold a one-word result. */
 const STATUS_FIELDS = ['status', 'result', 'state', 'outcome']
 const FAILURE_WORD = /^(error|err|fail|failed|failure|invalid.*|rejected|denied|refused|unauthori[sz]ed)$/i
-/** Fields that are 0 when all is well: those of DingTalk, WeCom and Feishu, which say 200 to everything. */
+/** Fields that are 0 on success. DingTalk, WeCom and Feishu return HTTP 200 for everything. */
 const ERROR_CODE_FIELDS = ['errcode', 'error_code', 'errorCode', 'StatusCode', 'code']
 
 function isFailureBody(body: string, parsed: ResponseBody | undefined): boolean {
@@ -71,12 +74,12 @@ function isFailureBody(body: string, parsed: ResponseBody | undefined): boolean 
   return ERROR_CODE_FIELDS.some((field) => isErrorCode(parsed[field]))
 }
 
-/** A code is 0 or a status of HTTP; `200 OK` is none that is meant as an error. */
+/** Both 0 and an HTTP 2xx status mean success. */
 function isErrorCode(code: unknown): boolean {
   return typeof code === 'number' && code !== 0 && !(code >= 200 && code < 300)
 }
 
-/** Slack and what imitates it answer with one word, `ok` or the name of an error. */
+/** Slack and compatible receivers respond with one word: `ok` or an error name. */
 function isSlackErrorName(body: string): boolean {
   const word = body.trim()
   return (
@@ -84,7 +87,7 @@ function isSlackErrorName(body: string): boolean {
   )
 }
 
-/** Fields in which a receiver gives its reason. What it repeats of the message is not looked at. */
+/** Fields that hold an error reason. Other fields are ignored, because they can echo the message. */
 const REASON_FIELDS = [
   'error',
   'errors',
@@ -97,7 +100,7 @@ const REASON_FIELDS = [
   'status',
   'reason',
 ]
-/** A page of HTML is no reason. */
+/** Longer text, such as an HTML error page, is not treated as a reason. */
 const MAX_REASON_CHARS = 300
 
 function extractReason(body: string, parsed: ResponseBody | undefined): string {

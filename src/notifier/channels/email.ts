@@ -17,13 +17,15 @@ import type { Notification } from './types.ts'
 
 const SECURITY_MODES = ['starttls', 'tls', 'none'] as const
 
-export function emailSchema(zod: typeof z) {
+function emailSchema(zod: typeof z) {
   const { array, literal } = zod
   const security = literal(SECURITY_MODES, `\`security\` must be one of ${SECURITY_MODES.join(', ')}`)
   return integrationEntrySchema(zod, 'email', {
     server: requiredStringSchema(zod, 'server'),
     port: portSchema(zod),
-    /** Encrypted from `STARTTLS` on (as on ports 25 and 587), from the first byte (465), or not at all. */
+    /**
+     * `starttls` upgrades the connection (ports 25 and 587), and `tls` encrypts from the start (port 465).
+     */
     security: security.default('starttls'),
     user: requiredStringSchema(zod, 'user').optional(),
     password: requiredStringSchema(zod, 'password').optional(),
@@ -41,7 +43,7 @@ export function emailSchema(zod: typeof z) {
     })
 }
 
-export type EmailSettings = z.infer<ReturnType<typeof emailSchema>>
+type EmailSettings = z.infer<ReturnType<typeof emailSchema>>
 
 function portSchema({ number }: typeof z) {
   const message = '`port` must be an integer from 1 to 65535'
@@ -59,8 +61,8 @@ const isLoopback = (server: string) =>
 
 type Transport = Awaited<ReturnType<typeof connect>>
 
-/** Keeps one connection to the SMTP server, for as long as that keeps it. */
-export class Mailer {
+/** Sends mail over one SMTP connection, which is reused until the server closes it. */
+class Mailer {
   private readonly settings: EmailSettings
   private readonly server: string
   private readonly log: Log
@@ -74,7 +76,7 @@ export class Mailer {
     this.timeoutMs = timeoutMs
   }
 
-  /** One mail that has all of these. */
+  /** Sends the notifications as one message. */
   async deliver(notifications: readonly Notification[], signal: AbortSignal): Promise<DeliveryResult> {
     const { server, port, from, to } = this.settings
     const timeout = AbortSignal.timeout(this.timeoutMs)
@@ -115,16 +117,13 @@ export class Mailer {
   }
 }
 
-/**
- * Loads the library at the first mail: it takes 100 ms, which the other programs that read netq.yml need not
- * wait.
- */
+/** Loads nodemailer on first use. It takes 100 ms, which other programs that read netq.yml should not pay. */
 async function connect({ server, port, security, user, password }: EmailSettings, timeoutMs: number) {
   const { createTransport } = await import('nodemailer')
   return createTransport({
     pool: true,
     maxConnections: 1,
-    // The notifier itself sends again what failed, and writes it down.
+    // The notifier does its own retrying and recording.
     maxRequeues: 0,
     host: server,
     port,
@@ -139,12 +138,11 @@ async function connect({ server, port, security, user, password }: EmailSettings
 }
 
 /**
- * Only what the server says of this very mail, for good (5xx to its sender, its recipients or its text), is a
- * refusal: a wrong password or certificate is put right by the operator. The server's own words stay out:
- * they may repeat the user.
+ * Only a 5xx reply to the sender, recipients or content is permanent. A wrong password or certificate is
+ * retried, because an operator can fix it. The server's text is omitted, because it can include the username.
  */
 function classifySmtpError(error: unknown, endpoint: string): DeliveryResult {
-  // `code` is nodemailer's (ESOCKET, EDNS); what an operator knows is the system's.
+  // Prefer the system error code, which operators know, to nodemailer's (ESOCKET, EDNS).
   const { originalCode, code, responseCode } = error as {
     originalCode?: string
     code?: string
@@ -158,9 +156,7 @@ function classifySmtpError(error: unknown, endpoint: string): DeliveryResult {
   return { outcome: isPermanent ? 'refused' : 'retry', problem }
 }
 
-/**
- * The same for the same events, from whichever server and however often: mail systems know a repeat by it.
- */
+/** Derives the Message-ID from the event IDs, so that mail systems can detect a resend from any server. */
 function toMessageId(notifications: readonly Notification[], from: string): string {
   const ids = [notifications[0]?.event.id ?? '', notifications.at(-1)?.event.id ?? '']
   const safeIds = ids.map((id) =>
@@ -191,7 +187,7 @@ function formatBody(notifications: readonly Notification[]): string {
   return `${[...summary, ...lines].join('\n')}\n`
 }
 
-/** E-mail through an SMTP server: one mail for all that is pending. */
+/** Sends email through an SMTP server, with all pending notifications in one message. */
 export const emailIntegration = defineIntegrationType({
   type: 'email',
   secrets: ['password'],

@@ -2,31 +2,32 @@ import { toPrintable } from '../../text/format/table.ts'
 import type { Event, Notification, Severity } from './types.ts'
 import { SEVERITIES } from './types.ts'
 
-/** `2017-08-28T22:43:32Z`, UTC */
+/** Formats the event time in UTC, e.g. `2017-08-28T22:43:32Z`. */
 export function formatEventTime({ time }: Event): string {
-  return formatIsoMillis(time).replace(/\.\d+Z$/, 'Z')
+  return formatIsoTimeOrEpoch(time).replace(/\.\d+Z$/, 'Z')
 }
 
 /**
- * ISO 8601 in UTC with milliseconds. A time that no calendar has is told as the epoch rather than not at all.
+ * Formats a time as ISO 8601 with milliseconds. An invalid time becomes the epoch, so that the event is still
+ * sent.
  */
-export function formatIsoMillis(time: number): string {
+export function formatIsoTimeOrEpoch(time: number): string {
   const date = new Date(time)
   return Number.isNaN(date.getTime()) ? new Date(0).toISOString() : date.toISOString()
 }
 
-/** On one line, whatever a switch wrote into its names. */
+/** Replaces line breaks and control characters, which names from a switch can contain. */
 export function toSingleLine(text: string): string {
   return toPrintable(text.replace(/[\0-\x1f\x7f\u2028\u2029]+/g, ' '))
 }
 
-/** At most so many UTF-16 units, without half a character at the end; what was cut off is told by `...`. */
+/** Truncates to `maxLength` UTF-16 units, ending in `...`, without splitting a surrogate pair. */
 export function truncateMessage(text: string, maxLength: number): string {
   if (text.length <= maxLength) return text
   return `${text.slice(0, maxLength - 3).replace(/[\ud800-\udbff]$/, '')}...`
 }
 
-/** `2 CRITICAL, 35 INFO`: the worst first. */
+/** Returns e.g. `2 CRITICAL, 35 INFO`, most severe first. */
 export function formatSeverityCounts(notifications: readonly Notification[]): string {
   const counts = Map.groupBy(notifications, ({ event }) => event.severity)
   return [...SEVERITIES]
@@ -38,7 +39,7 @@ export function formatSeverityCounts(notifications: readonly Notification[]): st
     .join(', ')
 }
 
-/** `30 Link, 7 BgpSession`: the most frequent first. */
+/** Returns e.g. `30 Link, 7 BgpSession`, most frequent first. */
 export function formatTypeCounts(notifications: readonly Notification[]): string {
   const counts = Map.groupBy(notifications, ({ event }) => event.type)
   return [...counts]

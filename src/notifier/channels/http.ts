@@ -7,22 +7,16 @@ export interface ReceiverRequest {
   readonly url: string
   readonly body: string
   readonly headers?: Readonly<Record<string, string>>
-  /** The setting of that name; see proxy.ts. */
+  /** The integration's `proxy` setting; see `selectProxy`. */
   readonly proxy?: string | undefined
   readonly signal: AbortSignal
   readonly timeoutMs: number
 }
 
-/**
- * However long a receiver asks to be left alone, it is asked again after an hour: it may have been its
- * mistake.
- */
+/** Caps Retry-After, in case the receiver sends a wrong value. */
 const MAX_RETRY_AFTER_MS = 3_600_000
 
-/**
- * What a receiver answered: its status, how long it wants to be left alone, and the beginning of what it
- * said.
- */
+/** A receiver's HTTP response. `text` is the start of the body. */
 interface ReceiverResponse {
   readonly status: number
   readonly retryAfter: string | null
@@ -30,10 +24,8 @@ interface ReceiverResponse {
 }
 
 /**
- * Posts JSON. What the receiver says in its answer is looked at and is in no sentence: receivers echo
- * addresses and keys in their error pages, and both are secrets here. Neither is more of the address than its
- * host. Without a proxy, connections are kept by Node's fetch for the next message, for as long as the
- * receiver offers.
+ * Posts JSON to a receiver. Problems include only the host, never the full URL or the response body: URLs and
+ * keys are secrets, and error pages echo them. Without a proxy, Node's fetch keeps the connection alive.
  */
 export async function postToReceiver(request: ReceiverRequest): Promise<DeliveryResult> {
   const { signal, timeoutMs } = request
@@ -103,14 +95,16 @@ function toDeliveryResult(host: string, { status, retryAfter, text }: ReceiverRe
   }
 }
 
-/** Retry-After, in seconds or as a date, as milliseconds from now. */
+/** Converts Retry-After, in seconds or as a date, to a delay in milliseconds. */
 function parseRetryAfter(header: string | null): number | undefined {
   if (header === null) return undefined
   const wait = /^\d+$/.test(header.trim()) ? Number(header) * 1000 : Date.parse(header) - Date.now()
   return Number.isNaN(wait) ? undefined : Math.min(MAX_RETRY_AFTER_MS, Math.max(0, wait))
 }
 
-/** A connection can be used again only when the answer was read; a long one is not worth it, and is cut. */
+/**
+ * Reads up to about 64 KiB. Reading the body lets the connection be reused, which is not worth a longer one.
+ */
 async function readBodyPrefix(body: AsyncIterable<Uint8Array> | null): Promise<string> {
   const chunks: Uint8Array[] = []
   try {
@@ -121,12 +115,12 @@ async function readBodyPrefix(body: AsyncIterable<Uint8Array> | null): Promise<s
       if (bytes > 65_536) break
     }
   } catch {
-    // The status was received, and what was said before the end counts.
+    // The status has arrived, so use the part of the body that was read.
   }
   return Buffer.concat(chunks).toString()
 }
 
-/** Node's fetch has it in the cause of its own error. */
+/** Node's fetch puts the system error code in `cause`. */
 function getErrorCode(error: unknown): string {
   const { code, cause } = error as { code?: unknown; cause?: { code?: unknown } }
   const found = cause?.code ?? code

@@ -9,7 +9,7 @@ import { createSyslogChannel } from './syslog.ts'
 import { type Channel, type Event, SEVERITIES } from './types.ts'
 import { webhookIntegration } from './webhook.ts'
 
-/** Every kind of integration. The schema of netq.yml and what is shown of it derive from this list. */
+/** The netq.yml schema and the redaction of secrets are derived from this list. */
 const INTEGRATION_TYPES = [
   slackIntegration,
   pagerDutyIntegration,
@@ -17,19 +17,16 @@ const INTEGRATION_TYPES = [
   emailIntegration,
 ] as const
 
-/** An entry of `notifier-integrations`, validated: the keys are those of the file. */
+/** A validated `notifier-integrations` entry, with the keys used in the file. */
 export type Integration = z.infer<ReturnType<(typeof INTEGRATION_TYPES)[number]['schema']>>
 
-/** Whatever notifications are sent to: the integrations, and what is there without being one. */
+/** A destination of notifications: an integration, the log file or a remote syslog server. */
 export type Receiver =
   | Integration
   | { readonly type: 'syslog'; readonly name: 'syslog' }
   | { readonly type: 'syslog-server'; readonly name: 'syslog-server'; readonly server: SyslogServer }
 
-/**
- * All receivers, each with a name of its own: the log file, the syslog server if one is set, the
- * integrations.
- */
+/** Lists the log file, the syslog server if one is set, and the integrations. Their names are unique. */
 export function listReceivers(settings: {
   readonly syslogServer?: SyslogServer
   readonly integrations: readonly Integration[]
@@ -42,7 +39,7 @@ export function listReceivers(settings: {
   ]
 }
 
-/** The schema of one entry. */
+/** The schema of one `notifier-integrations` entry of any type. */
 export function integrationSchema(zod: typeof z) {
   const schemas = INTEGRATION_TYPES.map((entry) => entry.schema(zod)) as unknown as [
     ReturnType<(typeof INTEGRATION_TYPES)[number]['schema']>,
@@ -52,7 +49,7 @@ export function integrationSchema(zod: typeof z) {
   })
 }
 
-/** Constructs only: nothing is opened before the first notification. `close` ends what is open. */
+/** Creates a channel. It does not connect until the first notification. */
 export function createChannel(
   receiver: Receiver,
   options: Omit<ChannelContext, 'timeoutMs'> & Partial<ChannelContext>,
@@ -63,13 +60,12 @@ export function createChannel(
   return getIntegrationType(receiver).createChannel(receiver, context)
 }
 
-/** Whether an integration gets an event, as far as its own severity goes. */
 export function meetsMinSeverity({ severity, recovers }: Event, integration: Integration): boolean {
   if (recovers && getIntegrationType(integration).tracksIncidents) return true
   return SEVERITIES.indexOf(severity) >= SEVERITIES.indexOf(integration.severity)
 }
 
-/** An integration that goes by a proxy if it can (mail and syslog cannot) and has none of its own. */
+/** Applies the global proxy to an HTTP integration that does not set its own. */
 export function applyDefaultProxy(integration: Integration, proxy: string | undefined): Integration {
   const usesHttp = integration.type !== 'email'
   return usesHttp && proxy !== undefined && integration.proxy === undefined
@@ -77,10 +73,10 @@ export function applyDefaultProxy(integration: Integration, proxy: string | unde
     : integration
 }
 
-/** The password of a proxy is in its address. */
+/** Matches the credentials in a proxy URL. */
 const URL_CREDENTIALS = /(?<=^http:\/\/)[^@]*(?=@)/
 
-/** An integration as it may be shown: its keys, with the values of those that are secret replaced. */
+/** Returns an integration's settings as strings, with secrets hidden. */
 export function redactIntegration(integration: Integration): Record<string, string> {
   const { secrets } = getIntegrationType(integration)
   return Object.fromEntries(

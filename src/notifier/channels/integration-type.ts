@@ -4,42 +4,41 @@ import type { Log } from '../../platform/log.ts'
 import type { Channel } from './types.ts'
 import { SEVERITIES, type Severity } from './types.ts'
 
-/** What a channel gets from the process that it is in. */
 export interface ChannelContext {
-  /** The host name of this telemetry server. */
+  /** The hostname of this telemetry server. */
   readonly server: string
   readonly log: Log
-  /** The log file of the notifier. */
+  /** The path of the notifier's log file. */
   readonly logFile: string
-  /** How long a receiver may take for one request, in milliseconds. */
+  /** The timeout of one request to the receiver. */
   readonly timeoutMs: number
 }
 
-/** A kind of integration: the keys of its entries in netq.yml, and how to send to one. */
+/** Declares an integration type: the schema of its netq.yml entries and how to create its channel. */
 export interface IntegrationType<Type extends string, Schema extends z.ZodObject> {
   readonly type: Type
-  /** The keys whose values are shown to nobody. */
+  /** The keys whose values are redacted in all output. */
   readonly secrets: readonly (keyof z.infer<Schema> & string)[]
   /**
-   * It keeps troubles open until it is told of their end. So it is told of every end, even of one whose
-   * severity is below the integration's own, as that of an end is INFO.
+   * Set if the receiver keeps incidents open until they are resolved. It then gets every recovery event
+   * regardless of its minimum severity, because recoveries are INFO.
    */
   readonly tracksIncidents?: true
   schema(zod: typeof z): Schema
   createChannel(integration: z.infer<Schema>, context: ChannelContext): Channel
 }
 
-/** Lets the compiler find the types of a kind. */
+/** Returns its argument. It exists only to infer the type parameters. */
 export function defineIntegrationType<const Type extends string, Schema extends z.ZodObject>(
   definition: IntegrationType<Type, Schema>,
 ): IntegrationType<Type, Schema> {
   return definition
 }
 
-/** Names that an output has besides those of the integrations. */
+/** Output names that are not integrations. */
 const RESERVED_NAMES = ['ALL', 'None', 'syslog', 'syslog-server'] as const
 
-/** An entry of `notifier-integrations`: the keys that every kind has, and its own. */
+/** Builds the schema of a `notifier-integrations` entry from the common keys and those of one type. */
 export function integrationEntrySchema<Type extends string, Shape extends z.core.$ZodLooseShape>(
   zod: typeof z,
   type: Type,
@@ -64,7 +63,7 @@ function nameSchema({ string }: typeof z) {
     })
 }
 
-/** The least severity that is sent, in capitals or not; INFO, which is all, where it is not given. */
+/** The minimum severity to send, case-insensitive. The default, INFO, sends everything. */
 function severitySchema({ string }: typeof z) {
   const message = `\`severity\` must be one of ${SEVERITIES.join(', ')}`
   return string(message)
@@ -77,7 +76,7 @@ function severitySchema({ string }: typeof z) {
     .default('INFO')
 }
 
-/** A text that must be there, of up to 1,000 printable characters; digits alone need quotes in YAML. */
+/** A required single-line string of up to 1,000 characters. */
 export function requiredStringSchema({ string }: typeof z, key: string, minLength = 1) {
   const lengthHint = minLength > 1 ? ` of at least ${minLength} characters` : ''
   const message = `\`${key}\` is required and must be a string${lengthHint} (quote it if it is all digits)`
@@ -87,7 +86,7 @@ export function requiredStringSchema({ string }: typeof z, key: string, minLengt
     .regex(/^[^\0-\x1f\x7f]*$/, `\`${key}\` must be a single line`)
 }
 
-/** An address of a receiver. Node's fetch refuses one with a password in it, so that is told here. */
+/** Rejects URLs with credentials, which Node's fetch would refuse at send time. */
 export function httpUrlSchema(zod: typeof z, key: string) {
   return requiredStringSchema(zod, key).refine(isHttpUrl, {
     error: `\`${key}\` must be an https:// or http:// URL without a username or password`,

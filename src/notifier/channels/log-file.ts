@@ -9,14 +9,13 @@ import type { Channel, Notification, SendResult } from './types.ts'
 const { O_APPEND, O_CREAT, O_WRONLY } = constants
 
 /**
- * The log file of the notifier, which gets everything that is not sent to None. The file is reopened for
- * every batch (less than 1 ms), so that it may be renamed, removed or truncated at any time: a batch is whole
- * in the one file or in the other.
+ * Appends to the notifier's log file, which gets every event not routed to None. The file is reopened for
+ * each batch (under 1 ms), so it can be rotated or truncated at any time without splitting a batch.
  */
 export class LogFileChannel implements Channel {
   private readonly path: string
   private readonly server: string
-  /** The last write ended within a line, as the disk was full: the next one begins a line of its own. */
+  /** Set if a full disk cut the last write mid-line. The next write then starts with a newline. */
   private hasPartialLine = false
 
   constructor({ logFile, server }: ChannelContext) {
@@ -62,7 +61,10 @@ export class LogFileChannel implements Channel {
   }
 }
 
-/** How many lines are whole in so many bytes, and how many bytes there are of the next one. */
+/**
+ * Returns the number of complete lines in the first `bytes` bytes, and the length of the partial line after
+ * them.
+ */
 function countCompleteLines(lines: readonly Buffer[], bytes: number): { accepted: number; rest: number } {
   let rest = Math.max(0, bytes)
   for (const [accepted, line] of lines.entries()) {

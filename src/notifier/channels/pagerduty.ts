@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { AdaptiveBatcher, type DeliveryResult } from './adaptive-batcher.ts'
 import {
-  formatIsoMillis,
+  formatIsoTimeOrEpoch,
   formatSeverityCounts,
   formatTypeCounts,
   getHighestSeverity,
@@ -18,12 +18,10 @@ import {
 import { proxySchema } from './proxy.ts'
 import type { Notification, SendResult } from './types.ts'
 
-/**
- * PagerDuty takes 512 KB an event; what is around the list of a burst's events is less than the difference.
- */
+/** PagerDuty accepts 512 KB per event. The rest is reserved for the fields around the event list. */
 const MAX_BURST_BYTES = 500 * 1024
 
-/** The event of the API for one notification, without its routing key. */
+/** Builds the Events API payload for one notification, without the routing key. */
 export function toPagerDutyEvent({ event, filter }: Notification) {
   const dedup = { dedup_key: toDedupKey(event.subject) }
   if (event.recovers) return { event_action: 'resolve', ...dedup }
@@ -34,7 +32,7 @@ export function toPagerDutyEvent({ event, filter }: Notification) {
       summary: formatSummary(event.message),
       source: event.hostname || 'netq',
       severity: event.severity.toLowerCase(),
-      timestamp: formatIsoMillis(event.time),
+      timestamp: formatIsoTimeOrEpoch(event.time),
       class: event.type,
       component: toSingleLine(event.subject),
       custom_details: { id: event.id, filter: toSingleLine(filter), message: formatDetail(event.message) },
@@ -43,14 +41,14 @@ export function toPagerDutyEvent({ event, filter }: Notification) {
 }
 
 /**
- * One event of the API for many notifications, with the ids and messages of all that fit into it.
- * @returns `count`: how many are in it, from the first
+ * Builds one Events API payload that lists as many notifications as fit.
+ * @returns the payload, and in `count` the number of leading notifications that it includes
  */
-export function toPagerDutyBurst(notifications: readonly Notification[], server: string) {
+function toPagerDutyBurst(notifications: readonly Notification[], server: string) {
   const events: string[] = []
   let bytes = 0
   for (const { event } of notifications) {
-    const line = `${event.id} ${formatIsoMillis(event.time)} ${event.severity} ${formatDetail(event.message)}`
+    const line = `${event.id} ${formatIsoTimeOrEpoch(event.time)} ${event.severity} ${formatDetail(event.message)}`
     bytes += Buffer.byteLength(JSON.stringify(line)) + 1
     if (bytes > MAX_BURST_BYTES) break
     events.push(line)
@@ -65,7 +63,7 @@ export function toPagerDutyBurst(notifications: readonly Notification[], server:
       ),
       source: server,
       severity: getHighestSeverity(included).toLowerCase(),
-      timestamp: formatIsoMillis(included[0]?.event.time ?? 0),
+      timestamp: formatIsoTimeOrEpoch(included[0]?.event.time ?? 0),
       class: 'burst',
       custom_details: { events },
     },
@@ -73,27 +71,25 @@ export function toPagerDutyBurst(notifications: readonly Notification[], server:
   return { incident, count: included.length }
 }
 
-/** PagerDuty takes keys of up to 255 characters; a longer one is told by its hash. */
+/** PagerDuty accepts keys of up to 255 characters, so longer subjects are hashed. */
 function toDedupKey(subject: string): string {
   return subject.length <= 255 ? subject : `sha256 ${createHash('sha256').update(subject).digest('hex')}`
 }
 
-/** PagerDuty takes up to 1,024 characters. */
+/** PagerDuty accepts summaries of up to 1,024 characters. */
 const formatSummary = (message: string) => truncateMessage(toSingleLine(message), 1024) || '(no message)'
 
 const formatDetail = (message: string) => truncateMessage(toSingleLine(message), 10_000)
 
-/** PagerDuty answers 429 to about this many events a second: more than that are told as one incident. */
+/** PagerDuty returns 429 at about this many events per second, so larger bursts become one incident. */
 const MAX_INDIVIDUAL_EVENTS = 50
 
 /**
- * PagerDuty's Events API v2. An event opens an incident for its subject, or closes it if it is the end of the
- * trouble.
- *
- * More than 50 that are pending become one incident with all of them. What closed in a burst is closed first,
- * one subject at a time, as an incident from before the burst may be open for it; the burst's own incident
- * comes last, so that a repeat after a failure never opens a second one (its key is the first event's id,
- * which stays the first one pending).
+ * Sends to the PagerDuty Events API v2. An event triggers an incident for its subject, and a recovery
+ * resolves it.
+ * More than 50 pending events become one incident. The recoveries among them are sent first, individually,
+ * because an earlier incident may be open for each. The burst incident goes last and is keyed by the first
+ * pending event's ID, so that a retry never opens a second one.
  */
 export const pagerDutyIntegration = defineIntegrationType({
   type: 'pagerduty',
@@ -101,12 +97,9 @@ export const pagerDutyIntegration = defineIntegrationType({
   secrets: ['api_access_key', 'api_integration_key'],
   schema: (zod) =>
     integrationEntrySchema(zod, 'pagerduty', {
-      /** The routing key: which service the incidents are for. */
+      /** The routing key, which selects the PagerDuty service. */
       api_integration_key: requiredStringSchema(zod, 'api_integration_key'),
-      /**
-       * In files from NetQ. Version 2 of the API asks for the integration key alone, so it is kept and never
-       * sent.
-       */
+      /** Accepted for compatibility with NetQ files and never sent: API v2 needs only the integration key. */
       api_access_key: requiredStringSchema(zod, 'api_access_key').optional(),
       url: httpUrlSchema(zod, 'url').default('https://events.pagerduty.com/v2/enqueue'),
       proxy: proxySchema(zod).optional(),
@@ -132,8 +125,7 @@ class PagerDutyChannel {
   private readonly singles = new AdaptiveBatcher(1)
   private readonly bursts = new AdaptiveBatcher(500)
   /**
-   * Ids of the ends that were sent of a burst that is not taken yet: without them 429 would make it begin
-   * again for ever.
+   * The recoveries already sent for the current burst. Without this, a 429 would restart the burst forever.
    */
   private readonly resolvedIds = new Set<string>()
 
@@ -165,11 +157,11 @@ class PagerDutyChannel {
       if (this.resolvedIds.has(recovery.event.id)) continue
       const delivery = await this.sendSingle(recovery, signal)
       if (delivery.outcome === 'retry') return delivery
-      // Otherwise it is in the burst's incident all the same.
+      // If the burst opens an incident, that incident lists the rejected recovery.
       if (delivery.outcome === 'refused' && !hasProblem) return delivery
       this.resolvedIds.add(recovery.event.id)
     }
-    // Nobody is to be woken by ends alone.
+    // Recoveries alone must not page anyone.
     const delivery = hasProblem ? await this.enqueue(incident, signal) : ({ outcome: 'accepted' } as const)
     if (delivery.outcome !== 'accepted') return delivery
     this.resolvedIds.clear()
@@ -177,7 +169,7 @@ class PagerDutyChannel {
   }
 }
 
-/** The last event of every subject whose trouble is over at the end of the burst. */
+/** Returns the last event of each subject, if that event is a recovery. */
 function findRecoveries(notifications: readonly Notification[]): Notification[] {
   const last = new Map(notifications.map((notification) => [notification.event.subject, notification]))
   return [...last.values()].filter(({ event }) => event.recovers)

@@ -5,7 +5,7 @@ import { connect } from 'node:tls'
 import type { z } from 'zod'
 import { requiredStringSchema } from './integration-type.ts'
 
-/** `proxy` of an integration: the address of an HTTP proxy, or `none` for straight to the receiver. */
+/** The `proxy` setting: an HTTP proxy URL, or `none` to connect directly. */
 export function proxySchema(zod: typeof z) {
   return requiredStringSchema(zod, 'proxy').refine((value) => value === 'none' || isProxyUrl(value), {
     error: '`proxy` must be an HTTP proxy URL such as http://10.0.0.1:3128, or none',
@@ -18,9 +18,8 @@ function isProxyUrl(value: string): boolean {
 }
 
 /**
- * The proxy by which an address is reached, or undefined: straight. What netq.yml says counts; where it says
- * nothing, the environment as other programs read it: HTTPS_PROXY, HTTP_PROXY and NO_PROXY, in capitals or
- * not.
+ * Returns the proxy for a URL, or undefined to connect directly. The netq.yml setting takes precedence over
+ * HTTPS_PROXY, HTTP_PROXY and NO_PROXY, which may be uppercase or lowercase.
  */
 export function selectProxy(url: URL, setting: string | undefined, env = process.env): URL | undefined {
   if (setting !== undefined) return setting === 'none' ? undefined : new URL(setting)
@@ -32,8 +31,8 @@ export function selectProxy(url: URL, setting: string | undefined, env = process
 }
 
 /**
- * Names with what is below them, addresses, networks such as 10.0.0.0/8, each with a port or without; `*` is
- * all.
+ * NO_PROXY entries are domains (including subdomains), addresses or CIDR networks, each with an optional
+ * port, or `*`.
  */
 function isProxyBypassed({ hostname, port, protocol }: URL, noProxy: string): boolean {
   const host = hostname.replace(/^\[|\]$/g, '').toLowerCase()
@@ -76,13 +75,12 @@ export interface ProxiedRequest {
   readonly signal: AbortSignal
 }
 
-/** What a proxy does not do: its own sentence for the operator. */
+/** A proxy failure, with a message that is safe to show to operators. */
 export class ProxyError extends Error {}
 
 /**
- * Posts by an HTTP proxy: it is asked for a tunnel to a receiver of https, which it then cannot look into,
- * and to pass on what is for a receiver of http. The receiver's name is resolved by the proxy. Rejects with
- * ProxyRefusal or a network error.
+ * Posts through an HTTP proxy: a CONNECT tunnel for https, plain forwarding for http. The proxy resolves the
+ * receiver's hostname. Rejects with ProxyError or a network error.
  */
 export async function postViaProxy(post: ProxiedRequest): Promise<IncomingMessage> {
   const { url, proxy, body, headers, signal } = post
@@ -107,7 +105,7 @@ export async function postViaProxy(post: ProxiedRequest): Promise<IncomingMessag
       method: 'POST',
       headers: { ...allHeaders, host: url.host },
       signal,
-      // With an agent, even `false`, Node would connect by itself.
+      // Do not set `agent`, not even to `false`, or Node opens its own connection.
       createConnection: () => connect({ socket, servername, host: url.hostname }),
     }),
     body,

@@ -17,12 +17,12 @@ import { proxySchema } from './proxy.ts'
 import type { Notification } from './types.ts'
 
 const MAX_LINES_WITHOUT_SUMMARY = 20
-/** Slack cuts a text off after 40,000 characters. */
+/** Slack truncates messages at 40,000 characters. */
 const MAX_MESSAGE_CHARS = 39_000
 
 /**
- * The text of one message: a line an event with its id, which is the same if it is ever sent again. More than
- * 20 events begin with their counts, and end with how many did not fit.
+ * Formats one line per event, with its ID so that resends can be recognized. More than 20 events get a
+ * summary line first, and a final line counts any that did not fit.
  */
 export function formatSlackMessage(notifications: readonly Notification[], tag: string | undefined): string {
   const lines = notifications.map(formatEventLine)
@@ -48,13 +48,13 @@ function formatEventLine({ event }: Notification): string {
   return `${formatEventTime(event)} *${event.severity}* ${message} [${escapeSlackText(event.id)}]`
 }
 
-/** The three characters that Slack asks to be written so; a message can then neither link nor call anyone. */
+/** Escapes Slack's three control characters, so that event text cannot contain links or mentions. */
 const escapeSlackText = (text: string) =>
   text.replace(/&/g, '&amp;').replace(/</g, '&lt;').replace(/>/g, '&gt;')
 
 /**
- * A Slack channel, by its incoming webhook. Everything that is pending goes as one message, as Slack takes
- * about one a second: up to 20 events as they are, more of them as a summary (notifier/channels/slack.ts).
+ * Sends to a Slack incoming webhook. Slack accepts about one message per second, so all pending events go
+ * into one message.
  */
 export const slackIntegration = defineIntegrationType({
   type: 'slack',
@@ -62,9 +62,9 @@ export const slackIntegration = defineIntegrationType({
   schema: (zod) =>
     integrationEntrySchema(zod, 'slack', {
       webhook: httpUrlSchema(zod, 'webhook'),
-      /** Put at the end of every message, as it is: `<@netops>` or `@netops`. */
+      /** Appended verbatim to every message, e.g. `<@netops>` or `@netops`. */
       tag: requiredStringSchema(zod, 'tag').optional(),
-      /** Where the messages are sent instead, e.g. a proxy. */
+      /** Overrides `webhook` as the destination, e.g. to use a relay. */
       url: httpUrlSchema(zod, 'url').optional(),
       proxy: proxySchema(zod).optional(),
     }),
@@ -75,7 +75,7 @@ export const slackIntegration = defineIntegrationType({
         batcher.send(notifications, (batch): Promise<DeliveryResult> => {
           const body = JSON.stringify({
             text: formatSlackMessage(batch, tag),
-            // Makes `@name` in a tag a mention.
+            // Turns `@name` in the tag into a mention.
             ...(tag === undefined ? {} : { link_names: true }),
           })
           return postToReceiver({ url: url ?? webhook, body, proxy, signal, timeoutMs })

@@ -1,4 +1,4 @@
-import { createSocket, type Socket } from 'node:dgram'
+import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { BlockList, connect, isIP, type Socket } from 'node:net'
 import type { z } from 'zod'
@@ -6,7 +6,7 @@ import type { ChannelContext } from './integration-type.ts'
 import { encodeRfc5424Message } from './syslog-format.ts'
 import type { Channel, Notification, SendResult } from './types.ts'
 
-/** Another machine's syslog, as `syslog_server: tcp://10.0.0.9:514` names it. */
+/** A remote syslog server, parsed from a setting such as `syslog_server: tcp://10.0.0.9:514`. */
 export interface SyslogServer {
   readonly protocol: 'udp' | 'tcp'
   /** An IPv4 or IPv6 address. */
@@ -14,10 +14,7 @@ export interface SyslogServer {
   readonly port: number
 }
 
-/**
- * Unspecified, multicast and broadcast: no machine has them for itself, and that a line was taken would never
- * be known.
- */
+/** Unspecified, multicast and broadcast addresses, which do not identify a single server. */
 const NON_UNICAST = new BlockList()
 NON_UNICAST.addSubnet('0.0.0.0', 8)
 NON_UNICAST.addSubnet('224.0.0.0', 3)
@@ -34,7 +31,7 @@ export function syslogServerSchema({ string }: typeof z) {
   })
 }
 
-/** As netq.yml has it: `udp://10.0.0.9:514`, `tcp://[2001:db8::9]:601`. */
+/** Formats the server as in netq.yml: `udp://10.0.0.9:514` or `tcp://[2001:db8::9]:601`. */
 export function formatSyslogUrl({ protocol, host, port }: SyslogServer): string {
   return `${protocol}://${host.includes(':') ? `[${host}]` : host}:${port}`
 }
@@ -43,22 +40,21 @@ function parseSyslogUrl(text: string): SyslogServer | undefined {
   const [, protocol, host = '', digits = ''] = /^(udp|tcp):\/\/(.+):(\d{1,5})$/.exec(text) ?? []
   const bare = host.replace(/^\[(.*:.*)\]$/, '$1')
   const port = Number(digits)
-  // An IPv6 address needs its brackets: its last group would be taken for the port.
+  // An IPv6 address requires brackets, or its last group would be read as the port.
   const isAddress = isIP(bare) === 4 || (isIP(bare) === 6 && bare !== host)
   if (!isAddress || NON_UNICAST.check(bare, isIP(bare) === 6 ? 'ipv6' : 'ipv4') || port < 1 || port > 65535)
     return undefined
   return { protocol: protocol as 'udp' | 'tcp', host: bare, port }
 }
 
-/** What every receiver should take in one datagram (RFC 5426, 3.2), in bytes. */
+/** The size that every receiver should accept (RFC 5426, section 3.2). */
 const MAX_DATAGRAM_BYTES = 2048
 
-/** UDP tells nobody whether a message arrived: it is taken once the system has it. */
-export class UdpSyslogChannel implements Channel {
+/** UDP has no acknowledgments, so a message counts as accepted once the kernel has it. */
+class UdpSyslogChannel implements Channel {
   private readonly target: SyslogServer
   private readonly server: string
-  private socket: Socket | undefined
-
+  private socket: UdpSocket | undefined
   constructor(target: SyslogServer, { server }: ChannelContext) {
     this.target = target
     this.server = server
@@ -94,15 +90,15 @@ export class UdpSyslogChannel implements Channel {
     })
   }
 
-  private open(): Socket {
+  private open(): UdpSocket {
     const socket = createSocket(isIP(this.target.host) === 6 ? 'udp6' : 'udp4')
-    // Each `send` learns of its own errors; without a listener one that comes late would end the process.
+    // Each `send` gets its own errors. Without a listener, a late error would crash the process.
     socket.on('error', () => {})
     return socket.unref()
   }
 }
 
-/** Cut off between two characters. */
+/** Truncates on a UTF-8 character boundary. */
 function truncateDatagram(message: Buffer): Buffer {
   if (message.length <= MAX_DATAGRAM_BYTES) return message
   let end = MAX_DATAGRAM_BYTES
@@ -111,17 +107,16 @@ function truncateDatagram(message: Buffer): Buffer {
 }
 
 /**
- * One connection, kept. A receiver of syslog acknowledges nothing, so a batch is taken once the system has
- * its bytes. If the connection then breaks with an error, the receiver may not have read the last batch: it
- * is sent once more, before the next one, and a collector knows the repeats by their ids. A connection that
- * was ended in order was read to its end.
+ * Sends over one persistent connection. Syslog has no acknowledgments, so a batch counts as accepted once the
+ * kernel has it. If the connection then fails with an error, the last batch is sent again before the next
+ * one, and collectors can deduplicate by ID. A cleanly closed connection was read to the end.
  */
-export class TcpSyslogChannel implements Channel {
+class TcpSyslogChannel implements Channel {
   private readonly target: SyslogServer
   private readonly server: string
   private readonly timeoutMs: number
   private socket: Socket | undefined
-  /** The last batch that was written, and, after the connection broke, what has to be repeated of it. */
+  /** The last batch written. It moves to `unconfirmed`, to be resent, if the connection fails. */
   private lastBatch: Buffer = Buffer.alloc(0)
   private unconfirmed: Buffer = Buffer.alloc(0)
 
@@ -139,7 +134,7 @@ export class TcpSyslogChannel implements Channel {
       await this.write(batch, stop)
       return { accepted: notifications.length }
     } catch (error) {
-      // Half a message may be on the way: whatever follows needs a connection of its own.
+      // A partial message may have been sent, so the connection cannot be reused.
       this.socket?.destroy()
       const endpoint = `syslog server ${this.target.host} port ${this.target.port}`
       if (signal.aborted) return { accepted: 0, problem: `sending to ${endpoint} was canceled` }
@@ -187,7 +182,7 @@ export class TcpSyslogChannel implements Channel {
       this.unconfirmed = this.lastBatch
       this.lastBatch = Buffer.alloc(0)
     })
-    // Nothing is expected from there; unread, it would hide that the connection ends.
+    // Discard incoming data. Unread data would hide the end of the connection.
     socket.resume()
     await once(socket, 'connect', { signal: stop })
     established = true
@@ -195,7 +190,9 @@ export class TcpSyslogChannel implements Channel {
   }
 }
 
-/** The messages are those of RFC 5424: UDP has one in a datagram, TCP counts their octets (RFC 6587). */
+/**
+ * Creates a channel that sends RFC 5424 messages: one per UDP datagram, or octet-counted over TCP (RFC 6587).
+ */
 export function createSyslogChannel(server: SyslogServer, context: ChannelContext): Channel {
   return server.protocol === 'udp'
     ? new UdpSyslogChannel(server, context)

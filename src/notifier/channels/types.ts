@@ -1,33 +1,28 @@
-/** What the notifier tells, and whom: the words that its parts share. */
-
 import type { Event } from '../../model/events/notifications.ts'
 
 export { type Event, SEVERITIES, type Severity } from '../../model/events/notifications.ts'
 
-/** An event on its way through one channel, with the name of the filter that sent it there. */
+/** An event routed to a receiver, with the name of the filter that matched it. */
 export interface Notification {
   readonly event: Event
   readonly filter: string
 }
 
-/** How far a channel came with the notifications that it was given, in their order. */
+/** The progress that a channel made through a list of notifications. */
 export interface SendResult {
-  /** So many, from the first, were taken by the receiver: they are never given again. */
+  /** The number of leading notifications that the receiver accepted. They are not sent again. */
   readonly accepted: number
-  /** Why the next one was not taken, one sentence without secrets. Absent: all were taken. */
+  /** The reason that the next one failed, without secrets. Absent if all were accepted. */
   readonly problem?: string
-  /** The receiver wants to be left alone for so long, in milliseconds. */
+  /** The delay that the receiver requested before a retry. */
   readonly retryAfterMs?: number
-  /** The receiver will never take the next one, however often it is sent: it is skipped, and written down. */
+  /** Set if the receiver permanently rejected the next one, which is then recorded and skipped. */
   readonly refused?: true
 }
 
-/** One receiver. */
+/** Delivers notifications to one receiver. */
 export interface Channel {
-  /**
-   * Sends notifications, 1 to 500 in order; a burst may be told as one message that has them all. Never
-   * rejects.
-   */
+  /** Sends 1 to 500 notifications in order, possibly combined into one message. Never rejects. */
   send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult>
   close(): Promise<void>
 }

@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto'
-import { toSafeJson } from '../../text/format/safe-json.ts'
+import { toSafeJson } from '../../text/format/json.ts'
 import { AdaptiveBatcher } from './adaptive-batcher.ts'
-import { formatIsoMillis } from './format.ts'
+import { formatIsoTimeOrEpoch } from './format.ts'
 import { postToReceiver } from './http.ts'
 import {
   defineIntegrationType,
@@ -13,17 +13,14 @@ import { proxySchema } from './proxy.ts'
 import type { Notification } from './types.ts'
 
 /**
- * Any program that takes JSON by HTTP POST:
- * `{version: 1, server, events: [{id, time, hostname, type, severity, message, subject, recovers, filter}]}`,
- * 1 to 500 events in their order, `time` in ISO 8601.
- *
- * How a receiver checks that it came from here, unchanged and recently: with the same secret it computes
- * HMAC-SHA256 over the text of the header `X-Netq-Timestamp` (seconds since the epoch), a dot, and the body's
- * bytes as they came; in hex, after `sha256=`, that is the header `X-Netq-Signature`. It compares in constant
- * time, and refuses a time stamp that is more than five minutes away. An event can come twice (after a lost
- * answer, or from the next master): its `id` is then the same, so a receiver keeps the ids that it has seen.
- * Any status of 2xx takes all events, unless the body says otherwise: `{"ok": false}`, or one of the ways in
- * which chat services say it (notifier/channels/classify-response.ts).
+ * Posts JSON to any HTTP endpoint:
+ * `{version: 1, server, events: [{id, time, hostname, type, severity, message, subject, recovers, filter}]}`
+ * with 1 to 500 events in order and `time` in ISO 8601.
+ * `X-Netq-Signature` is `sha256=` and the hex HMAC-SHA256 of the `X-Netq-Timestamp` header (seconds since the
+ * epoch), a dot and the raw body. Receivers should compare it in constant time and reject timestamps that are
+ * more than five minutes off.
+ * An event can arrive twice, after a lost response or a failover, so receivers should deduplicate by `id`.
+ * Any 2xx status accepts all events unless the body reports an error (see `classifyResponse`).
  */
 export const webhookIntegration = defineIntegrationType({
   type: 'webhook',
@@ -31,7 +28,7 @@ export const webhookIntegration = defineIntegrationType({
   schema: (zod) =>
     integrationEntrySchema(zod, 'webhook', {
       url: httpUrlSchema(zod, 'url'),
-      /** What the signature is made with. */
+      /** The HMAC key. */
       secret: requiredStringSchema(zod, 'secret', 16),
       proxy: proxySchema(zod).optional(),
     }),
@@ -55,7 +52,17 @@ export const webhookIntegration = defineIntegrationType({
 
 function toWebhookEvent({ event, filter }: Notification) {
   const { id, time, hostname, type, severity, message, subject, recovers } = event
-  return { id, time: formatIsoMillis(time), hostname, type, severity, message, subject, recovers, filter }
+  return {
+    id,
+    time: formatIsoTimeOrEpoch(time),
+    hostname,
+    type,
+    severity,
+    message,
+    subject,
+    recovers,
+    filter,
+  }
 }
 
 function signBody(secret: string, timestamp: string, body: string): string {

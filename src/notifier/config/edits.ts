@@ -2,7 +2,7 @@ import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { type CommandResult, commandResults } from '../../model/messages/results.ts'
 import type { NotifierEdit } from '../../model/protocol/local-api.ts'
 
-/** The notifier's sections of netq.yml as plain values, not validated. */
+/** The notifier's sections of netq.yml as plain, unvalidated values. */
 export interface EditableSections {
   'netq-notifier'?: Record<string, unknown> | null
   'notifier-integrations'?: SectionEntry[] | null
@@ -13,15 +13,14 @@ export interface EditableSections {
 type SectionEntry = { name: string } & Record<string, unknown>
 
 /**
- * What is in force where no filter is configured; it must be written down before another one is put before
+ * The implicit filter when none is configured. It must be written out before another filter is added ahead of
  * it.
  */
 const DEFAULT_FILTER: SectionEntry = { name: 'default', rule: null, output: ['ALL'] }
 
 /**
- * Carries out one command on the sections. Whether the outcome makes sense is for the schema to judge.
- * @returns what was done; the sections are changed in place
- * @throws Declined if it cannot be done
+ * Applies one command to the sections in place. The caller validates the result against the schema.
+ * @throws if the command cannot be applied
  */
 export function applyNotifierEdit(
   sections: EditableSections,
@@ -54,12 +53,11 @@ export function applyNotifierEdit(
   }
 }
 
-/** Of what is to be taken away and is not there. */
 function throwNotSet(code: 'no-log-level' | 'no-syslog-server'): never {
   throw new ApiError(apiErrors.create(code))
 }
 
-/** Sets a key of the notifier's own section, or takes it out. Returns whether there was one. */
+/** Sets or deletes a key in the `netq-notifier` section. Returns true if the key existed. */
 function setKey(sections: EditableSections, key: string, value: string | undefined): boolean {
   const { [key]: previous, ...rest } = sections['netq-notifier'] ?? {}
   const section = value === undefined ? rest : { ...rest, [key]: value }
@@ -70,7 +68,7 @@ function setKey(sections: EditableSections, key: string, value: string | undefin
 
 type EditCommand<Action extends NotifierEdit['do']> = Extract<NotifierEdit, { do: Action }>
 
-/** Added again under the same name, an integration takes the new keys whole. */
+/** Adding an existing name replaces all keys of that integration. */
 function addIntegration(
   sections: EditableSections,
   { type, name, keys }: EditCommand<'add-integration'>,
@@ -89,7 +87,7 @@ function addIntegration(
   return commandResults.create('item-changed', { what: 'integration', name })
 }
 
-/** Added again under the same name, a filter takes a further rule, a further output, or another place. */
+/** Adding an existing name adds a rule or an output to that filter, or moves it. */
 function addFilter(sections: EditableSections, edit: EditCommand<'add-filter'>): CommandResult {
   const items = sections['notifier-filters'] ?? []
   sections['notifier-filters'] = items
@@ -111,7 +109,10 @@ function addFilter(sections: EditableSections, edit: EditCommand<'add-filter'>):
   return result
 }
 
-/** Where no place is named, before the default filter: behind it nothing would ever match. */
+/**
+ * A new filter goes before the default filter unless a position is given, because nothing after that one
+ * matches.
+ */
 function findFilterPosition(
   others: readonly SectionEntry[],
   { before, after }: EditCommand<'add-filter'>,
@@ -125,7 +126,7 @@ function findFilterPosition(
 
 function mergeOutputs(current: unknown, output: string): string[] {
   const words = output.split(',').filter((word) => word !== '')
-  // None and ALL say it all; a name is added to other names.
+  // None and ALL replace the list; integration names are appended to it.
   if (words.some(isAllOrNone)) return words
   const names = (Array.isArray(current) ? current : []).filter((name) => !isAllOrNone(name))
   return [...new Set([...names, ...words])]
@@ -133,7 +134,7 @@ function mergeOutputs(current: unknown, output: string): string[] {
 
 const isAllOrNone = (word: unknown) => /^(none|all)$/i.test(String(word))
 
-/** The longest silence, in milliseconds. What is to be silent for ever is a filter's. */
+/** Use a filter to drop events permanently. */
 const MAX_SILENCE_MS = 366 * 24 * 3600 * 1000
 
 function addSilence(
@@ -177,7 +178,6 @@ function remove(sections: EditableSections, { what, name }: EditCommand<'del'>):
   return commandResults.create('item-deleted', { what, name })
 }
 
-/** The filters that have an integration among their outputs. */
 function findFiltersUsing(sections: EditableSections, integration: string): string[] {
   return (sections['notifier-filters'] ?? [])
     .filter(({ output }) => Array.isArray(output) && output.includes(integration))

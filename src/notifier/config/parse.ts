@@ -15,16 +15,12 @@ import type { FilterRule, NotifierFile } from './schema.ts'
 
 export type { FilterRule } from './schema.ts'
 
-/**
- * The notifier's sections of netq.yml, validated and with their defaults. Plain data: it can be sent as JSON.
- */
+/** The notifier's sections of netq.yml, validated and with defaults applied. JSON-serializable. */
 export interface NotifierSettings {
   readonly logLevel: LogLevel
   readonly syslogServer?: SyslogServer
   readonly integrations: readonly Integration[]
-  /**
-   * In the order in which they are asked; without any in the file: `default`, which sends everything to ALL.
-   */
+  /** In evaluation order. If the file has none, this holds `default`, which sends everything to ALL. */
   readonly filters: readonly NotifierFilter[]
   readonly silences: readonly Silence[]
 }
@@ -32,30 +28,30 @@ export interface NotifierSettings {
 export interface NotifierFilter {
   readonly name: string
   readonly rule: FilterRule
-  /** Names of integrations, which get the event besides syslog; ALL of them; or None: not even syslog. */
+  /** The integrations that get the event in addition to syslog. `None` drops it, even from syslog. */
   readonly output: readonly string[] | 'ALL' | 'None'
-  /** Whether an event that matches is not shown to the filters after this one. */
+  /** If true, a matching event is not evaluated against later filters. */
   readonly terminateOnMatch: boolean
 }
 
-/** Events that match the rule, and happen before `until`, go nowhere; they are still recorded. */
+/** Suppresses matching events that occur before `until`. They are still recorded. */
 interface Silence {
   readonly name: string
   readonly rule: FilterRule
-  /** Milliseconds since the epoch. */
+  /** In milliseconds since the epoch. */
   readonly until: number
 }
 
 /**
- * The notifier's sections as the file has them: what is kept in the store, and written into the files of all
- * servers.
+ * The notifier's sections as written in netq.yml. This form is stored, and synchronized to every server's
+ * file.
  */
 export type NotifierSections = { readonly [Name in NotifierSection]?: unknown }
 
 /**
- * Reads the notifier's sections of the text of a netq.yml.
- * @param path what the mistakes name
- * @throws ConfigMistakes with all mistakes, in the order of their lines
+ * Parses and validates the notifier's sections of a netq.yml text.
+ * @param path the file name to use in error messages
+ * @throws a configuration error that lists every problem in line order
  */
 export async function parseNotifierSections(
   text: string,
@@ -74,9 +70,8 @@ export async function parseNotifierSections(
 }
 
 /**
- * The text of a netq.yml with these sections in the place of its own; a section that is absent here is taken
- * out. All else stays, with its comments; so do the comments in a section that says the same already.
- * @throws ConfigMistakes if the text is no YAML
+ * Returns the netq.yml text with its notifier sections replaced, removing those absent from `sections`. Other
+ * sections and unchanged ones keep their comments. Throws if the text is not valid YAML.
  */
 export async function replaceNotifierSections(text: string, sections: NotifierSections): Promise<string> {
   const [{ document, value }, { isDeepStrictEqual }] = await Promise.all([
@@ -92,7 +87,7 @@ export async function replaceNotifierSections(text: string, sections: NotifierSe
     if (wanted === undefined) document.delete(name)
     else document.set(name, document.createNode(wanted))
   }
-  // An empty rule is written as operators know it, `rule:`.
+  // Write an empty rule in its familiar form, `rule:`.
   return changed ? document.toString({ lineWidth: 0, nullStr: '' }) : text
 }
 
@@ -127,15 +122,14 @@ function toFilter(entry: NonNullable<NotifierFile['notifier-filters']>[number]):
   }
 }
 
-/** `ALL` and `None` are words, in capitals or not. */
+/** `ALL` and `None` are case-insensitive. */
 function parseOutputKeyword(output: unknown): 'ALL' | 'None' | undefined {
   const lower = String(output).toLowerCase()
   return lower === 'all' ? 'ALL' : lower === 'none' ? 'None' : undefined
 }
 
 /**
- * Names that two entries have, and outputs that are nothing's name. Looks at raw values: others may be wrong
- * as well.
+ * Finds duplicate names and unknown outputs. It reads raw values, so that it also runs when the schema fails.
  */
 function validateNames(file: ParsedYamlFile): ConfigIssue[] {
   const errors: ConfigIssue[] = []

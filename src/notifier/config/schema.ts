@@ -9,11 +9,12 @@ import { syslogServerSchema } from '../channels/syslog.ts'
 import { SEVERITIES } from '../channels/types.ts'
 
 /**
- * Regular expressions by key: all of them must match, and an empty rule always does (routing.ts says how).
+ * Regular expressions by event field. All must match, and an empty rule matches everything (see
+ * `routeEvent`).
  */
 export type FilterRule = { readonly [Key in RuleKey]?: string }
 
-/** netq.yml, as far as the notifier reads it. What concerns several entries is in notifier/config/parse.ts. */
+/** The schema of the notifier's sections of netq.yml. Checks that span entries are in parse.ts. */
 export function notifierFileSchema(zod: typeof z) {
   const { array, boolean, string, literal } = zod
   const levels = ['debug', 'info', 'warning', 'error'] as const
@@ -22,7 +23,7 @@ export function notifierFileSchema(zod: typeof z) {
     {
       log_level: literal(levels, `\`log_level\` must be one of ${levels.join(', ')}`),
       syslog_server: syslogServerSchema(zod),
-      /** Of the integrations that have no `proxy` of their own. */
+      /** The default for integrations without their own `proxy`. */
       proxy: proxySchema(zod),
     },
     '`netq-notifier` must be a mapping',
@@ -88,7 +89,7 @@ function nameSchema({ string }: typeof z, subject: string) {
   return string(message).regex(/^[^\0-\x1f\x7f]{1,64}$/, message)
 }
 
-/** ISO 8601, to milliseconds since the epoch. */
+/** Parses ISO 8601 into milliseconds since the epoch. */
 function untilSchema({ string }: typeof z) {
   const message = '`until` must be a time such as 2026-11-23T18:00:00Z'
   return string(message).transform((text, context): number => {

@@ -9,17 +9,17 @@ import { FlapDetector } from './flap-detector.ts'
 import { ReceiverQueue, type ReceiverQueueDeps, type ReceiverStatus } from './receiver-queue.ts'
 import { routeEvent } from './routing.ts'
 
-/** How long a lane with nothing to do waits until it reads the log again, in milliseconds. */
+/** The delay before an idle queue reads the log again. */
 const IDLE_POLL_MS = 200
 
 interface RunningQueue {
   readonly queue: ReceiverQueue
-  /** The receiver's settings as text: what it was made from. */
+  /** The receiver's settings at creation, to detect changes. */
   readonly settingsJson: string
   stop(): Promise<void>
 }
 
-/** A lane for every receiver, each with a loop of its own: a receiver that hangs holds up no other. */
+/** Runs one queue per receiver, each in its own loop, so that a hung receiver does not block the others. */
 export class NotificationDispatcher {
   private readonly local: NotifierConnections
   private readonly log: Log
@@ -36,7 +36,7 @@ export class NotificationDispatcher {
     this.logFile = logFile
   }
 
-  /** From now on by these settings. A lane whose receiver stays as it was goes on where it is. */
+  /** Restarts the queues of changed receivers. The other queues keep running. */
   async applySettings(settings: NotifierSettings): Promise<void> {
     this.settings = settings
     const wanted = new Map(listReceivers(settings).map((receiver) => [receiver.name, receiver]))

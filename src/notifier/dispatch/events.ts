@@ -4,16 +4,13 @@ import { type LogEntry, parseBatchLine, splitPayload } from '../../model/protoco
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import type { Event } from '../channels/types.ts'
 
-/** An event, and the line of its entry: what a cursor points at. */
+/** An event with its line number in the log entry, for use in a cursor. */
 export interface PositionedEvent {
   readonly event: Event
   readonly line: number
 }
 
-/**
- * The events that an entry of the log means to an operator, in its order. Pure; what makes no sense means
- * nothing.
- */
+/** Derives the events of a log entry, in order. Pure; malformed lines are skipped. */
 export function extractEvents(entry: LogEntry): PositionedEvent[] {
   return splitPayload(entry.text).flatMap((text, line) => {
     const change = parseBatchLine(text)

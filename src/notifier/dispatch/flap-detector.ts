@@ -1,23 +1,20 @@
 import type { PositionedEvent } from './events.ts'
 
-/** So many events of one subject within this time are flapping. */
+/** A subject with this many events within the window is flapping. */
 const FLAP_THRESHOLD = 4
 const FLAP_WINDOW_MS = 60_000
-/** Subjects remembered at most; the oldest are forgotten first. */
+/** The least recently seen subjects are evicted first. */
 const MAX_SUBJECTS = 20_000
-/**
- * Events remembered of a subject at most. Each is compared with these: without a bound 50,000 of one took 40
- * s.
- */
+/** Bounds the per-event scan. Unbounded, 50,000 events of one subject took 40 s. */
 const MAX_EVENTS_PER_SUBJECT = 100
 
 /**
- * Says of what comes and goes that it does: an operator who reads `up` needs to know that it was down three
- * times in the last minute. Nothing is held back, so that the last message is the state of now. Marking the
- * same events again says the same; what happened before this server was the master is not counted.
+ * Appends a flapping note to the events of a subject that changes repeatedly. No event is suppressed, so the
+ * last message always has the current state. Annotating is idempotent. Events from before this server became
+ * the master are not counted.
  */
 export class FlapDetector {
-  /** Subject -> event id -> time. */
+  /** Event times, keyed by subject and then by event ID. */
   private readonly recent = new Map<string, Map<string, number>>()
 
   annotate(events: readonly PositionedEvent[]): PositionedEvent[] {
@@ -41,7 +38,7 @@ export class FlapDetector {
     if (this.recent.size > MAX_SUBJECTS) this.recent.delete(this.recent.keys().next().value!)
     let count = 0
     for (const [eventId, at] of times) {
-      // What is newer is kept: a batch that failed is marked again.
+      // Keep events well beyond the window, because a failed batch is annotated again.
       if (at < time - 10 * FLAP_WINDOW_MS) times.delete(eventId)
       else if (at > time - FLAP_WINDOW_MS && at <= time) count += 1
     }

@@ -1,23 +1,23 @@
 import type { Event } from '../channels/types.ts'
 import type { PositionedEvent } from './events.ts'
 
-/** Events of a host that are told in a minute: of a switch that loses a thousand sessions, all. */
+/** High enough to report every session of a switch that loses a thousand of them. */
 export const MAX_HOST_EVENTS_PER_MINUTE = 2000
 const MINUTE_MS = 60_000
-/** Hosts remembered at most; those of which something was told last stay. */
+/** The least recently seen hosts are evicted first. */
 const MAX_HOSTS = 5000
 
-/** What was told of a host in one minute of the log. */
+/** The events admitted for one host in one minute of log time. */
 interface HostWindow {
   readonly minute: number
   readonly ids: Set<string>
-  /** The first that was too many, in whose place it is told that there were more. */
+  /** The first event over the limit, which is replaced by the rate limit notice. */
   firstDroppedId?: string
 }
 
 /**
- * Lets nobody be late because of one host. Any on the network may push 10,000 changes a second, and whatever
- * others have to tell would come after all of them. The same events again are told as before.
+ * Limits notifications per host, so that one host, which can push 10,000 changes per second, cannot delay
+ * those of others. Processing the same events again gives the same result.
  */
 export class HostRateLimiter {
   private readonly hosts = new Map<string, HostWindow>()

@@ -3,12 +3,12 @@ import { MAX_RECORDS_PER_REQUEST } from '../../model/protocol/peer.ts'
 import { readFileIfExists, replaceFile } from '../../platform/files.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 
-/** Records that are kept at most: a stop of writes makes one an integration, its end another. */
+/** An outage and its recovery each produce one record per receiver. */
 const MAX_PENDING_RECORDS = 1000
 
 /**
- * What was sent while the store took no writes. The worst events are among it, so it is kept on this server's
- * disk until the master can write it down; from then on `show notifications` has it.
+ * Buffers the records of notifications sent during a write outage on local disk, until the master can store
+ * them for `show notifications`.
  */
 export class PendingRecords {
   private readonly path: string
@@ -20,7 +20,7 @@ export class PendingRecords {
     this.log = log
   }
 
-  /** Takes up what the process before has kept. */
+  /** Loads the records left by the previous process. */
   load(): void {
     this.records = readRecords(this.path)
   }
@@ -30,10 +30,9 @@ export class PendingRecords {
   }
 
   /**
-   * Has the master write them down, if there are any. One that is written down and not forgotten here,
-   * because this process ends in between, is not written down a second time. Never rejects: they are kept for
-   * the next attempt.
-   * @param record has the master write down these, which are RECORDS_AT_ONCE at most
+   * Sends the pending records to the master. The master deduplicates them, so a crash midway is safe. Never
+   * rejects: unsent records are kept for the next attempt.
+   * @param record stores one batch on the master
    */
   async flush(record: (records: readonly DeliveryRecord[]) => Promise<unknown>): Promise<void> {
     try {
@@ -49,7 +48,7 @@ export class PendingRecords {
     }
   }
 
-  /** A full disk must not keep the notifier from sending. */
+  /** A full disk must not stop notifications, so a write error is only logged. */
   private save(records: readonly DeliveryRecord[]): void {
     this.records = records
     try {

@@ -16,50 +16,44 @@ import { extractEvents, type PositionedEvent } from './events.ts'
 import type { FlapDetector } from './flap-detector.ts'
 import { HostRateLimiter } from './host-rate-limit.ts'
 
-/** Entries read at once, and notifications sent at once. */
 const MAX_ENTRIES_PER_READ = 500
 const MAX_BATCH_SIZE = 500
-/**
- * How long the lane gathers before it sends, in milliseconds: what one fault causes on many hosts is told at
- * once.
- */
+/** The wait before sending, so that events caused by one fault on many hosts arrive together. */
 const GROUP_WAIT_MS = 300
-/** The log is kept for longer than this, in milliseconds. */
+/** The log always covers at least this long, so a newer cursor cannot have missed entries. */
 const MIN_LOG_RETENTION_MS = 60_000
-/** First and longest wait before a receiver that failed is tried again, in milliseconds. */
+/** The bounds of the exponential backoff. */
 const INITIAL_RETRY_MS = 1000
 const MAX_RETRY_MS = 60_000
 
-/** How a lane is doing. Times are milliseconds since the epoch. */
+/** The delivery status of one receiver. Times are milliseconds since the epoch. */
 export interface ReceiverStatus {
   readonly lastSent?: number
-  /** What keeps it from sending, in a sentence, and since when. */
+  /** The current delivery failure and when it began. */
   readonly trouble?: { readonly problem: string; readonly since: number }
-  /** When the receiver last refused one for good, and why. */
+  /** The last permanent rejection. */
   readonly refused?: { readonly problem: string; readonly time: number }
 }
 
-/** Where an event goes as far as this lane is concerned; `silenced` is written down and not sent. */
+/** Returns the route of an event to this receiver, if any. A silenced event is recorded but not sent. */
 export type EventRouter = (event: Event) => { readonly filter: string; readonly silenced?: true } | undefined
 
 export interface ReceiverQueueDeps {
   readonly integration: string
   readonly channel: Channel
-  /** Asked again for every event: the settings may change. */
+  /** Called for every event, because the settings can change. */
   readonly route: EventRouter
   readonly flapDetector: FlapDetector
   readonly log: Log
-  /** Told what became of an event that is not in the log: somebody else has to have it written down. */
+  /** Receives the records of direct events, which the queue cannot store itself. */
   record(records: readonly DeliveryRecord[]): void
 }
 
 /**
- * The way from the log to one receiver. Each integration has its own, with its own cursor, so that a receiver
- * that is gone holds up no other.
- *
- * Nothing is sent before a replica has confirmed a write made after it was read: a master that is cut off
- * thus sends nothing, and what is sent stays in the log whoever is master next. After the receiver took it
- * the cursor is moved; a crash in between sends the same batch again, with the same event ids.
+ * Delivers events from the change log to one receiver, with its own cursor.
+ * Before sending, a replica must acknowledge a write made after the events were read. An isolated master
+ * therefore sends nothing, and every event sent survives a failover. The cursor advances after delivery, so a
+ * crash in between resends the batch with the same event IDs.
  */
 export class ReceiverQueue {
   readonly integration: string
@@ -67,7 +61,7 @@ export class ReceiverQueue {
   private readonly direct: Notification[] = []
   private readonly pageSize = new AdaptivePageSize(MAX_ENTRIES_PER_READ)
   private readonly rateLimiter = new HostRateLimiter()
-  /** Everything up to here was looked at; the store has it up to `saved`. */
+  /** The position processed so far. The store has `savedCursor`, which can lag. */
   private cursor: ReceiverCursor | undefined
   private savedCursor: ReceiverCursor | undefined
   private failures = 0
@@ -83,7 +77,7 @@ export class ReceiverQueue {
     this.integration = deps.integration
   }
 
-  /** Something that cannot be in the log, because nothing can be written now. It is sent first, and once. */
+  /** Queues an event that bypasses the log, such as a write outage alarm. It is sent first, and only once. */
   enqueueDirect(event: Event): void {
     const route = this.deps.route(event)
     if (!route) return
@@ -100,13 +94,16 @@ export class ReceiverQueue {
     }
   }
 
-  /** This server is not the master (any more): where the lane was is read again when it is. */
+  /**
+   * Called while this server is not the master, so that the cursor is reloaded from the store after a
+   * promotion.
+   */
   resetCursor(): void {
     this.cursor = undefined
     this.gatheringSince = undefined
   }
 
-  /** Sends what is urgent; needs no store. */
+  /** Sends the queued direct events. Works without the store. */
   async flushDirect(signal: AbortSignal): Promise<void> {
     if (this.direct.length === 0 || performance.now() < this.notBefore) return
     const sent = await this.deps.channel.send(this.direct.slice(0, MAX_BATCH_SIZE), signal)
@@ -124,8 +121,8 @@ export class ReceiverQueue {
   }
 
   /**
-   * One step: reads on from the cursor, sends, moves the cursor.
-   * @returns whether there may be more to do at once
+   * Reads from the cursor, sends one batch and advances the cursor.
+   * @returns true if more work may be ready immediately
    */
   async step(store: NotifierStore, signal: AbortSignal): Promise<boolean> {
     if (performance.now() < this.notBefore) return false
@@ -134,7 +131,7 @@ export class ReceiverQueue {
     await this.reportGap(store, this.cursor)
     const { events, end, hasMore } = await this.read(store, this.cursor)
     if (events.length === 0) {
-      // Only every so often: the cursor of a quiet lane need not follow every entry of the log.
+      // Save an idle queue's cursor only occasionally, to avoid a write per log entry.
       if (isCursorSaveDue(end, this.savedCursor ?? this.cursor)) await this.advanceCursor(store, end, [])
       this.cursor = end
       return hasMore
@@ -146,14 +143,14 @@ export class ReceiverQueue {
     return (await this.send(store, events, hasMore ? undefined : end, signal)) || hasMore
   }
 
-  /** A new integration is told of what happens from now on. */
+  /** A new receiver starts at the end of the log. */
   private async initCursor(store: NotifierStore): Promise<ReceiverCursor> {
     const start = toEntryEndCursor(await store.lastEntryId())
     await store.saveCursor(this.integration, formatCursor(start), [])
     return start
   }
 
-  /** A receiver that was gone for longer than the log is kept is told that it was not told of everything. */
+  /** Warns the receiver if the log was trimmed past its cursor, so that it may have missed events. */
   private async reportGap(store: NotifierStore, cursor: ReceiverCursor): Promise<void> {
     const from = parseEntryTime(cursor.entry)
     if (Date.now() - from < MIN_LOG_RETENTION_MS || this.reportedGap === cursor.entry) return
@@ -172,8 +169,8 @@ export class ReceiverQueue {
   }
 
   /**
-   * What follows the cursor and is for this receiver, up to `end`: of entries that are read whole a batch or
-   * a little more.
+   * Reads this receiver's events after the cursor, up to `end`. Entries are read whole, so the result can
+   * exceed one batch.
    */
   private async read(
     store: NotifierStore,
@@ -188,7 +185,7 @@ export class ReceiverQueue {
       ? this.selectEvents(extractEvents(partialEntry).filter(({ line }) => line > cursor.line))
       : []
     let scanned = 0
-    // What is not sent now is looked at again, and an entry may have a thousand events.
+    // Stop at one batch: an entry can have a thousand events, and unsent ones are processed again.
     for (; scanned < entries.length && events.length < MAX_BATCH_SIZE; scanned++)
       events.push(...this.selectEvents(extractEvents(entries[scanned]!)))
     return {
@@ -219,7 +216,7 @@ export class ReceiverQueue {
     const tries = this.failures + 1
     this.deps.log.debug(`${this.integration}: ${sent.accepted} of ${outgoing.length} notifications accepted`)
     this.recordResult(sent)
-    // Everything up to the first that was neither taken, nor refused for good, nor silenced is done.
+    // The batch is done up to the first notification that was not accepted, permanently rejected or silenced.
     const firstUnsent = outgoing[sent.accepted + (sent.refused ? 1 : 0)]
     const done = firstUnsent ? routed.findIndex(({ event }) => event === firstUnsent.event) : routed.length
     if (done === 0) return false
@@ -258,7 +255,7 @@ export class ReceiverQueue {
     this.cursor = this.savedCursor = cursor
   }
 
-  /** Remembers how it went, and when the receiver may be tried again. */
+  /** Updates the status and the retry backoff. */
   private recordResult({ problem, retryAfterMs, refused, accepted }: SendResult): void {
     const { integration, log } = this.deps
     if (accepted > 0) this.lastSent = Date.now()

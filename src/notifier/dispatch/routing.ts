@@ -5,28 +5,22 @@ import { type Event, SEVERITIES, type Severity } from '../channels/types.ts'
 import type { NotifierFilter, NotifierSettings } from '../config/parse.ts'
 import type { FilterRule } from '../config/schema.ts'
 
-/** That an event goes to a receiver, and the name of the (first) filter that sends it there. */
+/** The route of an event to one receiver, with the name of the first filter that selected it. */
 export interface ReceiverRoute {
   readonly filter: string
-  /** A silence keeps it from going there. */
+  /** Set if a silence suppresses delivery. */
   readonly silenced?: true
 }
 
 /**
- * Where an event goes, by the names of the receivers: to the outputs of every filter that it matches, asked
- * in their order, up to the first that ends it (`terminate_on_match`, which is True unless the file says
- * False). One that matches no filter goes nowhere.
- *
- * A rule's values are regular expressions in RE2's syntax, which is Python's without look-around and
- * back-references. One matches only if it matches the *whole* value, in the same case: `hostname: leaf-01` is
- * not leaf-011, and `leaf-.*` is what NetQ's documents write for "begins with". Case does not count in host
- * names, nor after `(?i)` at the beginning. As in NetQ, the bare name of a severity, in capitals or not,
- * means it or worse; `(WARNING)` means just it.
- *
- * `None` sends nowhere, an empty output to syslog only, a list to those and syslog, `ALL` to all and syslog.
- * An integration gets nothing below its own `severity` (but the ends of troubles, if it keeps incidents).
- * Silences are judged by the time of the event, so that it does not matter when, or by which server, they are
- * asked. Never throws, whatever the event.
+ * Returns the routes of an event, keyed by receiver name. Filters are evaluated in order, up to the first
+ * match with `terminate_on_match` (the default). An event that matches no filter is dropped. Never throws.
+ * Rule values are RE2 regular expressions that must match the whole value: `leaf-01` does not match leaf-011.
+ * Matching is case-sensitive, except for hostnames and after a leading `(?i)`. As in NetQ, a bare severity
+ * name in any case means that severity or higher, while `(WARNING)` matches exactly.
+ * `None` drops the event, an empty output sends to syslog only, and a list or `ALL` sends to those
+ * integrations and syslog. An integration gets nothing below its `severity`, except recoveries if it tracks
+ * incidents. Silences use the event's time, so the result does not depend on when or where it is computed.
  */
 export function routeEvent(event: Event, settings: NotifierSettings): ReadonlyMap<string, ReceiverRoute> {
   const route = findSilence(event, settings) === undefined ? {} : ({ silenced: true } as const)
@@ -42,22 +36,22 @@ export function routeEvent(event: Event, settings: NotifierSettings): ReadonlyMa
   return routes
 }
 
-/** The name of the silence that an event falls under. */
+/** Returns the name of the first silence that covers the event. */
 function findSilence(event: Event, { silences }: NotifierSettings): string | undefined {
   return silences.find(({ rule, until }) => event.time < until && findMismatches(rule, event).length === 0)
     ?.name
 }
 
-/** What `routesOf` decides, and why. */
+/** The result of `routeEvent`, with a line-by-line explanation. */
 export interface RoutingExplanation {
-  /** The names of the receivers. */
+  /** Receiver names. */
   readonly sentTo: readonly string[]
-  /** The silence that keeps it from them; null: none. */
+  /** The silence that suppresses the event, or null. */
   readonly silence: string | null
   readonly lines: readonly string[]
 }
 
-/** For `netq config ts notifier explain`. */
+/** Implements `netq config ts notifier explain`. */
 export function explainRouting(event: Event, settings: NotifierSettings): RoutingExplanation {
   const names = [...routeEvent(event, settings).keys()]
   const silence = findSilence(event, settings) ?? null
@@ -110,7 +104,6 @@ function formatOutput({ output, terminateOnMatch }: NotifierFilter): string {
   return `${output.length === 0 ? 'no output: syslog only' : `output ${output.join(', ')}`}${continuation}`
 }
 
-/** The names of the receivers that a filter sends to. */
 function listFilterReceivers(
   { output }: NotifierFilter,
   { integrations, syslogServer }: NotifierSettings,
@@ -121,7 +114,7 @@ function listFilterReceivers(
   return [...syslogReceivers, ...listed.filter((name) => !syslogReceivers.includes(name))]
 }
 
-/** The severity of the receiver, if the event does not reach it. */
+/** Returns the receiver's minimum severity if the event is below it. */
 function getUnmetSeverity(
   event: Event,
   name: string,
@@ -131,7 +124,7 @@ function getUnmetSeverity(
   return integration && !meetsMinSeverity(event, integration) ? integration.severity : undefined
 }
 
-/** Why a rule does not match: a reason for each of its keys that does not. */
+/** Returns one reason for each key of the rule that does not match. */
 function findMismatches(rule: FilterRule, event: Event): string[] {
   return (Object.entries(rule) as [RuleKey, string][]).flatMap(([key, expected]) => {
     const value = getRuleField(event, key)
@@ -143,7 +136,7 @@ function findMismatches(rule: FilterRule, event: Event): string[] {
           : [`severity ${value} is below ${expected}`]
       }
     }
-    // Host names are kept in lower case; build f0105f5 told of them as they were, and filters may be of then.
+    // Hostnames are stored in lowercase, but filters written for build f0105f5 may use the original case.
     const pattern = key === 'hostname' ? `(?i)${expected}` : expected
     return isFullMatch(pattern, value) ? [] : [`${key} ${JSON.stringify(value)} does not match ${expected}`]
   })
@@ -151,7 +144,7 @@ function findMismatches(rule: FilterRule, event: Event): string[] {
 
 function getRuleField(event: Event, key: RuleKey): string {
   if (key !== 'ifname') return String(event[key])
-  // What is left of `Link leaf01 swp5` after the type and the host.
+  // Strip the type and host from a subject such as `Link leaf01 swp5`.
   const prefix = `${event.type} ${event.hostname} `
   return event.subject.startsWith(prefix) ? event.subject.slice(prefix.length) : ''
 }

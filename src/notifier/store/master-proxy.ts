@@ -7,7 +7,7 @@ import {
 } from './notifier-store.ts'
 import { parseReceiverNames } from './settings-sync.ts'
 
-/** The store of this server, the master. */
+/** Adapts the local store, for use on the master itself. */
 export function createLocalMasterStore(store: NotifierStore): MasterStore {
   return {
     settings: () => store.settings(),
@@ -16,7 +16,7 @@ export function createLocalMasterStore(store: NotifierStore): MasterStore {
   }
 }
 
-/** The store of another server, whose cts-auth is asked. Rejects with its sentence. */
+/** Creates a store that forwards each call to the master's cts-auth. */
 export function createRemoteMasterStore(
   callMaster: (request: NotifierPeerRequest) => Promise<NotifierPeerResponse>,
 ): MasterStore {
@@ -36,7 +36,7 @@ export function createRemoteMasterStore(
   }
 }
 
-/** The part of the master: does what another member asks with the store of otherMasterStore. */
+/** Handles a request from `createRemoteMasterStore` on the master. */
 export async function handleNotifierRequest(
   request: NotifierPeerRequest,
   store: MasterStore,

@@ -11,7 +11,7 @@ import { LocalStoreReader } from '../../store/read/reader.ts'
 import { readValidations } from '../../store/settings/validations.ts'
 import { parseCursor } from '../dispatch/cursor.ts'
 
-/** A row that the servers see: `row` undefined if it is gone. */
+/** A row of state observed by the servers. `row` is undefined for a deletion. */
 export interface Observation {
   readonly table: string
   readonly host: string
@@ -19,40 +19,37 @@ export interface Observation {
   readonly row: object | undefined
 }
 
-/** The settings of all servers, as one of them published them; version 0: nobody did. */
+/** The cluster-wide notifier settings. Version 0 means that none were published yet. */
 export interface VersionedSettings {
   readonly version: number
   readonly text: string
 }
 
 /**
- * What is written to the store of the master from any server: the settings, and what was sent while nothing
- * could be written. On the master itself that is its own store; of another server its cts-auth asks the
- * master's (port 9001).
+ * The operations that any server can perform on the master's store. A replica reaches it through the master's
+ * cts-auth (port 9001).
  */
 export interface MasterStore {
   settings(): Promise<VersionedSettings>
   /**
-   * Publishes settings made from those of `version`. Rejects with Stale if those are not the newest, and with
-   * ConfigMistakes if they make no sense to the master.
+   * Publishes settings based on `version`. Rejects with VersionConflictError if that is not the latest
+   * version, and with a configuration error if the master finds them invalid.
    * @returns the new version
    */
   publish(version: number, text: string): Promise<number>
-  /** Writes down what was sent without the store, each event of an integration once. */
+  /** Records notifications sent during a write outage, once per event and receiver. */
   record(records: readonly DeliveryRecord[]): Promise<void>
 }
 
-/** Somebody else changed the settings first. */
+/** The settings were changed concurrently. */
 export class VersionConflictError extends Error {}
 
-/** How long a WAIT for a replica may take, in milliseconds; past it the master may be cut off. */
+/** If no replica acknowledges within this time, the master may be isolated. */
 const REPLICA_WAIT_MS = 1000
-/** Observations in one call: the master does nothing else meanwhile. */
+/** Limits how long one call blocks the master. */
 const OBSERVATION_BATCH_SIZE = 500
 
-/**
- * What the notifier asks of one Redis. A method that rejects leaves the connection unusable; make a new one.
- */
+/** The notifier's operations on one Redis. After a method rejects, the connection must be replaced. */
 export class NotifierStore {
   private readonly redis: Redis
   private readonly keys: StoreHandle['keys']
@@ -67,7 +64,7 @@ export class NotifierStore {
     return role === 'master'
   }
 
-  /** Entries after the given one, oldest first. */
+  /** Returns the log entries after `id`, oldest first. */
   async entriesAfter(id: string, count: number): Promise<LogEntry[]> {
     const entries = (await this.redis.xrange(
       this.keys.log,
@@ -79,19 +76,19 @@ export class NotifierStore {
     return entries.map(parseLogEntry)
   }
 
-  /** The entry of this id; undefined if it was never there or is no longer kept. */
+  /** Returns undefined if the entry does not exist or was trimmed. */
   async entry(id: string): Promise<LogEntry | undefined> {
     const [found] = (await this.redis.xrange(this.keys.log, id, id)) as RawStreamEntry[]
     return found && parseLogEntry(found)
   }
 
-  /** The id of the newest entry; '0-0' while there is none. */
+  /** Returns '0-0' if the log is empty. */
   async lastEntryId(): Promise<string> {
     const [last] = (await this.redis.xrevrange(this.keys.log, '+', '-', 'COUNT', 1)) as RawStreamEntry[]
     return last?.[0] ?? '0-0'
   }
 
-  /** Whether entries after this one are no longer in the log. */
+  /** Returns true if entries after `id` have been trimmed from the log. */
   async isTrimmedAfter(id: string): Promise<boolean> {
     const lost = await this.redis.hget(this.keys.cluster, 'log-lost')
     if (!lost || !isEntryBefore(id, lost)) return false
@@ -99,24 +96,20 @@ export class NotifierStore {
     return first === undefined || isEntryBefore(id, first[0])
   }
 
-  /** How far an integration was told; undefined if it never was. */
+  /** Returns a receiver's saved cursor, or undefined if it has none. */
   async cursor(integration: string): Promise<string | undefined> {
     return (await this.redis.hget(this.keys.cursors, integration)) ?? undefined
   }
 
-  /**
-   * How much of the log an integration has still to be told of, in milliseconds, as far as this server knows;
-   * undefined if it was never told anything.
-   */
+  /** Returns a receiver's lag behind the local log, or undefined if it has no cursor. */
   async behindMs(integration: string): Promise<number | undefined> {
     const cursor = parseCursor(await this.cursor(integration))
     return cursor && Math.max(0, parseEntryTime(await this.lastEntryId()) - parseEntryTime(cursor.entry))
   }
 
   /**
-   * Moves an integration's cursor, keeps records of what was sent, and returns once a replica has it (with HA
-   * off: at once). Rejects if it cannot be proven; nothing may then be sent, because this may no longer be
-   * the master.
+   * Saves a receiver's cursor and notification records, and waits for a replica unless HA is off. If this
+   * rejects, nothing may be sent, because this server may no longer be the master.
    */
   async saveCursor(integration: string, cursor: string, records: readonly object[]): Promise<void> {
     const texts = records.map((record) => JSON.stringify(record))
@@ -125,7 +118,7 @@ export class NotifierStore {
   }
 
   /**
-   * Writes down what was sent without the store, each event of an integration once. Rejects like `notified`.
+   * Records notifications sent during a write outage, once per event and receiver. Rejects like `saveCursor`.
    */
   async record(records: readonly DeliveryRecord[]): Promise<void> {
     const args = records.flatMap((record) => [record.integration, record.event.id, JSON.stringify(record)])
@@ -133,7 +126,6 @@ export class NotifierStore {
     await this.waitForReplica()
   }
 
-  /** Writes down what differs from what was seen last. Rejects like `notified`. */
   async writeObservations(observations: readonly Observation[]): Promise<void> {
     for (let i = 0; i < observations.length; i += OBSERVATION_BATCH_SIZE) {
       const args = observations
@@ -143,12 +135,12 @@ export class NotifierStore {
     }
   }
 
-  /** What was observed last, as "<table> <host> <key>" separated by tabs. */
+  /** Returns the stored observations, keyed by `<table>\t<host>\t<key>`. */
   async readObservations(): Promise<Record<string, string>> {
     return this.redis.hgetall(this.keys.observed)
   }
 
-  /** The checks that operators have scheduled. */
+  /** Returns the validations that operators have scheduled. */
   validations(): Promise<Validation[]> {
     return readValidations({ redis: this.redis, keys: this.keys })
   }
@@ -159,9 +151,9 @@ export class NotifierStore {
   }
 
   /**
-   * Publishes settings made from those of `version`, on the master. Rejects with Stale if those are not the
-   * newest.
-   * @param integrations all that there are by these settings: who is new is told of what happens from then on
+   * Publishes settings based on `version`. Rejects with VersionConflictError if that is not the latest
+   * version.
+   * @param integrations the names of all receivers; new ones start at the current end of the log
    */
   async publish(version: number, text: string, integrations: readonly string[]): Promise<number> {
     try {
@@ -177,7 +169,7 @@ export class NotifierStore {
     }
   }
 
-  /** Everything written on this connection so far is on a replica, where the cluster has any. */
+  /** Waits until a replica has every write made on this connection. Does nothing on a single server. */
   private async waitForReplica(): Promise<void> {
     const servers = (await this.redis.hget(this.keys.cluster, 'servers')) ?? ''
     if (servers.split(' ').length < 2) return
@@ -186,10 +178,10 @@ export class NotifierStore {
   }
 }
 
-/** The notifier's connections to the Redis of its own server. */
+/** The notifier's connections to the local Redis. */
 export class NotifierConnections {
   private readonly storeConnection: LocalRedisConnection
-  /** One of its own: on the other, what is read would wait behind each WAIT. */
+  /** A separate connection, so that reads do not queue behind WAIT. */
   private readonly readerConnection: LocalRedisConnection
 
   constructor(paths: Paths) {
@@ -198,7 +190,7 @@ export class NotifierConnections {
     this.readerConnection = createNotifierConnection({ paths, secrets, commandMs: 5000 })
   }
 
-  /** Rejects with a sentence if Redis does not answer. */
+  /** Rejects if Redis is unreachable. */
   async store(): Promise<NotifierStore> {
     return new NotifierStore(await this.storeConnection.get())
   }

@@ -14,14 +14,14 @@ import {
 } from '../config/parse.ts'
 import { type MasterStore, type NotifierStore, VersionConflictError } from './notifier-store.ts'
 
-/** What is to be done where netq.yml and the store are compared with what they last agreed on. */
 export type SyncAction = 'nothing' | 'agree' | 'publish' | 'adopt' | 'conflict'
 
 /**
- * Whichever of the two differs from what they agreed on was changed; if both were, they are in conflict.
- * @param file the notifier's sections of this server's netq.yml ('' for none)
- * @param shared those in the store; undefined if nobody has published any
- * @param agreed digest of what both were at last; '' at first
+ * Does a three-way comparison. The side that differs from the last synchronized state has changed; if both
+ * differ, they conflict.
+ * @param file the notifier sections of the local netq.yml, or '' if it has none
+ * @param shared the sections in the store, or undefined if none were published
+ * @param agreed the digest of the last synchronized state, initially ''
  */
 export function decideSyncAction(file: string, shared: string | undefined, agreed: string): SyncAction {
   if (file === (shared ?? '')) return toDigest(file) === agreed ? 'nothing' : 'agree'
@@ -30,28 +30,27 @@ export function decideSyncAction(file: string, shared: string | undefined, agree
   return toDigest(shared) === agreed ? 'publish' : 'conflict'
 }
 
-/** What was read of this server at one moment. `file`: its netq.yml, '' if there is none. */
+/** The local netq.yml ('' if missing) and the last synchronized digest, or the error from reading them. */
 type LocalState = { readonly agreed: string; readonly file: string } | { readonly problem: unknown }
 
-/** Those in the store are right and in force; what is wrong is that the file does not show them. */
+/** The stored settings are valid and in effect, but netq.yml could not be updated. */
 class FileWriteError extends Error {}
 
 /**
- * Keeps the notifier's sections of this server's netq.yml and the settings in the store, by which all servers
- * work, the same: the file is where an operator may change them by hand. In a conflict the store wins, and
- * the file is kept beside. cts-auth does so on every server, and nobody else: it alone may write there
- * (decision 16).
+ * Synchronizes the notifier sections of the local netq.yml, which operators may edit, with the cluster-wide
+ * settings in the store. On a conflict, the store wins and the file is backed up. It runs in cts-auth, the
+ * only process allowed to write the file (decision 16).
  */
 export class NotifierSettingsSync {
   private readonly paths: Paths
   private readonly log: Log
   private lastSync: Promise<unknown> = Promise.resolve()
   /**
-   * What was found when there were no settings anywhere, and nothing to do: most servers' lot for most of
-   * their life. To read and to agree again at each look was a fifth of what cts-auth did at rest.
+   * The inputs of the last sync if there were no settings anywhere, which is the common case. Skipping such
+   * syncs saves a fifth of cts-auth's idle CPU.
    */
   private idleFingerprint: string | undefined
-  /** What is wrong with the file, one line a mistake; the settings in the store then stay in force. */
+  /** The problems with the file, one line each. The stored settings stay in effect meanwhile. */
   errors: readonly string[] = []
 
   constructor(paths: Paths, log: Log) {
@@ -60,11 +59,9 @@ export class NotifierSettingsSync {
   }
 
   /**
-   * One look, after those that are under way. Rejects only if the store does not answer: with whatever else
-   * is wrong, a file that cannot be read or written for one, the settings in the store are in force, and
-   * `mistakes` says what.
-   * @param local the store of this server
-   * @param master finds the store where changes are published
+   * Runs one sync after any that are in progress. Rejects only if the local store is unreachable; other
+   * failures are reported in `errors`.
+   * @param master returns the store to publish changes to
    */
   sync(local: NotifierStore, master: () => Promise<MasterStore>): Promise<void> {
     const run = this.lastSync.catch(() => {}).then(() => this.syncOnce(local, master))
@@ -73,8 +70,8 @@ export class NotifierSettingsSync {
   }
 
   private async syncOnce(local: NotifierStore, master: () => Promise<MasterStore>): Promise<void> {
-    // Before the store, as an older version's notifier may be writing what it found there: what it has
-    // written is then never older than what is found here, and not taken for an operator's change back to it.
+    // Read the file before the store. An older notifier version may be copying the store into the file, and
+    // in this order its write is never mistaken for an operator's revert.
     const localState = this.readLocalState()
     const { version, text } = await local.settings()
     const shared = version > 0 ? text : undefined
@@ -86,7 +83,6 @@ export class NotifierSettingsSync {
     }
   }
 
-  /** Makes file and store the same. */
   private async reconcile(
     localState: LocalState,
     shared: string | undefined,
@@ -98,7 +94,8 @@ export class NotifierSettingsSync {
     this.idleFingerprint = undefined
     const { sections } = await parseNotifierSections(localState.file, this.paths.netqConfig)
     const file = serializeSections(sections)
-    // A file that is gone or has nothing in it was lost, or cut short by a full disk: nobody's wish.
+    // A missing or empty file is treated as lost (e.g. to a full disk), not as a request to delete the
+    // settings.
     const action = decideSyncAction(file, shared, localState.file === '' ? '' : localState.agreed)
     if (action === 'agree') this.saveSyncedDigest(file)
     if (action === 'publish') await publish(file)
@@ -120,7 +117,7 @@ export class NotifierSettingsSync {
     }
   }
 
-  private describeError(error: unknown): [mistakes: readonly string[], so: string] {
+  private describeError(error: unknown): [errors: readonly string[], consequence: string] {
     const { netqConfig } = this.paths
     const unchanged = 'The previous notifier settings remain in effect until this is fixed.'
     if (error instanceof ConfigError) return [error.lines, unchanged]
@@ -146,7 +143,7 @@ export class NotifierSettingsSync {
         `${this.paths.netqConfig} changed; published its notifier settings to all servers (version ${newVersion})`,
       )
     } catch (error) {
-      // The next look finds what the others published, and decides again.
+      // On a conflict, the next sync sees the other server's version and decides again.
       if (!(error instanceof VersionConflictError)) throw error
     }
   }
@@ -163,10 +160,7 @@ export class NotifierSettingsSync {
     this.restrictPermissions()
   }
 
-  /**
-   * Webhooks and keys are nobody's business but the services', which find their own settings in the same
-   * file.
-   */
+  /** Limits access to the owner and the service group, because the file holds webhook URLs and keys. */
   private restrictPermissions(): void {
     const group = readServiceAccount(this.paths)?.gid
     const target = realpathSync(this.paths.netqConfig)
@@ -193,16 +187,15 @@ export class NotifierSettingsSync {
   }
 }
 
-/** Of a file that holds keys of receivers. */
+/** Not world-readable, because the file holds receiver secrets. */
 const FILE_MODE = 0o640
 const toRestrictedMode = (mode: number) => (mode & 0o760) | FILE_MODE
 
-/** The settings in force by a store. */
 export async function readNotifierSettings(store: NotifierStore): Promise<NotifierSettings> {
   return parseStoredSettings((await store.settings()).text)
 }
 
-/** Sections as they are kept in the store: JSON, '' for none, and the same text for the same meaning. */
+/** Serializes sections for the store as canonical JSON, or '' if there are none. */
 export function serializeSections(sections: NotifierSections): string {
   const sortKeys = (_key: string, value: unknown) =>
     typeof value === 'object' && value !== null && !Array.isArray(value)
@@ -213,15 +206,15 @@ export function serializeSections(sections: NotifierSections): string {
   return Object.keys(sections).length === 0 ? '' : JSON.stringify(sections, sortKeys)
 }
 
-/** Keys that a reader of netq.yml looks for first are first. */
+/** Sorts `name` and `type` first, for readability in netq.yml. */
 const getKeyRank = (key: string) => ['name', 'type'].indexOf(key) >>> 0
 
-/** Of a text of the store, which was valid when it was published (JSON is YAML). */
+/** Parses settings from the store, which were validated when published. JSON is valid YAML. */
 export async function parseStoredSettings(text: string): Promise<NotifierSettings> {
   return (await parseNotifierSections(text, 'the cluster settings')).settings
 }
 
-/** Of such a text: the names of all receivers. */
+/** Returns the receiver names in settings from the store. */
 export async function parseReceiverNames(text: string): Promise<string[]> {
   return listReceivers(await parseStoredSettings(text)).map(({ name }) => name)
 }

@@ -3,18 +3,17 @@ import type { Column, FieldValue } from './table.ts'
 
 export const hostnameColumn: Column = { header: 'Hostname', cell: (stored) => stored.hostname }
 
-/** The age of the change. */
+/** Shows the time since the row last changed. */
 export const lastChangedColumn: Column = {
   header: 'Last Changed',
   cell: ({ agentTime }, now) => formatAge(now - agentTime),
 }
 
-/** A column that shows a field as it is; `absent` stands where the row has no value. */
+/** Creates a column that shows one field, or `placeholder` if the field is empty. */
 export function fieldColumn(header: string, field: string, placeholder = ''): Column {
   return { header: header, cell: ({ row }) => formatCell(row[field]) || placeholder }
 }
 
-/** A value as it is shown. */
 export function formatCell(value: FieldValue | undefined): string {
   if (value === true) return 'yes'
   if (value === false) return 'no'

@@ -2,8 +2,7 @@ import { compareStrings } from '../../text/format/natural-sort.ts'
 import type { Row } from './table.ts'
 
 /**
- * Rows in an order that does not depend on the order in which the kernel lists its objects, one a key. Of
- * rows with the same key the first stays.
+ * Keeps the first row of each key and sorts by key, so that the result does not depend on the kernel's order.
  */
 export function uniqueRows(keys: readonly string[], rows: readonly Row[]): Row[] {
   const byKey = new Map<string, Row>()

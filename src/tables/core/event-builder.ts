@@ -4,9 +4,9 @@ import type { EventDraft, EventType, Row } from './table.ts'
 export { truncatePrintable }
 
 /**
- * A field as it may stand in a message: one line without control characters, at most 120 of them. Undefined
- * if it is missing or neither a text nor a number: rows come over the network, from agents of any version, or
- * from whoever can reach the store.
+ * Returns a field as message text: one line, without control characters, at most 120 characters. Returns
+ * undefined unless it is a non-empty string or a number, because rows are untrusted: any agent version or
+ * store client may have written them.
  */
 export function fieldText(row: Row | undefined, field: string): string | undefined {
   const value: unknown = row?.[field]
@@ -15,10 +15,7 @@ export function fieldText(row: Row | undefined, field: string): string | undefin
   return truncatePrintable(value)
 }
 
-/**
- * A field before and after, if both are known and it changed; a row that is new or gone has changed in no
- * field.
- */
+/** Returns a field's old and new value if both are known and differ. Undefined for added and removed rows. */
 export function fieldChange(
   { before, after }: { readonly before?: Row; readonly after?: Row },
   field: string,
@@ -28,10 +25,10 @@ export function fieldChange(
   return from === undefined || to === undefined || from === to ? undefined : { from, to }
 }
 
-/** Makes a happening of how bad it is and what happened; `recovers`: it ends a trouble. */
+/** Builds an event about one object. `recovers` marks an event that resolves an earlier problem. */
 export type EventBuilder = (severity: EventDraft['severity'], text: string, recovers?: boolean) => EventDraft
 
-/** @param prefix what all messages of this thing begin with, e.g. `LINK: leaf01 swp5` */
+/** @param prefix the start of every message about this object, e.g. `LINK: leaf01 swp5` */
 export function createEventBuilder(type: EventType, prefix: string, about: string): EventBuilder {
   return (severity, text, recovers = false) => ({
     type,
@@ -42,7 +39,7 @@ export function createEventBuilder(type: EventType, prefix: string, about: strin
   })
 }
 
-/** A thing's VRF as it stands behind its name: nothing where it is the default one. */
+/** Returns ` vrf NAME`, or an empty string for the default VRF. */
 export function formatVrfSuffix(vrf: string): string {
   return vrf === 'default' ? '' : ` vrf ${vrf}`
 }

@@ -2,19 +2,25 @@ import { containsPrefix, hasHostBits, type IpPrefix, normalizeIp, parsePrefix } 
 import { compileGlob } from '../../text/parse/glob.ts'
 import type { QueryArguments, Table } from './table.ts'
 
-/** What each show of a table takes in its usage line: how it was at a moment, or what changed in a while. */
+/** The usage fragment for the time arguments that every table query accepts. */
 export const TIME_ARGS_USAGE = '[around <text-time>|changes [between <text-time> and <text-endtime>]]'
 
-/** The text of an argument, or undefined if it was not given. */
+/** Returns an argument's value, or undefined if it is absent or a bare keyword. */
 export function stringArgument(args: QueryArguments, name: string): string | undefined {
   const value = args[name]
   return typeof value === 'string' ? value : undefined
 }
 
-/** No name has more letters, though any host may push one of a million; to try a pattern takes its length. */
+/**
+ * Longer names are not matched against globs: an agent can push a name of any length, and matching is linear
+ * in it.
+ */
 const MAX_MATCHED_NAME_CHARS = 1000
 
-/** Whether a name is the one that was asked for, fits the pattern that was (text/parse/glob.ts), or none was. */
+/**
+ * Creates a predicate that matches a name exactly or as a glob. It accepts everything if the argument is
+ * absent.
+ */
 export function createNameFilter(args: QueryArguments, argument: string): (name: unknown) => boolean {
   const pattern = stringArgument(args, argument)
   if (pattern === undefined) return () => true
@@ -24,14 +30,14 @@ export function createNameFilter(args: QueryArguments, argument: string): (name:
 }
 
 interface ArgumentTarget {
-  /** What it is called in a sentence. */
+  /** The noun used in messages. */
   readonly label: string
-  /** The field that has it, by its name in one table or another. */
+  /** Candidate field names, which differ between tables. */
   readonly fields: readonly string[]
 }
 const INTERFACE_TARGET: ArgumentTarget = { label: 'interface', fields: ['interface'] }
 
-/** The arguments that name something that rows have, of whatever table. */
+/** Maps the arguments that filter on a row field to that field, for all tables. */
 const ARGUMENT_TARGETS: Readonly<Record<string, ArgumentTarget>> = {
   'remote-interface': INTERFACE_TARGET,
   'remote-physical-interface': INTERFACE_TARGET,
@@ -58,7 +64,7 @@ const ARGUMENT_TARGETS: Readonly<Record<string, ArgumentTarget>> = {
   'memory-type': { label: 'type', fields: ['type'] },
 }
 
-/** What an argument names, and the field of a table that has it; undefined: none has. */
+/** Returns the field of `table` that an argument filters on and its label, or undefined if there is none. */
 export function findArgumentField(
   table: Table,
   argument: string,
@@ -68,15 +74,12 @@ export function findArgumentField(
   return target && field !== undefined ? { label: target.label, field } : undefined
 }
 
-/** Whether a value is the one that was asked for, or none was. */
+/** Returns true if no filter value was given or `value` equals it. */
 export function matchesFilter(wanted: string | number | undefined, value: unknown): boolean {
   return wanted === undefined || wanted === value
 }
 
-/**
- * The argument `<ip>` or `<ip/prefixlen>`, or undefined if neither was given.
- * Throws an Error with one sentence if it is not an address or prefix of this version.
- */
+/** Parses the `<ip>` or `<ip/prefixlen>` argument. Throws if it is invalid or of the other IP version. */
 export function parsePrefixArgument(args: QueryArguments, version: 4 | 6): IpPrefix | undefined {
   const text = stringArgument(args, 'ip') ?? stringArgument(args, 'ip/prefixlen')
   if (text === undefined) return undefined
@@ -90,8 +93,8 @@ export function parsePrefixArgument(args: QueryArguments, version: 4 | 6): IpPre
 }
 
 /**
- * Whether an interface's address is asked for: an address (however long its prefix on the interface), an
- * address with its prefix length, or a prefix, which asks for every address in it.
+ * Matches an interface address against a filter. A bare address matches with any prefix length, an address
+ * with a length must match both, and a network prefix matches every address in it.
  */
 export function matchesAddressFilter(wanted: IpPrefix | undefined, address: IpPrefix): boolean {
   if (!wanted) return true
@@ -99,9 +102,7 @@ export function matchesAddressFilter(wanted: IpPrefix | undefined, address: IpPr
   return containsPrefix(wanted, { ...address, length: address.version === 4 ? 32 : 128 })
 }
 
-/**
- * The argument `<mac>` in the kernel's spelling. Throws an Error with one sentence if it is no MAC address.
- */
+/** Returns the `<mac>` argument in lowercase, as the kernel prints it. Throws if it is invalid. */
 export function parseMacArgument(args: QueryArguments): string | undefined {
   const text = stringArgument(args, 'mac')?.toLowerCase()
   if (text !== undefined && !/^[\da-f]{2}(:[\da-f]{2}){5}$/.test(text))
@@ -109,7 +110,7 @@ export function parseMacArgument(args: QueryArguments): string | undefined {
   return text
 }
 
-/** The argument `<1-4096>` of `vlan`. Throws an Error with one sentence if it is no such number. */
+/** Parses the `<1-4096>` argument of `vlan`. Throws if it is invalid. */
 export function parseVlanArgument(args: QueryArguments): number | undefined {
   const text = stringArgument(args, '1-4096')
   if (text === undefined) return undefined

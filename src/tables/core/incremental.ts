@@ -3,8 +3,8 @@ import { type JsonObject, parseJsonObjects } from './json.ts'
 import type { IncrementalSpec, Row, TableSource } from './table.ts'
 
 /**
- * The `parse` of a followed table, from whole outputs. What its rows are made with (`needs`, a place in
- * `sources`) may not be missing.
+ * Derives the full `parse` function of an incremental table from its spec. The table is empty if the source
+ * at index `requiredSource` is not installed.
  */
 export function createFullParser(
   spec: IncrementalSpec,

@@ -4,18 +4,18 @@ const QUOTE = 0x22
 const BACKSLASH = 0x5c
 const OPENING = new Set([0x5b, 0x7b])
 const CLOSING = new Set([0x5d, 0x7d])
-/** More than any object is long, in bytes: what has no end is no list of objects. */
+/** Far larger than any real object. Input that runs on for longer is not an array of objects. */
 const MAX_OBJECT_BYTES = 16 << 20
 
 /**
- * Reads a program's JSON list of objects as it comes, so that never more than a piece of it is in memory.
- * What `itemsOf` bears and refuses is borne and refused here, too.
+ * Parses a JSON array of objects chunk by chunk, so that the whole output is never in memory. It accepts and
+ * rejects the same input as `parseJsonObjects`.
  */
 export class JsonArrayStream {
   private readonly argv: readonly string[]
   private readonly requiredFields: readonly string[]
   private pending: Buffer = Buffer.alloc(0)
-  /** How far the rest was looked at, and what is open there. */
+  /** Scanner state: the position reached in `pending`, and the nesting at that position. */
   private offset = 0
   private depth = 0
   private inString = false
@@ -26,7 +26,7 @@ export class JsonArrayStream {
     this.requiredFields = requiredFields
   }
 
-  /** The objects that end in this piece. Throws an Error with one sentence if it is something else. */
+  /** Returns the objects completed by this chunk. Throws on invalid input. */
   push(chunk: Buffer): JsonObject[] {
     const bytes = this.pending.length === 0 ? chunk : Buffer.concat([this.pending, chunk])
     const end = this.findLastObjectEnd(bytes)
@@ -36,7 +36,7 @@ export class JsonArrayStream {
       this.pending = Buffer.from(bytes)
       return []
     }
-    // Before the first object is the list's bracket, before a later one a comma.
+    // The first object follows the opening bracket; later ones follow a comma.
     const text = bytes.toString('utf8', 0, end).replace(/^[\s\0-\x1f]*[[,]/, '')
     this.pending = Buffer.from(bytes.subarray(end))
     this.offset -= end
@@ -44,15 +44,15 @@ export class JsonArrayStream {
     return parseJsonObjects(`[${text}]`, this.argv, this.requiredFields)
   }
 
-  /** The output has ended. Throws an Error with one sentence if it ended too early or was no list. */
+  /** Signals the end of the output. Throws if it was truncated or was not an array. */
   end(): void {
     const rest = this.pending.toString()
-    // Nothing at all, an empty list, or something else.
+    // No object was seen: the output is empty, an empty array, or invalid.
     if (!this.hasObjects) parseJsonObjects(rest, this.argv, this.requiredFields)
     else if (rest.trim() !== ']') parseJsonObjects(`[${rest}`, this.argv, this.requiredFields)
   }
 
-  /** Where the last object ends that is whole, 0 if none is. */
+  /** Returns the offset after the last complete object, or 0 if there is none. */
   private findLastObjectEnd(bytes: Buffer): number {
     let { offset, depth, inString } = this
     let end = 0

@@ -5,10 +5,9 @@ import type { JsonObject } from './table.ts'
 export type { JsonObject }
 
 /**
- * The objects in a program's output that is a JSON list. One without a text in each of the `needed` fields is
- * left out: it costs itself, not the table. Throws an Error with one sentence if the output is anything else,
- * also if no object has them; nothing printed at all is not an empty list. Empty objects, which iproute2
- * leaves where it filtered something out, prove nothing.
+ * Parses a JSON array of objects. An object without a string in each of `requiredFields` is skipped, so that
+ * one bad object does not fail the table. Throws if the output is empty, is not such an array, or has only
+ * bad objects. Empty objects, which iproute2 prints for filtered entries, are ignored.
  */
 export function parseJsonObjects(
   output: string,
@@ -29,15 +28,17 @@ export function parseJsonObjects(
   )
 }
 
-/** Objects in which iproute2 before 6.3 prints keys twice; JSON.parse would keep the second. */
+/**
+ * iproute2 before 6.3 prints duplicate keys in routes with this key, and JSON.parse would keep the wrong one.
+ */
 const DUPLICATE_KEY_MARKER = '"encap"'
 
-/** The value of a program's JSON output. Throws an Error with one sentence if it is not JSON. */
+/** Parses a command's JSON output, tolerating known defects. Throws if it is not JSON. */
 export function parseJsonOutput(output: string, argv: readonly string[]): unknown {
   try {
     return output.includes(DUPLICATE_KEY_MARKER) ? parseLenientJson(output) : JSON.parse(output)
   } catch {
-    // The reader that bears more takes about ten times as long.
+    // Fall back to the lenient parser, which is about ten times slower.
   }
   try {
     return parseLenientJson(output)
@@ -49,13 +50,14 @@ export function parseJsonOutput(output: string, argv: readonly string[]): unknow
   }
 }
 
-/** The error of an output that is not what the program is known to print. */
 export function unexpectedOutputError(argv: readonly string[], problem: string): Error {
   const command = isScript(argv) ? commandLine(argv) : `"${commandLine(argv)}"`
   return new Error(`cannot parse the output of ${command}: ${problem.replace(/[\x00-\x1f]+/g, ' ')}`)
 }
 
-/** A field as text, number, object or list; what a list holds besides objects (or texts) is left out. */
+/**
+ * The getters below treat a field of the wrong type as missing, and skip array elements of the wrong type.
+ */
 export function getString(item: JsonObject, field: string): string | undefined {
   const value = item[field]
   return typeof value === 'string' ? value : undefined

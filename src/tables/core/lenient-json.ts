@@ -1,11 +1,10 @@
 /**
- * A reader of what is almost JSON, for programs that do not quite print it. It bears, each seen from iproute2
- * or FRR: control characters in texts; a text without a key in an object (`{"unicast","dst":...`, iproute2
- * before 5.0), which gets the key ''; a comma too few or too many; a value that is missing, or a word such as
- * `nan`, which are null. Of a key that occurs twice the first value is kept, and the second as `key#2`:
- * iproute2 before 6.3 prints `dst` of a route's encapsulation after the route's own. What ends early is
- * refused: a part of a list, taken for all of it, would be news of everything that it lacks. Throws an Error
- * if the text is something else.
+ * Parses the almost-JSON that iproute2 and FRR sometimes print. It tolerates:
+ * - control characters in strings, and missing or extra commas;
+ * - a string without a key (`{"unicast","dst":...`, iproute2 before 5.0), stored under the key '';
+ * - a missing value or a word such as `nan`, which become null;
+ * - a duplicate key, whose second value is stored as `key#2` (iproute2 before 6.3 prints `dst` twice).
+ * Throws on anything else. Truncated input also throws, because the missing rows would look deleted.
  */
 export function parseLenientJson(text: string): unknown {
   const reader = new LenientJsonReader(text)
@@ -14,11 +13,9 @@ export function parseLenientJson(text: string): unknown {
   return value
 }
 
-/** Deeper than any program's output; what is deeper is not worth the stack. */
+/** Deeper than any real output. Protects the stack. */
 const MAX_DEPTH = 64
-/**
- * A text, a word or number, or a sign. What lies between, white space and control characters, is passed over.
- */
+/** Matches a string, a bare word or number, or a punctuation mark. */
 const TOKEN = /"((?:[^"\\]|\\[\s\S])*)"|[^\s\0-\x1f"[\]{}:,]+|[[\]{}:,]/y
 const WHITESPACE = /[\s\0-\x1f]*/y
 
@@ -37,13 +34,13 @@ class LenientJsonReader {
   readValue(depth: number): unknown {
     if (depth > MAX_DEPTH) throw new Error('JSON nesting is too deep')
     const token = this.take()
-    if (token === '{') return this.object(depth)
+    if (token === '{') return this.readObject(depth)
     if (token === '[') return this.readArray(depth)
     return parseScalar(token)
   }
 
-  private object(depth: number): unknown {
-    // Without a prototype, `__proto__` is a key like others.
+  private readObject(depth: number): unknown {
+    // Without a prototype, `__proto__` is an ordinary key.
     const object: Record<string, unknown> = Object.create(null) as Record<string, unknown>
     for (let token = this.take(); token !== '}'; token = this.take()) {
       if (token === ',') continue
@@ -115,7 +112,7 @@ function parseString(token: string): string {
   try {
     return JSON.parse(escaped) as string
   } catch {
-    // An escape that JSON does not have, such as \x41: the text as it stands.
+    // Keep a string with a non-JSON escape, such as \x41, verbatim.
     return token.slice(1, -1)
   }
 }

@@ -1,12 +1,12 @@
 import type { TableSource } from './table.ts'
 
-/** For what may be known half a minute late, so that the agent at rest stays below 1 % of a processor. */
+/** For data that may be 30 s old. Keeps the idle agent below 1% CPU. */
 export const EVERY_SECOND_POLL = { pollEvery: 2 }
 
 /**
- * A source that is a few lines for `sh`, with programs that every Debian has: for what no single program
- * prints. It exits with 127 where what it reads of is not installed.
- * @param name what it reads, for the log and the screens: `sh` gets it as its own name
+ * Declares a short `sh` script, for data that no single command prints. It may use only commands that every
+ * Debian system has, and exits with 127 if the software it inspects is not installed.
+ * @param name identifies the script in logs and warnings
  */
 export function scriptSource(name: string, text: string, options: Partial<TableSource> = {}): TableSource {
   return { argv: ['sh', '-c', text, name], triggers: [], ...options }
@@ -14,18 +14,18 @@ export function scriptSource(name: string, text: string, options: Partial<TableS
 
 export const isScript = (argv: readonly string[]) => argv[0] === 'sh' && argv[3] !== undefined
 
-/** A daemon that is asked by a GET on its unix socket. */
+/** An HTTP GET endpoint on a daemon's unix socket. */
 export interface SocketEndpoint {
-  /** Of the daemon, for the log and the screens. */
+  /** The daemon's name, for logs and warnings. */
   readonly name: string
   readonly path: string
   readonly socket: string
-  /** There while it runs: systemd would start it for whoever connects. */
+  /** Exists while the daemon runs. Checked first, because connecting would make systemd start the daemon. */
   readonly pidFile: string
 }
 const SOCKET = 'http+unix'
 
-/** A source that is what a daemon answers, for which no program is started; nothing while it is stopped. */
+/** Declares an HTTP request to a daemon. The output is empty while the daemon is stopped. */
 export function socketSource(
   { name, path, socket, pidFile }: SocketEndpoint,
   options: Partial<TableSource> = {},
@@ -33,19 +33,19 @@ export function socketSource(
   return { argv: [SOCKET, name, path, socket, pidFile], triggers: [], ...options }
 }
 
-/** Whom such a source asks, and for what; undefined: it is a program. */
+/** Returns the endpoint of a `socketSource`, or undefined for any other source. */
 export function socketIn(argv: readonly string[]): SocketEndpoint | undefined {
   const [kind, name = '', path = '', socket = '', pidFile = ''] = argv
   return kind === SOCKET ? { name, path, socket, pidFile } : undefined
 }
 
-/** Whom it is to be asked what is new, and how; undefined: nobody says that by himself. */
+/** Returns the endpoint that streams a source's change events, if it has one. */
 export function newsSocketOf({ argv, eventsPath }: TableSource): SocketEndpoint | undefined {
   const endpoint = socketIn(argv)
   return endpoint && eventsPath !== undefined ? { ...endpoint, path: eventsPath } : undefined
 }
 
-/** A source as an operator would type it; a script is called by the name that it was given. */
+/** Formats a source for messages: a command as it would be typed, a script by its name. */
 export function commandLine(argv: readonly string[]): string {
   const endpoint = socketIn(argv)
   if (endpoint) return `${endpoint.name} ${endpoint.path}`

@@ -1,73 +1,66 @@
 /**
- * What a network table is. One declaration a table: the agent collects by it, the store keeps its rows,
- * `netq show` takes its grammar, filters and columns from it. A new `show X` is one file here and one
- * fixture.
- *
- * Nothing in this folder imports anything above it: a declaration is data and pure functions.
+ * Types for declaring a network table. The agent collects rows from the declaration, and `netq show` derives
+ * its grammar, filters and columns from it. Declarations are data and pure functions.
  */
 
-/** An object of a program's JSON output, not looked into yet. */
+/** An unvalidated object from a command's JSON output. */
 export type JsonObject = Readonly<Record<string, unknown>>
 
-/** A value of a field. Rows are flat but for lists, so that equality is equality of their JSON text. */
+/** Rows are flat except for string lists, so two rows are equal exactly when their JSON text is. */
 export type FieldValue = string | number | boolean | readonly string[] | null
 
-/** What the values of a field are; a list is one of texts. */
+/** A `list` is a list of strings. */
 export type FieldType = 'text' | 'integer' | 'boolean' | 'list'
 
-/** A row as the agent makes it and the store keeps it: fields by their camelCase name, in declared order. */
+/** A row as the agent builds it and the store holds it: camelCase fields in declared order. */
 export type Row = Readonly<Record<string, FieldValue>>
 
-/** A row as it comes back from the store, for one host. Times are milliseconds since the epoch. */
+/** A row read from the store. Times are milliseconds since the epoch. */
 export interface StoredRow {
   readonly hostname: string
   readonly row: Row
   /**
-   * When the agent saw the change, by the master's clock: not when the master was told, as after an outage
-   * the agents send what they had spooled, and a link that went down 40 minutes ago has not changed just now.
-   * The store corrects it by the agent's skew of that moment.
+   * The time the agent saw the change, corrected to the master's clock by the agent's skew at the time of
+   * receipt. It can be much earlier than `serverTime`, because agents spool changes during an outage.
    */
   readonly agentTime: number
-  /** When the master took it, by the master's clock. */
+  /** The time the master received the change. */
   readonly serverTime: number
 }
 
-/** Objects of which the kernel says by itself when one changes, and how it is now. */
+/** The kernel objects whose changes netlink reports along with their new state. */
 export type KernelObjectKind = 'ipv4-route' | 'ipv6-route' | 'neighbor' | 'fdb'
 
-/** What the kernel says of one object. */
+/** A netlink notification about one object. */
 export interface KernelEvent {
   readonly kind: KernelObjectKind
-  /** `replaced`: it takes the place of one that the kernel takes for the same. */
+  /** `replaced` means that the object overwrites one with the same identity in the kernel. */
   readonly op: 'added' | 'replaced' | 'gone'
-  /** As the program that lists these objects would print it; of an object that is gone, as it was. */
+  /** The object as `ip` or `bridge` would print it. For a removed object, its last state. */
   readonly item: JsonObject
 }
 
 /**
- * How a table's rows follow from objects that are many and change by themselves. The agent then makes again
- * only the rows of what the kernel says has changed, and reads the whole table rarely. Sources that say what
- * they list (`Source.lists`) give the objects; the others are small and read whole.
+ * Describes how to update a large table from netlink events. The agent rebuilds only the affected rows and
+ * rarely dumps the whole table. Sources with `lists` supply the objects; the other sources are small and are
+ * read in full.
  */
 export interface IncrementalSpec {
-  /** A table whose news are told first, as they are the cause. */
+  /** The table whose changes cause changes in this one, and are therefore reported first. */
   readonly dependsOn?: string
   /**
-   * Objects of one name make their rows together, and no others have a part in these: a route's prefix, a MAC
-   * address. Undefined: no row comes of this object, and it is not kept.
+   * Returns the key of the group of objects that together produce rows, such as a route prefix or a MAC
+   * address. Objects without a key produce no rows and are dropped.
    */
   groupKey(item: JsonObject, kind: KernelObjectKind): string | undefined
-  /** Whether there is always room for it, however many others there are. */
+  /** Returns true for an object that is kept even when the table is at its size limit. */
   isEssential?(item: JsonObject): boolean
-  /**
-   * What there is under a name after the news; undefined where that does not follow from what there was: the
-   * table is then read again.
-   */
+  /** Applies an event to a group. Returns undefined if the result is ambiguous, which forces a full dump. */
   applyEvent(items: readonly JsonObject[], event: KernelEvent): readonly JsonObject[] | undefined
   /**
-   * What makes the rows of all objects of a name.
-   * @param outputs of the table's sources in their places; those of objects are not there
-   * @param allObjects all objects, where they are at hand
+   * Creates the function that turns one group into rows.
+   * @param outputs the source outputs in declared order, except those of sources that list objects
+   * @param allObjects all objects, when available
    */
   createRowBuilder(
     outputs: readonly (string | undefined)[],
@@ -75,136 +68,121 @@ export interface IncrementalSpec {
   ): (name: string, items: readonly JsonObject[]) => Row[]
 }
 
-/** A program that stays, and prints something whenever its daemon has news. */
+/** A long-running command that prints something whenever its daemon's state changes. */
 export interface WatchCommand {
   readonly argv: readonly string[]
-  /** Of the daemon: there while it runs. */
+  /** The daemon's socket, which exists while it runs. */
   readonly socket: string
 }
 
 /**
- * One program whose output a table is read from. Two tables that name the same argv share one run of it.
- * A program that is not installed is reported once and its tables are left out; that is not an error.
+ * An input of a table. Tables that declare the same source share one run of it. A command that is not
+ * installed is logged once and is not an error.
  */
 export interface TableSource {
   readonly argv: readonly string[]
   /**
-   * What of the kernel's network makes this source worth reading again when it changes: link, address, route,
-   * neigh, fdb, nexthop, rule. Empty: periodic read only.
+   * The kernel changes that trigger a poll: link, address, route, neigh, fdb, nexthop or rule. If empty, the
+   * source is only polled periodically.
    */
   readonly triggers: readonly string[]
   /**
-   * Whether the kernel tells of every change of what this prints, by the triggers. Then a periodic reading
-   * every 5 minutes is enough while the kernel is heard.
+   * Set if `triggers` cover every change. While netlink works, the periodic poll then runs only every 5
+   * minutes.
    */
   readonly isEventDriven?: true
   /**
-   * A table whose changes this program acts on, and how many milliseconds it takes for that. It is read then:
-   * the session that a link has taken along is told soon, and after the link.
+   * Polls the source `ms` after a change in `table`, the time the daemon needs to react. A session that fails
+   * with its link is then reported promptly, and after the link.
    */
   readonly dependsOn?: { readonly table: string; readonly ms: number }
-  /**
-   * Of a daemon that is asked on its socket: the path of the question that it answers with a line whenever
-   * something changes. It is read then.
-   */
+  /** The HTTP path on which the daemon streams one line per change. Each line triggers a poll. */
   readonly eventsPath?: string
-  /** What says by itself when that which this prints has changed. It is read then. */
+  /** A command whose output triggers a poll. */
   readonly watch?: WatchCommand
-  /**
-   * Periodic readings of which one runs it, default 1: for a program that costs much and whose news can wait.
-   */
+  /** Runs the source only on every Nth periodic poll (default 1). For costly sources whose data can wait. */
   readonly pollEvery?: number
   /**
-   * For a table that is `followed`: it prints a list of such objects, each with a text in the `needed`
+   * Marks the source of an incremental table that lists kernel objects. Each must have the `needed` string
    * fields.
    */
   readonly lists?: { readonly kind: KernelObjectKind; readonly needed: readonly string[] }
 }
 
-/**
- * What a `show` command may filter and print, as the operator typed it: names are those of the usage line.
- */
+/** The arguments of a query, keyed by their names in the usage line. A bare keyword is `true`. */
 export type QueryArguments = Readonly<Record<string, string | true>>
 
 export interface Column {
   readonly header: string
-  /** The cell's text. `now` (ms since the epoch) is given for ages. */
+  /** @param now the reference time for ages, in milliseconds since the epoch */
   cell(stored: StoredRow, now: number): string
 }
 
-/**
- * How a question is asked: what the command `netq [<hostname>] show ...`, its help and its completion follow
- * from.
- */
+/** Declares a query. The CLI grammar, help and completion are derived from it. */
 export interface QuerySpec {
   /**
-   * Its name on the wires. Versions understand each other by it, so it stays when the usage changes.
-   * [a-z][a-z0-9-]*
+   * The name in requests, matching `[a-z][a-z0-9-]*`. It must stay stable across releases even if `usage`
+   * changes.
    */
   readonly name: string
   /**
-   * Usage after `netq [<hostname>] `, e.g.
-   * `show interfaces [<remote-interface>] [state <state>] [around <text-time>] [count] [json]`.
+   * The usage line after `netq [<hostname>] `, e.g. `show interfaces [<remote-interface>] [count] [json]`.
    */
   readonly usage: string
   readonly summary: string
   /**
-   * Undefined: `now`. With `around`, `changes`, `explain` or `against` it is one of the past anyway, but for
-   * SQL.
+   * Defaults to `now`. Except for SQL, a query with `around`, `changes`, `explain` or `against` is always
+   * `past`.
    */
   readonly queryClass?: QueryClass
 }
 
 /**
- * Questions of the past, those for which the rows of hosts are compared, and SQL may take long to answer.
- * Each kind has a lane of its own, so that nobody else waits for them.
+ * Each class has its own queue, so that slow history (`past`), cross-host (`compared`) and SQL (`queried`)
+ * queries do not delay live ones (`now`).
  */
 export type QueryClass = 'now' | 'past' | 'compared' | 'queried'
 
-/** A question about the rows of a table. */
+/** A `show` query over the rows of one table. */
 export interface TableQuerySpec extends QuerySpec {
   readonly columns: readonly Column[]
-  /** The columns of what changed, where those of `columns` need the rows of other tables or hosts. */
+  /** The columns for `changes`, if `columns` need rows of other tables or hosts. */
   readonly changeColumns?: readonly Column[]
   /**
-   * Reads the arguments once and returns whether a row is asked for. Without it, every row is.
-   * Throws an Error with one clear sentence if an argument is not what it has to be.
+   * Parses the arguments and returns the row predicate. Throws on an invalid argument. By default, all rows
+   * match.
    */
   filter?(args: QueryArguments): (stored: StoredRow) => boolean
-  /** What of the rows is asked for, where that is not the whole: the ports of one VLAN. */
+  /** Reduces each row to the requested part, such as the ports of one VLAN. */
   project?(args: QueryArguments): (stored: StoredRow) => StoredRow
   /**
-   * Tables that have the keys of this one, too, and whose fields complete these rows, e.g. what changes too
-   * often to be part of them. When they changed last does not count. A row that several complete is shown
-   * with each.
+   * Tables with the same keys whose fields are merged into these rows, typically fields that change too often
+   * to be stored here. They do not affect `Last Changed`. A row with several matches is shown once per match.
    */
   readonly joins?: readonly Table[]
-  /**
-   * Further fields of a row that follow from the rows of all hosts, such as whose neighbour it is. Not for
-   * filters.
-   */
+  /** Fields computed from the rows of all hosts, such as a neighbor's hostname. Filters cannot use them. */
   readonly derived?: {
     readonly fields: readonly string[]
     compute(allRows: readonly StoredRow[]): (stored: StoredRow) => Row
   }
-  /** Other columns of the same rows, by the word of the usage line that asks for them. */
+  /** Alternative column sets, keyed by the keyword that selects them. */
   readonly views?: Readonly<Record<string, Pick<TableQuerySpec, 'columns' | 'joins'>>>
 }
 
-/** A show with the columns that were asked for. */
+/** Returns the query spec with the view that the arguments select applied. */
 export function selectView(spec: TableQuerySpec, args: QueryArguments): TableQuerySpec {
   const keyword = Object.keys(spec.views ?? {}).find((name) => args[name] === true)
   return keyword === undefined ? spec : { ...spec, ...spec.views![keyword] }
 }
 
-/** A row before and after a change; a row that is new or gone lacks one of them. */
+/** A row change. An added row has no `before`, and a removed row has no `after`. */
 export interface TableChange {
   readonly hostname: string
   readonly before?: Row
   readonly after?: Row
 }
 
-/** The kinds of things that an operator is told of: what a filter's `type` can be. */
+/** The values that a notifier filter can match in `type`. */
 export const EVENT_TYPES = [
   'Link',
   'BgpSession',
@@ -225,55 +203,44 @@ export const EVENT_TYPES = [
 ] as const
 export type EventType = (typeof EVENT_TYPES)[number]
 
-/** What a change of a row means to an operator (notifier/channels/types.ts says more of each field). */
+/** An event derived from a row change, before it has an ID and a time. */
 export interface EventDraft {
   readonly type: EventType
   readonly severity: 'INFO' | 'WARNING' | 'ERROR' | 'CRITICAL'
-  /** One line, e.g. `LINK: leaf01 swp5: state changed from up to down`. */
+  /** A single line, e.g. `LINK: leaf01 swp5: state changed from up to down`. */
   readonly message: string
-  /** What it is about on its host, e.g. `swp5`. */
+  /** The affected object on the host, e.g. `swp5`. */
   readonly about: string
-  /** The end of a trouble that an earlier change told of. */
+  /** Set if the event resolves an earlier problem. */
   readonly recovers?: true
 }
 
 export interface Table {
-  /**
-   * The name in the store, in `Matching <name> records:` and as the key of the JSON answer. [a-z][a-z0-9-]*
-   */
+  /** The name in the store, in `Matching <name> records:` and in JSON output. Matches `[a-z][a-z0-9-]*`. */
   readonly name: string
-  /** What it is called on the screens and in JSON, where several tables are one thing to an operator. */
+  /** Replaces `name` in output when several tables appear as one to operators. */
   readonly title?: string
   readonly sources: readonly TableSource[]
-  /** Field names in the order in which rows carry them; every row has exactly these. */
+  /** The field names in row order. Every row has exactly these fields. */
   readonly fields: readonly string[]
-  /** The fields that are no texts, by what they are. Any field may be null. */
+  /** The fields that are not strings, by type. Any field may be null. */
   readonly types?: Readonly<Partial<Record<Exclude<FieldType, 'text'>, readonly string[]>>>
   /** The fields that identify a row on its host. */
   readonly keys: readonly string[]
   /**
-   * Rows from the sources' standard outputs, in the order of `sources` (undefined: that program is not
-   * installed). Throws an Error with one clear sentence if an output is not what the program is known to
-   * print.
-   * @param at when they were read, milliseconds since the epoch; now, if it is left out
+   * Builds rows from the outputs of `sources`, in the same order. An output is undefined if its command is
+   * not installed. Throws on unexpected output.
+   * @param at the time of the poll in milliseconds since the epoch; defaults to the current time
    */
   parse(outputs: readonly (string | undefined)[], at?: number): Row[]
-  /**
-   * For a table that may be large: what the agent needs to make again only the rows that a change concerns.
-   */
+  /** Set for a table that can be large. */
   readonly incremental?: IncrementalSpec
-  /**
-   * Numbers that follow from ages, such as the time of something that was 17 s ago, and by how much two of
-   * them may differ that mean the same.
-   */
+  /** The largest difference, per field, that is not a change. For timestamps computed from rounded ages. */
   readonly tolerances?: Readonly<Record<string, number>>
   readonly shows: readonly TableQuerySpec[]
-  /** What an operator calls the thing that a row is of, where that is not its keys. */
+  /** Names a row for operators, if its key is unsuitable. */
   displayName?(row: Row): string
-  /**
-   * What an operator is told of a change, if anything. Pure; must bear fields that are missing or of a wrong
-   * type.
-   */
+  /** Derives the event for a row change, if any. Must be pure and tolerate missing or mistyped fields. */
   toEvent?(change: TableChange): EventDraft | undefined
 }
 
@@ -282,7 +249,7 @@ export function getFieldType({ types = {} }: Table, field: string): FieldType {
 }
 
 /**
- * The identity of a row on its host: its key fields joined by a space. Tabs and line ends never occur in it.
+ * Joins a row's key fields with spaces. Control characters are replaced, so the key has no tab or newline.
  */
 export function formatRowKey(table: Table, row: Row): string {
   const key = table.keys.map((field) => String(row[field] ?? '')).join(' ')

@@ -1,6 +1,6 @@
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 
-/** What switches packets. What is not known of it is left out. */
+/** A switch ASIC. Unknown properties are omitted. */
 export interface Asic {
   readonly vendor: string
   readonly model?: string
@@ -9,7 +9,7 @@ export interface Asic {
 
 const BROADCOM_VENDOR_ID = '0x14e4'
 
-/** Families of Broadcom's BCM56xxx, by the digits that are common to them. */
+/** Broadcom BCM56xxx families, by the first four digits of the part number. */
 const BROADCOM_FAMILIES: Readonly<Record<string, string>> = {
   '5684': 'Trident',
   '5685': 'Trident2',
@@ -22,7 +22,7 @@ const BROADCOM_FAMILIES: Readonly<Record<string, string>> = {
   '5699': 'Tomahawk4',
 }
 
-/** By the ids of the kernel's driver (mlxsw). */
+/** Keyed by the PCI device IDs in the mlxsw driver. */
 const MELLANOX_MODELS: Readonly<Record<string, string>> = {
   '0xcb84': 'Spectrum',
   '0xcf6c': 'Spectrum-2',
@@ -31,14 +31,13 @@ const MELLANOX_MODELS: Readonly<Record<string, string>> = {
 }
 
 /**
- * The ASIC among the PCI devices of its vendors, most of which are network cards; undefined: there is none
- * that is known.
- * @param devices `0x14e4 0xb960`, vendor and device
+ * Finds a known switch ASIC among Broadcom and Mellanox PCI devices, most of which are NICs.
+ * @param devices vendor and device ID pairs, e.g. `0x14e4 0xb960`
  */
 export function detectAsic(devices: readonly string[]): Asic | undefined {
   for (const line of devices) {
     const [vendor, device = ''] = line.split(' ')
-    // The BCM56960 is 0xb960.
+    // Device 0xb960 is the BCM56960.
     const digits = vendor === BROADCOM_VENDOR_ID ? /^0xb(\d{3})$/.exec(device)?.[1] : undefined
     if (digits !== undefined) {
       const model = BROADCOM_FAMILIES[`56${digits.slice(0, 2)}`]
@@ -54,9 +53,9 @@ export function detectAsic(devices: readonly string[]): Asic | undefined {
 }
 
 /**
- * What a switch's ports are, as `/etc/cumulus/ports.conf` has them: `48 x 10G & 6 x 40G`. A port that is
- * broken out counts as one; undefined where a line is not understood, as the sum would be wrong.
- * @param lines `1=100G`, `2=4x25G`, `3=40G/4` (one of four that are one of 40G), `4=disabled`
+ * Summarizes `/etc/cumulus/ports.conf` as, e.g., `48 x 10G & 6 x 40G`. A breakout port counts once. Returns
+ * undefined if any line is unrecognized, because the totals would be wrong.
+ * @param lines e.g. `1=100G`, `2=4x25G`, `3=40G/4` (one of four ganged ports), `4=disabled`
  */
 export function summarizePorts(lines: readonly string[]): string | undefined {
   const counts = new Map<string, number>()

@@ -6,8 +6,9 @@ import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
 import type { Row, Table } from '../core/table.ts'
 
 /**
- * containerd speaks gRPC on its socket, and `ctr` comes with it. The namespace `moby` is Docker's, which says
- * more of its containers. Containers outlive a containerd that is stopped: nothing is known of them then.
+ * Uses `ctr`, which ships with containerd, because the socket speaks gRPC. Skips the `moby` namespace, which
+ * the Docker tables cover in more detail. Containers outlive a stopped containerd, so that case is a failure
+ * and not an empty table.
  */
 const source = scriptSource(
   'containerd',
@@ -29,8 +30,8 @@ done`,
 const keys = ['namespace', 'name']
 
 /**
- * The containers of containerd; those of Kubernetes are in the namespace `k8s.io`. `state` is that of its
- * task, and `stopped` without one. containerd knows of no networks.
+ * containerd containers. Kubernetes uses the `k8s.io` namespace. `state` is the task's state, or `stopped` if
+ * there is no task. containerd has no network information.
  */
 export const containerdTable: Table = {
   name: 'containerd',
@@ -68,7 +69,7 @@ export const containerdTable: Table = {
   ],
 }
 
-/** Of one namespace: its name, the list of its containers, and that of their tasks. */
+/** Parses one namespace section: its name, its container list and its task list. */
 function parseNamespace(text: string): Row[] {
   const [, namespace, containers = '', tasks = ''] =
     /^# (\S+)\n(CONTAINER .*?\n)(TASK +PID .*)$/s.exec(text) ?? []
@@ -84,7 +85,7 @@ function parseNamespace(text: string): Row[] {
   }))
 }
 
-/** The lines of a list by the heads of its columns, so that a newer `ctr` may have more of them. */
+/** Keys each cell by its column header, so that a newer `ctr` can add columns. */
 function parseCtrList(text: string): Record<string, string | undefined>[] {
   const lines = text.split('\n').filter((line) => line.trim() !== '')
   const [headers = [], ...rows] = lines.map((line) => line.trim().split(/\s+/))

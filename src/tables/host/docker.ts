@@ -15,7 +15,7 @@ import {
 import { EVERY_SECOND_POLL, socketSource } from '../core/script.ts'
 import type { QueryArguments, StoredRow, Table } from '../core/table.ts'
 
-/** Without those of programs that are run in a container: a health check is one each few seconds. */
+/** Excludes exec events, which health checks cause every few seconds. */
 const EVENT_FILTERS = {
   type: ['container', 'network', 'service'],
   event: [
@@ -35,7 +35,7 @@ const networkSource = dockerSource('/networks')
 const serviceSource = dockerSource('/services?status=true')
 const infoSource = dockerSource('/info')
 
-/** The objects of a list; a Docker that is stopped or not installed has none. */
+/** Parses a Docker list response. The list is empty if Docker is stopped or not installed. */
 function parseList(
   output: string | undefined,
   argv: readonly string[],
@@ -46,7 +46,7 @@ function parseList(
 
 const parseNetworks = (output: string | undefined) => parseList(output, networkSource.argv, ['Name'])
 
-/** Whether what leaves a network has its host's address: that of a bridge has, unless it is told not to. */
+/** Bridge networks masquerade outgoing traffic unless they are internal or have the option disabled. */
 function isMasqueraded(network: JsonObject | undefined): boolean {
   if (!network || getString(network, 'Driver') !== 'bridge' || network.Internal === true) return false
   return (
@@ -54,15 +54,15 @@ function isMasqueraded(network: JsonObject | undefined): boolean {
   )
 }
 
-/** The networks that a container is in, with what it has there. */
+/** Returns a container's networks, each with its endpoint settings. */
 function getAttachments(container: JsonObject): [string, JsonObject][] {
   const networks = getObject(getObject(container, 'NetworkSettings'), 'Networks')
   return Object.keys(networks).map((name) => [name, getObject(networks, name)])
 }
 
 /**
- * Docker's containers, those that are stopped too. `ip` is its addresses in its networks; a container in the
- * host's network has the host's.
+ * Docker containers, including stopped ones. `ip` lists the addresses in the container's networks; with host
+ * networking, the container uses the host's addresses.
  */
 const container: Table = {
   name: 'docker-container',
@@ -74,7 +74,7 @@ const container: Table = {
     const byName = new Map(parseNetworks(networks).map((entry) => [getString(entry, 'Name')!, entry]))
     const rows = parseList(containers, containerSource.argv, ['Id']).map((item) => {
       const attached = getAttachments(item)
-      // `/app/db` is what another container calls it, by --link.
+      // Skip `--link` aliases such as `/app/db`.
       const primaryName = getStrings(item, 'Names').find((name) => name.lastIndexOf('/') <= 0)
       return {
         name: primaryName?.replace(/^\//, '') || getString(item, 'Id')!.slice(0, 12),
@@ -131,7 +131,7 @@ function formatAddresses(attachment: JsonObject): string[] {
   })
 }
 
-/** `5432->5432/tcp`, as `docker ps` has it; one that is not published has its own number alone. */
+/** Formats a port as `docker ps` does: `5432->5432/tcp`, or `5432/tcp` if it is not published. */
 function formatPort(port: JsonObject): string[] {
   const [privatePort, publicPort] = [getNumber(port, 'PrivatePort'), getNumber(port, 'PublicPort')]
   if (privatePort === undefined) return []
@@ -188,7 +188,7 @@ function buildNameFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   return ({ row }) => name(row.name)
 }
 
-/** Services of a swarm, as its managers know them; `running` is null where an older Docker does not tell. */
+/** Swarm services, as reported by managers. `running` is null with older Docker versions. */
 const dockerServiceTable: Table = {
   name: 'docker-service',
   sources: [serviceSource],
@@ -240,7 +240,7 @@ const dockerServiceTable: Table = {
   ],
 }
 
-/** A Docker that manages no swarm says that in a sentence. */
+/** A node that is not a swarm manager returns an error message instead of a list. */
 function isNotManagerResponse(output: string): boolean {
   const response = parseJsonOutput(output, serviceSource.argv)
   const message =
@@ -290,5 +290,4 @@ const dockerSummaryTable: Table = {
   ],
 }
 
-/** What Docker runs on the hosts, as it says on its socket. */
 export const dockerTables: readonly Table[] = [dockerSummaryTable, container, network, dockerServiceTable]

@@ -2,9 +2,9 @@ import { unexpectedOutputError } from '../core/json.ts'
 import { scriptSource } from '../core/script.ts'
 
 /**
- * What an upgrade, a disk or a setting changes, once in 5 minutes (30 ms of a processor). Each line begins
- * with what it is about. The license itself is a secret, and is not read: `switchd -lic` judges it, and exits
- * with 99 for one whose conditions nobody has accepted yet.
+ * Reads software and configuration inventory every 5 minutes (30 ms of CPU). Each line starts with its
+ * section name. The license is a secret and is never read: `switchd -lic` validates it, and exits with 99 if
+ * its terms have not been accepted yet.
  */
 export const inventorySource = scriptSource(
   'inventory',
@@ -29,7 +29,7 @@ fi
 )
 
 /**
- * What only a screwdriver changes, once an hour: a switch's EEPROM is behind a slow bus, and takes a second.
+ * Reads hardware inventory only once an hour, because a switch's EEPROM is on a slow bus and takes a second.
  */
 export const hardwareSource = scriptSource(
   'hardware',
@@ -45,8 +45,7 @@ sed -n 's/^MemTotal:/total &/p' /proc/meminfo
 )
 
 /**
- * The lines of a source, without their first word, by that. Throws an Error with one sentence if a line is
- * about something else; a source that printed nothing at all has no lines.
+ * Groups lines by their first word and returns a lookup by that section name. Throws on an unknown section.
  */
 export function parseSections(output: string, sectionNames: readonly string[]): (name: string) => string[] {
   const byName = new Map(sectionNames.map((name) => [name, [] as string[]]))

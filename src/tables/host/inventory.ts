@@ -12,19 +12,18 @@ import {
   parseSections,
 } from './inventory-source.ts'
 
-/** The lines about one thing. */
 type SectionLines = (name: string) => readonly string[]
 
-/** A part of the inventory: a table of its own, so that each part has its own time of the last change. */
+/** An inventory component. Each is a separate table, so that it has its own `Last Changed`. */
 interface Part {
-  /** The table, and the word behind `show inventory`. */
+  /** The table name, which is also the keyword after `show inventory`. */
   readonly name: string
   readonly keys: readonly string[]
   readonly fields: readonly string[]
   readonly sources?: readonly TableSource[]
-  /** Rows that may lack fields: those are not known. */
+  /** Missing fields are stored as null. */
   rows(lines: SectionLines): Record<string, string | null | undefined>[]
-  /** What may narrow it, in the usage line. */
+  /** The filter arguments in the usage line. */
   readonly narrowed?: string
   readonly summary: string
   readonly columns: readonly Column[]
@@ -64,7 +63,7 @@ function tableOf({ name, keys, fields, sources = software, rows, ...show }: Part
 
 const dashColumn = (header: string, field: string) => fieldColumn(header, field, '-')
 
-/** What may be asked for, as the screen has it, in capitals or not; and the field that it is. */
+/** Maps each filter argument to its field. Matching is case-insensitive. */
 const FIELD_BY_ARGUMENT: Readonly<Record<string, string>> = {
   vendor: 'vendor',
   model: 'model',
@@ -80,7 +79,7 @@ function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const wanted = Object.entries(FIELD_BY_ARGUMENT).flatMap(([argument, field]) => {
     const text = stringArgument(args, argument)?.toLowerCase()
     if (text === undefined) return []
-    // 3.6.1 is all of 3.6.1.x and their builds, and not 3.6.10.
+    // 3.6.1 matches 3.6.1.x and its builds, but not 3.6.10.
     const matchers = [text, ...(argument === 'version' ? [`${text}[.~+-]*`] : [])].map(compileGlob)
     return [{ field, text, fits: matchers }]
   })
@@ -93,7 +92,7 @@ function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
     })
 }
 
-/** `NAME="Cumulus Linux"` and the like, as values by their names. */
+/** Parses lines such as `NAME="Cumulus Linux"` and returns a lookup by name. */
 function parseKeyValues(lines: readonly string[], separator = '='): (name: string) => string | undefined {
   const values = new Map(
     lines.flatMap((line) => {
@@ -105,11 +104,10 @@ function parseKeyValues(lines: readonly string[], separator = '='): (name: strin
   return (name) => dropPlaceholder(values.get(name))
 }
 
-/** What makers of boards and memory write where they have nothing to say. */
+/** Matches the filler text that board and memory vendors put in unset fields. */
 const PLACEHOLDER_VALUE =
   /^(to be filled .*|default string|not (specified|provided|available|applicable)|unknown|none|n\/a|system (manufacturer|product name|version|serial number|sku)|[0x.\s-]*)$/i
 
-/** A text that says something. */
 function dropPlaceholder(text: string | undefined): string | undefined {
   const trimmed = text?.trim()
   return trimmed === undefined || PLACEHOLDER_VALUE.test(trimmed) ? undefined : trimmed
@@ -125,7 +123,7 @@ export const osTable = tableOf({
   columns: [dashColumn('Name', 'name'), dashColumn('Version', 'version'), lastChangedColumn],
 })
 
-/** SONiC calls itself the Debian that it is made of; Debian leaves the point release to a file of its own. */
+/** SONiC's os-release names its Debian base. Debian keeps the point release in a separate file. */
 function parseOs(lines: SectionLines): { name?: string | undefined; version?: string | undefined } {
   const [sonic] = lines('sonic')
   if (sonic !== undefined)
@@ -152,7 +150,7 @@ const cpu = tableOf({
   ],
 })
 
-/** The highest frequency, not that of the moment, as lscpu has it or as it is part of the model's name. */
+/** `freq` is the maximum frequency, from lscpu or the model name, and not the current one. */
 function parseCpu(lines: readonly string[]) {
   const value = parseKeyValues(lines, ':')
   const model = value('Model name')
@@ -188,7 +186,7 @@ const diskTable = tableOf({
 function parseDisk(line: string) {
   const value = (name: string) => {
     const text = new RegExp(`\\b${name}="([^"]*)"`).exec(line)?.[1]
-    // What could not stand between quotes is written as \x20.
+    // lsblk escapes special characters, e.g. as \x20.
     return dropPlaceholder(
       text?.replace(/\\x([\da-f]{2})/g, (_, code: string) => String.fromCharCode(parseInt(code, 16))),
     )
@@ -203,7 +201,7 @@ function parseDisk(line: string) {
   }
 }
 
-/** Neither a file, nor memory, nor a drive without a medium. */
+/** Excludes loop devices, RAM disks, network block devices and drives without media. */
 function isDisk(name?: string, type?: string, size?: string): boolean {
   return (
     name !== undefined && type === 'disk' && !/^(zram|ram|nbd|fd)\d/.test(name) && !/^0B?$/.test(size ?? '0')
@@ -233,13 +231,13 @@ const memoryTable = tableOf({
   ],
 })
 
-/** @param line `MemTotal:        8192000 kB` */
+/** @param line e.g. `MemTotal: 8192000 kB` */
 function formatMemTotal(line: string): string | undefined {
   const kilobytes = Number(/(\d+) kB/.exec(line)?.[1])
   return kilobytes > 0 ? `${Math.round(kilobytes / 1024)} MB` : undefined
 }
 
-/** Modules of `dmidecode -t 17`; a slot without one has no size. */
+/** Parses `dmidecode -t 17`. Empty slots have no size and are skipped. */
 function parseMemoryModules(lines: readonly string[]) {
   const slotCounts = new Map<string, number>()
   return lines
@@ -254,7 +252,7 @@ function parseMemoryModules(lines: readonly string[]) {
       const count = (slotCounts.get(slot) ?? 0) + 1
       slotCounts.set(slot, count)
       return {
-        // Some boards call every slot alike.
+        // Some boards give every slot the same name.
         name: `${slot || 'DIMM'}${count > 1 ? ` #${count}` : ''}`,
         type: value('Type'),
         size,
@@ -285,7 +283,7 @@ const boardTable = tableOf({
   ],
 })
 
-/** A switch's EEPROM, which has it in ONIE's form, is right where the BIOS has what its maker left in it. */
+/** Prefers a switch's ONIE EEPROM to DMI, which often holds the BIOS vendor's defaults. */
 function parseBoard(lines: SectionLines) {
   const eeprom = new Map(
     lines('eeprom').flatMap((line) => {
@@ -331,7 +329,7 @@ export const licenseTable = tableOf({
   fields: ['name', 'state'],
   rows: (lines) =>
     lines('license').map((code) => {
-      // A virtual switch has no chip, and needs none.
+      // A virtual switch has no ASIC and needs no license.
       const missing = detectAsic(lines('pci')) ? 'missing' : undefined
       const state = code === 'none' ? missing : ['0', '99'].includes(code) ? 'ok' : 'invalid'
       return { name: 'Cumulus Linux', state }
@@ -367,7 +365,7 @@ export const inventoryBriefTable = tableOf({
   ],
 })
 
-/** What the hosts are made of, in the order of the help. */
+/** The inventory tables, in help order. */
 export const inventoryTables: readonly Table[] = [
   inventoryBriefTable,
   asicTable,

@@ -7,13 +7,12 @@ import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
 import type { EventDraft, Row, Table, TableChange } from '../core/table.ts'
 
 /**
- * All of them go on saying "in sync" for long after their servers are gone: chronyd until its own estimate of
- * the error is large, timesyncd for ever, as it never takes its file away. So how long ago the clock was last
- * set is looked at. ntpq cuts IPv6 addresses, unless it is an ntpq that knows `-w`.
- *
- * The time daemon that answers is the one in use; where none does, the first that is installed is what should
- * have run. None of these wakes another service: timedatectl's own `show` would start systemd-timedated every
- * time.
+ * Queries the first time daemon that responds. If none does, it reports the first one installed, which should
+ * have been running.
+ * Every daemon keeps reporting "in sync" long after losing its servers (chronyd until its error estimate
+ * grows, timesyncd forever), so the script also prints when the clock was last set.
+ * ntpq truncates IPv6 addresses unless it supports `-w`. `timedatectl show` is avoided because it would start
+ * systemd-timedated on every poll.
  */
 const script = `
 answer() { echo "$1"; printf '%s\\n' "$2"; exit 0; }
@@ -36,7 +35,7 @@ echo none`
 const source = scriptSource('ntp', script, EVERY_SECOND_POLL)
 const LABEL = ['the', 'time', 'daemon']
 
-/** Whether the host's clock follows a server: one row a host, none where no time daemon is installed. */
+/** Clock synchronization state: one row per host, or none if no time daemon is installed. */
 export const ntpTable: Table = {
   name: 'ntp',
   sources: [source],
@@ -75,7 +74,7 @@ function parseNtpStatus(output: string): Row[] {
   throw unexpectedOutputError(LABEL, `unknown time daemon "${app.slice(0, 40)}"`)
 }
 
-/** What the clock follows; undefined: nothing. */
+/** The server that the clock is synchronized to. */
 interface SyncSource {
   readonly server: string
   readonly stratum: number | null
@@ -90,26 +89,23 @@ function toRow(ntpApp: string, syncSource: SyncSource | undefined): Row {
   }
 }
 
-/**
- * What a clock was set by so long ago that as many polls were missed as NTP itself keeps in mind is not
- * followed.
- */
+/** The size of NTP's reachability register. A clock that missed this many polls is out of sync. */
 const MAX_MISSED_POLLS = 8
-/** A clock that was set within the hour is fine, however often its daemon asks. */
+/** A clock set within the last hour is in sync, however short the poll interval is. */
 const MIN_STALE_AGE_SECONDS = 3600
 
 function isStale(age: number, pollSeconds: number): boolean {
   return age > Math.max(MIN_STALE_AGE_SECONDS, MAX_MISSED_POLLS * pollSeconds)
 }
 
-/** 16 is the stratum of what is not synchronised itself. */
+/** Stratum 16 means unsynchronized. */
 function isValidStratum(stratum: number): boolean {
   return Number.isInteger(stratum) && stratum < 16
 }
 
 /**
- * `chronyc -c tracking`: reference, server, stratum, when the clock was last set ... interval of that, leap
- * status. Then `now` and the time. Nothing: chronyd does not run.
+ * Parses `chronyc -c tracking` (reference ID, server, stratum, last update time, ..., update interval, leap
+ * status) followed by `now <time>`. The text is empty if chronyd is not running.
  */
 function parseChronyTracking(text: string): SyncSource | undefined {
   if (text === '') return undefined
@@ -118,7 +114,7 @@ function parseChronyTracking(text: string): SyncSource | undefined {
   const [, server = '', stratum, setAt] = fields
   if (fields.length < 14 || !Number.isInteger(Number(stratum)))
     throw unexpectedOutputError(LABEL, `expected chrony tracking data, got "${text.slice(0, 60)}"`)
-  // A clock that follows itself (`local`, 127.127.1.1) is synchronised with nothing.
+  // A clock that uses its local reference (127.127.1.1) is not synchronized.
   const isLocalClock = server === '' || server.startsWith('127.127.')
   const age = Number(now?.replace('now ', '')) - Number(setAt)
   if (fields.at(-1) === 'Not synchronised' || isLocalClock || isStale(age, Number(fields[12])))
@@ -127,9 +123,8 @@ function parseChronyTracking(text: string): SyncSource | undefined {
 }
 
 /**
- * `ntpq -pnw`: the peer with the tally `*` (or `o`, with a pulse per second) is what the clock follows. A
- * long address has a line of its own, before the others of its columns; reach, in octal, says which of the
- * last 8 polls were answered.
+ * Parses `ntpq -pnw`. The selected peer has the tally code `*`, or `o` with PPS. A long address is printed on
+ * a line of its own. `reach` is an octal bitmap of the last 8 polls.
  */
 function parseNtpqPeers(text: string): SyncSource | undefined {
   if (text !== '' && !/^\s*remote\s+refid\s+st\s/m.test(text))
@@ -138,22 +133,19 @@ function parseNtpqPeers(text: string): SyncSource | undefined {
   if (!peer) return undefined
   const [, server = '', refid = '', stratum, reach] = peer
   const isLocalClock = server.startsWith('127.127.1.') || /^\.LOCL\.$/.test(refid)
-  // The stratum of this host is one below that of its server, as chrony counts.
+  // Report this host's stratum, which is the server's plus one, as chrony does.
   const hostStratum = Number(stratum) + 1
   return isLocalClock || Number(reach) === 0 || !isValidStratum(hostStratum)
     ? undefined
     : { server: markTruncated(server), stratum: hostStratum }
 }
 
-/** An old ntpq cuts addresses after 15 characters, which this tells where what is left is none. */
+/** Appends `...` to an IPv6 address that an old ntpq cut at 15 characters. */
 function markTruncated(server: string): string {
   return server.length === 15 && server.includes(':') && isIP(server) === 0 ? `${server}...` : server
 }
 
-/**
- * `Age`: how many seconds ago the clock was set. It is polled once in 34 minutes unless it was configured
- * otherwise.
- */
+/** `Age` is the number of seconds since the clock was set. The default maximum poll interval is 2048 s. */
 function parseTimesyncd(text: string): SyncSource | undefined {
   const server = /\bServerAddress=(\S+)/.exec(text)?.[1]
   const stratum = /\bStratum=(\d+)/.exec(text)?.[1]
@@ -163,7 +155,7 @@ function parseTimesyncd(text: string): SyncSource | undefined {
   return { server: server ?? 'unknown', stratum: stratum === undefined ? null : Number(stratum) + 1 }
 }
 
-/** `34min 8s`, as systemd writes spans. */
+/** Converts a systemd time span such as `34min 8s` to seconds. */
 function parseTimeSpan(span: string): number {
   const units: Readonly<Record<string, number>> = { d: 86_400, h: 3600, min: 60, s: 1 }
   const matches = [...span.matchAll(/(\d+)(d|h|min|s)\b/g)]

@@ -1,7 +1,6 @@
 import { createEventBuilder, fieldChange, fieldText, truncatePrintable } from '../core/event-builder.ts'
 import type { EventDraft, EventType, TableChange } from '../core/table.ts'
 
-/** The filter's names of the types of sensors. */
 const EVENT_TYPE_BY_SENSOR: Readonly<Record<string, EventType>> = { temp: 'Temp', fan: 'Fan', psu: 'PSU' }
 const SEVERITY_BY_STATE: Readonly<Record<string, EventDraft['severity']>> = {
   ok: 'INFO',
@@ -12,8 +11,7 @@ const SEVERITY_BY_STATE: Readonly<Record<string, EventDraft['severity']>> = {
 }
 
 /**
- * Sensors whose state changes, e.g.
- * `SENSORS: leaf01 temp coretemp-temp1 (Core 0): state changed from ok to high`.
+ * Reports state changes, e.g. `SENSORS: leaf01 temp coretemp-temp1 (Core 0): state changed from ok to high`.
  */
 export function toSensorEvent(change: TableChange): EventDraft | undefined {
   const row = change.after ?? change.before

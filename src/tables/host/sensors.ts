@@ -7,7 +7,7 @@ import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
 import type { QueryArguments, Row, StoredRow, Table } from '../core/table.ts'
 import { toSensorEvent } from './sensor-events.ts'
 
-/** The kernel's own files, which every Linux has: no driver-specific program need be installed. */
+/** Reads sysfs directly, so that no vendor tool is needed. */
 const source = scriptSource(
   'sensors',
   `cd /sys/class 2>/dev/null || exit 0
@@ -20,10 +20,9 @@ grep -sH . hwmon/hwmon*/name hwmon/hwmon*/temp*_* hwmon/hwmon*/fan*_* hwmon/hwmo
 const keys = ['type', 'name']
 
 /**
- * Temperatures, fans and power supplies. `state`: ok, high, crit, absent (it cannot be read, or is not
- * plugged) or bad (it says so itself, or turns too slowly). The value that was measured is not kept: it
- * differs at every reading, so that nothing but noise would be stored, and `Last Changed` would say nothing.
- * `message` gives the limits.
+ * Temperature sensors, fans and power supplies. `state` is ok, high, crit, absent (unreadable or unplugged)
+ * or bad (faulty, or a fan below its minimum speed). `message` gives the thresholds. Readings are not stored:
+ * they differ on every poll, which would flood history and make `Last Changed` meaningless.
  */
 export const sensorsTable: Table = {
   name: 'sensors',
@@ -56,7 +55,7 @@ function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   return ({ row }) => matchesFilter(type, row.type) && name(row.name)
 }
 
-/** The values of one chip or supply, by the name of their file: `temp1_input` ... */
+/** The sysfs attributes of one chip or power supply, keyed by file name, e.g. `temp1_input`. */
 type SysfsValues = ReadonlyMap<string, string>
 
 function parseSensors(output: string): Row[] {
@@ -75,8 +74,7 @@ function parseSensors(output: string): Row[] {
       if (path.startsWith('power_supply/'))
         return toPowerSupplyRows(path.slice('power_supply/'.length), values)
       const chip = (values.get('name') ?? path.slice('hwmon/'.length)).replace(/\s+/g, '_')
-      // The kernel's numbers may be others after a restart; of chips of one name nothing else tells them
-      // apart.
+      // hwmon numbers can change across reboots, so use the chip name and number only the duplicates.
       const number = (chipCounts.get(chip) ?? 0) + 1
       chipCounts.set(chip, number)
       return toChipRows(number === 1 ? chip : `${chip}.${number}`, values)
@@ -85,7 +83,7 @@ function parseSensors(output: string): Row[] {
 
 function toChipRows(chip: string, values: SysfsValues): Row[] {
   const sensorsTable = [...values.keys()].map((file) => /^((?:temp|fan)\d+)_/.exec(file)?.[1])
-  // One that was switched off is not there.
+  // Skip disabled sensors.
   const enabled = sensorsTable.filter(
     (sensor) => sensor !== undefined && values.get(`${sensor}_enable`) !== '0',
   )
@@ -101,7 +99,7 @@ function toChipRows(chip: string, values: SysfsValues): Row[] {
       message,
     }
   })
-  // Supplies on a switch's management bus (pmbus) call the voltage that comes in `vin`.
+  // PMBus power supplies label their input voltage `vin`.
   if (values.get('in1_label') === 'vin') rows.push(toPmbusSupplyRow(chip, values))
   return rows
 }
@@ -137,7 +135,7 @@ function appendLimits(attribute: string, limits: string | null): string {
   return limits ? `${attribute} (${limits})` : attribute
 }
 
-/** Limits that nobody set are 0 in many drivers. */
+/** Many drivers report an unset limit as 0. */
 function toLimit(value: number | undefined): number | undefined {
   return value !== undefined && value > 0 ? value : undefined
 }
@@ -151,7 +149,7 @@ function evaluateFan(attribute: AttributeReader): SensorState {
   const message = min === undefined ? null : `min ${min} RPM`
   if (attribute('fault') === 1) return { state: 'bad', message: 'the fan reports a fault' }
   if (input === undefined) return { state: 'absent', message: 'the fan cannot be read' }
-  // A fan that stands without a lower limit may be meant to: many stop when it is cool.
+  // A stopped fan without a minimum speed is not a fault: many fans stop when the system is cool.
   const alarm = ['alarm', 'min_alarm', 'max_alarm'].some((name) => attribute(name) === 1)
   if (alarm || (min !== undefined && input < min)) return { state: 'bad', message }
   return { state: 'ok', message }
@@ -174,9 +172,7 @@ function toPmbusSupplyRow(chip: string, values: SysfsValues): Row {
   return { type: 'psu', name: chip, description: null, state: state!, message: message ?? null }
 }
 
-/**
- * Of the kernel's supplies only those of the mains: a battery or a USB port without a charger is no trouble.
- */
+/** Reports only mains supplies, because an offline battery or USB port is not a fault. */
 function toPowerSupplyRows(name: string, values: SysfsValues): Row[] {
   if (values.get('type') !== 'Mains') return []
   const health = values.get('health') ?? 'Good'

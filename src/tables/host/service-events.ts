@@ -7,14 +7,13 @@ import {
 } from '../core/event-builder.ts'
 import type { EventDraft, TableChange } from '../core/table.ts'
 
-/** What a status means to whoever is woken by it. */
 const STATUS_EXPLANATIONS: Readonly<Record<string, string>> = {
   warning: 'the service is starting or stopping',
   error: 'the service should be running but is not',
   fail: 'the service crashed and was not restarted',
 }
 
-/** Services that stop or begin to be as they were configured, and those that were restarted. */
+/** Reports status changes, removals and restarts. */
 export function toServiceEvent(change: TableChange): EventDraft | undefined {
   const name = fieldText(change.after ?? change.before, 'service')
   const previous = fieldText(change.before, 'status')
@@ -34,7 +33,7 @@ export function toServiceEvent(change: TableChange): EventDraft | undefined {
     if (status.to === 'ok') return event('INFO', text, true)
     return event(status.to === 'warning' ? 'WARNING' : 'ERROR', text)
   }
-  // It may have died and been started again between two readings: without this nobody would learn of it.
+  // A crash and restart between two polls shows up only as a new PID.
   const pid = fieldChange(change, 'pid')
   return pid && previous === 'ok'
     ? event('INFO', `was restarted (PID ${pid.from}, now ${pid.to})`)

@@ -14,12 +14,12 @@ import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
 import type { QueryArguments, Row, StoredRow, Table } from '../core/table.ts'
 import { toServiceEvent } from './service-events.ts'
 
-/** What a network's operator watches on switches and hosts; those that a host does not have are left out. */
+/** The units that matter to network operators. Units that a host does not have are skipped. */
 const WATCHED_UNITS = [
   ...['chrony', 'clagd', 'containerd', 'docker', 'frr', 'hsflowd', 'ledmgrd', 'lldpd', 'mstpd', 'neighmgrd'],
   ...['netq-agent', 'ntp', 'ntpsec', 'poed', 'ptmd', 'pwmd', 'rsyslog', 'smond', 'snmpd', 'ssh', 'switchd'],
   ...['systemd-timesyncd', 'vxrd', 'vxsnd'],
-  // As RHEL calls them. Where they are other names of those above, systemd answers with the first.
+  // The RHEL names. If one is an alias of a unit above, systemd reports the primary name.
   ...['chronyd', 'ntpd', 'sshd'],
 ]
 const UNIT_PROPERTIES = [
@@ -32,16 +32,13 @@ const UNIT_PROPERTIES = [
   ],
 ].join()
 
-/**
- * What was started before the clock was set has a time from before the boot: this tells, and what to count
- * from then.
- */
+/** Prints the boot time, to detect and correct start times recorded before the clock was set. */
 const PRINT_BOOT_TIME = `sed -n 's/^btime /BootTime=/p' /proc/stat 2>/dev/null; echo`
 
 /**
- * Only units of which there is a file are asked for: systemd looks on the disk for every other one, each time
- * (measured: 43 ms of its time for 25 units of which 5 exist, 7 ms for the 5). Times are asked for in UTC, as
- * they were when the service started: an uptime would change with every reading.
+ * Queries only units that have a unit file, because systemd searches the disk for every missing unit
+ * (measured: 43 ms for 25 units of which 5 exist, 7 ms for those 5). Reports start times in UTC and not
+ * uptimes, which would change on every poll.
  */
 const systemdSource = scriptSource(
   'services',
@@ -60,10 +57,10 @@ ${PRINT_BOOT_TIME}
 exec systemctl show --no-pager -p ${UNIT_PROPERTIES} "$@"`,
   {
     ...EVERY_SECOND_POLL,
-    // What systemd itself logs of these units. Instances of templates cannot be named before they are there.
+    // Follow systemd's own log lines about these units. Template instances cannot be listed in advance.
     watch: {
       argv: [
-        // Without --merge it follows this boot only, which has another id in the sandbox of a container.
+        // Without --merge, journalctl follows only the current boot, whose ID differs inside a container.
         ...['journalctl', '--follow', '--merge', '--lines=0', '--output=cat', '_PID=1'],
         ...WATCHED_UNITS.map((name) => `UNIT=${name}.service`),
       ],
@@ -73,9 +70,9 @@ exec systemctl show --no-pager -p ${UNIT_PROPERTIES} "$@"`,
 )
 
 /**
- * FRR's daemons are no units of their own: which should run says its configuration, which do, their pid
- * files. A daemon may run several times, `ospfd-1.pid` beside `ospfd-2.pid`; one with a pathspace has its
- * files in a folder of that name.
+ * FRR daemons are not systemd units. The `daemons` file lists those that should run, and PID files show those
+ * that do. A daemon can have several instances (`ospfd-1.pid`, `ospfd-2.pid`), and a pathspace has its own
+ * subdirectory.
  */
 const frrSource = scriptSource(
   'daemons of frr',
@@ -101,7 +98,7 @@ done`,
   EVERY_SECOND_POLL,
 )
 
-/** What an operator has the agent run (agent/user-commands.ts), as it keeps it. */
+/** Reads the results of user-defined commands, which agent/user-commands.ts writes. */
 const commandSource = scriptSource(
   'user commands',
   '[ ! -e /var/lib/netq/agent/commands.json ] || exec cat /var/lib/netq/agent/commands.json',
@@ -111,11 +108,12 @@ const commandSource = scriptSource(
 const keys = ['service', 'vrf']
 
 /**
- * Services of systemd, the daemons of FRR, and an operator's commands, each by its service and its key:
- * `web:ping`. `monitored`: something starts it again when it dies. `status`: `ok` it is as it was configured;
- * `warning` on its way up or down; `error` it should run and does not, or the command fails; `fail` it died.
- * `vrf` of a daemon of FRR with a pathspace is that. `since`: when it began to run, by the host's clock,
- * seconds since the epoch.
+ * systemd services, FRR daemons and user-defined commands (named `service:key`).
+ * - `monitored`: a supervisor restarts the service if it dies.
+ * - `status`: ok (as configured), warning (starting or stopping), error (should be running, or the command
+ *   fails) or fail (crashed).
+ * - `vrf`: for an FRR daemon in a pathspace, the pathspace.
+ * - `since`: the start time by the host's clock, in seconds since the epoch.
  */
 export const servicesTable: Table = {
   name: 'services',
@@ -167,7 +165,7 @@ function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
     (!args.monitored || row.monitored === true)
 }
 
-/** Those that have run, and are meant to run now. */
+/** Returns a row for each enabled command that has run at least once. */
 function parseUserCommands(output: string): Row[] {
   if (output === '') return []
   const response = { file: parseJsonOutput(output, commandSource.argv) }
@@ -213,7 +211,7 @@ function parseSystemdUnits(output: string): Row[] {
     return [
       {
         service: id[1]!,
-        // The instance of a template is, on switches, the VRF that it runs in.
+        // On switches, the instance name of a template unit is its VRF.
         vrf: id[2] || 'default',
         pid: Number(property('MainPID')) || null,
         enabled,
@@ -226,60 +224,55 @@ function parseSystemdUnits(output: string): Row[] {
   })
 }
 
-/** By its name, a property of a unit; '' where it has none. */
+/** Returns a property of a unit, or '' if it is not set. */
 type UnitProperty = (name: string) => string
 
 function getUnitStatus(property: UnitProperty, shouldRun: boolean): string {
   const state = property('ActiveState')
   if (state === 'failed') return 'fail'
   if (state === 'active') return 'ok'
-  // It died and waits to be started again, and may do so for ever.
+  // The service crashed and is waiting for a restart, possibly in an endless loop.
   if (property('SubState') === 'auto-restart') return 'error'
   if (state !== 'inactive') return 'warning'
   return shouldRun && !isSkippedByCondition(property) && !isFinishedOneshot(property) ? 'error' : 'ok'
 }
 
-/** It is enabled in so far as it cannot be: others start it when they need it. */
+/** These units cannot be enabled; other units start them as needed. */
 function isStartedOnDemand(property: UnitProperty): boolean {
   return /^(static|indirect|linked)/.test(property('UnitFileState'))
 }
 
 /**
- * systemd was to start it and did not, because a condition of the unit does not hold: that is as it was
- * configured, such as timesyncd where chrony is installed. Of one that it was never to start the result is
- * `no` as well, without a time.
+ * Detects a unit that systemd skipped because a condition failed, such as timesyncd when chrony is installed.
+ * That is intended. A unit that systemd never tried to start also has the result `no`, but no timestamp.
  */
 function isSkippedByCondition(property: UnitProperty): boolean {
   return property('ConditionResult') === 'no' && property('ConditionTimestampMonotonic') !== '0'
 }
 
-/** One that does its work and ends. */
 function isFinishedOneshot(property: UnitProperty): boolean {
   return property('Type') === 'oneshot' && property('Result') === 'success'
 }
 
-/** @param boot when the system was started, seconds since the epoch by the clock of now; 0: not known */
+/** @param boot the boot time by the current clock, in seconds since the epoch; 0 if unknown */
 function getStartTime(property: UnitProperty, boot: number): number | null {
   const reported = parseSystemdTimestamp(property('ActiveEnterTimestamp'))
   const afterBoot = Number(property('ActiveEnterTimestampMonotonic')) / 1_000_000
   return reported !== null && isBeforeBoot(reported, boot) ? boot + Math.floor(afterBoot) : reported
 }
 
-/**
- * The clock was wrong when this time was noted. Boot times are rounded, and clocks corrected a little all the
- * time.
- */
+/** Detects a timestamp recorded while the clock was wrong. The margin allows for rounding and clock slew. */
 function isBeforeBoot(seconds: number, boot: number): boolean {
   return seconds < boot - 60
 }
 
-/** `Mon 2026-11-23 18:33:07 UTC` in seconds since the epoch. */
+/** Converts `Mon 2026-11-23 18:33:07 UTC` to seconds since the epoch. */
 function parseSystemdTimestamp(text: string): number | null {
   const match = /(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) UTC$/.exec(text)
   return match ? Date.parse(`${match[1]}T${match[2]}Z`) / 1000 : null
 }
 
-/** The kernel counts the starts of processes in hundredths of a second, on every machine that FRR runs on. */
+/** USER_HZ, the unit of process start times. It is 100 on every platform that FRR supports. */
 const CLOCK_TICKS_PER_SECOND = 100
 
 function parseFrrDaemons(output: string): Row[] {
@@ -310,10 +303,10 @@ function parseFrrDaemons(output: string): Row[] {
     if (!isEnabled) return []
     const numbers = instances.get(name) ?? []
     if (numbers.length > 0) return numbers.map((number) => `${name}-${number}`)
-    // Where its configuration is not read as a whole, its files tell that it runs several times.
+    // The configuration lists no instances, but numbered PID files show that the daemon has some.
     return multiInstance.has(name) && !files.has(name) ? [] : [name]
   })
-  // zebra, staticd and watchfrr always belong to it, so its configuration does not name them.
+  // zebra, staticd and watchfrr always run, so the configuration does not list them.
   return [...new Set([...files.keys(), ...wanted])].map((name) => {
     const [service, pathspace] = name.split('/').reverse() as [string, string?]
     const pid = pids.get(name)
@@ -329,7 +322,7 @@ function parseFrrDaemons(output: string): Row[] {
       enabled,
       active: pid !== undefined,
       monitored: pids.has(pathspace ? `${pathspace}/watchfrr` : 'watchfrr') && service !== 'watchfrr',
-      // A daemon that ends takes its pid file with it; one that died leaves it.
+      // A daemon removes its PID file on a clean exit and leaves it behind on a crash.
       status: pid === undefined ? stoppedStatus : 'ok',
       since:
         pid === undefined
@@ -341,7 +334,7 @@ function parseFrrDaemons(output: string): Row[] {
   })
 }
 
-/** `ospfd` of its instance `ospfd-1` */
+/** Turns `ospfd-1` into `ospfd`. */
 function stripInstance(name: string): string {
   return name.replace(/-\d+$/, '')
 }

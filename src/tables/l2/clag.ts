@@ -20,8 +20,8 @@ import { scriptSource } from '../core/script.ts'
 import type { Column, EventDraft, Row, Table, TableChange, TableQuerySpec } from '../core/table.ts'
 
 /**
- * Of clagd, then the members of bonds and the neighbours that lldpd hears: clagd knows its peer by an address
- * alone. Without LLDP that has to do.
+ * Prints the clagd status, then bond members and LLDP neighbors. clagd knows its peer only by IP address, so
+ * LLDP supplies the hostname when it is available.
  */
 const source = scriptSource(
   'clagctl',
@@ -34,11 +34,11 @@ grep -sH . /sys/class/net/*/bonding/slaves
 lldpcli -f keyvalue show neighbors 2>/dev/null | grep '\\.chassis\\.name='
 :`,
 )
-/** The lines after the JSON. */
+/** The formats of the lines that follow the JSON. */
 const BOND_MEMBERS_LINE = /^\/sys\/class\/net\/([^/]+)\/bonding\/slaves:(.*)$/
 const LLDP_NEIGHBOR_LINE = /^lldp\.(.+)\.chassis\.name=(.*)$/
 
-/** A name, with `(P)` behind that of the primary. */
+/** Appends `(P)` to the name of the primary switch. */
 const markPrimary = (name: unknown, role: unknown) => `${name}${role === 'primary' ? '(P)' : ''}`
 const localColumn: Column = {
   header: hostnameColumn.header,
@@ -50,9 +50,8 @@ const peer: Column = {
 }
 
 /**
- * Switches that are one to those behind them (MLAG). `dual` has the bonds and VNIs that both switches have,
- * `single` those that only this one has, `down` those that clagd keeps down, each with the reason if it says
- * one.
+ * MLAG pairs. `dual` lists the bonds and VNIs that are up on both switches, `single` those up only on this
+ * one, and `down` those that clagd holds down, with the reason if known.
  */
 export const clagTable: Table = {
   name: 'clag',
@@ -68,7 +67,7 @@ export const clagTable: Table = {
   toEvent: toEvent,
 }
 
-/** Operators know them by both names. */
+/** Creates the query under one of its two names, `clag` and `mlag`. */
 function createQuerySpec(name: string): TableQuerySpec {
   return {
     name,
@@ -137,7 +136,7 @@ function parseClagStatus(output: string): Row[] {
   ]
 }
 
-/** Who is heard on a bond's members, or on a port. */
+/** Returns the LLDP neighbor on a port, or on the members of a bond. */
 function findLldpPeer(port: string | undefined, lines: readonly string[]): string | undefined {
   const members = lines.flatMap((line) => {
     const [, bond, names = ''] = BOND_MEMBERS_LINE.exec(line) ?? []
@@ -173,7 +172,7 @@ function toEvent(change: TableChange): EventDraft | undefined {
   return toBondEvent(change, peerName, event('bonds'))
 }
 
-/** Bonds that lose their links to one of the two, or have them back. */
+/** Reports bonds that become singly connected, and the return to all bonds being dual-connected. */
 function toBondEvent(
   { before, after }: TableChange,
   peer: string,

@@ -31,8 +31,8 @@ const source: TableSource = {
   lists: { kind: 'fdb', needed: ['mac', 'ifname'] },
 }
 const sources: readonly TableSource[] = [source, interfaceSource, vlanTunnelSource, nexthopSource]
-// A bridge knows an address once a VLAN. Without the port in the key, a move to another port is a change, not
-// two.
+// A bridge has one entry per address and VLAN. The port is not in the key, so that a MAC move is a single
+// change.
 const keys = ['macAddress', 'vlan', 'bridge']
 
 const incremental: IncrementalSpec = {
@@ -58,17 +58,16 @@ const incremental: IncrementalSpec = {
 }
 
 /**
- * An entry of a bridge leads to a port, one of a VXLAN device to a VTEP. What else is in an interface's own
- * table is a filter of a network card. And kernels such as 6.1 tell of an entry of a VXLAN device twice, the
- * second time without its VTEP: that is no news.
+ * A bridge entry points to a port, and a VXLAN entry to a VTEP. Other entries are NIC filters, or the
+ * duplicate notification without a VTEP that kernels such as 6.1 send.
  */
 function hasDestination(item: JsonObject): boolean {
   return ['master', 'dst', 'nhid'].some((field) => item[field] !== undefined)
 }
 
 /**
- * Where the kernel has an address once: in each VLAN of a bridge, whatever the port, as it may move there
- * without a word of the old one; and in an interface's own table once a VNI.
+ * Returns the identity of an FDB entry in the kernel: bridge and VLAN, or device and VNI. A bridge entry's
+ * port is left out, because a move does not delete the entry on the old port.
  */
 function getEntryKey(item: JsonObject): string {
   const master = getString(item, 'master')
@@ -82,9 +81,8 @@ const egressPortColumn: Column = {
 }
 
 /**
- * MAC addresses that the bridges know. `origin`: the address is the host's own. `remote`: it is behind
- * another VTEP, whose address is `vtep`. Left out: multicast groups, flooding lists, and the filters of
- * network cards.
+ * Bridge MAC addresses. `origin` marks the host's own addresses, and `remote` those behind another VTEP
+ * (`vtep`). Multicast groups, flood lists and NIC filters are excluded.
  */
 export const macTable: Table = {
   name: 'mac',
@@ -136,7 +134,7 @@ interface BridgeContext {
   readonly nexthops: NexthopObjects
 }
 
-/** The rows of an address from all entries of it. */
+/** Builds the rows of one MAC address from all of its FDB entries. */
 function toMacRows(
   items: readonly JsonObject[],
   { isVlanAware, vlanByVni, vxlans, nexthops }: BridgeContext,
@@ -157,10 +155,10 @@ function toMacRows(
   const vteps = indexVteps(tunneled, nexthops)
   const inVlans = new Set(bridged.filter(({ vlan }) => vlan !== null).map(getPortKey))
   const inBridge = new Set(bridged.map(getPortVlanKey))
-  // An address that has moved may still be in the table of a VXLAN device: the bridge decides.
+  // After a move, a VXLAN device can keep a stale entry, so the bridge entry wins.
   return uniqueRows(keys, [
     ...bridged
-      // In a bridge with VLANs, a port's own address is listed once more without a VLAN.
+      // A VLAN-aware bridge lists a port's own address a second time, without a VLAN.
       .filter((entry) => entry.vlan !== null || !inVlans.has(getPortKey(entry)))
       .map((entry) => toBridgedRow(entry, vxlans, vteps)),
     ...tunneled
@@ -168,7 +166,7 @@ function toMacRows(
       .map((entry) => ({
         macAddress: entry.macAddress,
         vlan: entry.vlan,
-        // One that is in no bridge has a table of its own: another may have the same address.
+        // A VXLAN device outside a bridge has its own FDB, so its name keeps the key unique.
         bridge: vxlans.get(entry.port)?.master ?? entry.port,
         origin: false,
         egressPort: entry.port,
@@ -194,19 +192,16 @@ function toBridgedRow(
     origin: isLocal && vtep === null,
     egressPort: port,
     vtep,
-    // The one address of a VXLAN interface that is not behind another VTEP is its own.
+    // On a VXLAN port, every address except the device's own is remote.
     remote: vtep !== null || (vxlans.has(port) && !isLocal),
   }
 }
 
 /**
- * The entries of an address in a VXLAN interface's own table, in the VLANs of the bridge that they are about.
- * One with a VNI of its own is about the VLAN of that VNI; one without, about each in which the bridge has
- * learned the address.
- *
- * Where the kernel does not say which VLAN is which VNI, the VLAN is inferred from how nearly all networks
- * number them: the VNI ends in the VLAN's number. That is said only if it leaves one possible VLAN for every
- * VNI of the address, and another one for each: otherwise the VLAN is not known.
+ * Assigns bridge VLANs to the entries of an address on a VXLAN device. An entry with a VNI gets that VNI's
+ * VLAN. An entry without one gets every VLAN in which the bridge learned the address.
+ * If the kernel has no VLAN-to-VNI map, the VLAN is inferred from the common convention that the VNI ends in
+ * the VLAN ID.
  */
 function assignVlans(
   group: readonly FdbEntry[],
@@ -224,7 +219,7 @@ function assignVlans(
   })
 }
 
-/** The one VLAN of each of these VNIs, if there is no doubt about any; else nothing. */
+/** Maps each VNI to a distinct VLAN. Returns an empty map if any of them is ambiguous. */
 function inferVlans(vnis: readonly number[], bridged: readonly FdbEntry[]): Map<number, number> {
   const vlanByVni = new Map<number, number>()
   for (const vni of vnis) {
@@ -236,10 +231,7 @@ function inferVlans(vnis: readonly number[], bridged: readonly FdbEntry[]): Map<
     : new Map()
 }
 
-/**
- * The bridge says through which VXLAN interface an address is reached; the interface's own table, behind
- * which VTEP.
- */
+/** Collects VTEP addresses from the VXLAN device's entries. The bridge entry names only the device. */
 function indexVteps(tunneled: readonly FdbEntry[], nexthops: NexthopObjects): Map<string, string> {
   const byEntry = Map.groupBy(tunneled, getPortVlanKey)
   const vteps = [...byEntry].map(([key, group]): [string, string] => {
@@ -262,9 +254,7 @@ function getPortVlanKey(entry: FdbEntry): string {
   return `${getPortKey(entry)} ${entry.vlan}`
 }
 
-/**
- * The lowest bit of the first byte marks a group; all zeros is the list to which a VXLAN interface floods.
- */
+/** The lowest bit of the first byte marks multicast. The all-zero address is the VXLAN flood list. */
 function isUnicast(address: string): boolean {
   return (Number.parseInt(address.slice(0, 2), 16) & 1) === 0 && address !== '00:00:00:00:00:00'
 }

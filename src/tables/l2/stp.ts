@@ -9,9 +9,9 @@ import type { Column, EventDraft, Row, Table, TableChange } from '../core/table.
 import { interfaceSource, type LinuxInterface, parseInterfaces } from '../link/ip-link.ts'
 
 /**
- * The bridges of mstpd, which speaks RSTP and MSTP in the kernel's place. The kernel then knows the states of
- * the ports and nothing of the tree. That mstpd does not answer is a failure where a bridge is left to it:
- * `stp_state` is 2 then. It is asked for those alone: any other, such as docker0, makes it fail.
+ * Queries mstpd, which runs RSTP and MSTP in user space; the kernel then knows only the port states. Only
+ * bridges that mstpd manages (`stp_state` 2) are queried, because any other, such as docker0, makes mstpctl
+ * fail. An error counts only if such a bridge exists.
  */
 const mstpSource = scriptSource(
   'mstpctl',
@@ -29,8 +29,8 @@ const rootColumn: Column = {
 }
 
 /**
- * Bridges that take part in a spanning tree: where its root is, and which ports are blocked, or not
- * forwarding yet. Ports without a carrier are in neither list. `topologyChanges` is counted by mstpd alone.
+ * Bridges that run a spanning tree. `blocked` includes ports that are not forwarding yet, and ports without
+ * carrier are in neither list. Only mstpd counts `topologyChanges`.
  */
 export const stpTable: Table = {
   name: 'stp',
@@ -90,8 +90,8 @@ function toStpRows(interfaces: readonly LinuxInterface[], output: string): Row[]
 }
 
 /**
- * The root is what the port towards it says: iproute2 before 6.6 prints a bridge's own identity as that of
- * the root.
+ * Takes the root ID from the root port, because iproute2 before 6.6 prints the bridge's own ID as the root
+ * ID.
  */
 function getKernelTree(data: JsonObject, ports: readonly LinuxInterface[]): Row {
   const rootPortNumber = getNumber(data, 'root_port') ?? 0
@@ -113,21 +113,20 @@ function getMstpdTree(tree: JsonObject = {}): Row {
     protocol: getString(tree, 'force-protocol-version') ?? null,
     bridgeId: normalizeBridgeId(getString(tree, 'bridge-id')),
     rootId: normalizeBridgeId(getString(tree, 'designated-root')),
-    // `swp1 (#1)`
+    // The value looks like `swp1 (#1)`.
     rootPort: getString(tree, 'root-port')?.split(' ')[0] || null,
     rootCost: getMstpdNumber(tree, 'path-cost'),
   }
 }
 
-/** mstpd puts its numbers between quotes. */
+/** mstpd prints numbers as strings. */
 function getMstpdNumber(tree: JsonObject = {}, field: string): number | null {
   const text = getString(tree, field)
   return text !== undefined && /^\d+$/.test(text) ? Number(text) : (getNumber(tree, field) ?? null)
 }
 
 /**
- * A bridge's identity as `bridge` writes it, `8000.02:00:00:00:00:01`, from the kernel's `8000.2:0:0:0:0:1`
- * or mstpd's `8.000.02:00:00:00:00:01`.
+ * Converts the kernel's `8000.2:0:0:0:0:1` and mstpd's `8.000.02:00:00:00:00:01` to `8000.02:00:00:00:00:01`.
  */
 function normalizeBridgeId(text: string | undefined): string | null {
   const match = /^([\da-f])\.?([\da-f]{3})\.([\da-f:]+)$/i.exec(text ?? '')

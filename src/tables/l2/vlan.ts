@@ -15,9 +15,8 @@ import {
 const keys = ['interface']
 
 /**
- * What carries VLANs: bridges, and interfaces with VLAN interfaces on them. `svis`: those that the host
- * itself is in by an interface of the bridge. `ports` has each port of a bridge with its VLANs: `swp1 1
- * 20-30`.
+ * Bridges and other interfaces that carry VLANs. `svis` lists the VLANs that have a VLAN interface on the
+ * bridge. `ports` lists each bridge port with its VLANs, e.g. `swp1 1 20-30`.
  */
 export const vlanTable: Table = {
   name: 'vlan',
@@ -99,7 +98,6 @@ function toVlanRows(interfaces: readonly LinuxInterface[], portVlans: ReadonlyMa
   })
 }
 
-/** What a row has of one VLAN. */
 function projectToVlan(vlanId: number, stored: StoredRow): StoredRow {
   const { row } = stored
   const ports = (row.ports as readonly string[]).flatMap((text) => {

@@ -2,8 +2,8 @@ import { getNumber, getObjects, getString, parseJsonObjects } from '../core/json
 import { scriptSource } from '../core/script.ts'
 
 /**
- * Which VLAN is which VNI on a VXLAN interface that carries all VNIs. A `bridge` or a kernel that does not
- * know the question has no such interface.
+ * Lists the VLAN-to-VNI map of single VXLAN devices. If `bridge` or the kernel lacks the command, no such
+ * device exists.
  */
 export const vlanTunnelSource = scriptSource(
   'vlan tunnels',
@@ -12,16 +12,16 @@ bridge -compressvlans -j vlan tunnelshow 2>/dev/null || echo '[]'`,
   { triggers: ['link'], isEventDriven: true },
 )
 
-/** VLANs and the VNIs that they are, one by one from the first of each. */
+/** Maps consecutive VLANs, starting at `vlan`, to consecutive VNIs, starting at `vni`. */
 export interface VlanVniRange {
   readonly port: string
   readonly vlan: number
   readonly vni: number
-  /** The last VNI. */
+  /** The last VNI of the range. */
   readonly last: number
 }
 
-/** From the output of `tunnelSource`. Throws an Error with one sentence if it is something else. */
+/** Parses the output of `vlanTunnelSource`. */
 export function parseVlanVniRanges(output: string | undefined): VlanVniRange[] {
   const ports = output?.trim() ? parseJsonObjects(output, vlanTunnelSource.argv, ['ifname']) : []
   return ports.flatMap((port) =>
@@ -33,12 +33,12 @@ export function parseVlanVniRanges(output: string | undefined): VlanVniRange[] {
 }
 
 /**
- * The VLAN of a VNI on a VXLAN interface as the kernel says it; null: it has none; undefined: the kernel says
- * nothing.
+ * Returns the VLAN of a VNI on a VXLAN device: null if it has none, undefined if the kernel has no map for
+ * the device.
  */
 export type VlanByVniLookup = (port: string, vni: number) => number | null | undefined
 
-/** From the output of `tunnelSource`. VLANs of a bridge that knows none are none. */
+/** Builds the lookup from the output of `vlanTunnelSource`. A bridge that is not VLAN-aware has no VLANs. */
 export function createVlanByVniLookup(
   output: string | undefined,
   isVlanAware: (port: string) => boolean,

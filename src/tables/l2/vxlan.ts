@@ -15,9 +15,8 @@ import {
 import { parseVlanVniRanges, vlanTunnelSource } from './vni-map.ts'
 
 /**
- * To whom a VXLAN interface floods what has no one address: its entries without an address. Out of all that a
- * bridge knows, so not at every change, and only where there is such an interface. Then the VNIs of
- * interfaces that carry several.
+ * Prints the flood lists (all-zero FDB entries), then the VNIs of devices that carry several. This dumps the
+ * whole FDB, so it has no triggers and exits early if the host has no VXLAN device.
  */
 const floodSource = scriptSource(
   'flooding lists',
@@ -31,8 +30,8 @@ bridge -j vni show 2>/dev/null || :`,
 const keys = ['vni', 'interface']
 
 /**
- * VNIs of this host's VXLAN interfaces, with the addresses that get what is flooded in each. `protocol` is
- * who fills that list. A bridge's port that does not learn by itself is EVPN's.
+ * The VNIs of the host's VXLAN interfaces, with their flood lists. `protocol` is the source of the list; a
+ * bridge port with learning disabled is assumed to use EVPN.
  */
 export const vxlanTable: Table = {
   name: 'vxlan',
@@ -103,7 +102,7 @@ function toVxlanRows(
     })
 }
 
-/** More VNIs than there are VLANs are no range that somebody made. */
+/** A real range cannot have more VNIs than there are VLANs. */
 const MAX_VNIS_PER_RANGE = 4096
 
 function expandRange({ vni, last, vlan }: { vni: number; last: number; vlan: number | null }) {
@@ -111,24 +110,24 @@ function expandRange({ vni, last, vlan }: { vni: number; last: number; vlan: num
   return Array.from({ length }, (_, i) => ({ vni: vni + i, vlan: vlan === null ? null : vlan + i }))
 }
 
-/** One other end, or a group, that an interface was made with. */
+/** Returns the remote VTEP or multicast group configured on the device. */
 function getStaticRemotes({ data }: LinuxInterface): string[] {
   return ['remote', 'remote6', 'group', 'group6'].flatMap((field) => getString(data, field) ?? [])
 }
 
 function getProtocol({ data, port, masterKind }: LinuxInterface): string {
   if ('group' in data || 'group6' in data) return 'multicast'
-  // iproute2 5 says no more of a single device than that it is `external`.
+  // iproute2 5 prints only `external` for a single VXLAN device, so fall back to the bridge port's flag.
   return (data.learning ?? port.learning) === false && masterKind === 'bridge' ? 'EVPN' : 'static'
 }
 
 interface FloodLists {
-  /** Addresses by the interface, or by the interface and the VNI. */
+  /** VTEP addresses, keyed by `interface` or `interface vni`. */
   readonly lists: ReadonlyMap<string, readonly string[]>
   readonly vnis: readonly { port: string; vni: number; last: number; vlan: null }[]
 }
 
-/** From the output of `floodSource`. */
+/** Parses the output of `floodSource`. */
 function parseFloodLists(output: string): FloodLists {
   const lists = new Map<string, string[]>()
   const lines = output.split('\n').filter((line) => line.trim() !== '')

@@ -13,7 +13,7 @@ import { createInterfaceVrfLookup, interfaceSource, parseInterfaces } from '../l
 
 const keys = ['address', 'interface']
 
-/** IPv4 and IPv6 addresses of interfaces, without 127.0.0.0/8 and ::1, which every host has. */
+/** IPv4 and IPv6 interface addresses, excluding 127.0.0.0/8 and ::1. */
 export const addressTable: Table = {
   name: 'address',
   sources: [interfaceSource],
@@ -29,7 +29,7 @@ function parseAddresses(output: string): Row[] {
   return interfaces.flatMap(({ name, addresses }) =>
     addresses.flatMap((item) => {
       const local = getString(item, 'local')
-      // Old versions of ip leave an empty object for each address of a family that was filtered out.
+      // Old iproute2 versions print an empty object for each filtered address.
       if (local === undefined || local === '::1' || local.startsWith('127.')) return []
       const length = getNumber(item, 'prefixlen') ?? (local.includes(':') ? 128 : 32)
       return [{ address: `${local}/${length}`, interface: name, vrf: vrf(name) }]

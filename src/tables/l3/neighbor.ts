@@ -21,8 +21,7 @@ import type {
 } from '../core/table.ts'
 import { createInterfaceVrfLookup, interfaceSource, parseInterfaces } from '../link/ip-link.ts'
 
-// `nud all`: a neighbour that EVPN learned from another switch is NOARP, which `ip neigh` leaves out
-// otherwise.
+// `nud all` includes NOARP entries, which is the state of neighbors learned through EVPN.
 const source: TableSource = {
   argv: ['ip', '-d', '-j', 'neigh', 'show', 'nud', 'all'],
   triggers: [],
@@ -42,8 +41,8 @@ const incremental: IncrementalSpec = {
 }
 
 /**
- * Neighbours whose MAC address is known. How sure the kernel is of it at the moment (REACHABLE, STALE, DELAY,
- * PROBE) changes every few seconds and is not kept.
+ * Neighbors with a resolved MAC address. The NUD state (REACHABLE, STALE, DELAY, PROBE) changes every few
+ * seconds and is not stored.
  */
 export const neighborTable: Table = {
   name: 'neighbor',
@@ -62,8 +61,8 @@ function toNeighborRows(item: JsonObject, vrf: (name: string) => string): Row[] 
   const macAddress = getString(item, 'lladdr')
   const states = getStrings(item, 'state')
   const remote = 'extern_learn' in item
-  // FAILED and INCOMPLETE may still carry an old address. Multicast and loopback entries are NOARP,
-  // nobody's doing. On a tunnel (NHRP) the address below is an IP address.
+  // FAILED and INCOMPLETE entries can keep an old address. Multicast and loopback entries are NOARP. On an
+  // NHRP tunnel, the link-layer address is an IP address.
   const isResolved =
     macAddress !== undefined &&
     isMacAddress(macAddress) &&

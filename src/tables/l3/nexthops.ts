@@ -2,10 +2,9 @@ import { getNumber, getObject, getObjects, type JsonObject, parseJsonObjects } f
 import { scriptSource } from '../core/script.ts'
 
 /**
- * Next hops that are objects of their own: those of MAC addresses behind several VTEPs (EVPN multihoming),
- * and of the routes that name only their numbers. That is so where net.ipv4.nexthop_compat_mode is 0;
- * elsewhere every route has its hops. What routes say themselves of their next hop (`nh_info`) serves where
- * `ip` does not know the question.
+ * Lists nexthop objects. FDB entries use them for EVPN multihoming. Routes need them only if
+ * net.ipv4.nexthop_compat_mode is 0; otherwise each route includes its hops. If `ip` lacks the command, the
+ * routes' `nh_info` is used.
  */
 export const nexthopSource = scriptSource(
   'nexthops',
@@ -15,10 +14,10 @@ ip -j nexthop show $only 2>/dev/null || :`,
   { triggers: ['nexthop'], isEventDriven: true },
 )
 
-/** Next hops by their number: `gateway` and `dev`, or a `group` of numbers. */
+/** Nexthop objects by ID. Each has `gateway` and `dev`, or a `group` of IDs. */
 export type NexthopObjects = ReadonlyMap<number, JsonObject>
 
-/** Those that routes tell of, and those in the output of `nexthopSource`. */
+/** Combines the `nh_info` of the routes with the output of `nexthopSource`. */
 export function indexNexthopObjects(
   routes: readonly JsonObject[],
   output: string | undefined,
@@ -32,7 +31,10 @@ export function indexNexthopObjects(
   )
 }
 
-/** One that nobody tells of has only its number. A group has no groups in it. */
+/**
+ * Returns the members of a nexthop group, or the nexthop itself. An unknown one has only its ID. Groups do
+ * not nest.
+ */
 export function expandNexthopGroup(id: number, objects: NexthopObjects): JsonObject[] {
   const object = objects.get(id) ?? { id }
   const group = getObjects(object, 'group')

@@ -20,9 +20,8 @@ import type {
 import { createRouteTableVrfLookup, interfaceSource, parseInterfaces } from '../link/ip-link.ts'
 import { expandNexthopGroup, indexNexthopObjects, type NexthopObjects, nexthopSource } from './nexthops.ts'
 
-// Each family by itself: without one, `table all` also lists what is no unicast IP route, such as MPLS
-// labels. The kernel says nothing of the IPv4 routes that go with an interface or an address, so that those
-// events make them be read again.
+// Dump each family separately, because `table all` otherwise includes MPLS and other non-IP routes. The
+// kernel sends no event for IPv4 routes removed with their link or address, so those changes trigger a dump.
 const routeSource = (version: 4 | 6): TableSource => ({
   argv: ['ip', `-${version}`, '-d', '-j', 'route', 'show', 'table', 'all'],
   triggers: ['link', 'address'],
@@ -31,10 +30,10 @@ const routeSource = (version: 4 | 6): TableSource => ({
 const sources: readonly TableSource[] = [routeSource(4), routeSource(6), interfaceSource, nexthopSource]
 const keys = ['vrf', 'prefix', 'type', 'metric']
 
-/** Types of entries that are no routes of the operator's: the kernel makes them for every address. */
+/** Route types that the kernel creates automatically for every address. */
 const IGNORED_TYPES = new Set(['broadcast', 'multicast', 'anycast'])
 
-/** What the nexthops column says of a route that leads nowhere. */
+/** The Nexthops column text for routes that do not forward. */
 const DISCARD_LABELS: Readonly<Record<string, string>> = {
   blackhole: 'Blackhole',
   unreachable: 'Unreachable',
@@ -42,9 +41,9 @@ const DISCARD_LABELS: Readonly<Record<string, string>> = {
   throw: 'Throw',
 }
 
-/** What a route has that was given no metric, in IPv4 and IPv6. */
+/** The default metrics of IPv4 and IPv6. */
 const DEFAULT_METRICS: readonly unknown[] = [0, 1024]
-/** What the kernel gives to connected IPv6 networks, and FRR to every route. */
+/** The metrics of connected IPv6 routes and of routes installed by FRR. */
 const AUTOMATIC_METRICS: readonly unknown[] = [256, 20]
 
 const nexthops: Column = {
@@ -54,7 +53,7 @@ const nexthops: Column = {
     const to = discardLabel ?? (row.nexthops as readonly string[]).join(', ')
     const isDefaultMetric =
       DEFAULT_METRICS.includes(row.metric) || (!discardLabel && AUTOMATIC_METRICS.includes(row.metric))
-    // A route of last resort stands beside the one that is used: the metric tells them apart.
+    // Show an unusual metric, which distinguishes a fallback route from the active one.
     return isDefaultMetric ? to : `${to} (metric ${row.metric})`
   },
 }
@@ -77,10 +76,9 @@ const incremental: IncrementalSpec = {
 }
 
 /**
- * Routes of every VRF. `origin`: the host owns the prefix, as an address of its own or as a connected
- * network. A route for packets of certain sources alone has the prefix that `ip` gives it, `::/0 from
- * 2001:db8::/48`: whoever looks for a route to everywhere does not take it for one. Left out is what the
- * kernel has everywhere: multicast, broadcast, anycast, 127.0.0.0/8, ::1 and fe80::/10.
+ * Routes of all VRFs. `origin` marks local addresses and connected networks. A source-specific route keeps
+ * its full prefix, e.g. `::/0 from 2001:db8::/48`, so that it is not mistaken for a default route. Multicast,
+ * broadcast, anycast, 127.0.0.0/8, ::1 and fe80::/10 are excluded.
  */
 export const routeTable: Table = {
   name: 'route',
@@ -94,7 +92,7 @@ export const routeTable: Table = {
   displayName: (row) => `${row.prefix}${formatVrfSuffix(String(row.vrf))}`,
 }
 
-/** The prefix of a route, out of its key (`keyOf`). */
+/** Extracts the prefix from a route's row key (see `formatRowKey`). */
 export function parseRouteKeyPrefix(key: string): string {
   const begin = key.indexOf(' ') + 1
   const end = key.indexOf(' ', begin)
@@ -123,7 +121,7 @@ function toRouteRow(item: JsonObject, { prefix, vrf, objects }: RouteContext): R
   }
 }
 
-/** Before iproute2 5.0 the type stood without its key. */
+/** iproute2 before 5.0 prints the type without a key. */
 function getRouteType(item: JsonObject): string {
   return getString(item, 'type') ?? getString(item, '') ?? 'unicast'
 }
@@ -138,9 +136,10 @@ function toPrefix(dst: string, kind: KernelObjectKind): string {
 }
 
 /**
- * The routes to a prefix after the news of one. The kernel takes those of one table, TOS and metric for the
- * same route, unless it was told to have them side by side. Of IPv6 it then says only what was added or taken
- * away, or all that is left: that is read again. What is not there any more was listed after it went.
+ * Applies an event to the routes of one prefix. The kernel identifies a route by table, TOS and metric,
+ * unless routes were appended. For appended IPv6 routes, an event can describe either the delta or the
+ * remainder, so that case forces a dump. Deleting an unknown route is a no-op: the dump ran after its
+ * removal.
  */
 function applyRouteEvent(
   items: readonly JsonObject[],
@@ -155,7 +154,7 @@ function applyRouteEvent(
       kind === 'ipv6-route' && group.some((entry) => getPaths(entry).some((path) => paths.has(path)))
     return equal || !isPart ? others : undefined
   }
-  // Which of several was replaced is not said.
+  // The event does not say which of several routes was replaced.
   if (op === 'replaced')
     return group.length > 1 ? undefined : [...items.filter((entry) => !group.includes(entry)), item]
   if (equal || group.length === 0) return [...others, item]
@@ -166,7 +165,7 @@ function getRouteIdentity(item: JsonObject): string {
   return ['table', 'tos', 'metric', 'from'].map((field) => String(item[field])).join(' ')
 }
 
-/** The ways that a route leads, without what is so only at the moment. */
+/** Returns a route's paths as comparable strings, without transient flags. */
 function getPaths(item: JsonObject): string[] {
   const routeKind = `${getRouteType(item)} ${getString(item, 'protocol')}`
   return getHops(item, new Map())
@@ -178,7 +177,7 @@ function hasGateway(hop: JsonObject): boolean {
   return 'gateway' in hop || 'via' in hop
 }
 
-/** The next hops of a route: its own, or those that the object whose number it has stands for. */
+/** Returns a route's inline next hops, or those of the nexthop object that it refers to. */
 function getHops(item: JsonObject, objects: NexthopObjects): JsonObject[] {
   const multipath = getObjects(item, 'nexthops')
   if (multipath.length > 0) return multipath
@@ -187,7 +186,10 @@ function getHops(item: JsonObject, objects: NexthopObjects): JsonObject[] {
   return expandNexthopGroup(id, objects.has(id) ? objects : indexNexthopObjects([item], undefined))
 }
 
-/** `10.9.2.2: swp2` or `swp2`, with what is unusual about it: `10.9.2.2: swp2 (linkdown)`. */
+/**
+ * Formats a hop as `10.9.2.2: swp2` or `swp2`, with any attributes in parentheses: `10.9.2.2: swp2
+ * (linkdown)`.
+ */
 function formatHop(hop: JsonObject, tos: string | undefined): string {
   const gateway = getString(hop, 'gateway') ?? getString(getObject(hop, 'via'), 'host')
   const weight = getNumber(hop, 'weight') ?? 1
@@ -201,20 +203,20 @@ function formatHop(hop: JsonObject, tos: string | undefined): string {
   return notes.length > 0 ? `${to} (${notes.join(', ')})` : to
 }
 
-/** One way that a route leads, out of the text that `hopText` made of it. */
+/** A next hop, parsed from an entry of a route's `nexthops` field. */
 export interface Nexthop {
-  /** undefined: the destination itself is asked for on the interface. */
+  /** Undefined for a directly connected route. */
   readonly gateway?: string
   readonly interface: string
-  /** Whether the kernel passes over it. */
+  /** True if the kernel does not use this hop. */
   readonly isDead: boolean
-  /** Whether it is for packets with a certain type of service alone. */
+  /** True if the hop applies only to packets with a specific TOS. */
   readonly isForTos: boolean
-  /** What the packets are wrapped in on this way. */
+  /** The encapsulation, e.g. `encap mpls 100/200`. */
   readonly encap?: string
 }
 
-/** Undefined where the interface is not said. */
+/** Returns undefined if the text does not name an interface. */
 export function parseNexthop(text: string): Nexthop | undefined {
   const [, gateway, name, notes] = /^(?:(\S+): )?(\S+)(?: \((.+)\))?$/.exec(text) ?? []
   if (name === undefined) return undefined
@@ -230,8 +232,8 @@ export function parseNexthop(text: string): Nexthop | undefined {
 }
 
 /**
- * What packets are wrapped in on this way: `encap mpls 100/200`, `encap ip id 4001 10.0.0.12`. An object of
- * its own since iproute2 6.3; before that its keys stand among those of the route or of the next hop.
+ * Formats a hop's encapsulation: `encap mpls 100/200`, `encap ip id 4001 10.0.0.12`. iproute2 6.3 and later
+ * nest it in an object; earlier versions mix its keys with those of the route or hop.
  */
 function formatEncap(hop: JsonObject): string[] {
   const encap = getObject(hop, 'encap')
@@ -244,8 +246,8 @@ function formatEncap(hop: JsonObject): string[] {
 }
 
 /**
- * The kernel may hold several routes to one prefix with one metric, such as the same IPv6 network connected
- * on two interfaces: one row with the nexthops of all of them.
+ * Merges routes with the same key into one row with all their next hops, such as an IPv6 network connected on
+ * two interfaces.
  */
 function mergeRows(rows: readonly Row[]): Row[] {
   const byKey = Map.groupBy(rows, (row) => keys.map((field) => row[field]).join(' '))
@@ -278,7 +280,7 @@ function buildFilter(args: QueryArguments, version: 4 | 6): (stored: StoredRow) 
   const prefix = parsePrefixArgument(args, version)
   const address = stringArgument(args, 'ip')
   const exact = address === undefined
-  // The default route would cover it, and is never taken.
+  // The default route would match, although it is never used for such an address.
   if (!exact && isLoopbackOrLinkLocal(normalizeIp(address)))
     throw new Error(`${address} is a loopback or link-local address, which is never routed`)
   const vrf = createNameFilter(args, 'vrf')

@@ -4,7 +4,7 @@ import { TIME_ARGS_USAGE } from '../core/filters.ts'
 import { getNumber, getString, type JsonObject, parseJsonObjects } from '../core/json.ts'
 import type { Row, Table, TableQuerySpec, TableSource } from '../core/table.ts'
 
-/** The kernel tells of each change: reading them again is for what was missed. */
+/** Netlink reports every rule change, so the periodic poll only catches missed events. */
 const sources: readonly TableSource[] = ([4, 6] as const).map((version) => ({
   argv: ['ip', `-${version}`, '-d', '-j', 'rule', 'show'],
   triggers: ['rule'],
@@ -12,7 +12,7 @@ const sources: readonly TableSource[] = ([4, 6] as const).map((version) => ({
 }))
 const keys = ['version', 'priority', 'packets', 'action']
 
-/** Which packets look for their route in which table: policy routing, in the order of the priorities. */
+/** Policy routing rules. */
 export const ruleTable: Table = {
   name: 'rule',
   sources,
@@ -33,7 +33,7 @@ export const ruleTable: Table = {
   shows: [createQuerySpec('ip', 4), createQuerySpec('ipv6', 6)],
 }
 
-/** Whether a rule is one of those that the kernel makes: all packets look into these tables. */
+/** Returns true for the catch-all rules that the kernel installs. */
 export function isDefaultRule({ packets, action }: Row): boolean {
   return packets === 'from all' && /^lookup (local|main|default|\[l3mdev-table\])$/.test(String(action))
 }
@@ -48,13 +48,13 @@ function toRuleRow(item: JsonObject, version: 4 | 6): Row {
   }
 }
 
-/** What else a rule may ask for: its keys, by the words that `ip rule` has for them. */
+/** Maps the JSON keys of rule selectors to their `ip rule` keywords. */
 const SELECTOR_KEYWORDS: Readonly<Record<string, string>> = {
   ...{ tos: 'tos', dscp: 'dscp', fwmark: 'fwmark', iif: 'iif', oif: 'oif', ipproto: 'ipproto' },
   ...{ uid_start: 'uidrange', sport: 'sport', sport_start: 'sport', dport: 'dport', dport_start: 'dport' },
   ...{ tun_id: 'tun_id', flowlabel: 'flowlabel' },
 }
-/** What stands behind a value: the end of a range, or a mask. */
+/** The separator and JSON key of each selector's range end or mask. */
 const SELECTOR_SUFFIXES: Readonly<Record<string, readonly [sign: string, field: string]>> = {
   uid_start: ['-', 'uid_end'],
   sport_start: ['-', 'sport_end'],
@@ -65,7 +65,7 @@ const SELECTOR_SUFFIXES: Readonly<Record<string, readonly [sign: string, field: 
   dscp: ['/', 'dscp_mask'],
   flowlabel: ['/', 'flowlabel_mask'],
 }
-/** Masks that leave nothing out: `ip` has them in JSON alone. */
+/** All-ones masks, which `ip` prints only in JSON. */
 const FULL_MASKS: Readonly<Record<string, number>> = {
   sport: 0xffff,
   dport: 0xffff,
@@ -73,7 +73,7 @@ const FULL_MASKS: Readonly<Record<string, number>> = {
   flowlabel: 0xfffff,
 }
 
-/** `from 10.0.0.0/8 to 192.0.2.0/24 iif swp1`, as `ip rule` prints it. */
+/** Formats a selector as `ip rule` does, e.g. `from 10.0.0.0/8 to 192.0.2.0/24 iif swp1`. */
 function formatSelector(item: JsonObject): string {
   const prefix = (field: 'src' | 'dst') => {
     const length = getNumber(item, `${field}len`)

@@ -1,16 +1,13 @@
 import { getNumber, getObject, getString } from '../core/json.ts'
 import type { LinuxInterface } from './ip-link.ts'
 
-/**
- * A port's bits in IEEE 802.3ad: in sync, collecting and distributing together; default values for a
- * partner.
- */
+/** IEEE 802.3ad port state bits: Synchronization, Collecting and Distributing; and Defaulted. */
 const LACP_ACTIVE_BITS = 0x38
 const LACP_DEFAULTED_BIT = 0x40
 
 /**
- * How LACP stands with a member of a bond: `up` where both ends let traffic through, else why not; null where
- * there is no LACP. Of a link that is down the kernel keeps the last bits.
+ * Returns `up` if both ends of a bond member forward traffic, otherwise the reason, or null without LACP.
+ * Link state is checked first, because the kernel keeps the last LACP bits of a link that is down.
  */
 export function getLacpState(member: LinuxInterface, bond: LinuxInterface | undefined): string | null {
   const actor = getNumber(member.port, 'ad_actor_oper_port_state')
@@ -19,15 +16,15 @@ export function getLacpState(member: LinuxInterface, bond: LinuxInterface | unde
   const partner = getNumber(member.port, 'ad_partner_oper_port_state') ?? actor
   if ((actor & LACP_DEFAULTED_BIT) !== 0 || partner === 0) return 'no partner'
   const activeAggregator = getNumber(getObject(bond.data, 'ad_info'), 'aggregator')
-  // Another partner than that of the other members, or another speed: it waits as a group of its own.
+  // A member with a different partner or speed waits in a separate aggregator.
   if (activeAggregator !== undefined && getNumber(member.port, 'ad_aggregator_id') !== activeAggregator)
     return 'not aggregated'
   return (actor & partner & LACP_ACTIVE_BITS) === LACP_ACTIVE_BITS ? 'up' : 'not in sync'
 }
 
 /**
- * Whether a member of a bond carries traffic, as the kernel has it. Where LACP finds no partner at all, one
- * member does without.
+ * Returns true if the member carries traffic. If LACP finds no partner at all, the kernel still uses one
+ * member.
  */
 export function isActiveBondMember(member: LinuxInterface): boolean {
   return isUp(member) && getString(member.port, 'state') !== 'BACKUP'

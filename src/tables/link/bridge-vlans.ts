@@ -10,7 +10,7 @@ import {
 } from '../core/json.ts'
 import type { TableSource } from '../core/table.ts'
 
-/** Ranges are kept as ranges: a trunk of 4,094 VLANs is one object a port, not 4,094. */
+/** `-compressvlans` prints ranges, so a trunk with 4,094 VLANs is one object instead of 4,094. */
 export const bridgeVlanSource: TableSource = {
   argv: ['bridge', '-compressvlans', '-j', 'vlan', 'show'],
   triggers: ['link'],
@@ -18,15 +18,13 @@ export const bridgeVlanSource: TableSource = {
 }
 
 export interface PortVlans {
-  /** `13` or `20-30`, by number. */
+  /** VLAN IDs and ranges such as `13` and `20-30`, in ascending order. */
   readonly vlans: readonly string[]
-  /** The VLAN of untagged frames that come in, if there is one. */
+  /** The VLAN of untagged incoming frames. */
   readonly pvid: number | null
 }
 
-/**
- * The VLANs of bridge ports by interface. Throws an Error with one sentence if the output is something else.
- */
+/** Parses the output of `bridgeVlanSource` into a map keyed by interface name. */
 export function parsePortVlans(output: string): Map<string, PortVlans> {
   const ports = parsePorts(output).map((port): [string, PortVlans] => {
     const entries = getObjects(port, 'vlans')
@@ -45,7 +43,7 @@ export function parsePortVlans(output: string): Map<string, PortVlans> {
   return new Map(ports)
 }
 
-/** Before iproute2 4.20 the ports were the keys of one object, and the VLANs their values. */
+/** iproute2 before 4.20 prints a single object that maps each port to its VLANs. */
 function parsePorts(output: string): JsonObject[] {
   const { argv } = bridgeVlanSource
   const response = parseJsonOutput(output, argv)
@@ -57,7 +55,7 @@ function parsePorts(output: string): JsonObject[] {
   return ports
 }
 
-/** VLANs of several ports as one list: what overlaps or follows is one range. */
+/** Sorts VLAN ranges and merges those that overlap or are adjacent. */
 export function mergeVlanRanges(vlans: readonly string[]): string[] {
   const ranges = vlans
     .map((text) => text.split('-').map(Number))

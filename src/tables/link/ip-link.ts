@@ -10,8 +10,8 @@ import {
 import type { TableSource } from '../core/table.ts'
 
 /**
- * The interfaces and their addresses. Every table that needs an interface's kind, master or VRF names this
- * same source, so that one run of `ip` serves all of them and they agree with one another.
+ * Lists interfaces and their addresses. Every table that needs an interface's kind, master or VRF uses this
+ * source, so that one run of `ip` keeps them consistent.
  */
 export const interfaceSource: TableSource = {
   argv: ['ip', '-d', '-j', 'addr', 'show'],
@@ -20,30 +20,27 @@ export const interfaceSource: TableSource = {
 
 export interface LinuxInterface {
   readonly name: string
-  /** Of a virtual interface, such as `bridge`; a physical one has none. */
+  /** The link kind of a virtual interface, such as `bridge`. Undefined for a physical interface. */
   readonly kind: string | undefined
-  /** `ether`, `loopback`, `none` ... */
+  /** For example `ether`, `loopback` or `none`. */
   readonly linkType: string | undefined
   readonly flags: readonly string[]
   readonly operstate: string
   readonly mtu: number | null
   readonly macAddress: string | null
   readonly master: string | null
-  /** The kind of its master as the kernel sees it: `bridge`, `bond`, `vrf`. */
+  /** The link kind of the master: `bridge`, `bond` or `vrf`. */
   readonly masterKind: string | undefined
-  /** The interface that it lies on, of a VLAN or MACVLAN interface. */
+  /** The lower device of a VLAN or MACVLAN interface. */
   readonly parent: string | null
-  /** What is particular to its kind. */
+  /** Attributes specific to the link kind (`info_data`). */
   readonly data: JsonObject
-  /** What its master keeps of it, by the master's kind: its state in a bridge, or in a bond. */
+  /** The interface's attributes as a bridge port or bond member (`info_slave_data`). */
   readonly port: JsonObject
   readonly addresses: readonly JsonObject[]
 }
 
-/**
- * The interfaces from the output of `interfaceSource`. Throws an Error with one sentence if it is something
- * else.
- */
+/** Parses the output of `interfaceSource`. */
 export function parseInterfaces(output: string): LinuxInterface[] {
   return parseJsonObjects(output, interfaceSource.argv, ['ifname']).map((item) => {
     const info = getObject(item, 'linkinfo')
@@ -67,8 +64,8 @@ export function parseInterfaces(output: string): LinuxInterface[] {
 }
 
 /**
- * Whether the VLANs that the kernel keeps of a bridge or of a port of one do anything. A bridge that does not
- * filter by them has VLAN 1 on each port all the same: that is not shown as if it did.
+ * Creates a predicate for VLAN-aware bridges and their ports. Without VLAN filtering, the kernel still lists
+ * VLAN 1 on every port, which must not be shown.
  */
 export function createVlanAwareLookup(interfaces: readonly LinuxInterface[]): (name: string) => boolean {
   const byName = new Map(interfaces.map((entry) => [entry.name, entry]))
@@ -79,8 +76,8 @@ export function createVlanAwareLookup(interfaces: readonly LinuxInterface[]): (n
 }
 
 /**
- * The VRF of each interface by its name. A VRF's own interface is in that VRF: so are the addresses on it,
- * which are the VRF's loopback addresses.
+ * Creates a lookup from interface name to VRF. A VRF device belongs to its own VRF, because it holds the
+ * VRF's loopback addresses.
  */
 export function createInterfaceVrfLookup(interfaces: readonly LinuxInterface[]): (name: string) => string {
   const vrfs = new Map<string, string>()
@@ -92,9 +89,9 @@ export function createInterfaceVrfLookup(interfaces: readonly LinuxInterface[]):
 }
 
 /**
- * The VRF that a routing table, as `ip route` names it, belongs to. ifupdown2 names a VRF's table after the
- * VRF; others leave the number. A table of no VRF (policy routing) is called `table-<name>`: its routes are
- * not the default VRF's.
+ * Creates a lookup from an `ip route` table name to its VRF. ifupdown2 names the table after the VRF; other
+ * tools leave the number. A policy routing table maps to `table-<name>`, to keep its routes out of the
+ * default VRF.
  */
 export function createRouteTableVrfLookup(interfaces: readonly LinuxInterface[]): (table: string) => string {
   const vrfs = new Map(['main', 'local'].map((table) => [table, 'default']))

@@ -7,29 +7,27 @@ import {
 } from '../core/event-builder.ts'
 import type { EventDraft, Row, TableChange } from '../core/table.ts'
 
-/**
- * Interfaces of which an administrator expects that they stay; the others come and go with what uses them.
- */
+/** Interface types whose disappearance is unexpected. Other types come and go with their users. */
 const PERMANENT_TYPES = new Set(['bond', 'eth', 'swp'])
-/** Kinds of virtual interfaces that are built like hardware: teams, and the ports of a switch chip. */
+/** Virtual link kinds that behave like hardware: link aggregates and switch chip ports. */
 const HARDWARE_LIKE_KINDS = new Set(['bond', 'dsa', 'hsr', 'team'])
-/** Types that come and go by configuration, and carry what others need while they are there. */
+/** Interface types that are created by configuration and are expected to stay up while they exist. */
 const CONFIGURED_TYPES = new Set([
   ...['bridge', 'vlan', 'vrf', 'vxlan', 'macvlan', 'wireguard', 'geneve', 'gre', 'gretap', 'ip6gre'],
   ...['ip6gretap', 'ipip', 'ip6tnl', 'sit', 'vti', 'vti6', 'xfrm'],
 ])
 const PHYSICAL_PORT_NAME = /^(swp|eth|em|lan|wan)\d|^en[opsxv][\da-fs]|^Ethernet\d/
 /**
- * The names under which guests are plugged in whose interfaces the kernel does not call virtual (Xen,
- * VirtualBox, VMware), or of which an older agent does not tell the kind.
+ * Matches guest interfaces by name, for those without a link kind (Xen, VirtualBox, VMware) and for older
+ * agents, which do not report the kind.
  */
 const GUEST_INTERFACE_NAME =
   /^(azv|cali|eni[\da-f]{8}|fwln|fwpr|genev_sys|gke|lxc|macvtap|qg-|qr-|qv[bo]|tap|vboxnet|veth|vif\d|vmnet|vnet)/
 
-/** Whether ports are called so: where a whole node is a container, they are virtual, too. */
+/** Matches the usual port names. On a node that is itself a container, ports are virtual interfaces. */
 export const isPhysicalPortName = (name: string) => PHYSICAL_PORT_NAME.test(name)
 
-/** Whether it is the interface of a guest (a container, a virtual machine) and goes when that goes. */
+/** Returns true for an interface that belongs to a container or VM and disappears with it. */
 function isGuestInterface(row: Row | undefined, name: string): boolean {
   const kind = fieldText(row, 'kind')
   return (
@@ -39,8 +37,8 @@ function isGuestInterface(row: Row | undefined, name: string): boolean {
 }
 
 /**
- * Links that stop or begin to carry traffic. What was configured to be so is told, but is no trouble. An
- * interface that is new says nothing: the first reading of a host is all new ones.
+ * Reports links that go down, come up or disappear. Administrative changes are INFO. New interfaces are not
+ * reported, because every interface is new in a host's first poll.
  */
 export function toLinkEvent(change: TableChange): EventDraft | undefined {
   const name = fieldText(change.after ?? change.before, 'interface')
@@ -54,11 +52,11 @@ export function toLinkEvent(change: TableChange): EventDraft | undefined {
   if (isShutDown && previous !== 'up')
     return event('INFO', 'was shut down by configuration; it was down already', true)
   if (state?.to === 'up') return event('INFO', `state changed from ${state.from} to up`, true)
-  // Between down, dormant and testing nothing changes for the traffic.
+  // Transitions between down, dormant and testing do not affect traffic.
   if (state?.from !== 'up') return state ? undefined : toLacpEvent(change, event)
   const text = `state changed from up to ${state.to}`
   if (fieldText(change.after, 'adminState') === 'down') return event('INFO', `${text}: administratively down`)
-  // The end of a guest takes the carrier a moment before it takes the interface.
+  // A stopping guest drops the carrier just before its interface is removed.
   const isConfigured =
     CONFIGURED_TYPES.has(fieldText(change.after, 'type') ?? '') && !GUEST_INTERFACE_NAME.test(name)
   return isGuestInterface(change.after, name) && !isConfigured
@@ -67,8 +65,8 @@ export function toLinkEvent(change: TableChange): EventDraft | undefined {
 }
 
 /**
- * A member of a bond that loses its partner or has it back while its link is up. With the link, it is the
- * link that is told.
+ * Reports LACP changes on a bond member whose link stays up. If the link changes too, only the link is
+ * reported.
  */
 function toLacpEvent(change: TableChange, event: EventBuilder): EventDraft | undefined {
   const lacp = fieldChange(change, 'lacp')
@@ -85,7 +83,7 @@ function toRemovalEvent(
   previous: string,
   event: EventBuilder,
 ): EventDraft {
-  // An interface that is gone is not down any more; one that was up and should have stayed is worth a look.
+  // Removing a down interface resolves its alert. Removing a permanent interface that was up is a warning.
   if (previous !== 'up') return event('INFO', `is gone; it was ${previous}`, true)
   const isUnexpected = PERMANENT_TYPES.has(fieldText(before, 'type') ?? '') && !isGuestInterface(before, name)
   return event(isUnexpected ? 'WARNING' : 'INFO', 'is gone; it was up')

@@ -19,12 +19,11 @@ const LINK_TYPES = [
   ...['bond', 'bridge', 'dummy', 'eth', 'geneve', 'gre', 'loopback', 'macvlan', 'swp', 'veth', 'vlan'],
   ...['vrf', 'vxlan', 'wireguard'],
 ]
-/** What is never a port of a node that is itself a container or a virtual machine, whatever its name. */
+/** Link kinds that are never treated as ports, whatever the interface is named. */
 const NON_PORT_KINDS = new Set(['bond', 'bridge', 'macvlan', 'vlan', 'vrf', 'vxlan'])
-/** Kinds that have a VNI. */
+/** Link kinds that have a VNI. */
 const OVERLAY_KINDS: readonly unknown[] = ['vxlan', 'geneve']
 const keys = ['interface']
-/** What an interface's `state` can be. */
 export const LINK_STATES: readonly string[] = ['up', 'down', 'testing', 'dormant']
 
 const detailsColumn: Column = { header: 'Details', cell: ({ row }) => formatDetails(row) }
@@ -39,10 +38,10 @@ const columns: readonly Column[] = [
 ]
 
 /**
- * Interfaces of every kind. `state` is whether traffic can pass; `adminState` what was configured; `kind` the
- * kernel's name of a virtual interface, null for one of hardware. `lacp` is of a bond's member (bonds.ts),
- * and `active` those of a bond's members that carry traffic. `vtep` is the own address of a VXLAN interface,
- * `local` that of another tunnel, and `remote` its other end.
+ * Interfaces of all kinds. `state` is the operational state and `adminState` the configured one. `kind` is
+ * the kernel's link kind, or null for hardware. `lacp` applies to bond members, and `active` lists the
+ * members of a bond that carry traffic. `vtep` is the local address of a VXLAN interface; `local` and
+ * `remote` are the endpoints of other tunnels.
  */
 export const linkTable: Table = {
   name: 'link',
@@ -123,7 +122,7 @@ function toLinkRows(interfaces: readonly LinuxInterface[], ports: ReadonlyMap<st
       mtu: device.mtu,
       macAddress: device.macAddress,
       master: device.master,
-      // What the kernel links a veth to is its other end.
+      // A veth's `link` is its peer, not a parent.
       parent: device.kind === undefined || device.kind === 'veth' ? null : device.parent,
       members: memberNames,
       vlans: device.kind === 'vlan' && id !== undefined ? [`${id}`] : (port?.vlans ?? []),
@@ -155,13 +154,15 @@ function indexMembers(interfaces: readonly LinuxInterface[]): Map<string, string
   return members
 }
 
-/** The address of a tunnel's end in one of these fields; null: any. */
+/** Returns the tunnel address in the first of `fields` that is set, or null for `any`. */
 function getTunnelAddress(data: JsonObject, ...fields: readonly string[]): string | null {
   const address = fields.map((field) => getString(data, field)).find((text) => text !== undefined)
   return address === undefined || address === 'any' ? null : address
 }
 
-/** The kernel's own kind, but for ports: those of a node that is a container are virtual, too. */
+/**
+ * Returns the link kind, except for interfaces named like ports, which are virtual on a containerized node.
+ */
 function getLinkType({ name, kind, linkType }: LinuxInterface): string {
   if (linkType === 'loopback') return 'loopback'
   if (kind !== undefined && (NON_PORT_KINDS.has(kind) || linkType !== 'ether' || !isPhysicalPortName(name)))
@@ -169,9 +170,7 @@ function getLinkType({ name, kind, linkType }: LinuxInterface): string {
   return linkType === 'ether' ? (name.startsWith('swp') ? 'swp' : 'eth') : (linkType ?? 'unknown')
 }
 
-/**
- * Drivers without a carrier to report (loopback, VXLAN) say UNKNOWN; the flag tells whether traffic can pass.
- */
+/** Drivers without carrier detection (loopback, VXLAN) report UNKNOWN, so LOWER_UP decides. */
 function getLinkState({ operstate, flags }: LinuxInterface): string {
   if (operstate === 'UP') return 'up'
   if (operstate === 'UNKNOWN') return flags.includes('LOWER_UP') ? 'up' : 'down'

@@ -12,8 +12,8 @@ import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
 import type { Row, Table } from '../core/table.ts'
 
 /**
- * json0 is the form that lldpd's manual promises to keep: every value a list of objects. An lldpcli before
- * 0.9.8 does not know it, and prints for people; it is asked for `json` then.
+ * Uses `json0`, the format that lldpd documents as stable. lldpcli before 0.9.8 does not support it and
+ * prints plain text, so the script falls back to `json`.
  */
 const source = scriptSource(
   'lldpcli',
@@ -25,16 +25,16 @@ case $out in
 esac`,
   {
     ...EVERY_SECOND_POLL,
-    // lldpd waits for a second before it acts on what the kernel says of links.
+    // lldpd waits one second before it acts on a link change.
     dependsOn: { table: 'link', ms: 1100 },
-    // A neighbour is heard when it speaks, and that may be long after the link came up.
+    // A neighbor appears with its first advertisement, which can be long after the link comes up.
     watch: { argv: ['lldpcli', '-f', 'keyvalue', 'watch'], socket: '/run/lldpd.socket' },
   },
 )
 const LABEL = ['lldpcli', '-f', 'json0', 'show', 'neighbors']
 const keys = ['interface', 'peerHostname', 'peerInterface']
 
-/** Who is at the other end of the cable, as lldpd heard it. */
+/** LLDP neighbors, as reported by lldpd. */
 export const lldpTable: Table = {
   name: 'lldp',
   sources: [source],
@@ -83,15 +83,15 @@ function parseLldpNeighbors(output: string): Row[] {
   return rows
 }
 
-/** A neighbour need not tell its name; its chassis is always identified. */
+/** The system name is optional in LLDP; the chassis ID is mandatory. */
 function getPeerHostname(chassis: JsonObject): string {
   return toText(chassis.name) || toText(chassis.id)
 }
 
 /**
- * Most switches give the interface's name as the port's identity, some (SONiC) as an identity of their own
- * making. Hosts give a MAC address, and others a number, with the name as description; elsewhere that is what
- * an operator wrote there.
+ * Most switches send the interface name as the port ID, and SONiC sends it as a locally assigned ID. Hosts
+ * send a MAC address and some devices a number, with the name in the description. The description is only a
+ * fallback, because on switches it is free text.
  */
 function getPeerInterface(port: JsonObject): string {
   const id = toText(port.id)
@@ -100,7 +100,10 @@ function getPeerInterface(port: JsonObject): string {
   return isName ? id : toText(port.descr) || id
 }
 
-/** What json0 has as a list of objects, and json as an object if there is one of it. */
+/**
+ * Normalizes a value to a list of objects. `json0` always prints lists, while `json` unwraps a single
+ * element.
+ */
 function toObjects(value: unknown): JsonObject[] {
   const list: unknown[] = Array.isArray(value) ? value : [value]
   return getObjects({ list }, 'list')
@@ -110,7 +113,9 @@ function toObject(value: unknown): JsonObject {
   return toObjects(value)[0] ?? {}
 }
 
-/** Where json0 has an object with a `name`, json has one under its name; `known`: a field that each has. */
+/**
+ * Normalizes `json`'s `{NAME: {...}}` to `json0`'s `{name: NAME, ...}`. Every such object has `markerField`.
+ */
 function toNamedObjects(value: unknown, markerField: string): JsonObject[] {
   return toObjects(value).flatMap((item) => {
     if (markerField in item || 'name' in item) return [item]
@@ -120,7 +125,7 @@ function toNamedObjects(value: unknown, markerField: string): JsonObject[] {
   })
 }
 
-/** `"text"`, `{"value": "text"}`, or a list of them, of which the first counts. */
+/** Accepts `"text"`, `{"value": "text"}`, or a list of either, whose first element is used. */
 function toText(field: unknown): string {
   const first: unknown = Array.isArray(field) ? field[0] : field
   return typeof first === 'string' ? first : (getString(toObject(first), 'value') ?? '')

@@ -8,8 +8,8 @@ import type { EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } f
 import { lldpTable } from './lldp.ts'
 
 /**
- * Interfaces with hardware behind them. Carrier and speed cannot be read while one is shut down, hence `-s`,
- * and the state that the kernel gives it, which always can.
+ * Lists interfaces backed by hardware. Carrier and speed are unreadable while a port is admin down, hence
+ * `grep -s`; `operstate` is always readable and keeps the port listed.
  */
 const linkSource = scriptSource(
   'ports',
@@ -21,9 +21,9 @@ for port in *; do [ -e "$port/device" ] && set -- "$@" "$port/operstate" "$port/
 )
 
 /**
- * Two runs of ethtool a port (1 ms each of a processor, and of a module's slow bus some more), so once a
- * minute: that a cable was plugged is told by the link at once. On the words of the refusal hangs what is
- * known: a cage that is empty does not answer, a port without a cage does not support the question.
+ * Runs ethtool twice per port (1 ms of CPU each, plus the module's slow bus), so only once a minute. Link
+ * events still report a plugged cable immediately. The error text is kept, because it distinguishes an empty
+ * cage (no response) from a port without a cage (not supported).
  */
 const moduleSource = scriptSource(
   'modules',
@@ -42,8 +42,7 @@ done
 const keys = ['interface']
 
 /**
- * Physical ports. `module` is what is in the cage: its type, `empty`, `RJ45`, or null where a port cannot
- * tell.
+ * Physical ports. `module` is the transceiver type, `empty`, `RJ45`, or null if the port does not report it.
  */
 export const portTable: Table = {
   name: 'port',
@@ -116,7 +115,6 @@ function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
     (!args.plugged || (row.module !== 'empty' && row.module !== null))
 }
 
-/** Why nobody is known at the other end. */
 function explainMissingPeer(row: Row): string {
   if (row.peerHostname) return ''
   return row.module === 'empty' ? 'Port cage empty' : 'Peer port unknown'
@@ -140,7 +138,7 @@ function parsePorts(links: string, modules: string): Row[] {
       state: up ? 'up' : 'down',
       speed: formatSpeed(Number(values.get('speed'))),
       autoneg: null,
-      // Some cables and drivers give no answer either: a link that is up proves that there is something.
+      // Some cables and drivers do not respond either, so a port with carrier is never reported as empty.
       module: silent !== undefined && !up ? 'empty' : null,
       vendor: null,
       model: null,
@@ -153,15 +151,13 @@ function parsePorts(links: string, modules: string): Row[] {
   })
 }
 
-/** @param megabits per second, as the kernel has them; -1 or nothing where there is no link */
+/** @param megabits the speed in Mbit/s; -1 or NaN without a link */
 function formatSpeed(megabits: number): string | null {
   if (!(megabits > 0)) return null
   return megabits >= 1000 ? `${megabits / 1000}G` : `${megabits}M`
 }
 
-/**
- * What ethtool says of each port, where it says anything; `silent`: its words where the cage does not answer.
- */
+/** Parses the ethtool output per port. `silent` holds the error text if the cage did not respond. */
 function parseModules(output: string): Map<string, Record<string, string>> {
   const ports = new Map<string, Record<string, string>>()
   let moduleInfo: Record<string, string> = {}
@@ -192,22 +188,22 @@ function recordModuleField(moduleInfo: Record<string, string>, name: string, val
     if (/twisted pair/i.test(value)) moduleInfo.module ??= 'RJ45'
   } else if (name === 'Identifier') moduleInfo.module = parseIdentifier(value)
   else if (name === 'Connector') moduleInfo.connector = parseIdentifier(value)
-  // What it is capable of has several lines; the first is what it is bought for.
+  // A module lists several types, and the first is the primary one.
   else if (name === 'Transceiver type') moduleInfo.transceiver ??= value
-  // One line for each kind of fibre; most are 0.
+  // There is one line per fiber type, and most are 0.
   else if (name.startsWith('Length ')) {
     if (/^[1-9]/.test(value)) moduleInfo.length ??= value
   } else if (EMPTY_CAGE_ERROR.test(value)) moduleInfo.silent = value
 }
 
 /**
- * What an empty cage's driver says (ENXIO, ENODEV, EIO ...). A port without a cage does not know the
- * question.
+ * Matches driver errors for an empty cage (ENXIO, ENODEV, EIO). A port without a cage reports "not
+ * supported".
  */
 const EMPTY_CAGE_ERROR =
   /no such device|input\/output error|remote i\/o|no data available|not present|unplugged|no module/i
 
-/** `QSFP28` of `0x11 (QSFP28)`, without what stands in parentheses inside those. */
+/** Extracts `QSFP28` from `0x11 (QSFP28)`, dropping any nested parentheses. */
 function parseIdentifier(identifier: string): string {
   const inside = /\((.*)\)/.exec(identifier)?.[1] ?? identifier
   return inside.replace(/\s*\(.*\)/, '')

@@ -17,9 +17,9 @@ const ENDPOINT_FIELDS = ['vrf', 'interface', 'localAddress', 'peer']
 const keys = [...ENDPOINT_FIELDS, 'multihop']
 
 /**
- * BFD sessions. `state` is `up`, `down`, `init` or `shutdown`; `diagnostic` is why it went down, as this host
- * says it, `peerDiagnostic` as the other does. Intervals are milliseconds: how often packets are sent, and
- * wanted. `detectionTime` is after how long without any the session is down; null while it is.
+ * BFD sessions. `state` is `up`, `down`, `init` or `shutdown`. `diagnostic` and `peerDiagnostic` are the
+ * local and remote reasons for going down. Intervals and `detectionTime` are in milliseconds; `detectionTime`
+ * is null unless the session is up.
  */
 export const bfdTable: Table = {
   name: 'bfd',
@@ -76,7 +76,7 @@ export const bfdTable: Table = {
 function toSessionRow(peer: string, item: JsonObject): Row {
   const state = getString(item, 'status') ?? 'unknown'
   const number = (field: string) => getNumber(item, field) ?? null
-  // The time that the other end may take, times how many of its packets may be missing.
+  // The detection time is the negotiated receive interval times the peer's multiplier.
   const intervalMs = Math.max(number('receive-interval') ?? 0, number('remote-transmit-interval') ?? 0)
   const multiplier = number('remote-detect-multiplier')
   return {
@@ -94,13 +94,12 @@ function toSessionRow(peer: string, item: JsonObject): Row {
   }
 }
 
-/** Also of a session that never was up FRR says that all is `ok`. */
+/** FRR reports `ok` when there is no diagnostic, even for a session that was never up. */
 function getDiagnostic(item: JsonObject, field: string): string | null {
   const text = getString(item, field)
   return text === undefined || text === 'ok' ? null : text
 }
 
-/** Why a session is down, if either end says so. */
 function getDownReason(row: Row): string | undefined {
   return fieldText(row, 'diagnostic') ?? fieldText(row, 'peerDiagnostic')
 }
@@ -122,7 +121,7 @@ function toEvent(change: TableChange): EventDraft | undefined {
     `BFD: ${truncatePrintable(change.hostname)} ${about}${formatVrfSuffix(vrf)}`,
     `${vrf} ${about}`,
   )
-  // Whoever asked for it, such as bgpd, has no use for it any more.
+  // The client that requested the session, such as bgpd, has released it.
   if (!change.after) return event('INFO', `session is gone; it was ${previous}`, true)
   const state = fieldChange(change, 'state')
   if (!state) return undefined

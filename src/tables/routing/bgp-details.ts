@@ -12,17 +12,16 @@ import type { Row, Table } from '../core/table.ts'
 import { getResetReason } from './bgp-sessions.ts'
 
 /**
- * Asked each minute only: of 300 sessions bgpd needs 32 ms for it, and 8 ms for the summary (measured: FRR
- * 8.4.4, three address families each).
+ * Polled only once a minute. With 300 sessions, this takes bgpd 32 ms and the summary 8 ms (measured on FRR
+ * 8.4.4 with three address families each).
  */
 const source = vtySource('bgpd', 'show bgp vrf all neighbors json', { pollEvery: 4 })
 const keys = ['vrf', 'peerName']
 
 /**
- * What both ends of a BGP session have to agree on, and what became of it so far. A table of its own, which
- * completes the rows of `bgp`: it is read more rarely. Times that two ends agreed on (`holdTime`,
- * `keepalive`), those that are configured here and `stalePathTimes` are seconds; `lastReset` is seconds since
- * the epoch. Families are null where no OPEN message has told of them.
+ * BGP session parameters and counters, joined into `bgp`. This is a separate table because it is polled less
+ * often. Timers are in seconds; `holdTime` and `keepalive` are the negotiated values. `lastReset` is in
+ * seconds since the epoch. The family lists are null until an OPEN message has been exchanged.
  */
 export const bgpDetailsTable: Table = {
   name: 'bgp-details',
@@ -46,7 +45,7 @@ export const bgpDetailsTable: Table = {
     list: ['sentFamilies', 'receivedFamilies', 'stalePathTimes'],
   },
   keys,
-  // FRR tells how long ago that was, in whole seconds.
+  // FRR reports the age of the reset in whole seconds.
   tolerances: { lastReset: 5 },
   parse: ([output], at = Date.now()) =>
     uniqueRows(
@@ -96,11 +95,11 @@ function toDetailsRow(peer: JsonObject, at: number): Row {
 }
 
 /**
- * FRR up to 10.5 leaves the days out of how long ago a session was reset: they are those for which it is up.
- * Days for which it was down are not known. All in seconds.
+ * FRR up to 10.5 omits whole days from the time since the last reset. This restores them from the uptime;
+ * days that the session spent down cannot be recovered. All values are in seconds.
  */
 function restoreDays(sinceReset: number | null, up: number): number | null {
-  // A connection that collided with it may have been reset just after it came up.
+  // A connection collision can cause a reset shortly after the session comes up.
   const [daySeconds, marginSeconds] = [86_400, 60]
   if (sinceReset === null) return null
   return sinceReset + daySeconds * Math.max(0, Math.ceil((up - marginSeconds - sinceReset) / daySeconds))
@@ -108,13 +107,15 @@ function restoreDays(sinceReset: number | null, up: number): number | null {
 
 const toSeconds = (ms: number | undefined) => (ms === undefined ? null : Math.round(ms / 1000))
 
-/** An address, or null where FRR writes that it knows none. */
+/** Returns null for FRR's placeholders for an unknown address. */
 function getAddress(peer: JsonObject, field: string): string | null {
   const text = getString(peer, field)
   return text === undefined || /^(unknown|0\.0\.0\.0|\(unspec\))$/i.test(text) ? null : text
 }
 
-/** The families that one side has told the other of: `advertisedAndReceived`, or one of the two. */
+/**
+ * Returns the address families with a capability flag that matches `direction`, e.g. `advertisedAndReceived`.
+ */
 function getFamilies(capabilities: unknown, direction: RegExp): string[] | null {
   if (!isJsonObject(capabilities)) return null
   return Object.keys(capabilities).filter((family) =>

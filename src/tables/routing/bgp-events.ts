@@ -8,7 +8,7 @@ import {
 import type { EventDraft, TableChange } from '../core/table.ts'
 import { BGP_STATE_SHUT_DOWN } from './bgp-sessions.ts'
 
-/** Sessions that fail, come up, are shut down or vanish. */
+/** Reports sessions that fail, come up, are shut down or disappear. */
 export function toBgpEvent(change: TableChange): EventDraft | undefined {
   const neighbor = fieldText(change.after ?? change.before, 'peerName')
   const previous = fieldText(change.before, 'state')
@@ -20,8 +20,7 @@ export function toBgpEvent(change: TableChange): EventDraft | undefined {
     `${vrf} ${neighbor}`,
   )
   if (!change.after) {
-    // Whether bgpd died or the neighbour was deconfigured is not known here; the table of services tells of
-    // the former.
+    // The row does not show which of the two happened. The services table reports a bgpd crash.
     const reason = 'bgpd stopped, or the neighbor was removed from the configuration'
     return previous === 'established'
       ? event('WARNING', `session is gone; it was established: ${reason}`)
@@ -32,7 +31,7 @@ export function toBgpEvent(change: TableChange): EventDraft | undefined {
   const text = `session state changed from ${state.from} to ${state.to}`
   if (state.to === 'established') return event('INFO', text, true)
   if (state.to === BGP_STATE_SHUT_DOWN) return event('INFO', `${text} by configuration`, true)
-  // One that was shut down and is enabled needs a moment: it has not failed yet.
+  // A session that was just enabled needs time to come up, so this is not a failure.
   if (state.from !== 'established') return undefined
   const reason = fieldText(change.after, 'reason')
   return event('ERROR', reason === undefined ? text : `${text}: ${reason}`)

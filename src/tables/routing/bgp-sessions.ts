@@ -16,13 +16,13 @@ import {
 } from '../core/json.ts'
 
 export const summarySource = vtySource('bgpd', 'show bgp vrf all summary json', AFTER_LINK_CHANGE)
-/** FRR before 7.5 does not know it. It is about the sessions that are not established, so it costs little. */
+/** Requires FRR 7.5 or later. It covers only sessions that are not established, so it is cheap. */
 export const failedSource = vtySource('bgpd', 'show bgp vrf all summary failed json', AFTER_LINK_CHANGE)
 
-/** Those whose prefixes have a place in `pfxRx`, in its order. A session may have any others. */
+/** The address families in `pfxRx`, in order. A session can have others. */
 const PFX_RX_FAMILIES = ['ipv4Unicast', 'ipv6Unicast', 'l2VpnEvpn']
 
-/** The `state` of a session that is off by configuration. */
+/** The `state` of an administratively disabled session. */
 export const BGP_STATE_SHUT_DOWN = 'shut down'
 
 export interface BgpSession {
@@ -33,13 +33,13 @@ export interface BgpSession {
   readonly peerAsn: number | null
   readonly state: string
   readonly pfxRx: string
-  /** The prefixes of each address family, as `ipv4Vpn: 12`. */
+  /** The received prefix count per address family, e.g. `ipv4Vpn: 12`. */
   readonly prefixes: readonly string[]
 }
 
 /**
- * The sessions of every VRF of every bgpd; a peer of several address families is one session. A bgpd that
- * knows of no neighbour prints an empty object.
+ * Returns the sessions of all VRFs and bgpd instances. A peer with several address families is one session. A
+ * bgpd without neighbors prints an empty object.
  */
 export function parseSessions(output: string | undefined): BgpSession[] {
   if (output?.trim() === '') throw unexpectedOutputError(summarySource.argv, 'empty output')
@@ -60,7 +60,7 @@ export function parseSessions(output: string | undefined): BgpSession[] {
   })
 }
 
-/** Why a session is not established, in the words of FRR; undefined: it does not say. */
+/** Returns a lookup of FRR's reason for each session that is not established. */
 export function parseFailureReasons(
   output: string | undefined,
 ): (vrf: string, peerName: string) => string | undefined {
@@ -77,9 +77,9 @@ export function parseFailureReasons(
 }
 
 /**
- * Why a peer's session ended last: what bgpd says of it, with the notification if there was one, and with
- * what the operator at the other end wrote to it (RFC 8203). FRR 10.7 tells apart what ended a session and
- * what keeps it from coming up: of one that never was up there is only the latter.
+ * Returns the reason for a peer's last reset, with the NOTIFICATION and the RFC 8203 shutdown message if
+ * present. FRR 10.7 reports the reason that a session cannot come up in a separate field, the only one set
+ * for a session that was never up.
  */
 export function getResetReason(peer: JsonObject): string | undefined {
   const text = (field: string) => getString(peer, field)?.trim() || undefined
@@ -91,7 +91,7 @@ export function getResetReason(peer: JsonObject): string | undefined {
     .join(': ')
 }
 
-/** An AS number; with `bgp as-notation dot` FRR writes it as a text, `1.10` for 65546. */
+/** With `bgp as-notation dot`, FRR prints AS numbers as strings, e.g. `1.10` for 65546. */
 function getAsn(item: JsonObject, field: string): number | undefined {
   const [, high, low] = /^(?:(\d+)\.)?(\d+)$/.exec(getString(item, field) ?? '') ?? []
   return getNumber(item, field) ?? (low === undefined ? undefined : Number(high ?? 0) * 65536 + Number(low))
@@ -99,7 +99,7 @@ function getAsn(item: JsonObject, field: string): number | undefined {
 
 interface VrfSummary {
   readonly vrf: string
-  /** Its address families, by name. FRR has 15, and newer ones may have more. */
+  /** Address families by name. The set depends on the FRR version. */
   readonly families: ReadonlyMap<string, JsonObject>
 }
 
@@ -136,7 +136,7 @@ function toSession(vrf: string, peerName: string, families: ReadonlyMap<string, 
     vrf,
     peerName,
     peerHostname: getString(first, 'hostname') ?? null,
-    // Before FRR 8 a peer did not tell with which AS number it is spoken to: it is that of the instance.
+    // FRR before 8 has no per-peer local AS, so fall back to the instance's AS.
     asn: getAsn(first, 'localAs') ?? getAsn(first, 'as') ?? null,
     peerAsn: getAsn(first, 'remoteAs') ?? null,
     state: established ? 'established' : isShutDown ? BGP_STATE_SHUT_DOWN : 'failed',
@@ -145,12 +145,12 @@ function toSession(vrf: string, peerName: string, families: ReadonlyMap<string, 
   }
 }
 
-/** Before FRR 7 the field had another name. */
+/** FRR before 7 calls the field `prefixReceivedCount`. */
 function getPrefixCount(peer: JsonObject): number | undefined {
   return getNumber(peer, 'pfxRcd') ?? getNumber(peer, 'prefixReceivedCount')
 }
 
-/** What is received of address families that have no place in `pfxRx`. */
+/** Returns the prefix counts of the address families that `pfxRx` does not cover. */
 export function getExtraPrefixCounts(prefixes: unknown): string[] {
   const entries = Array.isArray(prefixes) ? prefixes.map(String) : []
   return entries.filter((entry) => !PFX_RX_FAMILIES.includes(entry.split(':')[0]!))

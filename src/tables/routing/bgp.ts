@@ -24,9 +24,8 @@ const session: readonly Column[] = [
 ]
 
 /**
- * How many prefixes each session has received. A table of its own, which completes the rows of `bgp`: the
- * numbers change with every route in the network, and as part of the session they would make its
- * `Last Changed` meaningless and hide the changes of its state among them.
+ * Received prefix counts, joined into `bgp`. This is a separate table because the counts change with every
+ * route update, which would make `Last Changed` meaningless and bury state changes in history.
  */
 export const bgpPrefixesTable: Table = {
   name: 'bgp-prefixes',
@@ -43,9 +42,9 @@ export const bgpPrefixesTable: Table = {
 }
 
 /**
- * BGP sessions. `state` is `established`, `shut down` (by configuration) or `failed`: a session that is not
- * established goes through Idle, Connect and Active every few seconds, which is no news. `reason` is why it
- * failed, in the words of FRR.
+ * BGP sessions. `state` is `established`, `shut down` (administratively) or `failed`. `failed` covers Idle,
+ * Connect and Active, which a down session cycles through every few seconds. `reason` is FRR's failure
+ * reason.
  */
 export const bgpTable: Table = {
   name: 'bgp',
@@ -85,7 +84,7 @@ export const bgpTable: Table = {
   toEvent: toBgpEvent,
 }
 
-/** A neighbour is asked for by its interface or address, its host name, or as the screen has it. */
+/** Matches a neighbor by interface or address, by hostname, or by the text in the Neighbor column. */
 function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const session = createNameFilter(args, 'bgp-session')
   const vrf = createNameFilter(args, 'vrf')
@@ -102,7 +101,7 @@ function formatPeer(row: Row): string {
   return row.peerHostname ? `${row.peerName}(${row.peerHostname})` : String(row.peerName)
 }
 
-/** `7/-/24` is IPv4, IPv6 and EVPN; a session may have others, such as VPNs, alone or beside them. */
+/** Formats IPv4, IPv6 and EVPN counts as `7/-/24`, followed by any other families, such as VPNs. */
 function formatPrefixCounts(row: Row): string {
   const extraCounts = getExtraPrefixCounts(row.prefixes)
   const pfxRx = fieldText(row, 'pfxRx') ?? '-'

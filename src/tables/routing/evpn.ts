@@ -35,7 +35,7 @@ import type {
 
 const zebraSource = vtySource('zebra', 'show evpn vni detail json')
 const bgpSource = vtySource('bgpd', 'show bgp l2vpn evpn vni json')
-/** Out of all addresses that zebra knows, so more rarely. */
+/** These commands scan every address that zebra knows, so they run less often. */
 const macSource = vtySource('zebra', 'show evpn mac vni all duplicate json', EVERY_SECOND_POLL)
 const ipSource = vtySource('zebra', 'show evpn arp-cache vni all duplicate json', EVERY_SECOND_POLL)
 const keys = ['daemon', 'vni']
@@ -47,9 +47,9 @@ const buildFilter = (args: QueryArguments) => {
 }
 
 /**
- * The VNIs of EVPN: L2 ones, and L3 ones, which join a VRF. `daemon` is the zebra that has it. `inKernel`:
- * the kernel has an interface for it. `vtepIp` is this host's end, `remoteVteps` are the others of an L2 VNI.
- * `duplicates` are MAC and IP addresses that moved between VTEPs so often that EVPN takes them for two.
+ * EVPN L2 and L3 VNIs. `daemon` names the zebra instance. `inKernel` is true if the kernel has an interface
+ * for the VNI. `vtepIp` is the local VTEP, and `remoteVteps` are the other VTEPs of an L2 VNI. `duplicates`
+ * lists the MAC and IP addresses flagged by duplicate address detection.
  */
 export const evpnTable: Table = {
   name: 'evpn',
@@ -68,7 +68,7 @@ export const evpnTable: Table = {
     const bgpVni = parseBgpVnis(bgpOutput)
     const duplicates = [...parseDuplicates(macs, macSource), ...parseDuplicates(ips, ipSource)]
     const zebraVnis = parseFrrResponses(vnis, zebraSource).flatMap((response) => {
-      // FRR 9 and later print `{}` where EVPN is off, as on every spine.
+      // FRR 9 and later print `{}` if EVPN is disabled, as on spines.
       const entries =
         isJsonObject(response.value) && Object.keys(response.value).length === 0 ? [] : response.value
       if (!Array.isArray(entries))
@@ -135,7 +135,8 @@ function toVniRow(response: FrrResponse, item: JsonObject, bgpVni: BgpVni | unde
   const firstValue = (...fields: string[]) =>
     fields.map((field) => dropPlaceholder(getString(item, field))).find(Boolean) ?? null
   const vrf = firstValue('vrf', 'tenantVrf')
-  // bgpd says `True` of every L3 VNI; zebra says `None` of one without an interface.
+  // bgpd reports `True` for every L3 VNI, so trust it only if zebra has no `vxlanIntf` (`None` if it is
+  // missing).
   const isReportedByBgp = item.vxlanIntf === undefined && getString(bgpItem, 'inKernel') === 'True'
   return {
     type: getString(item, 'type') ?? null,
@@ -156,7 +157,7 @@ function toVniRow(response: FrrResponse, item: JsonObject, bgpVni: BgpVni | unde
   }
 }
 
-/** FRR up to 9 has the addresses below the name of their number; newer ones have objects with `ip`. */
+/** FRR up to 9 lists the addresses under `numRemoteVteps`; later versions list objects with `ip`. */
 function getRemoteVteps(item: JsonObject): string[] {
   const lists = ['remoteVteps', 'numRemoteVteps']
   const texts = lists.flatMap((field) => getStrings(item, field))
@@ -169,7 +170,7 @@ function getRemoteVteps(item: JsonObject): string[] {
 const getRouteTargets = (item: JsonObject, ...fields: string[]) =>
   fields.flatMap((field) => getStrings(item, field)).sort()
 
-/** What FRR writes where it has no address or name is none. */
+/** Maps FRR's placeholders for an unset address or name to undefined. */
 function dropPlaceholder(text: string | undefined): string | undefined {
   return text === undefined || /^(0\.0\.0\.0|00:00:00:00:00:00|none|n\/a|unknown)?$/i.test(text)
     ? undefined
@@ -188,7 +189,6 @@ interface BgpVni {
   readonly advertiseAll: boolean | null
 }
 
-/** What bgpd says of each VNI. */
 function parseBgpVnis(output: string | undefined): BgpVni[] {
   return parseFrrResponses(output, bgpSource).flatMap((response) => {
     const entries = response.value
@@ -205,7 +205,7 @@ function parseBgpVnis(output: string | undefined): BgpVni[] {
   })
 }
 
-/** MAC addresses stand below `macs`, IP addresses beside the number of them. */
+/** MAC addresses are nested under `macs`, while IP addresses are keys of the VNI object. */
 function parseDuplicates(output: string | undefined, source: TableSource) {
   return parseOptionalFrrResponses(output, source).flatMap((response) => {
     const vnis = isJsonObject(response.value) ? response.value : {}
@@ -224,7 +224,7 @@ function getList(row: Row | undefined, field: string): string[] {
   return Array.isArray(list) ? list.map(String) : []
 }
 
-/** An address that is in two places: whoever has it is reached now and then only. */
+/** Reports duplicate addresses, whose owners are only intermittently reachable. */
 function toEvent({ hostname, before, after }: TableChange): EventDraft | undefined {
   const vni = fieldText(after ?? before, 'vni')
   if (vni === undefined) return undefined

@@ -18,7 +18,7 @@ import {
 } from '../core/json.ts'
 import type { Row, TableSource } from '../core/table.ts'
 
-/** What the rows of OSPF are made of: version 2 and, where FRR is 8.2 or newer, version 3. */
+/** The OSPFv3 commands require FRR 8.2 or later. */
 export const ospfSources = {
   interfaces: vtySource('ospfd', 'show ip ospf vrf all interface json', AFTER_LINK_CHANGE),
   neighbors: vtySource('ospfd', 'show ip ospf vrf all neighbor detail json', AFTER_LINK_CHANGE),
@@ -27,15 +27,15 @@ export const ospfSources = {
 }
 
 interface OspfNeighbor {
-  /** The daemon and the interface that has it, as `daemon interface`. */
+  /** The local daemon and interface, as `daemon interface`. */
   readonly interfaceKey: string
   readonly id: string
   readonly address: string | null
-  /** `Full`, `2-Way` ..., without what follows a stroke: the part of the neighbour in an election. */
+  /** The adjacency state, such as `Full` or `2-Way`, without the `/DR` role suffix. */
   readonly state: string
 }
 
-/** One row for each interface on which ospfd, or one of its instances, speaks OSPF. */
+/** Returns one row per OSPF-enabled interface of each ospfd instance. */
 export function parseOspfv2Interfaces(interfaces: string | undefined, neighbors: string | undefined): Row[] {
   const parsedNeighbors = parseOspfv2Neighbors(neighbors)
   return parseVrfs(interfaces, ospfSources.interfaces).flatMap(({ daemon, vrf, value }) => {
@@ -55,14 +55,14 @@ export function parseOspfv2Interfaces(interfaces: string | undefined, neighbors:
           cost: getNumber(item, 'cost') ?? null,
           mtu: getNumber(item, 'mtuBytes') ?? null,
           hello: toSeconds(getNumber(item, 'timerMsecs')),
-          // Before FRR 7.3 in milliseconds, by another name.
+          // FRR before 7.3 reports this in milliseconds, under another key.
           dead: getNumber(item, 'timerDeadSecs') ?? toSeconds(getNumber(item, 'timerDeadMsecs')),
         }),
       )
   })
 }
 
-/** The same of OSPFv3. ospf6d does not tell the names of its VRFs, nor of an interface its router id. */
+/** Returns one row per OSPFv3 interface. ospf6d reports neither VRF names nor a per-interface router ID. */
 export function parseOspfv3Interfaces(interfaces: string | undefined, neighbors: string | undefined): Row[] {
   const parsedNeighbors = parseOspfv3Neighbors(neighbors)
   return parseOptionalFrrResponses(interfaces, ospfSources.interfaces6).flatMap((response) => {
@@ -131,7 +131,7 @@ function toOspfRow(
 
 function parseOspfv2Neighbors(output: string | undefined): OspfNeighbor[] {
   return parseVrfs(output, ospfSources.neighbors).flatMap(({ daemon, value }) => {
-    // Before FRR 7.5 the neighbours stood beside the name of the VRF, each as one object.
+    // FRR before 7.5 lists neighbors directly in the VRF object, with one object each.
     const byId = isJsonObject(value.neighbors) ? value.neighbors : value
     return Object.keys(byId).flatMap((id) => {
       const items = Array.isArray(byId[id]) ? getObjects(byId, id) : [getObject(byId, id)]
@@ -139,13 +139,13 @@ function parseOspfv2Neighbors(output: string | undefined): OspfNeighbor[] {
         const [name, state] = [getString(item, 'ifaceName'), getString(item, 'nbrState')]
         if (!name || !state) return []
         const address = getString(item, 'ifaceAddress') ?? null
-        return [{ place: `${daemon} ${name}`, id, address, state: stripRole(state) }]
+        return [{ interfaceKey: `${daemon} ${name}`, id, address, state: stripRole(state) }]
       })
     })
   })
 }
 
-/** States that ospf6d spells otherwise than ospfd and RFC 2328. */
+/** Maps ospf6d's state names to those of ospfd and RFC 2328. */
 const OSPFV2_STATE_NAMES = new Map([
   ['Twoway', '2-Way'],
   ['ExChange', 'Exchange'],
@@ -162,7 +162,7 @@ function parseOspfv3Neighbors(output: string | undefined): OspfNeighbor[] {
       const address = getString(item, 'linkLocalAddress') ?? null
       return [
         {
-          place: interfaceKey,
+          interfaceKey,
           id: key.split('%')[0]!,
           address,
           state: OSPFV2_STATE_NAMES.get(state) ?? stripRole(state),
@@ -172,7 +172,7 @@ function parseOspfv3Neighbors(output: string | undefined): OspfNeighbor[] {
   })
 }
 
-/** The VRFs of each ospfd; an instance is called as its process: `ospfd-1`. */
+/** Returns the VRFs of each ospfd. An instance is named after its process, e.g. `ospfd-1`. */
 function parseVrfs(output: string | undefined, source: TableSource) {
   return parseFrrResponses(output, source).flatMap((response) => {
     const entries = requireObject(response, source)
@@ -197,7 +197,7 @@ const NETWORK_TYPES: Readonly<Record<string, string>> = {
   VIRTUALLINK: 'Virtual link',
 }
 
-/** FRR writes `POINTOPOINT` or `POINT-TO-POINT`; what it may call otherwise stays as it is. */
+/** FRR prints either `POINTOPOINT` or `POINT-TO-POINT`. Unknown types are returned unchanged. */
 function normalizeNetworkType(type: string | undefined): string {
   const name = (type ?? 'unknown')
     .toUpperCase()
@@ -206,7 +206,7 @@ function normalizeNetworkType(type: string | undefined): string {
   return Object.hasOwn(NETWORK_TYPES, name) ? NETWORK_TYPES[name]! : (type ?? 'unknown')
 }
 
-/** `0.0.0.1`, also of `0.0.0.1 [NSSA]`. */
+/** Strips a suffix such as `[NSSA]` from the area ID. */
 const parseAreaId = (text: string | undefined) => text?.split(' ')[0] || null
 const stripRole = (state: string) => state.split('/')[0]!
 const toSeconds = (ms: number | undefined) => (ms === undefined ? null : ms / 1000)

@@ -1,10 +1,9 @@
 import type { Row, StoredRow } from '../core/table.ts'
 
 /**
- * Who the neighbours of an interface are. OSPF tells router ids and addresses only; the host and the
- * interface that have them are known from the rows of all hosts. Where several could be meant, as on
- * unnumbered interfaces, which share an address, none is named; a neighbour without an agent goes by its
- * router id.
+ * Resolves OSPF router IDs and neighbor addresses to hostnames and interfaces, using the rows of all hosts.
+ * An ambiguous match, as with unnumbered interfaces that share an address, stays unresolved. A neighbor
+ * without an agent is shown by its router ID.
  */
 export function createPeerResolver(allRows: readonly StoredRow[]): (stored: StoredRow) => Row {
   const byAddress = createPeerLookup(allRows, ({ row }) => `${getOspfVersion(row)} ${row.address}`)
@@ -27,15 +26,15 @@ export function createPeerResolver(allRows: readonly StoredRow[]): (stored: Stor
   }
 }
 
-/** The one host and interface that rows of others mean, as far as it is one. */
+/** The hostname and interface of a peer, each undefined if ambiguous. */
 interface PeerMatch {
   readonly hostname: string | undefined
   readonly interface: string | undefined
 }
 
 /**
- * Looks up whom the rows of other hosts with this key mean; undefined: there are none. Once for each key: any
- * host may say a hundred thousand times that it has the same neighbour.
+ * Creates a lookup of the rows of other hosts by key. Results are cached, because an agent could list the
+ * same neighbor 100,000 times.
  */
 function createPeerLookup(allRows: readonly StoredRow[], getKey: (stored: StoredRow) => string) {
   const rows = Map.groupBy(allRows, getKey)
@@ -55,7 +54,7 @@ function createPeerLookup(allRows: readonly StoredRow[], getKey: (stored: Stored
 
 const getOspfVersion = ({ daemon }: Row) => (String(daemon).endsWith('ospf6d') ? 3 : 2)
 
-/** What all of them are, if they are the same. */
+/** Returns the common value if all values are equal. */
 function getUniqueValue(names: readonly string[]): string | undefined {
   const unique = new Set(names)
   return unique.size === 1 ? names[0] : undefined

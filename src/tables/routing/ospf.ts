@@ -18,9 +18,9 @@ const localColumns: readonly Column[] = [
 ]
 
 /**
- * Interfaces that speak OSPF, with their neighbours. `daemon` is who speaks it: ospfd, an instance of it
- * (`ospfd-1`), or ospf6d for version 3. `state` is that of the neighbours, or says why there is none.
- * Intervals are seconds. The three lists of neighbours have the same order.
+ * OSPF interfaces and their neighbors. `daemon` is ospfd, an instance such as `ospfd-1`, or ospf6d for
+ * OSPFv3. `state` is the neighbors' state, or the reason that there are none. Intervals are in seconds. The
+ * three neighbor lists are parallel.
  */
 export const ospfTable: Table = {
   name: 'ospf',
@@ -68,7 +68,7 @@ function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   return ({ row }) => name(row.interface) && matchesFilter(area, row.area)
 }
 
-/** An area may be typed as a number: 1 is 0.0.0.1. */
+/** Accepts dotted or decimal notation: 1 is 0.0.0.1. */
 function parseAreaArgument(text: string): string {
   if (/^\d{1,3}(\.\d{1,3}){3}$/.test(text)) return text
   if (!/^\d{1,10}$/.test(text) || Number(text) > 0xffff_ffff)
@@ -78,7 +78,7 @@ function parseAreaArgument(text: string): string {
 
 const FULL = 'Full'
 
-/** Neighbours that are lost, or no more fully adjacent, and those that come back. */
+/** Reports neighbors that leave or reach the Full state. */
 function toEvent(change: TableChange): EventDraft | undefined {
   const name = fieldText(change.after ?? change.before, 'interface')
   const daemon = fieldText(change.after ?? change.before, 'daemon')
@@ -114,7 +114,7 @@ function toEvent(change: TableChange): EventDraft | undefined {
     : undefined
 }
 
-/** The states of a row's neighbours by their router ids. */
+/** Returns the neighbor states keyed by router ID. */
 function getAdjacencies(row: Row): Map<string, string> {
   const [ids, states] = [row.neighbors, row.neighborStates].map((list) => (Array.isArray(list) ? list : []))
   return new Map(ids!.map((id, i) => [String(id), String(states![i])]))

@@ -8,13 +8,13 @@ import { formatLogFileLine } from '../../../src/notifier/channels/syslog-format.
 import type { Notification } from '../../../src/notifier/channels/types.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { formatExposition } from '../../../src/server/health/exposition.ts'
-import { toSafeJson } from '../../../src/text/format/safe-json.ts'
+import { toSafeJson } from '../../../src/text/format/json.ts'
 import { formatTable } from '../../../src/text/format/table.ts'
 import { wrapText } from '../../../src/text/format/wrap.ts'
 
 /**
- * A name from the network, at every door by which one gets onto a terminal: C1 controls drive it (U+009B is
- * ESC and `[` in one), U+202E turns what follows around, and U+200B makes two names look like one.
+ * A hostile name from the network, tested on every path to a terminal. C1 controls drive the terminal (U+009B
+ * equals ESC `[`), U+202E reverses the following text, and U+200B makes two names look identical.
  */
 const HOSTILE = 'ev\u202eil\u009b2J\u200bx\u2066y\u00adz\u{e0041}\u2028'
 const HARMFUL = /[\p{Cf}\p{Zl}\p{Zp}\0-\x08\x0b-\x1f\x7f-\x9f]/u
@@ -32,7 +32,7 @@ const notification: Notification = {
     recovers: false,
   },
 }
-const checked = {
+const checkResult = {
   state: 'degraded',
   exit: 1,
   writesTaken: true,
@@ -48,11 +48,11 @@ afterEach(() => vi.restoreAllMocks())
 
 test.each([
   ['a table', formatTable(['Hostname'], [[HOSTILE]])],
-  ['a text on a terminal', wrapText(`${HOSTILE}\n`, 80)],
-  ['a text on a narrow one', wrapText(`${HOSTILE}\n`, 10)],
-  ['JSON of an older server on a terminal', wrapText(JSON.stringify({ [HOSTILE]: HOSTILE }), 80)],
+  ['wrapped text', wrapText(`${HOSTILE}\n`, 80)],
+  ['text on a narrow terminal', wrapText(`${HOSTILE}\n`, 10)],
+  ['JSON from an older server', wrapText(JSON.stringify({ [HOSTILE]: HOSTILE }), 80)],
   ['JSON', toSafeJson({ [HOSTILE]: HOSTILE }, 2)],
-  ['the check as JSON', formatClusterHealth(checked, true)],
+  ['the cluster check JSON', formatClusterHealth(checkResult, true)],
   [
     'a reason',
     controllerReasons.format(
@@ -65,22 +65,22 @@ test.each([
       { name: 'a', type: 'gauge', help: 'b', samples: [{ labels: { host: HOSTILE }, value: 1 }] },
     ]),
   ],
-  ['the log of the notifier', formatLogFileLine(notification, 'ts01', 1)],
+  ['the notifier log', formatLogFileLine(notification, 'ts01', 1)],
   ['Slack', formatSlackMessage([notification], undefined)],
   ['PagerDuty', [payload.summary, payload.component, JSON.stringify(payload.custom_details)].join()],
-])('%s is harmless', (_, text) => {
+])('sanitizes %s', (_, text) => {
   expect(text).toMatch(/il/)
   expect(text).not.toMatch(HARMFUL)
 })
 
-test('a log is harmless', () => {
+test('sanitizes log lines', () => {
   const lines: string[] = []
   vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   createLog('program', 'info', (line) => lines.push(line)).info(`from ${HOSTILE}`)
   expect(lines.join('')).toMatch(/INFO: from ev\?il\?2J\?x\?y\?z\?\?\n$/)
 })
 
-test('two names that differ in what cannot be seen are two labels', () => {
+test('names that differ only in invisible characters get distinct metric labels', () => {
   const samples = ['a', 'a\u200b'].map((host) => ({ labels: { host }, value: 1 }))
   const lines = formatExposition([{ name: 'm', type: 'gauge', help: 'h', samples }])
     .split('\n')
@@ -88,8 +88,8 @@ test('two names that differ in what cannot be seen are two labels', () => {
   expect(lines).toEqual(['m{host="a"} 1', 'm{host="a\\\\u200b"} 1'])
 })
 
-test('completion offers no name that cannot be printed', async () => {
-  const places = {
+test('completion does not offer unprintable names', async () => {
+  const targets = {
     named: true,
     servers: [
       { root: '/', name: 'ts01' },
@@ -97,5 +97,5 @@ test('completion offers no name that cannot be printed', async () => {
     ],
     node: { root: '/', name: 'node' },
   }
-  expect(await completeCommandLine([], ['--on', ''], places)).toEqual(['ts01', 'node'])
+  expect(await completeCommandLine([], ['--on', ''], targets)).toEqual(['ts01', 'node'])
 })
