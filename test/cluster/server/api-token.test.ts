@@ -15,7 +15,7 @@ import { until } from '../../support/until.ts'
 let cluster: TestCluster
 beforeAll(async () => {
   cluster = new TestCluster()
-  // REST is netqd's.
+  // netqd serves the REST API, so it must be running.
   for (const server of cluster.servers) server.startsNetqdOnDemand = false
   await cluster.form()
   await cluster.load(2)
@@ -26,11 +26,11 @@ const NAMES = ['ts01', 'ts02', 'ts03']
 const ts = (on: string, ...words: string[]) => cluster.netq(on, 'config', 'ts', ...words)
 const get = (name: string, path: string, token?: string) =>
   fetchRest(cluster.getServer(name).address, `/api/v1/${path}`, { token })
-/** The status of a question with this token, on each of these servers. */
+/** Returns the HTTP status of a query with this token on each server. */
 const statuses = (names: readonly string[], token: string) =>
   Promise.all(names.map(async (name) => (await get(name, 'agents', token)).status))
 
-async function made(on: string, name: string): Promise<string> {
+async function createToken(on: string, name: string): Promise<string> {
   const { status, out, err } = await ts(on, 'add', 'api-token', name)
   expect({ status, err }).toEqual({
     status: 0,
@@ -40,31 +40,31 @@ async function made(on: string, name: string): Promise<string> {
   return out.trim()
 }
 
-const listed = async (on: string) => {
+const listTokenNames = async (on: string) => {
   const { tokens } = JSON.parse((await ts(on, 'show', 'api-token', 'json')).out)
   return (tokens as { name: string }[]).map(({ name }) => name)
 }
 
-it('a token that is made on any server is good on all, through the loss of the master, until it is deleted', async () => {
-  const empty = 'There is no token for the REST API. To make one: netq config ts add api-token <name>\n'
+it('a token created on any server works on all, survives a failover, and can be revoked', async () => {
+  const empty = 'No API tokens exist. To create one, run: netq config ts add api-token <name>\n'
   expect(await ts('ts02', 'show', 'api-token')).toMatchObject({ status: 0, out: empty })
   // netqd opens its port once the server has a certificate.
-  await until('every server answers, and refuses without a token', async () => {
+  await until('every server rejects a request without a token', async () => {
     const before = await Promise.all(NAMES.map((name) => get(name, 'agents')))
     expect(before.map(({ status }) => status)).toEqual([401, 401, 401])
     return true
   })
 
-  // Not on the master.
-  const token = await made('ts02', 'dashboard')
-  await until('every server takes it', async () => {
+  // Create it on a replica.
+  const token = await createToken('ts02', 'dashboard')
+  await until('every server accepts the token', async () => {
     return (await statuses(NAMES, token)).join() === '200,200,200'
   })
   expect(await ts('ts03', 'add', 'api-token', 'dashboard')).toMatchObject({
     status: 1,
     err: 'There is a token dashboard already. Nothing was changed. To see them: netq config ts show api-token\n',
   })
-  // For programs each of them is a line of JSON, and has its exit status.
+  // With `json`, each command prints JSON lines that include the exit status.
   const lines = async (...words: string[]) =>
     (await ts('ts03', ...words, 'json')).out
       .trim()
@@ -75,7 +75,7 @@ it('a token that is made on any server is good on all, through the loss of the m
   ])
   const [{ code, facts }, end] = await lines('add', 'api-token', 'playbook')
   expect([code, facts.name, end]).toEqual(['api-token-made', 'playbook', { exit: 0 }])
-  await until('the token of a playbook is taken', async () => {
+  await until('the playbook token is accepted', async () => {
     return (await statuses(['ts01'], facts.token)).join() === '200'
   })
   expect(await lines('del', 'api-token', 'playbook')).toMatchObject([
@@ -87,9 +87,9 @@ it('a token that is made on any server is good on all, through the loss of the m
     status: 1,
     err: expect.stringMatching(/^The name of a token has 1 to 64 letters/),
   })
-  const other = await made('ts01', 'backup-script')
+  const other = await createToken('ts01', 'backup-script')
   expect(other).not.toBe(token)
-  await until('ts03 lists both', async () => (await listed('ts03')).length === 2)
+  await until('ts03 lists both', async () => (await listTokenNames('ts03')).length === 2)
   const { out } = await ts('ts03', 'show', 'api-token')
   expect(out).toMatch(/^Name +Made +By\n/)
   expect(out).toMatch(
@@ -102,36 +102,42 @@ it('a token that is made on any server is good on all, through the loss of the m
   expect((await cluster.netq(undefined, '__complete', ...typed)).out).toBe('dashboard\n')
 
   const master = await cluster.master()
-  const left = NAMES.filter((name) => name !== master.name)
+  const remaining = NAMES.filter((name) => name !== master.name)
   await master.kill()
-  await until('the others still take it', async () => (await statuses(left, token)).join() === '200,200')
-  const { address } = cluster.getServer(left[1]!)
-  const followed = await openRest(address, '/api/v1/stream?question=agents', { token })
-  const events = text(followed)
+  await until(
+    'the remaining servers accept the token',
+    async () => (await statuses(remaining, token)).join() === '200,200',
+  )
+  const { address } = cluster.getServer(remaining[1]!)
+  const stream = await openRest(address, '/api/v1/stream?question=agents', { token })
+  const events = text(stream)
   await until('one of the others is the master', async () => (await cluster.master()) !== master)
-  await until('it has the token', async () => (await statuses(left, token)).join() === '200,200')
-  await until('it takes the edit', async () => {
-    const { status, err } = await ts(left[0]!, 'del', 'api-token', 'dashboard')
-    // The try before may have been carried out, and not confirmed in time.
+  await until(
+    'the token works after the failover',
+    async () => (await statuses(remaining, token)).join() === '200,200',
+  )
+  await until('the token is deleted', async () => {
+    const { status, err } = await ts(remaining[0]!, 'del', 'api-token', 'dashboard')
+    // The previous attempt may have been applied without being acknowledged in time.
     return status === 0 || err.startsWith('There is no token dashboard')
   })
-  await until('both others refuse it', async () => {
-    return (await statuses(left, token)).join() === '401,401'
+  await until('both remaining servers reject the token', async () => {
+    return (await statuses(remaining, token)).join() === '401,401'
   })
-  // It ends with the token.
+  // Revoking the token ends the event stream.
   expect(await events).toMatch(/^event: answer\ndata: \{.*"agents":\[\{"hostname":/)
-  expect(await ts(left[1]!, 'del', 'api-token', 'dashboard')).toMatchObject({
+  expect(await ts(remaining[1]!, 'del', 'api-token', 'dashboard')).toMatchObject({
     status: 1,
     err: 'There is no token dashboard. Nothing was changed. To see them: netq config ts show api-token\n',
   })
 
   await master.restart()
-  await until('the server that was away refuses it too, and takes the other', async () => {
+  await until('the restarted server rejects only the deleted token', async () => {
     const seen = [...(await statuses([master.name], token)), ...(await statuses([master.name], other))]
     return seen.join() === '401,200'
   })
 
-  // No file of any server, no log and no list of processes has either.
+  // Neither token appears in any file, log or process list.
   const processes = execFileSync('ps', ['-eo', 'args'], { encoding: 'utf8' })
   for (const text of [token, other]) {
     expect(processes).not.toContain(text)
@@ -139,25 +145,25 @@ it('a token that is made on any server is good on all, through the loss of the m
   }
 })
 
-it('every question has the same answer over REST as the command has on the same server', async () => {
-  const token = await made('ts01', 'same')
-  await until('every server takes it', async () => {
+it('every query returns the same result over REST as from the CLI', async () => {
+  const token = await createToken('ts01', 'same')
+  await until('every server accepts the token', async () => {
     return (await statuses(NAMES, token)).join() === '200,200,200'
   })
-  // 80 changes a second left no moment between two in which both were asked, on a busy machine.
+  // Stop the load: at 80 changes a second, a busy machine never ran both queries on the same state.
   await cluster.drain()
   const name = 'ts02'
   for (const [question, { line }] of getRestRoutes()) {
     const { query = '', words = '' } = requiredArgs[question] ?? {}
     const fixed = line.usage.replace(/ all\|.*/, '').replace(/ [[(<].*/, '')
-    await until(`${name} says the same of ${question}`, async () => {
-      // Ages go on: in the end both are asked within one second.
+    await until(`${name} returns the same result for ${question}`, async () => {
+      // Ages keep changing, so retry until both queries run within the same second.
       const typed = await cluster.netq(name, ...`${fixed} ${words} json`.split(/ +/))
       const { status, body } = await get(name, question + query, token)
       // Neither InfluxDB nor netq-history runs here.
       if (classifyQuery({ question, args: {} }) === 'past' || question === 'interface-stats') {
-        const [said, { code, detail }] = [JSON.parse(typed.out), JSON.parse(body)]
-        return status === 503 && said.code === code && said.sentence === detail
+        const [output, { code, detail }] = [JSON.parse(typed.out), JSON.parse(body)]
+        return status === 503 && output.code === code && output.sentence === detail
       }
       if (status !== 200) throw new Error(body)
       if (isDeepStrictEqual(JSON.parse(body), JSON.parse(typed.out))) return true
@@ -166,9 +172,9 @@ it('every question has the same answer over REST as the command has on the same 
   }
 })
 
-it('the examples of docs/rest.md do what they say', async () => {
-  const token = await made('ts01', 'docs')
-  await until('ts01 takes it', async () => (await statuses(['ts01'], token))[0] === 200)
+it('the examples in docs/rest.md work', async () => {
+  const token = await createToken('ts01', 'docs')
+  await until('ts01 accepts the token', async () => (await statuses(['ts01'], token))[0] === 200)
   const folder = mkdtempSync(join(tmpdir(), 'curl-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   writeFileSync(join(folder, 'token'), `${token}\n`)
@@ -176,15 +182,16 @@ it('the examples of docs/rest.md do what they say', async () => {
   const blocks = [...page.matchAll(/^```\n(.*?)^```$/gms)].map(([, text = '']) => text)
   const script = blocks.filter((text) => /^(openssl|echo) /.test(text)).join('')
   expect(script.match(/^ts01 /gm)?.length).toBeGreaterThan(3)
-  const here = `set -e\n${script}`.replaceAll('10.0.0.5', cluster.getServer('ts01').address)
-  const said = execFileSync('bash', ['-c', here], { cwd: folder, encoding: 'utf8' })
-  expect(said).toMatch(/^sha256 Fingerprint=/i)
-  for (const key of ['agents', 'bgp', 'count', 'route', 'truncatedResult']) expect(said).toContain(`"${key}"`)
+  const localScript = `set -e\n${script}`.replaceAll('10.0.0.5', cluster.getServer('ts01').address)
+  const output = execFileSync('bash', ['-c', localScript], { cwd: folder, encoding: 'utf8' })
+  expect(output).toMatch(/^sha256 Fingerprint=/i)
+  for (const key of ['agents', 'bgp', 'count', 'route', 'truncatedResult'])
+    expect(output).toContain(`"${key}"`)
   // No InfluxDB runs here.
-  expect(said).toContain('"code":"unavailable"')
+  expect(output).toContain('"code":"unavailable"')
 })
 
-it('a suppression that is made on one server is known to all, until it is deleted', async () => {
+it('a suppression created on one server is visible on all until it is deleted', async () => {
   const add = (...words: string[]) => ts('ts02', 'add', 'suppression', 'spare', 'check', ...words)
   expect(await add('nothing')).toMatchObject({
     status: 1,

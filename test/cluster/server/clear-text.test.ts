@@ -21,21 +21,21 @@ afterAll(() => cluster.end())
 const names = ['ts01', 'ts02', 'ts03']
 const set = (on: string, choice: string) => cluster.netq(on, 'config', 'ts', 'set', 'clear-text', choice)
 
-/** Every server does what was chosen, and says so. */
-async function everywhere(choice: string, on = names): Promise<void> {
+/** Waits until every server reports that it is in the given mode. */
+async function waitForMode(choice: string, on = names): Promise<void> {
   await until(`clear text is ${choice}`, async () => {
     for (const name of on) {
       const { out } = await cluster.netq(name, 'config', 'ts', 'show', 'clear-text', 'json')
       const { clearText, servers } = JSON.parse(out)
-      const ways = servers.map((one: { clearText: string }) => one.clearText).join(' ')
-      if (clearText !== choice || ways !== `${choice} ${choice} ${choice}`) throw new Error(out)
+      const modes = servers.map((server: { clearText: string }) => server.clearText).join(' ')
+      if (clearText !== choice || modes !== `${choice} ${choice} ${choice}`) throw new Error(out)
     }
     return true
   })
 }
 
-/** What Redis or Sentinel of a server says to who speaks clear text. */
-async function inClear(host: string, port: number): Promise<string> {
+/** Sends PING in clear text. Returns the reply, or 'nothing' on failure. */
+async function pingInClear(host: string, port: number): Promise<string> {
   let redis: Redis | undefined
   try {
     redis = await connect({ host, port, connectMs: 300, commandMs: 500 })
@@ -46,24 +46,24 @@ async function inClear(host: string, port: number): Promise<string> {
     redis?.disconnect()
   }
 }
-const allInClear = () =>
+const pingAllInClear = () =>
   Promise.all(
     cluster.addresses
       .slice(0, 3)
-      .flatMap((host) => [REDIS_PORT, SENTINEL_PORT].map((port) => inClear(host, port))),
+      .flatMap((host) => [REDIS_PORT, SENTINEL_PORT].map((port) => pingInClear(host, port))),
   )
 
-test('refused: servers and agents go over to TLS as they run, and nobody else gets a word', async () => {
+test('refusing clear text moves running servers and agents to TLS, and locks out other clients', async () => {
   await cluster.load()
   const old = await connect({ host: cluster.addresses[0]!, port: REDIS_PORT })
-  const told = await cluster.netq('ts01', 'config', 'ts', 'show', 'clear-text')
-  expect(told.out).toMatch(/^In clear text (is|are) connected to this server: 127\./m)
-  // It is refused while a server is late with its report.
+  const initial = await cluster.netq('ts01', 'config', 'ts', 'show', 'clear-text')
+  expect(initial.out).toMatch(/^Clients connected to this server in clear text: 127\./m)
+  // The command fails while any server's report is late, so retry.
   await expect.poll(() => set('ts02', 'refused'), { interval: 200 }).toMatchObject({ status: 0 })
-  await everywhere('refused')
+  await waitForMode('refused')
   await cluster.waitForAgreement(names)
-  expect(await allInClear()).toEqual(Array(6).fill('nothing'))
-  // What was connected before is ended, too.
+  expect(await pingAllInClear()).toEqual(Array(6).fill('nothing'))
+  // Existing clear-text connections are closed too.
   await expect(old.ping()).rejects.toThrow()
   old.disconnect()
   for (const { paths } of cluster.servers) {
@@ -72,7 +72,7 @@ test('refused: servers and agents go over to TLS as they run, and nobody else ge
   }
   const detail = await cluster.netq('ts01', 'config', 'ts', 'show', 'server', cluster.addresses[1]!)
   expect(detail.out).toMatch(/^Clear text +refused: agents of protocol 1 \(build f0105f5\) cannot report$/m)
-  // A node that knows no server yet finds its way, too.
+  // A new node without any pins can still connect.
   const root = join(cluster.folder, 'agents', 'fresh')
   const { agent, pause } = createSyntheticAgent({
     host: 'fresh',
@@ -97,64 +97,67 @@ test('refused: servers and agents go over to TLS as they run, and nobody else ge
   expect(shown.out).toMatch(/^Clear text is refused\.$/m)
 })
 
-test('refused: a lost master is replaced, comes back, and hands over, all over TLS', async () => {
+test('failover, rejoin and switchover work with clear text refused', async () => {
   const { master } = await cluster.waitForAgreement(names)
   const first = cluster.servers.find(({ address }) => address === master)!
   await first.kill()
   await until('there is another master', async () => (await cluster.master()) !== first)
   await first.restart()
   await cluster.waitForAgreement(names)
-  await everywhere('refused')
-  const now = await cluster.waitForAgreement(names)
+  await waitForMode('refused')
+  const current = await cluster.waitForAgreement(names)
   const next = cluster.servers.findLast(
-    ({ address }) => address !== now.master && !now.order.startsWith(address),
+    ({ address }) => address !== current.master && !current.order.startsWith(address),
   )!
   const order = [next.address, ...cluster.addresses.filter((ip) => ip !== next.address)]
   expect(await cluster.addServers('ts02', order)).toMatchObject({ status: 0 })
   await until('it is the master', async () => (await cluster.master()) === next)
   await cluster.waitForAgreement(names)
-  expect(await allInClear()).toEqual(Array(6).fill('nothing'))
+  expect(await pingAllInClear()).toEqual(Array(6).fill('nothing'))
 })
 
-test('refused: all stop and start again, and a new server takes the place of another', async () => {
+test('a full restart and a server replacement work with clear text refused', async () => {
   const [a, b] = cluster.addresses as [string, string, string]
   await Promise.all(cluster.servers.map((server) => server.kill()))
   await Promise.all(cluster.servers.map((server) => server.restart()))
   await cluster.waitForAgreement(names)
-  await everywhere('refused')
+  await waitForMode('refused')
   const added = await cluster.newServer('ts04')
   const list = [a, b, added.address]
   expect(await cluster.addServers('ts04', list)).toMatchObject({ status: 0 })
   expect((await cluster.addServers('ts01', list)).status).not.toBe(2)
-  const now = ['ts01', 'ts02', 'ts04']
-  await cluster.waitForAgreement(now)
-  await everywhere('refused', now)
-  expect(await inClear(added.address, REDIS_PORT)).toBe('nothing')
-  expect(await inClear(added.address, SENTINEL_PORT)).toBe('nothing')
+  const current = ['ts01', 'ts02', 'ts04']
+  await cluster.waitForAgreement(current)
+  await waitForMode('refused', current)
+  expect(await pingInClear(added.address, REDIS_PORT)).toBe('nothing')
+  expect(await pingInClear(added.address, SENTINEL_PORT)).toBe('nothing')
 
   expect(await set('ts04', 'allowed')).toMatchObject({ status: 0 })
-  await everywhere('allowed', now)
-  await cluster.waitForAgreement(now)
-  // The Sentinels follow once all three Redis have changed.
+  await waitForMode('allowed', current)
+  await cluster.waitForAgreement(current)
+  // The Sentinels switch once all three Redis instances have.
   for (const port of [REDIS_PORT, SENTINEL_PORT])
-    await until(`${port} answers in clear text`, async () => (await inClear(added.address, port)) === 'PONG')
-  expect(await cluster.findViolations(now)).toBe('')
+    await until(
+      `${port} answers in clear text`,
+      async () => (await pingInClear(added.address, port)) === 'PONG',
+    )
+  expect(await cluster.findViolations(current)).toBe('')
 })
 
-test('is not refused while a server is away, which would be shut out', async () => {
-  const now = ['ts01', 'ts02', 'ts04']
-  const { master } = await cluster.waitForAgreement(now)
-  const lost = cluster.servers.find(({ name, address }) => now.includes(name) && address !== master)!
+test('clear text cannot be refused while a server is down, because it would be locked out', async () => {
+  const current = ['ts01', 'ts02', 'ts04']
+  const { master } = await cluster.waitForAgreement(current)
+  const lost = cluster.servers.find(({ name, address }) => current.includes(name) && address !== master)!
   await lost.kill()
-  await until('it is seen to be gone', async () => {
-    const on = now.find((name) => name !== lost.name)!
-    const answer = await set(on, 'refused')
-    if (answer.status === 0) throw new Error('it was refused')
-    expect(answer.err).toMatch(
+  await until('the server is reported as down', async () => {
+    const on = current.find((name) => name !== lost.name)!
+    const result = await set(on, 'refused')
+    if (result.status === 0) throw new Error('clear text was refused although a server is down')
+    expect(result.err).toMatch(
       new RegExp(`offer TLS, and ${lost.address} is not there yet: see netq config ts show server`),
     )
     return true
   })
-  const [other] = now.filter((name) => name !== lost.name).map((name) => cluster.getServer(name))
+  const [other] = current.filter((name) => name !== lost.name).map((name) => cluster.getServer(name))
   expect(await callAsAdmin(other!, 'redis', 'CONFIG', 'GET', 'port')).toEqual(['port', String(REDIS_PORT)])
 })

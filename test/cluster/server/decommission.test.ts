@@ -15,7 +15,7 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.end())
 
-/** Hosts with a row each, the first of which have not been heard for two minutes. */
+/** Creates hosts with one row each. The first `silent` of them have been silent for two minutes. */
 async function hosts(names: readonly string[], silent: number): Promise<void> {
   const { master } = await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
   const server = cluster.servers.find(({ address }) => address === master)!
@@ -34,33 +34,33 @@ async function hosts(names: readonly string[], silent: number): Promise<void> {
   }
 }
 
-/** The hosts that `netq show agents` has on a server. */
-async function shown(name: string): Promise<string> {
+/** Returns the hostnames in `netq show agents` on one server. */
+async function fetchHostnames(name: string): Promise<string> {
   const { out } = await cluster.netq(name, 'show', 'agents', 'json')
   const { agents } = JSON.parse(out) as { agents: { hostname: string }[] }
   return agents.map(({ hostname }) => hostname).join()
 }
-const everywhere = (hosts: string) =>
+const waitForHosts = (hosts: string) =>
   until(`every server has ${hosts}`, async () =>
-    (await Promise.all(['ts01', 'ts02', 'ts03'].map(shown))).every((one) => one === hosts),
+    (await Promise.all(['ts01', 'ts02', 'ts03'].map(fetchHostnames))).every((actual) => actual === hosts),
   )
 
 test.each(['ts01', 'ts02'])(
-  'typed on %s, hosts that are silent go from every screen, and one that is heard stays',
+  'run on %s, removes silent hosts from every server and keeps a live one',
   async (on) => {
     await hosts(['vm1', 'vm2', 'vm3'], 2)
-    await everywhere('vm1,vm2,vm3')
+    await waitForHosts('vm1,vm2,vm3')
     const plan = await cluster.netq(on, 'decommission', 'vm[12]')
     expect(plan.out).toContain(
       'vm1 and vm2 would be removed from every screen, with all that is stored of them; the log keeps the past.\n',
     )
-    expect(await shown(on)).toBe('vm1,vm2,vm3')
+    expect(await fetchHostnames(on)).toBe('vm1,vm2,vm3')
     const done = await cluster.netq(on, 'decommission', 'vm*', 'yes')
     expect(done).toMatchObject({
       status: 1,
       out: 'vm3 is heard and stays: stop the agent there (netq config stop agent), and wait until netq show agents says Rotten.\nvm1 and vm2 are decommissioned.\n',
     })
-    await everywhere('vm3')
+    await waitForHosts('vm3')
     for (const name of ['ts01', 'ts03']) {
       const { out } = await cluster.netq(name, 'vm1', 'show', 'interfaces', 'json')
       expect(JSON.parse(out).link ?? []).toEqual([])
@@ -68,7 +68,7 @@ test.each(['ts01', 'ts02'])(
   },
 )
 
-test('who is heard, or not known, is said; nothing is changed', async () => {
+test('reports a live or unknown host, and changes nothing', async () => {
   await hosts(['leaf01'], 0)
   expect(await cluster.netq('ts01', 'decommission', 'leaf01', 'yes')).toMatchObject({
     status: 1,

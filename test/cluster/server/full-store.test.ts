@@ -20,55 +20,55 @@ let cluster: TestCluster
 beforeAll(async () => {
   cluster = new TestCluster()
   await cluster.form()
-  await give(24)
-  // A log of a minute is enough here: what each may add to it follows from that.
+  await setDataLimit(24)
+  // One minute of log is enough here. Each host's fair share is derived from it.
   await cluster.netq('ts01', 'config', 'ts', 'set', 'limit', 'log-minutes', '1')
   await cluster.load(3)
 })
 afterAll(() => cluster.end())
 
-/** Gives each Redis so many MiB for its data; connections and the backlog have theirs besides. */
-async function give(mebibytes: number): Promise<void> {
+/** Limits each Redis to this many MiB of data, plus fixed allowances for clients and the backlog. */
+async function setDataLimit(mebibytes: number): Promise<void> {
   const settings = { maxmemory: mebibytes + 12, 'maxmemory-clients': 8, 'repl-backlog-size': 4 }
   for (const server of cluster.servers)
     for (const [name, mib] of Object.entries(settings))
       await callAsAdmin(server, 'redis', 'CONFIG', 'SET', name, `${mib}mb`)
 }
 
-/** What the command says of the servers, e.g. `no writes: memory full` of the master. */
+/** Returns each server's status from `show server`, such as `no writes: memory full`. */
 const statuses = async () =>
   (await cluster.showServers('ts02')).map((line) => line.split(' ').slice(3).join(' '))
-const masterSays = (status: string) =>
-  until(`the master says ${status}`, async () => (await statuses())[0] === status)
+const waitForMasterStatus = (status: string) =>
+  until(`the master's status is ${status}`, async () => (await statuses())[0] === status)
 
-const keysOf = ({ paths }: LabServer) => buildStoreKeys(readSecrets(paths)!.prefix)
+const readKeys = ({ paths }: LabServer) => buildStoreKeys(readSecrets(paths)!.prefix)
 
-/** A host that pushes as much as it may. */
+/** A host that pushes as fast as the store allows. */
 class Rogue {
   private readonly redis: Redis
   private readonly name: string
   private seq: number
-  private constructor(redis: Redis, name: string, mark: number) {
+  private constructor(redis: Redis, name: string, lastSeq: number) {
     this.redis = redis
     this.name = name
-    this.seq = mark
+    this.seq = lastSeq
   }
 
   static async at(host: string, name: string): Promise<Rogue> {
     const redis = await connect({ host, port: REDIS_PORT })
-    const said = (await redis.call('FCALL', 'netq_hello', 0, name, 'aa', 'bb', Date.now())) as string[]
-    return new Rogue(redis, name, Number(said[1]))
+    const reply = (await redis.call('FCALL', 'netq_hello', 0, name, 'aa', 'bb', Date.now())) as string[]
+    return new Rogue(redis, name, Number(reply[1]))
   }
 
-  /** A batch of 100 rows of 5 kB, under other keys each time or always the same. */
+  /** Pushes 100 rows of 5 kB, under new keys or the same keys each time. */
   async push(keys: 'others' | 'the same'): Promise<string> {
     const rows = Array.from({ length: 100 }, (_, i) => {
       const key = keys === 'others' ? `k${this.seq}-${i}` : `k${i}`
       return batchLines.put('made-up', key, `{"a":"${String(this.seq).padEnd(5000, 'x')}"}`)
     })
     const args = [this.name, 'bb', this.seq, this.seq + 1, Date.now(), '', rows.join('\n')]
-    const answer = await this.redis.call('FCALL', 'netq_push', 0, ...args).catch((error: Error) => error)
-    if (answer instanceof Error) return answer.message
+    const reply = await this.redis.call('FCALL', 'netq_push', 0, ...args).catch((error: Error) => error)
+    if (reply instanceof Error) return reply.message
     this.seq += 1
     return 'OK'
   }
@@ -78,19 +78,19 @@ class Rogue {
   }
 }
 
-test('a log that fills the memory is shortened, and rows are taken again, by itself', async () => {
+test('a log that fills the memory is trimmed, and writes resume automatically', async () => {
   const rogue = await Rogue.at(cluster.addresses[0]!, 'noisy')
   try {
-    // The same rows again and again: what fills the memory is the log alone, faster than it is shortened.
-    let said = 'OK'
-    while (said === 'OK') said = await rogue.push('the same')
-    // Redis has no memory, or the servers have seen already that there is little.
-    expect(said).toMatch(/^(OOM|LIMITED (bytes|pace)) /)
+    // Rewrite the same rows, so that only the log grows, faster than it is trimmed.
+    let reply = 'OK'
+    while (reply === 'OK') reply = await rogue.push('the same')
+    // Either Redis is out of memory, or the servers have already started to throttle.
+    expect(reply).toMatch(/^(OOM|LIMITED (bytes|pace)) /)
     const at = Date.now()
     await until('changes are acknowledged', () => cluster.history.acknowledgedSince(at))
-    await masterSays('ok')
-    // It fills the log faster than others may: from now on it keeps to its share, and they have theirs.
-    await until('it is slowed down', async () => /^LIMITED pace /.test(await rogue.push('the same')))
+    await waitForMasterStatus('ok')
+    // The noisy host is now held to its fair share, and the others keep theirs.
+    await until('the host is throttled', async () => /^LIMITED pace /.test(await rogue.push('the same')))
     const later = Date.now()
     await until('changes are acknowledged still', () => cluster.history.acknowledgedSince(later))
   } finally {
@@ -98,45 +98,45 @@ test('a log that fills the memory is shortened, and rows are taken again, by its
   }
 })
 
-test('rows that fill the memory are said on every screen, the agents wait, and decommission makes room', async () => {
+test('rows that fill the memory are reported everywhere, and decommissioning frees it', async () => {
   const master = cluster.servers[0]!
-  await give(200)
-  await until('there is room', async () => {
-    const limits = await callAsAdmin(master, 'redis', 'HGET', keysOf(master).cluster, 'limits')
+  await setDataLimit(200)
+  await until('memory is available', async () => {
+    const limits = await callAsAdmin(master, 'redis', 'HGET', readKeys(master).cluster, 'limits')
     return Number(/pace=(\d+)/.exec(String(limits))?.[1] ?? Infinity) > 400_000
   })
   const rogue = await Rogue.at(master.address, ROGUE)
   for (let i = 0; i < 30; i++)
-    await until('a batch is taken', async () => (await rogue.push('others')) === 'OK')
+    await until('a batch is accepted', async () => (await rogue.push('others')) === 'OK')
   rogue.close()
-  await give(4)
-  await masterSays('no writes: memory full')
-  await until('ts03 says so, too', async () => {
+  await setDataLimit(4)
+  await waitForMasterStatus('no writes: memory full')
+  await until('the check on ts03 reports the full store', async () => {
     const { status, out } = await cluster.netq('ts03', 'config', 'ts', 'check')
     return status === 2 && out.includes('takes no writes: its memory is full')
   })
-  await until('ts03 says what fills it', async () => {
+  await until('ts03 shows the memory breakdown', async () => {
     const { out } = await cluster.netq('ts03', 'config', 'ts', 'show', 'server')
-    const most = /^Most rows have: rogue \(1\d\.\d MiB\), /m.test(out)
-    return most && /^The data take \d{3} % of their room on .*, the rows of now 1\d\.\d MiB, /m.test(out)
+    const listsLargestHost = /^Hosts with the most data: rogue \(1\d\.\d MiB\), /m.test(out)
+    return listsLargestHost && /^The store on \S+ is \d{3}% full: .*, current state 1\d\.\d MiB, /m.test(out)
   })
   const since = Date.now()
   const { agentStatus } = resolvePaths(join(cluster.folder, 'agents', 'load1'))
-  await until('the agent says why it waits', async () => {
+  await until('the agent reports the full store', async () => {
     const { state, sentence } = JSON.parse(readFileSync(agentStatus, 'utf8')) as AgentStatus
-    return state === 'refused' && sentence === 'the master takes no rows now: its memory is full'
+    return state === 'refused' && sentence === 'the master is rejecting updates: its memory is full'
   })
   expect(cluster.history.acknowledgedSince(since)).toBe(false)
-  // A slip with a pattern takes nobody who is heard. The rogue was heard just now, and goes.
+  // A mistyped pattern removes no live host. The rogue is also alive, but is named exactly.
   expect(await cluster.netq('ts02', 'decommission', 'load*', 'yes')).toMatchObject({ status: 1 })
   expect(await cluster.netq('ts02', 'decommission', ROGUE, 'purge')).toMatchObject({
     status: 0,
     out: expect.stringMatching(/rogue is decommissioned\.\n$/),
   })
-  await masterSays('ok')
+  await waitForMasterStatus('ok')
   await until('changes are acknowledged again', () => cluster.history.acknowledgedSince(since))
 })
 
-test('and everything that was acknowledged meanwhile is on every server', async () => {
+test('every server has all acknowledged changes afterward', async () => {
   expect(await cluster.findViolations(NAMES, true)).toBe('')
 })

@@ -24,7 +24,7 @@ afterAll(async () => {
 
 const open = () => connectAsAdmin({ paths, address: store.address!, secrets: store.secrets }, 'redis')
 
-test('a Redis that build f0105f5 started is administered over its own address, with the log-in of then', async () => {
+test('connects over TCP with the legacy credentials to a Redis started by build f0105f5', async () => {
   await store.admin.call('ACL', 'SETUSER', ...buildLegacyAdminAcl(store.secrets))
   writeFileSync(paths.redisConfig, 'port 6379\n')
   const redis = await open()
@@ -33,7 +33,7 @@ test('a Redis that build f0105f5 started is administered over its own address, w
   expect(await store.admin.call('ACL', 'DELUSER', LEGACY_ADMIN_USER)).toBe(1)
 })
 
-test('any other over its unix socket, and nowhere else, also where its configuration is lost or damaged', async () => {
+test('otherwise uses only the unix socket, even if the config file is missing or corrupt', async () => {
   for (const text of [`port 6379\nunixsocket ${paths.redisSocket}\n`, 'por', undefined]) {
     rmSync(paths.redisConfig, { force: true })
     if (text !== undefined) writeFileSync(paths.redisConfig, text)
@@ -41,7 +41,7 @@ test('any other over its unix socket, and nowhere else, also where its configura
   }
 })
 
-test('the password is made by chance, kept, and none once its file is damaged', () => {
+test('the admin password is random, persisted, and undefined if its file is corrupt', () => {
   expect(readAdminPassword(paths)).toBeUndefined()
   const first = generateAdminPassword(paths)
   expect(readAdminPassword(paths)).toBe(first)

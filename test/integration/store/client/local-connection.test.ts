@@ -19,13 +19,13 @@ import { until } from '../../../support/until.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let root: string
-let own: LocalRedisConnection
+let connection: LocalRedisConnection
 const paths = () => resolvePaths(root)
-const reader = (limits = LAB_TIMEOUTS) =>
+const createReader = (timeouts = LAB_TIMEOUTS) =>
   createReaderConnection({
     paths: paths(),
     secrets: () => requireServiceSecrets(paths()),
-    ...limits,
+    ...timeouts,
   })
 
 beforeEach(async () => {
@@ -33,22 +33,23 @@ beforeEach(async () => {
   root = mkdtempSync(join(tmpdir(), 'or-'))
   mkdirSync(dirname(paths().secrets), { recursive: true })
   writeSecrets(store.ownedBy(paths()), store.secrets.key)
-  own = reader()
+  connection = createReader()
 })
 afterEach(async () => {
-  own.close()
+  connection.close()
   await store.stop()
   rmSync(root, { recursive: true, force: true })
 })
 
-/** How many connections of the reading user Redis has. */
-async function connections(admin: Redis = store.admin): Promise<number> {
+/** Counts the reader user's connections. */
+async function countConnections(admin: Redis = store.admin): Promise<number> {
   return String(await admin.call('CLIENT', 'LIST')).split(` user=${READER_USER} `).length - 1
 }
-const noneIsLeft = () => until('none is left', async () => (await connections()) === 0)
+const waitForNoConnections = () =>
+  until('no connection is open', async () => (await countConnections()) === 0)
 
-/** Redis does nothing while this runs, as one whose disk hangs. */
-async function whileItHangs(work: () => Promise<void>): Promise<void> {
+/** Suspends Redis while `work` runs, as if its disk hung. */
+async function whileSuspended(work: () => Promise<void>): Promise<void> {
   const pid = Number(/^process_id:(\d+)/m.exec(await store.admin.info('server'))?.[1])
   process.kill(pid, 'SIGSTOP')
   try {
@@ -58,12 +59,12 @@ async function whileItHangs(work: () => Promise<void>): Promise<void> {
   }
 }
 
-test('nothing is open until somebody asks; all who ask get one connection, as their own user', async () => {
-  expect(await connections()).toBe(0)
-  const [first, ...others] = await Promise.all([1, 2, 3].map(() => own.get()))
+test("connects lazily, shares one connection among callers, and uses the service's own user", async () => {
+  expect(await countConnections()).toBe(0)
+  const [first, ...others] = await Promise.all([1, 2, 3].map(() => connection.get()))
   expect(new Set([first, ...others]).size).toBe(1)
-  expect(await own.get()).toBe(first)
-  expect(await connections()).toBe(1)
+  expect(await connection.get()).toBe(first)
+  expect(await countConnections()).toBe(1)
   expect(first!.keys.log).toBe(buildStoreKeys(store.secrets.prefix).log)
   const notifier = createNotifierConnection({
     paths: paths(),
@@ -71,94 +72,101 @@ test('nothing is open until somebody asks; all who ask get one connection, as th
     ...LAB_TIMEOUTS,
   })
   expect(await (await notifier.get()).redis.ping()).toBe('PONG')
-  expect(await connections()).toBe(1)
+  expect(await countConnections()).toBe(1)
   notifier.close()
 })
 
-test('Redis restarts: a sentence while it is gone, and a new connection once it is back', async () => {
-  const { redis } = await own.get()
+test('rejects while Redis is down, and reconnects after it restarts', async () => {
+  const { redis } = await connection.get()
   await store.end()
   await until('the connection has ended', () => redis.status === 'end')
-  await expect(own.get()).rejects.toThrow(`${paths().redisSocket} refused the connection (not running)`)
+  await expect(connection.get()).rejects.toThrow(
+    `${paths().redisSocket} refused the connection (not running)`,
+  )
   const admin = await store.start()
-  const again = await own.get()
+  const again = await connection.get()
   expect(again.redis).not.toBe(redis)
   expect(await again.redis.ping()).toBe('PONG')
-  expect(await connections(admin)).toBe(1)
+  expect(await countConnections(admin)).toBe(1)
 })
 
-test('who has taken the port of a Redis that is gone is told no password', async () => {
+test('never sends a password to a process that has taken over the TCP port', async () => {
   await store.end()
-  const heard = await startFakeRedis(store.address, REDIS_PORT)
-  await expect(own.get()).rejects.toThrow('(not running)')
-  expect(heard.size).toBe(0)
+  const sockets = await startFakeRedis(store.address, REDIS_PORT)
+  await expect(connection.get()).rejects.toThrow('(not running)')
+  expect(sockets.size).toBe(0)
 })
 
-test('the secrets change, as when this server joins a cluster: the next who asks is in with the new ones', async () => {
-  const before = await own.get()
+test('reconnects with the new secrets after they change, as when the server joins a cluster', async () => {
+  const before = await connection.get()
   const key = 'cd'.repeat(32)
   writeSecrets(paths(), key)
-  await expect(own.get()).rejects.toThrow('refused the log-in (another cluster, or changed secrets)')
-  await noneIsLeft()
+  await expect(connection.get()).rejects.toThrow(
+    'rejected the credentials (it belongs to another cluster, or the secrets have changed)',
+  )
+  await waitForNoConnections()
   expect(before.redis.status).toBe('end')
   await store.admin.call('ACL', 'SETUSER', READER_USER, `>${deriveSecrets(key).reader}`)
-  const after = await own.get()
+  const after = await connection.get()
   expect(await after.redis.ping()).toBe('PONG')
   expect(after.keys.log).toBe(buildStoreKeys(deriveSecrets(key).prefix).log)
-  expect(await connections()).toBe(1)
+  expect(await countConnections()).toBe(1)
 })
 
-test('the secrets change while it is being opened: who asks then does not get the one of before', async () => {
+test('abandons a connection attempt if the secrets change during it', async () => {
   await store.admin.call('ACL', 'SETUSER', READER_USER, `>${deriveSecrets('cd'.repeat(32)).reader}`)
-  const before = expect(own.get()).rejects.toThrow('was closed')
+  const before = expect(connection.get()).rejects.toThrow('was closed')
   writeSecrets(paths(), 'cd'.repeat(32))
-  const after = own.get()
+  const after = connection.get()
   await before
   expect((await after).keys.log).toBe(buildStoreKeys(deriveSecrets('cd'.repeat(32)).prefix).log)
-  await until('one is left', async () => (await connections()) === 1)
+  await until('one connection is open', async () => (await countConnections()) === 1)
 })
 
-test('no secrets, or damaged ones, are a sentence, and no connection of before is given out', async () => {
-  await own.get()
+test('rejects while the secrets are missing instead of returning the previous connection', async () => {
+  await connection.get()
   rmSync(paths().serviceSecrets)
-  await expect(own.get()).rejects.toThrow('this server is not set up yet: cts-auth has not run on it')
+  await expect(connection.get()).rejects.toThrow('this server is not set up yet: cts-auth has not run on it')
   writeSecrets(paths(), store.secrets.key)
-  expect(await (await own.get()).redis.ping()).toBe('PONG')
+  expect(await (await connection.get()).redis.ping()).toBe('PONG')
 })
 
-test('Redis hangs: neither an open connection nor a new one is waited for past its limits', async () => {
-  own = reader({ connectMs: 300, commandMs: 500 })
-  const answers = () => until('it answers', async () => (await (await own.get()).redis.ping()) === 'PONG')
-  await answers()
-  const { redis } = await own.get()
-  await whileItHangs(async () => {
-    await expect(redis.ping()).rejects.toThrow(/^\S+ did not answer within [\d.]+ s$/)
-    own.drop()
-    // All who ask share this one as well, and what is given up is not left open.
-    const asked = await Promise.allSettled([own.get(), own.get()])
-    expect(asked.map((one) => (one as PromiseRejectedResult).reason.message)).toEqual([
-      `${paths().redisSocket} did not answer in time`,
-      `${paths().redisSocket} did not answer in time`,
+test('times out on both open and new connections when Redis hangs', async () => {
+  connection = createReader({ connectMs: 300, commandMs: 500 })
+  const waitForPong = () =>
+    until('Redis responds', async () => (await (await connection.get()).redis.ping()) === 'PONG')
+  await waitForPong()
+  const { redis } = await connection.get()
+  await whileSuspended(async () => {
+    await expect(redis.ping()).rejects.toThrow(/^\S+ did not respond within [\d.]+ s$/)
+    connection.drop()
+    // Concurrent callers share this attempt too, and the abandoned connection is closed.
+    const results = await Promise.allSettled([connection.get(), connection.get()])
+    expect(results.map((item) => (item as PromiseRejectedResult).reason.message)).toEqual([
+      `${paths().redisSocket} did not respond in time`,
+      `${paths().redisSocket} did not respond in time`,
     ])
   })
-  await answers()
-  await until('one is left', async () => (await connections()) === 1)
+  await waitForPong()
+  await until('one connection is open', async () => (await countConnections()) === 1)
 })
 
-test('closed while it is being opened: who waits is told, nothing stays open, and nothing is opened again', async () => {
-  const opening = expect(own.get()).rejects.toThrow('the connection to Redis was closed by this process')
-  own.close()
+test('close during an attempt rejects the waiting caller, and leaves no connection open', async () => {
+  const opening = expect(connection.get()).rejects.toThrow(
+    'the connection to Redis was closed by this process',
+  )
+  connection.close()
   await opening
-  await noneIsLeft()
-  await expect(own.get()).rejects.toThrow('the connection to Redis was closed by this process')
-  expect(await connections()).toBe(0)
+  await waitForNoConnections()
+  await expect(connection.get()).rejects.toThrow('the connection to Redis was closed by this process')
+  expect(await countConnections()).toBe(0)
 })
 
-test('given up while it is being opened, the next who asks gets another', async () => {
-  const opening = expect(own.get()).rejects.toThrow('was closed')
-  own.drop()
-  const next = await own.get()
+test('drop during an attempt gives the next caller a new connection', async () => {
+  const opening = expect(connection.get()).rejects.toThrow('was closed')
+  connection.drop()
+  const next = await connection.get()
   await opening
   expect(await next.redis.ping()).toBe('PONG')
-  await until('one is left', async () => (await connections()) === 1)
+  await until('one connection is open', async () => (await countConnections()) === 1)
 })

@@ -8,16 +8,16 @@ import { createAgentDialer } from '../../../../src/store/ingest/dial.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { startStore } from '../../../support/redis.ts'
 
-test('an agent whose handshake is cut off, as by a promotion, comes to the same port again', async () => {
+test('an agent retries the TLS port when its handshake is cut off, as by a promotion', async () => {
   const store = await startStore()
   const [host, port] = [freshAddresses()[0]!, toTlsPort(REDIS_PORT)]
   let connections = 0
-  const way = createServer((socket) => {
+  const proxy = createServer((socket) => {
     if (connections++ === 0) socket.destroy()
     else pipeline(socket, connect({ host: store.address!, port }), socket, () => {})
   })
-  onTestFinished(() => store.stop().finally(() => way.close()))
-  await once(way.listen({ host, port }), 'listening')
+  onTestFinished(() => store.stop().finally(() => proxy.close()))
+  await once(proxy.listen({ host, port }), 'listening')
   // The agent's own timeouts would make this a test of the machine's speed.
   const dial = createAgentDialer(
     { isPinned: () => true, verifyOrPin: () => {} },

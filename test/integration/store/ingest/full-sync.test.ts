@@ -9,21 +9,21 @@ beforeAll(async () => {
 })
 afterAll(() => store.stop())
 
-test('a row that goes and comes back while a full reading is sent is there after it', async () => {
+test('a row that is deleted and re-added during a full sync survives it', async () => {
   const network = await store.as()
   await network.call('FCALL', 'netq_hello', 0, 'leaf01', 'aa', 'bb', 1000)
   const row = '{"mtu":1}'
-  const seen = (key: string) => batchLines.syncRow('link', key, row)
+  const syncRow = (key: string) => batchLines.syncRow('link', key, row)
   const payloads = [
-    [batchLines.beginSync('link'), seen('a'), seen('b')],
-    // In one batch with rows of the reading, and in batches of their own.
-    [batchLines.delete('link', 'a'), seen('c'), batchLines.put('link', 'a', row)],
+    [batchLines.beginSync('link'), syncRow('a'), syncRow('b')],
+    // Once in the same batch as sync rows, and once in separate batches.
+    [batchLines.delete('link', 'a'), syncRow('c'), batchLines.put('link', 'a', row)],
     [batchLines.delete('link', 'b')],
     [batchLines.put('link', 'b', row)],
     [batchLines.endSync('link')],
   ]
   const batches = payloads.flatMap((lines, i) => [i, i + 1, 2000, '', lines.join('\n')])
   await network.call('FCALL', 'netq_push', 0, 'leaf01', 'bb', ...batches)
-  const held = await store.admin.hkeys(buildStoreKeys(store.secrets.prefix).state('link', 'leaf01'))
-  expect(held.sort()).toEqual(['a', 'b', 'c'])
+  const storedKeys = await store.admin.hkeys(buildStoreKeys(store.secrets.prefix).state('link', 'leaf01'))
+  expect(storedKeys.sort()).toEqual(['a', 'b', 'c'])
 })

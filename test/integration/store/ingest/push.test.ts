@@ -32,19 +32,21 @@ afterAll(() => store.stop())
 
 const put = (key: string, mtu: number, table = 'link') => batchLines.put(table, key, `{"mtu":${mtu}}`)
 
-/** Batches with these payloads, the first behind `mark`. */
-function batchesOf(payloads: readonly string[], mark = 0): Batch[] {
-  return payloads.map((payload, i) => ({ prev: mark + i, seq: mark + i + 1, time: 2000, payload }))
+/** Builds consecutive batches that follow `lastSeq`. */
+function buildBatches(payloads: readonly string[], lastSeq = 0): Batch[] {
+  return payloads.map((payload, i) => ({ prev: lastSeq + i, seq: lastSeq + i + 1, time: 2000, payload }))
 }
 
-/** An agent of its own that has said hello, and what the store holds of it. */
-async function agent() {
+/** Registers a new host, and returns helpers to push to it and to read its state and log. */
+async function createAgent() {
   const host = `spine${++hosts}`
   await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', 1000)
   const log = async () => (await readLog(store.admin, keys.log)).filter((entry) => entry.host === host)
   const state = async (table = 'link') => {
-    const held = await store.admin.hgetall(keys.state(table, host))
-    return Object.fromEntries(Object.entries(held).map(([key, text]) => [key, parseStoredRowText(text).row]))
+    const stored = await store.admin.hgetall(keys.state(table, host))
+    return Object.fromEntries(
+      Object.entries(stored).map(([key, text]) => [key, parseStoredRowText(text).row]),
+    )
   }
   const push = async (batches: readonly Batch[], resent = '') => {
     const args = batches.flatMap(({ prev, seq, time, payload }) => [prev, seq, time, resent, payload])
@@ -55,11 +57,11 @@ async function agent() {
 }
 
 describe('netq_push', () => {
-  test('numbers go on one by one, or by the gap that says what is lost, and no gap takes all of them', async () => {
-    const { push, log } = await agent()
+  test('requires consecutive numbers or a matching gap line, and limits the size of a gap', async () => {
+    const { push, log } = await createAgent()
     const send = (seq: number, payload: string) => push([{ prev: 1, seq, time: 2000, payload }])
-    expect(await push(batchesOf([put('a', 1)]))).toEqual(['OK', 1])
-    const why = 'its number is not the next one, and it is no gap'
+    expect(await push(buildBatches([put('a', 1)]))).toEqual(['OK', 1])
+    const reason = 'its number is not the next one, and it is no gap'
     const last = 2 ** 53 - 1
     for (const [seq, payload] of [
       [last, put('a', 2)],
@@ -69,7 +71,7 @@ describe('netq_push', () => {
       [9, `${batchLines.gap(2, 9, 'lost')}\n${put('a', 2)}`],
       [last, batchLines.gap(2, last, 'all of them')],
     ] as const)
-      expect(await send(seq, payload)).toEqual(['REFUSED', 1, String(seq), why])
+      expect(await send(seq, payload)).toEqual(['REFUSED', 1, String(seq), reason])
     expect(await send(9, batchLines.gap(2, 9, 'lost'))).toEqual(['OK', 9])
     expect((await log()).map(({ prev, seq }) => [prev, seq])).toEqual([
       [0, 1],
@@ -77,11 +79,11 @@ describe('netq_push', () => {
     ])
   })
 
-  test('applies batches in their order, each an entry of the log, and counts each', async () => {
-    const { push, log, state } = await agent()
+  test('applies batches in order, and logs and counts each one', async () => {
+    const { push, log, state } = await createAgent()
     const before = Number(await store.admin.get(keys.applied))
     const payloads = [put('a', 1), `${put('a', 2)}\n${put('b', 1)}`, batchLines.delete('link', 'b')]
-    expect(await push(batchesOf(payloads))).toEqual(['OK', 3])
+    expect(await push(buildBatches(payloads))).toEqual(['OK', 3])
     expect((await log()).map(({ prev, seq, text }) => [prev, seq, text])).toEqual(
       payloads.map((text, i) => [i, i + 1, text]),
     )
@@ -90,9 +92,9 @@ describe('netq_push', () => {
     expect(Number(await store.admin.get(keys.applied))).toBe(before + 3)
   })
 
-  test('skips what it has, and notes what was sent before', async () => {
-    const { push, log } = await agent()
-    const batches = batchesOf([put('a', 1), put('a', 2), put('a', 3)])
+  test('skips batches that were already applied, and flags resent ones', async () => {
+    const { push, log } = await createAgent()
+    const batches = buildBatches([put('a', 1), put('a', 2), put('a', 3)])
     expect(await push(batches.slice(0, 2))).toEqual(['OK', 2])
     expect(await push(batches, 'resent')).toEqual(['OK', 3])
     expect((await log()).map(({ seq, resent }) => [seq, resent])).toEqual([
@@ -102,48 +104,45 @@ describe('netq_push', () => {
     ])
   })
 
-  test('ends at a batch that does not follow, and at one that is malformed; what is before them is applied', async () => {
-    const { push, log } = await agent()
-    const [one, two, three] = batchesOf([put('a', 1), put('a', 2), put('a', 3)])
-    expect(await push([one!, three!])).toEqual(['GAP', 1])
-    expect(await push([two!, { ...three!, payload: 'P\tlink\ta' }, { ...three!, prev: 3, seq: 4 }])).toEqual([
-      'REFUSED',
-      2,
-      '3',
-      'line 1 is not a key and a row',
-    ])
-    expect(await push([{ ...three!, seq: 1.5 }])).toEqual([
+  test('stops at an out-of-order or malformed batch, and keeps the batches before it', async () => {
+    const { push, log } = await createAgent()
+    const [first, second, third] = buildBatches([put('a', 1), put('a', 2), put('a', 3)])
+    expect(await push([first!, third!])).toEqual(['GAP', 1])
+    expect(
+      await push([second!, { ...third!, payload: 'P\tlink\ta' }, { ...third!, prev: 3, seq: 4 }]),
+    ).toEqual(['REFUSED', 2, '3', 'line 1 is not a key and a row'])
+    expect(await push([{ ...third!, seq: 1.5 }])).toEqual([
       'REFUSED',
       2,
       '1.5',
       'the numbers of the batch are not well formed',
     ])
-    expect(await push([three!])).toEqual(['OK', 3])
+    expect(await push([third!])).toEqual(['OK', 3])
     expect((await log()).map(({ seq }) => seq)).toEqual([1, 2, 3])
   })
 
-  test('lets others have their turn: the answered mark says how far it came, and it always comes further', async () => {
-    const { push, log } = await agent()
+  test('stops at the work limit, returns its position, and always makes progress', async () => {
+    const { push, log } = await createAgent()
     const large = Array.from({ length: 1000 }, (_, i) => put(`k${i}`, i, 'route')).join('\n')
-    const batches = batchesOf(Array.from({ length: 5 }, () => large))
+    const batches = buildBatches(Array.from({ length: 5 }, () => large))
     expect(await push(batches)).toEqual(['OK', 2])
     expect(await push(batches.slice(2))).toEqual(['OK', 4])
     expect(await push(batches.slice(4))).toEqual(['OK', 5])
     const ends = ['B\troute', 'E\troute'].join('\n')
     await push([{ prev: 5, seq: 6, time: 2000, payload: large.replaceAll(/k(\d+)/g, 'l$1') }])
-    // The end of a reading looks at 2000 rows; the second of these two waits.
-    expect(await push([...batchesOf([ends, put('a', 1)], 6)])).toEqual(['OK', 7])
+    // Ending the full sync scans 2000 rows, so the second batch is deferred.
+    expect(await push([...buildBatches([ends, put('a', 1)], 6)])).toEqual(['OK', 7])
     expect((await log()).at(-1)!.seq).toBe(7)
   })
 
-  test('is refused to a session that is not the newest', async () => {
-    const { host, push, log } = await agent()
+  test('rejects a superseded session', async () => {
+    const { host, push, log } = await createAgent()
     await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'cc', 1000)
-    await expect(push(batchesOf([put('a', 1)]))).rejects.toThrow(/^FOREIGN/)
+    await expect(push(buildBatches([put('a', 1)]))).rejects.toThrow(/^FOREIGN/)
     expect(await log()).toEqual([])
   })
 
-  test('whatever the batches, and however they are put together, the state and the log are what the model makes of them', async () => {
+  test('matches the reference model for any batches and any grouping of them', async () => {
     const key = fc.constantFrom('a', 'b', 'c')
     const table = fc.constantFrom('link', 'route')
     const row = fc.constantFrom('{"mtu":1}', '{"mtu":2}', '{no row}')
@@ -162,11 +161,11 @@ describe('netq_push', () => {
         fc.array(payload, { minLength: 1, maxLength: 12 }),
         fc.array(fc.integer({ min: 1, max: 5 }), { minLength: 12, maxLength: 12 }),
         async (payloads, sizes) => {
-          const { push, log, state } = await agent()
-          const batches = batchesOf(payloads)
+          const { push, log, state } = await createAgent()
+          const batches = buildBatches(payloads)
           for (let at = 0; at < batches.length; ) {
             const size = sizes[at]!
-            // One more than is new is sent, as after an answer that was not seen.
+            // Resend one batch, as after a lost reply.
             await push(batches.slice(Math.max(0, at - 1), at + size))
             at += size
           }
@@ -177,22 +176,22 @@ describe('netq_push', () => {
             const lines = model.apply(payload)
             const before = lines.map((line) => {
               const [change] = parsePayload(line)
-              const place = change && 'key' in change ? `${change.table}\t${change.key}` : ''
-              const old = place.startsWith('link\t') ? (rows.rows.get(place) ?? '') : ''
+              const rowKey = change && 'key' in change ? `${change.table}\t${change.key}` : ''
+              const old = rowKey.startsWith('link\t') ? (rows.rows.get(rowKey) ?? '') : ''
               rows.apply(line)
               return old
             })
-            return lines.length === 0 ? [] : [{ seq, pairs: pairsOf(lines, before) }]
+            return lines.length === 0 ? [] : [{ seq, pairs: pairWithPrevious(lines, before) }]
           })
           const logged = (await log()).map(({ seq, text, before }) => ({
             seq,
-            pairs: pairsOf(splitPayload(text), before),
+            pairs: pairWithPrevious(splitPayload(text), before),
           }))
           expect(logged).toEqual(expected)
-          const held = new Map<string, string>()
+          const stored = new Map<string, string>()
           for (const name of ['link', 'route'])
-            for (const [key, row] of Object.entries(await state(name))) held.set(`${name}\t${key}`, row)
-          expect(held).toEqual(new Map([...model.rows].sort()))
+            for (const [key, row] of Object.entries(await state(name))) stored.set(`${name}\t${key}`, row)
+          expect(stored).toEqual(new Map([...model.rows].sort()))
         },
       ),
       { numRuns: 150 },
@@ -200,16 +199,13 @@ describe('netq_push', () => {
   })
 })
 
-/**
- * Each line and the row before it, in any order: the end of a reading deletes in the order in which Redis has
- * the rows.
- */
-function pairsOf(lines: readonly string[], before: readonly string[]): string[] {
+/** Pairs each line with its previous row, sorted, because a full sync deletes rows in Redis' hash order. */
+function pairWithPrevious(lines: readonly string[], before: readonly string[]): string[] {
   return lines.map((line, i) => `${line} <- ${before[i] ?? ''}`).sort()
 }
 
-test('a text that is no row harms nobody: it is counted, and all the others are shown', async () => {
-  const [bad, good] = [await agent(), await agent()]
+test('a malformed row is reported and does not hide other rows', async () => {
+  const [bad, good] = [await createAgent(), await createAgent()]
   const texts = [
     '{"mtu":}',
     '{"mtu":NaN}',
@@ -219,19 +215,19 @@ test('a text that is no row harms nobody: it is counted, and all the others are 
     '{\t"a":[1]}',
   ]
   const lines = texts.map((text, i) => batchLines.put('link', `k${i}`, text))
-  expect(await bad.push(batchesOf([[...lines, put('swp1', 7)].join('\n')]))).toEqual(['OK', 1])
-  await good.push(batchesOf([put('swp1', 9)]))
+  expect(await bad.push(buildBatches([[...lines, put('swp1', 7)].join('\n')]))).toEqual(['OK', 1])
+  await good.push(buildBatches([put('swp1', 9)]))
   const reader = await store.reader()
-  const none: string[] = []
-  const [rows = []] = await reader.rows(['link'], [bad.host, good.host], (host) => none.push(host))
+  const reported: string[] = []
+  const [rows = []] = await reader.rows(['link'], [bad.host, good.host], (host) => reported.push(host))
   expect(rows.map(({ hostname, row }) => [hostname, row.mtu])).toEqual([
     [bad.host, 7],
     [good.host, 9],
   ])
-  expect(none).toEqual(texts.map(() => bad.host))
+  expect(reported).toEqual(texts.map(() => bad.host))
 })
 
-describe('a session', () => {
+describe('IngestSession', () => {
   const open = async () =>
     new IngestSession(
       store.address,
@@ -243,34 +239,34 @@ describe('a session', () => {
   const lastEntries = async (n: number) =>
     (await readLog(store.admin, keys.log)).slice(-n).map(({ seq, text, resent }) => ({ seq, text, resent }))
 
-  async function conversation() {
+  async function runSession() {
     const session = await open()
     try {
       expect((await session.hello(Date.now())).lastAppliedSeq).toBe(0)
-      expect((await session.push(batchesOf(payloads), 2)).lastAppliedSeq).toBe(3)
+      expect((await session.push(buildBatches(payloads), 2)).lastAppliedSeq).toBe(3)
       expect(await lastEntries(3)).toEqual(payloads.map((text, i) => ({ seq: i + 1, text, resent: i < 2 })))
-      const odd = [put('a', 4), 'P\tlink\ta', put('a', 5)]
-      const refused = session.push(batchesOf(odd, 3), 0)
-      await expect(refused).rejects.toThrow('the store refused batch 5: line 1 is not a key and a row')
+      const malformed = [put('a', 4), 'P\tlink\ta', put('a', 5)]
+      const refused = session.push(buildBatches(malformed, 3), 0)
+      await expect(refused).rejects.toThrow('the store rejected batch 5: line 1 is not a key and a row')
       await expect(refused).rejects.toBeInstanceOf(BatchRejectedError)
-      await expect(session.push(batchesOf([put('a', 6)], 8), 0)).rejects.toThrow(
-        "batch 9 does not follow the store's mark 4",
+      await expect(session.push(buildBatches([put('a', 6)], 8), 0)).rejects.toThrow(
+        "batch 9 does not follow the store's last applied batch 4",
       )
     } finally {
       session.close()
     }
   }
 
-  test('pushes batches together', conversation)
+  test('pushes several batches in one call', runSession)
 
-  test('pushes them one by one to a master that has no netq_push, with the same outcome', async () => {
-    const former = buildLuaLibrary(store.secrets.prefix)
+  test('falls back to one call per batch if the master has no netq_push', async () => {
+    const legacySource = buildLuaLibrary(store.secrets.prefix)
       .replace("register('netq_push', push)", '')
       .replace(", 'push' }", ' }')
-    expect(former).not.toContain("'push'")
-    await store.admin.call('FUNCTION', 'LOAD', 'REPLACE', former)
+    expect(legacySource).not.toContain("'push'")
+    await store.admin.call('FUNCTION', 'LOAD', 'REPLACE', legacySource)
     try {
-      await conversation()
+      await runSession()
     } finally {
       await store.admin.call('FUNCTION', 'LOAD', 'REPLACE', buildLuaLibrary(store.secrets.prefix))
     }

@@ -8,8 +8,8 @@ beforeEach(async () => {
 })
 afterEach(() => store.stop())
 
-/** So many rows of a table of a host, as the store has them. */
-async function stored(host: string, amount: number): Promise<void> {
+/** Writes `amount` route rows for a host directly to the store. */
+async function storeRoutes(host: string, amount: number): Promise<void> {
   const key = buildStoreKeys(store.secrets.prefix).state('route', host)
   for (let i = 0; i < amount; i += 10_000) {
     const fields: string[] = []
@@ -18,31 +18,31 @@ async function stored(host: string, amount: number): Promise<void> {
     await store.admin.hset(key, ...fields)
   }
 }
-/** How often Redis was asked so, and at most how many rows it then gave out at once. */
-async function calls(command: string): Promise<number> {
+/** Returns how many times Redis has run a command. */
+async function countCalls(command: string): Promise<number> {
   const stats = await store.admin.info('commandstats')
   return Number(new RegExp(`cmdstat_${command}:calls=(\\d+)`).exec(stats)?.[1] ?? 0)
 }
 
-test('rows are read in portions, so that Redis answers others in between; each comes once, by its host', async () => {
+test('reads a large table in pages, and returns every row exactly once', async () => {
   const amounts = { few: 3, huge: 60_000, half: 4000, other: 2000, none: 0, last: 1 }
-  for (const [host, amount] of Object.entries(amounts)) await stored(host, amount)
+  for (const [host, amount] of Object.entries(amounts)) await storeRoutes(host, amount)
   const reader = await store.reader()
   const hosts = Object.keys(amounts)
   const [rows = []] = await reader.rows(['route'], hosts)
   for (const [host, amount] of Object.entries(amounts)) {
-    const its = rows.filter(({ hostname }) => hostname === host)
-    expect(new Set(its.map(({ row }) => row.prefix)).size, host).toBe(amount)
-    expect(its, host).toHaveLength(amount)
+    const hostRows = rows.filter(({ hostname }) => hostname === host)
+    expect(new Set(hostRows.map(({ row }) => row.prefix)).size, host).toBe(amount)
+    expect(hostRows, host).toHaveLength(amount)
   }
-  // The large one in portions, and the others together.
-  expect(await calls('hscan')).toBeGreaterThanOrEqual(12)
-  expect(await calls('hvals')).toBe(4)
+  // The large table is scanned in pages, and the others are read whole.
+  expect(await countCalls('hscan')).toBeGreaterThanOrEqual(12)
+  expect(await countCalls('hvals')).toBe(4)
 })
 
-test('rows are read by their keys where only some are wanted: the others are not given out, and take no room', async () => {
+test('with a key filter, fetches only the matching rows', async () => {
   for (const [host, amount] of Object.entries({ few: 3000, huge: 60_000, none: 3 }))
-    await stored(host, amount)
+    await storeRoutes(host, amount)
   const reader = await store.reader()
   const isWanted = (key: string) => key.endsWith(' 7') || key.endsWith(' 2999')
   const [rows = []] = await reader.rows(['route'], ['few', 'huge', 'none'], undefined, isWanted)
@@ -52,10 +52,10 @@ test('rows are read by their keys where only some are wanted: the others are not
     'huge p2999',
     'huge p7',
   ])
-  expect([await calls('hvals'), await calls('hkeys'), await calls('hmget')]).toEqual([0, 2, 1])
+  expect([await countCalls('hvals'), await countCalls('hkeys'), await countCalls('hmget')]).toEqual([0, 2, 1])
 })
 
-test('rows of a megabyte are read few at a time: Redis does not give out all of them at once', async () => {
+test("reads megabyte rows in small pages, to stay within Redis' output limit", async () => {
   const { admin, secrets } = store
   const { state } = buildStoreKeys(secrets.prefix)
   const long = `1 2 ${JSON.stringify({ prefix: 'p'.repeat(1_000_000) })}`
@@ -66,7 +66,7 @@ test('rows of a megabyte are read few at a time: Redis does not give out all of 
   expect(rows).toHaveLength(30)
 })
 
-test('one answer has 64 MiB of rows: the host with most of them gives way, and is named', async () => {
+test('limits a result to 64 MiB by dropping the largest host, and reports it', async () => {
   const { admin, secrets } = store
   const { state } = buildStoreKeys(secrets.prefix)
   const long = `1 2 ${JSON.stringify({ interface: 'x'.repeat(1_000_000) })}`
@@ -75,29 +75,31 @@ test('one answer has 64 MiB of rows: the host with most of them gives way, and i
     await admin.hset(state('link', host), 'swp1', '1 2 {"interface":"swp1"}')
   const missing: string[] = []
   const read = async (...hosts: string[]) =>
-    (await store.reader()).rows(['route', 'link'], hosts, (host, why) => missing.push(`${host} ${why}`))
+    (await store.reader()).rows(['route', 'link'], hosts, (host, reason) => missing.push(`${host} ${reason}`))
   const [routes = [], links = []] = await read('rogue', 'leaf02', 'leaf01')
   expect([...routes, ...links].map(({ hostname }) => hostname)).toEqual(['leaf02', 'leaf01'])
   expect(missing).toEqual(['rogue no-room'])
-  // Asked for alone it has what there is room for.
+  // When queried alone, the host gets the rows that fit.
   expect((await read('rogue')).flat()).toHaveLength(68)
   expect(missing).toEqual(['rogue no-room', 'rogue no-room'])
 })
 
-test('one that grows and shrinks while it is read shows what was there all the time, once', async () => {
-  await stored('huge', 20_000)
+test('returns each stable row exactly once from a table that changes during the scan', async () => {
+  await storeRoutes('huge', 20_000)
   const key = buildStoreKeys(store.secrets.prefix).state('route', 'huge')
   const reader = await store.reader()
-  const reading = reader.rows(['route'], ['huge'])
-  let over = false
-  void reading.finally(() => {
-    over = true
+  const pendingRead = reader.rows(['route'], ['huge'])
+  let isDone = false
+  void pendingRead.finally(() => {
+    isDone = true
   })
-  for (let n = 0; !over; n++) {
+  for (let n = 0; !isDone; n++) {
     await store.admin.hset(key, ...Array.from({ length: 200 }, (_, i) => [`new ${n} ${i}`, '1 2 {}']).flat())
     await store.admin.hdel(key, `huge ${n % 10_000}`)
   }
-  const prefixes = (await reading).flat().flatMap(({ row }) => (row.prefix === undefined ? [] : [row.prefix]))
+  const prefixes = (await pendingRead)
+    .flat()
+    .flatMap(({ row }) => (row.prefix === undefined ? [] : [row.prefix]))
   expect(new Set(prefixes).size).toBe(prefixes.length)
   for (let n = 10_000; n < 20_000; n++) expect(prefixes.includes(`p${n}`), `p${n}`).toBe(true)
 })

@@ -17,29 +17,30 @@ beforeEach(async () => {
 })
 afterEach(() => store.stop())
 
-/** A host with two tables, of which a full reading of one is under way. */
-async function host(name: string): Promise<void> {
+/** Creates a host with two tables and a full sync in progress. */
+async function createHost(name: string): Promise<void> {
   await network.call('FCALL', 'netq_hello', 0, name, 'aa', 'bb', Date.now())
   const payload = [batchLines.put('link', 'swp1', '{"mtu":1500}'), batchLines.put('a-made-up-one', 'x', '{}')]
-  const reading = [batchLines.beginSync('route'), batchLines.syncRow('route', 'r1', '{}')]
-  await network.call('FCALL', 'netq_push', 0, name, 'bb', 0, 1, 5, '', [...payload, ...reading].join('\n'))
+  const fullSync = [batchLines.beginSync('route'), batchLines.syncRow('route', 'r1', '{}')]
+  await network.call('FCALL', 'netq_push', 0, name, 'bb', 0, 1, 5, '', [...payload, ...fullSync].join('\n'))
 }
-/** As if it had not been heard for so long. */
-async function silentFor(name: string, ms: number): Promise<void> {
+/** Backdates the host's last heartbeat. */
+async function makeSilent(name: string, ms: number): Promise<void> {
   await store.admin.hset(keys.agent(name), 'seen', Date.now() - ms)
 }
 const remove = (...hosts: string[]) => removeHosts(store.admin, store.secrets.prefix, 1, hosts)
-const keysOf = async (name: string) => (await store.admin.keys('*')).filter((key) => key.endsWith(`:${name}`))
+const listHostKeys = async (name: string) =>
+  (await store.admin.keys('*')).filter((key) => key.endsWith(`:${name}`))
 
-test('a silent host is gone with all that is stored of it, and the log says so; the others stay', async () => {
-  await host('leaf01')
-  await host('leaf02')
-  await host('leaf011')
-  const others = await keysOf('leaf011')
-  await silentFor('leaf01', 95_000)
+test('removes a silent host with all its keys, logs it, and leaves other hosts alone', async () => {
+  await createHost('leaf01')
+  await createHost('leaf02')
+  await createHost('leaf011')
+  const others = await listHostKeys('leaf011')
+  await makeSilent('leaf01', 95_000)
   expect(await remove('leaf01', 'leaf02', 'leaf03')).toEqual({ gone: ['leaf01'], heard: ['leaf02'] })
-  expect(await keysOf('leaf01')).toEqual([])
-  expect(await keysOf('leaf011')).toEqual(others)
+  expect(await listHostKeys('leaf01')).toEqual([])
+  expect(await listHostKeys('leaf011')).toEqual(others)
   const reader = await store.reader()
   expect((await reader.agents()).map(({ hostname }) => hostname)).toEqual(['leaf011', 'leaf02'])
   expect(await reader.rows(['link'], ['leaf01'])).toEqual([[]])
@@ -48,14 +49,14 @@ test('a silent host is gone with all that is stored of it, and the log says so; 
   expect(parsePayload(log[1]!.text)).toEqual([{ op: 'X', reason: 'decommissioned' }])
 })
 
-test('one with a slow heartbeat is silent later, and one that comes again starts over', async () => {
-  await host('slow')
+test('waits longer for a host with a slow heartbeat, and a returning host starts over', async () => {
+  await createHost('slow')
   await network.call('FCALL', 'netq_beat', 0, 'slow', 'bb', Date.now(), '{"heartbeatMs":60000}')
-  await silentFor('slow', 170_000)
+  await makeSilent('slow', 170_000)
   expect(await remove('slow')).toEqual({ gone: [], heard: ['slow'] })
-  await silentFor('slow', 185_000)
+  await makeSilent('slow', 185_000)
   expect(await remove('slow')).toEqual({ gone: ['slow'], heard: [] })
-  // What its agent still has on the way is refused, and it has to read everything again.
+  // Batches still in flight are rejected, and the agent must start with a full sync.
   const late = network.call(
     'FCALL',
     'netq_push',
@@ -81,11 +82,11 @@ test('one with a slow heartbeat is silent later, and one that comes again starts
   ])
 })
 
-test('nobody on the network can do that, nor say in a batch that it was done', async () => {
-  await host('leaf01')
-  await silentFor('leaf01', 95_000)
+test('a network client can neither decommission a host nor forge the log line', async () => {
+  await createHost('leaf01')
+  await makeSilent('leaf01', 95_000)
   await expect(network.call('FCALL', 'netq_decommission', 0, 'leaf01', 'link')).rejects.toThrow()
-  expect(await keysOf('leaf01')).not.toEqual([])
-  const said = network.call('FCALL', 'netq_push', 0, 'leaf01', 'bb', 1, 2, 6, '', 'X\tdecommissioned')
-  expect(((await said) as string[]).slice(0, 2)).toEqual(['REFUSED', '1'])
+  expect(await listHostKeys('leaf01')).not.toEqual([])
+  const forged = network.call('FCALL', 'netq_push', 0, 'leaf01', 'bb', 1, 2, 6, '', 'X\tdecommissioned')
+  expect(((await forged) as string[]).slice(0, 2)).toEqual(['REFUSED', '1'])
 })

@@ -30,14 +30,14 @@ const add = (name: string, text: string): TokenEdit => ({
   digest: hashApiToken(text),
   token: { name, created: 7, by: 'alice on 10.0.0.5' },
 })
-const edit = (one: TokenEdit) => applySettingEdit(store.admin, 1, one)
-/** As netqd reads. */
+const edit = (item: TokenEdit) => applySettingEdit(store.admin, 1, item)
+/** Connects as the read-only user, like netqd. */
 async function asReader() {
   const redis = await store.as({ username: READER_USER, password: store.secrets.reader })
   return { redis, keys }
 }
 
-test('a token is found by its text and by nothing else, until it is deleted', async () => {
+test('an API token is found only by its exact value, until it is deleted', async () => {
   const text = generateApiToken()
   expect(await edit(add('dashboard', text))).toBe('OK')
   const reader = await asReader()
@@ -50,7 +50,7 @@ test('a token is found by its text and by nothing else, until it is deleted', as
   expect(await edit({ do: 'del', name: 'dashboard' })).toBe('UNKNOWN')
 })
 
-test('there is one of a name, and a hundred at most', async () => {
+test('token names are unique, and there are at most 100 tokens', async () => {
   expect(await edit(add('a', generateApiToken()))).toBe('OK')
   expect(await edit(add('a', generateApiToken()))).toBe('TAKEN')
   for (let i = 1; i < 100; i++) await edit(add(`t${i}`, generateApiToken()))
@@ -58,22 +58,22 @@ test('there is one of a name, and a hundred at most', async () => {
   expect(await readApiTokens(await asReader())).toHaveLength(100)
 })
 
-test('a moment has a name of its own, and is found by it', async () => {
-  const named = (name: string, time: number) => ({ name, time, created: 7, by: 'alice on 10.0.0.5' })
-  const moment = named('before-upgrade', 5)
-  expect(await edit({ do: 'add-moment', moment })).toBe('OK')
-  expect(await edit({ do: 'add-moment', moment: named('before-upgrade', 6) })).toBe('TAKEN')
-  expect(await edit({ do: 'add-moment', moment: named('outage', 4) })).toBe('OK')
+test('a snapshot has a unique name, and is found by it', async () => {
+  const buildSnapshot = (name: string, time: number) => ({ name, time, created: 7, by: 'alice on 10.0.0.5' })
+  const snapshot = buildSnapshot('before-upgrade', 5)
+  expect(await edit({ do: 'add-moment', moment: snapshot })).toBe('OK')
+  expect(await edit({ do: 'add-moment', moment: buildSnapshot('before-upgrade', 6) })).toBe('TAKEN')
+  expect(await edit({ do: 'add-moment', moment: buildSnapshot('outage', 4) })).toBe('OK')
   const reader = await asReader()
-  expect(await readNamedSnapshot(reader, 'before-upgrade')).toEqual(moment)
-  expect(await readNamedSnapshots(reader)).toMatchObject([{ name: 'outage' }, moment])
+  expect(await readNamedSnapshot(reader, 'before-upgrade')).toEqual(snapshot)
+  expect(await readNamedSnapshots(reader)).toMatchObject([{ name: 'outage' }, snapshot])
   expect(await readApiTokens(reader)).toEqual([])
   expect(await edit({ do: 'del-moment', name: 'before-upgrade' })).toBe('OK')
   expect(await edit({ do: 'del-moment', name: 'before-upgrade' })).toBe('UNKNOWN')
   expect(await readNamedSnapshot(reader, 'before-upgrade')).toBeUndefined()
 })
 
-test('a suppression is kept with all that it says, for whoever answers questions', async () => {
+test('a suppression is stored in full and is visible to readers', async () => {
   const suppression = { name: 'spare', created: 7, by: 'alice on 10.0.0.5', check: 'bgp', about: 'swp3*' }
   expect(await edit({ do: 'add-suppression', suppression })).toBe('OK')
   expect(await edit({ do: 'add-suppression', suppression })).toBe('TAKEN')
@@ -82,7 +82,7 @@ test('a suppression is kept with all that it says, for whoever answers questions
   expect(await readSuppressions(await asReader())).toEqual([])
 })
 
-test('neither the network nor a service can make one', async () => {
+test('neither a network client nor a service can create a token', async () => {
   const args = ['tokens', 'add', 'mine', randomBytes(32).toString('hex'), '{"name":"mine"}']
   const notifier = { username: NOTIFIER_USER, password: store.secrets.notifier }
   const reader = { username: READER_USER, password: store.secrets.reader }
@@ -94,8 +94,8 @@ test('neither the network nor a service can make one', async () => {
   expect(await store.admin.exists(keys.tokens)).toBe(0)
 })
 
-test('a restore brings no token back, and takes none away', async () => {
-  const [old, now] = [generateApiToken(), generateApiToken()]
+test('a restore neither revives nor removes tokens', async () => {
+  const [old, current] = [generateApiToken(), generateApiToken()]
   const restore = async () => {
     const call = (...args: string[]) => store.admin.call('FCALL', 'netq_restore', 0, ...args)
     await call('begin', 'id1')
@@ -104,13 +104,13 @@ test('a restore brings no token back, and takes none away', async () => {
     await call('swap', 'id1', 'a backup')
     return readApiTokens(await asReader())
   }
-  // It was deleted since the backup was made.
+  // The token was deleted after the backup was made.
   expect(await restore()).toEqual([])
-  await edit(add('now', now))
+  await edit(add('now', current))
   expect(await restore()).toMatchObject([{ name: 'now' }])
 })
 
-test('a suppression that is over gives up its name, and its place', async () => {
+test('an expired suppression frees its name and its slot', async () => {
   await store.admin.del(keys.suppressions)
   const suppress = (name: string, until = Date.now() + 3_600_000) =>
     edit({ do: 'add-suppression', suppression: { name, check: 'bgp', created: 7, by: 'alice', until } })

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { post } from '../../../../../src/cli/core/http-client.ts'
+import { postToDaemon } from '../../../../../src/cli/core/http-client.ts'
 import type { ServerReport } from '../../../../../src/model/cluster/report.ts'
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import { ApiError, apiErrors } from '../../../../../src/model/messages/errors.ts'
@@ -29,21 +29,21 @@ import {
   sentinel,
 } from '../../../../support/server/model/reports.ts'
 
-/** A server that sees just this; it stands for cts-auth, whose commands are asked here how they end. */
-function seeing(reports: readonly ServerReport[]): AdminApiDeps {
-  const [mine, ...others] = reports
+/** Fake cts-auth dependencies that see exactly these reports. */
+function createDeps(reports: readonly ServerReport[]): AdminApiDeps {
+  const [localReport, ...others] = reports
   const peers = new Map(others.map((report) => [report.ip, { report }]))
   return {
     self: A,
     address: A,
     controller: {
-      report: async () => mine,
+      report: async () => localReport,
       askPeers: async () => peers,
       hurry: () => {},
       cancel: () => {},
       doing: said('its work'),
     },
-    state: { desired: mine!.desired },
+    state: { desired: localReport!.desired },
     peers: { hurry: async () => {} },
     renewSentinel: async () => {},
   } as unknown as AdminApiDeps
@@ -54,9 +54,9 @@ const working = {
   [B]: { redis: following(A), sentinel: sentinel(A) },
   [C]: { redis: following(A), sentinel: sentinel(A) },
 }
-const cluster = () => seeing(healthy(A, working)(A))
+const cluster = () => createDeps(healthy(A, working)(A))
 
-describe('how long nothing happens is by the clock of the test', () => {
+describe('timeouts, with a fake clock', () => {
   beforeEach(() => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] })
   })
@@ -64,56 +64,60 @@ describe('how long nothing happens is by the clock of the test', () => {
     vi.useRealTimers()
   })
 
-  /** How a command ends that is given a minute. */
-  async function ended(command: (say: EmitProgress) => Promise<number>) {
-    const said: string[] = []
-    const exit = command((step) => said.push(progressSteps.format(step)))
+  /** Runs a command for one simulated minute, and returns its exit status and output. */
+  async function runToEnd(command: (emit: EmitProgress) => Promise<number>) {
+    const output: string[] = []
+    const exit = command((step) => output.push(progressSteps.format(step)))
     await vi.advanceTimersByTimeAsync(60_000)
-    return { exit: await exit, said: said.join('\n') }
+    return { exit: await exit, said: output.join('\n') }
   }
 
-  test('a command that waits says for what, and every 10 s for how long already', async () => {
-    const said: string[] = []
-    const telling = new ProgressReporter((step) => said.push(progressSteps.format(step)))
-    const why = unreachableReasons.create('not-running', { server: C })
-    const doing = controllerReasons.create('waiting-for-server', { server: C, why })
+  test('a waiting command prints the reason, then the elapsed time every 10 s', async () => {
+    const output: string[] = []
+    const progress = new ProgressReporter((step) => output.push(progressSteps.format(step)))
+    const reason = unreachableReasons.create('not-running', { server: C })
+    const doing = controllerReasons.create('waiting-for-server', { server: C, why: reason })
     for (let second = 0; second < 25; second++) {
-      telling.reportMasterActivity(healthy(A, { [A]: { ...working[A], doing } })(A))
+      progress.reportMasterActivity(healthy(A, { [A]: { ...working[A], doing } })(A))
       await vi.advanceTimersByTimeAsync(1000)
     }
     const waits = `  ${A}: waiting for ${C}: cts-auth on ${C} is not running`
-    expect(said).toEqual([waits, `${waits} (10 s so far)`, `${waits} (20 s so far)`])
+    expect(output).toEqual([waits, `${waits} (10 s so far)`, `${waits} (20 s so far)`])
   })
 
-  test('a master whose successor does not take over in time: not known', async () => {
-    const { exit, said } = await ended((say) => stepDown(cluster(), say))
-    expect(said).toContain(`${B} did not take over within 12 s`)
+  test('step-down is indeterminate if the successor is not promoted in time', async () => {
+    const { exit, said: output } = await runToEnd((emit) => stepDown(cluster(), emit))
+    expect(output).toContain(`${B} did not take over within 12 s`)
     expect(exit).toBe(EXIT.indeterminate)
   })
 
-  test('a Sentinel that was renewed and does not know the others: not known', async () => {
-    const lonely = { ...working, [A]: { ...working[A], sentinel: sentinel(A, { others: 1 }) } }
-    const { exit, said } = await ended((say) => resetCluster(seeing(healthy(A, lonely)(A)), true, say))
-    expect(said).toContain(`The Sentinel of ${A} does not know the others within 15 s`)
+  test('reset-cluster is indeterminate if a restarted Sentinel does not discover the others', async () => {
+    const isolated = { ...working, [A]: { ...working[A], sentinel: sentinel(A, { others: 1 }) } }
+    const { exit, said: output } = await runToEnd((emit) =>
+      resetCluster(createDeps(healthy(A, isolated)(A)), true, emit),
+    )
+    expect(output).toContain(`The Sentinel of ${A} does not know the others within 15 s`)
     expect(exit).toBe(EXIT.indeterminate)
   })
 
-  test('a change that another server does not confirm to take back: not known', async () => {
+  test('cancel is indeterminate if the origin server does not confirm', async () => {
     const proposal = { id: 'x', order: [C, A, B], base: 1, at: 0 }
-    const asked = healthy(A, { ...working, [B]: { ...working[B], proposal } })(A)
-    const parts = seeing(asked)
+    const reports = healthy(A, { ...working, [B]: { ...working[B], proposal } })(A)
+    const deps = createDeps(reports)
     const peers = { cancel: async () => Promise.reject(new Error('no answer within 1.2 s')) }
-    const { exit, said } = await ended((say) => cancelPendingChanges({ ...parts, peers } as never, say))
-    expect(said).toContain(`${B} has not confirmed that it is taken back: no answer within 1.2 s`)
+    const { exit, said: output } = await runToEnd((emit) =>
+      cancelPendingChanges({ ...deps, peers } as never, emit),
+    )
+    expect(output).toContain(`${B} has not confirmed that it is taken back: no answer within 1.2 s`)
     expect(exit).toBe(EXIT.indeterminate)
   })
 })
 
-test('what is refused, or there is nothing to do for, ends as it should', async () => {
-  const single = seeing([member(A, { desired: undefined, redis: asMaster({ replicas: [] }) })])
+test('step-down and reset fail on a standalone server, and step-down succeeds on a replica', async () => {
+  const single = createDeps([member(A, { desired: undefined, redis: asMaster({ replicas: [] }) })])
   expect(await stepDown(single, () => {})).toBe(EXIT.negative)
   expect(await resetCluster(single, true, () => {})).toBe(EXIT.negative)
-  const replica = seeing([
+  const replica = createDeps([
     member(A, { redis: following(B) }),
     member(B, { redis: asMaster({ replicas: online(A, C) }) }),
   ])
@@ -122,36 +126,36 @@ test('what is refused, or there is nothing to do for, ends as it should', async 
 })
 
 describe('an operation that throws', () => {
-  let folder: string
+  let directory: string
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'exit-'))
+    directory = mkdtempSync(join(tmpdir(), 'exit-'))
   })
-  afterEach(() => rmSync(folder, { recursive: true, force: true }))
+  afterEach(() => rmSync(directory, { recursive: true, force: true }))
 
-  /** The answer to `step-down` whose look at the servers throws this. */
-  async function answer(error: Error, body = {}): Promise<string> {
-    const parts = cluster()
-    Object.assign(parts.controller, { report: async () => Promise.reject(error) })
-    const api = createAdminApi(parts)
-    const socket = join(folder, 'socket')
+  /** Returns the response to `step-down` when polling the cluster throws `error`. */
+  async function requestStepDown(error: Error, body = {}): Promise<string> {
+    const deps = cluster()
+    Object.assign(deps.controller, { report: async () => Promise.reject(error) })
+    const api = createAdminApi(deps)
+    const socket = join(directory, 'socket')
     await api.listen({ path: socket })
     try {
       let text = ''
-      for await (const part of (await post(socket, '/v1/step-down', body, 5000)).body) text += part
+      for await (const part of (await postToDaemon(socket, '/v1/step-down', body, 5000)).body) text += part
       return text
     } finally {
       await api.close()
     }
   }
 
-  test('by a fault: it is not known whether anything was changed, and that is said', async () => {
-    expect(await answer(new Error('Redis hung up'))).toBe(
+  test('reports a failure, and that the outcome is unknown', async () => {
+    expect(await requestStepDown(new Error('Redis hung up'))).toBe(
       `Redis hung up.\nIt is not known whether anything was changed; look with: netq config ts show server\n${EXIT_LINE_PREFIX}2\n`,
     )
   })
 
-  test('each step is a line of JSON for who asks for that, and so is the exit status', async () => {
-    const lines = (await answer(new Error('Redis hung up'), { json: true })).split('\n')
+  test('prints each step and the exit status as a JSON line if JSON is requested', async () => {
+    const lines = (await requestStepDown(new Error('Redis hung up'), { json: true })).split('\n')
     expect(lines.slice(0, 3).map((line) => JSON.parse(line))).toEqual([
       { code: 'failed', facts: { problem: 'Redis hung up' }, sentence: 'Redis hung up.' },
       { code: 'not-known', facts: {}, sentence: progressSteps.format(progressSteps.create('not-known')) },
@@ -160,8 +164,8 @@ describe('an operation that throws', () => {
     expect(lines[3]).toBe(`${EXIT_LINE_PREFIX}2`)
   })
 
-  test('by a refusal: no, and nothing was changed', async () => {
-    expect(await answer(new ApiError(apiErrors.create('change-under-way')))).toBe(
+  test('reports an ApiError, and that nothing was changed', async () => {
+    expect(await requestStepDown(new ApiError(apiErrors.create('change-under-way')))).toBe(
       `Another change is under way on this server. Nothing was changed.\n${EXIT_LINE_PREFIX}1\n`,
     )
   })

@@ -7,8 +7,8 @@ import { told } from '../../../../support/server/model/reports.ts'
 const order = ['10.0.0.5', '10.0.0.6', '10.0.0.7'] as const
 const [a, b, c] = order
 
-/** Three servers in order, the first the master, with what is said of each changed. */
-function servers(changes: Partial<Record<string, (report: ServerReport) => ServerReport>> = {}) {
+/** Builds the reports of three healthy servers, the first as master, with per-server overrides. */
+function buildReports(changes: Partial<Record<string, (report: ServerReport) => ServerReport>> = {}) {
   return order.map((ip) => {
     const base = told(ip, order)
     const sentinel = {
@@ -16,7 +16,7 @@ function servers(changes: Partial<Record<string, (report: ServerReport) => Serve
       master: a,
       others: 2,
       replicas: 2,
-      knows: order.filter((one) => one !== ip),
+      knows: order.filter((item) => item !== ip),
     }
     const role =
       ip === a
@@ -31,15 +31,15 @@ function servers(changes: Partial<Record<string, (report: ServerReport) => Serve
     return changes[ip]?.(report) ?? report
   })
 }
-const said = (reports: readonly ServerReport[], absent: readonly string[] = []) => {
-  const lack = findConvergenceGap(reports, order, absent)
-  return lack && controllerReasons.format(lack)
+const describeGap = (reports: readonly ServerReport[], absent: readonly string[] = []) => {
+  const gap = findConvergenceGap(reports, order, absent)
+  return gap && controllerReasons.format(gap)
 }
 
-test('servers that agree lack nothing, also without one that is away', () => {
-  expect(said(servers())).toBeUndefined()
-  expect(said(servers().slice(0, 2), [c])).toBeUndefined()
-  expect(said(servers().slice(0, 2))).toBe(`${c} is in no cluster yet, or does not answer`)
+test('a healthy cluster has converged, even without a server that is known to be absent', () => {
+  expect(describeGap(buildReports())).toBeUndefined()
+  expect(describeGap(buildReports().slice(0, 2), [c])).toBeUndefined()
+  expect(describeGap(buildReports().slice(0, 2))).toBe(`${c} is in no cluster yet, or does not answer`)
 })
 
 test.each<[string, string, (report: ServerReport) => ServerReport]>([
@@ -72,6 +72,6 @@ test.each<[string, string, (report: ServerReport) => ServerReport]>([
     (r) => ({ ...r, sentinel: { ...r.sentinel!, quorum: false } }),
   ],
   [`the Sentinel of ${b} does not answer yet`, b, ({ sentinel: _, ...rest }) => rest],
-])('what is lacking is said: %s', (words, ip, change) => {
-  expect(said(servers({ [ip]: change }))).toBe(words)
+])('reports the gap: %s', (message, ip, change) => {
+  expect(describeGap(buildReports({ [ip]: change }))).toBe(message)
 })
