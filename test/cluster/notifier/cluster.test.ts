@@ -34,11 +34,11 @@ const fileOf = (name: string) => cluster.getServer(name).paths.netqConfig
 async function addWebhook(name: string): Promise<void> {
   const words = ['add', 'notifier', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
   expect(await config(name, ...words)).toMatchObject({ status: 0, err: '' })
-  await everywhere(receiver.url)
+  await waitForConfigText(receiver.url)
 }
 
-/** Waits until the netq.yml of all servers has this text. */
-async function everywhere(text: string): Promise<void> {
+/** Waits until every server's netq.yml contains the text. */
+async function waitForConfigText(text: string): Promise<void> {
   for (const server of cluster.servers) {
     await until(`${server.name} has it in its netq.yml`, () =>
       (readFileIfExists(server.paths.netqConfig) ?? '').includes(text),
@@ -46,8 +46,11 @@ async function everywhere(text: string): Promise<void> {
   }
 }
 
-/** Waits until the notifier has seen these servers well: it tells of changes from what it has seen. */
-async function observed(servers: readonly string[]): Promise<void> {
+/**
+ * Waits until the notifier has recorded these servers as ok, because it reports only changes from that
+ * baseline.
+ */
+async function waitForBaseline(servers: readonly string[]): Promise<void> {
   const { paths, address } = cluster.getServer('ts01')
   const secrets = readSecrets(paths)!
   const login = { username: READER_USER, password: secrets.reader }
@@ -69,16 +72,16 @@ const shows = (name: string, state: string) =>
     return true
   })
 
-const came = (what: string, pattern: RegExp) =>
+const waitForEvent = (what: string, pattern: RegExp) =>
   until(what, () => receiver.events.some(({ message }) => pattern.test(message)))
 
 /**
- * The stop of writes and its end cannot go through the store; they are in `show notifications` all the same,
- * once.
+ * Checks that the write outage and its recovery, which bypass the log, each appear once in `show
+ * notifications`.
  */
-async function recordedOnce(names: readonly string[]): Promise<void> {
+async function expectOutageRecordedOnce(names: readonly string[]): Promise<void> {
   for (const name of names) {
-    await until(`the stop and its end are recorded once on ${name}`, async () => {
+    await until(`the outage and its recovery are recorded once on ${name}`, async () => {
       const { out } = await cluster.netq(name, 'show', 'notifications')
       const of = (message: RegExp) =>
         out.split('\n').filter((line) => / hook +default +sent /.test(line) && message.test(line)).length
@@ -89,11 +92,11 @@ async function recordedOnce(names: readonly string[]): Promise<void> {
   }
 }
 
-describe('the notifier of a cluster', () => {
-  test('the master is killed during 1,000 events: none is missing, and repeats are bounded by a batch', async () => {
+describe('notifier in a cluster', () => {
+  test('loses none of 1,000 events when the master is killed, and repeats at most one batch', async () => {
     await cluster.form()
     await addWebhook('ts02')
-    await observed(cluster.addresses)
+    await waitForBaseline(cluster.addresses)
     nodes = await FakeNodes.start(cluster, 10, 100)
     const wanted = new Set<string>()
     for (let i = 0; i < 100; i++) {
@@ -105,9 +108,9 @@ describe('the notifier of a cluster', () => {
       await new Promise((resolve) => setTimeout(resolve, 20))
     }
     const links = () => receiver.events.filter(({ type }) => type === 'Link')
-    await until('all events have come', () => {
-      const told = new Set(links().map(({ subject }) => subject))
-      const missing = [...wanted].filter((subject) => !told.has(subject))
+    await until('all events arrive', () => {
+      const reported = new Set(links().map(({ subject }) => subject))
+      const missing = [...wanted].filter((subject) => !reported.has(subject))
       if (missing.length > 0) throw new Error(`${missing.length} are missing, e.g. ${missing[0]}`)
       return true
     })
@@ -115,14 +118,14 @@ describe('the notifier of a cluster', () => {
     expect(receiver.repeats).toBeLessThanOrEqual(500)
     expect(receiver.badSignatures).toBe(0)
     process.stdout.write(`1000 events, master killed: 0 missing, ${receiver.repeats} repeated\n`)
-    await came('the failover is told', /^CLUSTER: the master changed from/)
+    await waitForEvent('the failover is reported', /^CLUSTER: the master changed from/)
     await until('the log files of the servers have all', () => {
       const log = cluster.servers.map(({ paths }) => readFileIfExists(paths.notifierLog) ?? '').join('')
       return [...wanted].every((subject) => log.includes(` ${subject.replace('Link ', 'LINK: ')}: `))
     })
   })
 
-  test('one configuration serves all servers, wherever and however it is made', async () => {
+  test('shares one configuration, whether edited by command or by hand on any server', async () => {
     await cluster.form()
     await addWebhook('ts02')
     const text = readFileSync(fileOf('ts03'), 'utf8')
@@ -130,16 +133,18 @@ describe('the notifier of a cluster', () => {
       fileOf('ts03'),
       `# by hand\n${text}notifier-filters:\n  - {name: by hand, rule: {type: Fan}, output: [None]}\n`,
     )
-    await everywhere('by hand')
+    await waitForConfigText('by hand')
     expect(readFileSync(fileOf('ts03'), 'utf8')).toContain('# by hand')
     let shown = await config('ts01', 'show', 'notifier')
-    await until('its notifier has taken up the integration', async () => {
+    await until('the notifier has loaded the integration', async () => {
       shown = await config('ts01', 'show', 'notifier')
       return /^hook +webhook +INFO +url: \(hidden\), secret: \(hidden\) +(ok|nothing sent yet)/m.test(
         shown.out,
       )
     })
-    expect(shown.out).toContain('netq-notifier is running; this server is the master and sends.')
+    expect(shown.out).toContain(
+      'netq-notifier is running; this server is the master and is sending notifications.',
+    )
     expect(shown.out).toMatch(/^by hand +type: Fan +None/m)
     const json = (await config('ts01', 'show', 'notifier', 'json')).out
     expect(JSON.parse(json).settings.filters[0].name).toBe('by hand')
@@ -149,7 +154,7 @@ describe('the notifier of a cluster', () => {
     }
 
     appendFileSync(fileOf('ts01'), 'notifier-silences:\n  - {name: x, ruel: {}}\n')
-    await until('the mistake is shown with its line', async () => {
+    await until('the error is shown with its line', async () => {
       const { out } = await config('ts01', 'show', 'notifier')
       return /netq\.yml, line \d+: .*`ruel` is not known/.test(out)
     })
@@ -167,7 +172,7 @@ describe('the notifier of a cluster', () => {
     )
   })
 
-  test('a receiver that is gone holds up nobody, is shown, and gets all when it is back; silences; explain; test', async () => {
+  test('recovers from a failing receiver, and supports silences, explain, test and flap detection', async () => {
     await cluster.form()
     await addWebhook('ts01')
     nodes = await FakeNodes.start(cluster, 2, 3)
@@ -181,24 +186,24 @@ describe('the notifier of a cluster', () => {
     expect(readFileSync(log, 'utf8')).toMatch(
       /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}\+00:00 \S+ netq-notifier\[\d+\]: ERROR: filter#default: LINK: leaf01 swp1: /m,
     )
-    await until('it is shown', async () => {
+    await until('the failure is shown', async () => {
       const { out } = await config('ts01', 'show', 'notifier')
-      if (!/^hook .* not taken for \d+s: .*503/m.test(out)) throw new Error(out)
+      if (!/^hook .* failing for \d+s: .*503/m.test(out)) throw new Error(out)
       return true
     })
     receiver.answer = () => 200
-    await came('it comes', /^LINK: leaf01 swp1/)
+    await waitForEvent('the event arrives', /^LINK: leaf01 swp1/)
 
     const silence = await config('ts02', 'add', 'notifier', 'silence', 'hostname', 'leaf02', 'for', '2h')
     expect(silence.out).toMatch(/^silence-1: nobody is told of events with hostname leaf02 until /)
-    await everywhere('silence-1')
-    await until('it is in force', async () => {
+    await waitForConfigText('silence-1')
+    await until('the silence is active', async () => {
       second.set(1, 'down')
       second.set(1, 'up')
       return /silenced .*LINK: leaf02 swp2/.test((await cluster.netq('ts03', 'show', 'notifications')).out)
     })
     const explained = await config('ts03', 'notifier', 'explain', 'hostname', 'leaf02')
-    expect(explained.out).toContain('Sent to: nowhere, because of the silence silence-1')
+    expect(explained.out).toContain('Sent to: nowhere, silenced by silence-1')
     expect((await config('ts03', 'notifier', 'explain', 'severity', 'bogus')).err).toContain(
       'There is no severity bogus. It is one of INFO, WARNING, ERROR, CRITICAL',
     )
@@ -211,7 +216,7 @@ describe('the notifier of a cluster', () => {
     expect((await config('ts02', 'notifier', 'test', 'hook')).out).toBe('hook has taken the test\n')
     const messages = receiver.events.slice(before).map(({ message }) => message)
     expect(messages.filter((message) => message.startsWith('TEST'))).toEqual([
-      'TEST: this is a test of hook, sent by an operator',
+      'TEST: test notification for hook, sent by an operator',
     ])
     expect((await config('ts02', 'notifier', 'test', 'nobody')).err).toContain(
       'There is no integration nobody',
@@ -223,29 +228,29 @@ describe('the notifier of a cluster', () => {
       first.set(2, 'up')
       await shows('swp3', 'up')
     }
-    await came('flapping is told', /^LINK: leaf01 swp3: .*\(flapping: \d changes within 60 s\)/)
+    await waitForEvent('flapping is reported', /^LINK: leaf01 swp3: .*\(flapping: \d changes within 60 s\)/)
     const { out } = await cluster.netq('ts02', 'leaf01', 'show', 'notifications')
     expect(out).toMatch(/^\d+s +hook +default +sent +\d+ +ERROR +LINK: leaf01 swp1/m)
   })
 
-  test('that nothing can be written is told by the master, once, and that it can again', async () => {
+  test('reports a write outage and its recovery once from the master', async () => {
     await cluster.form()
     await addWebhook('ts01')
-    await observed(cluster.addresses)
+    await waitForBaseline(cluster.addresses)
     await cluster.getServer('ts02').kill()
     await cluster.getServer('ts03').kill()
-    await came('the stop is told', /^CLUSTER: writes have stopped/)
+    await waitForEvent('the outage is reported', /^CLUSTER: writes have stopped/)
     await cluster.getServer('ts02').start()
-    await came('its end is told', /^CLUSTER: writes are taken again/)
+    await waitForEvent('the recovery is reported', /^CLUSTER: writes are taken again/)
     expect(receiver.events.filter(({ message }) => /writes have stopped/.test(message))).toHaveLength(1)
-    await recordedOnce(['ts01', 'ts02'])
-    await came(
-      'the server that is lost is told',
+    await expectOutageRecordedOnce(['ts01', 'ts02'])
+    await waitForEvent(
+      'the lost server is reported',
       /^CLUSTER: replica \S+: status changed from ok to unreachable/,
     )
   })
 
-  test('that no Redis answers any more is told as well, by a server that cannot ask its own', async () => {
+  test('reports a write outage when every Redis hangs', async () => {
     await cluster.form()
     await addWebhook('ts01')
     await until('all notifiers know the receiver', () =>
@@ -255,14 +260,14 @@ describe('the notifier of a cluster', () => {
     const hung = stores.map((store) => store!.pid)
     for (const pid of hung) process.kill(pid, 'SIGSTOP')
     try {
-      await came(
-        'the stop is told',
-        /^CLUSTER: writes have stopped: no server is the master, or it does not answer/,
+      await waitForEvent(
+        'the outage is reported',
+        /^CLUSTER: writes have stopped: the cluster has no master, or the master is not responding/,
       )
     } finally {
       for (const pid of hung) process.kill(pid, 'SIGCONT')
     }
-    await came('its end is told', /^CLUSTER: writes are taken again/)
-    await recordedOnce(['ts01', 'ts02', 'ts03'])
+    await waitForEvent('the recovery is reported', /^CLUSTER: writes are taken again/)
+    await expectOutageRecordedOnce(['ts01', 'ts02', 'ts03'])
   })
 })

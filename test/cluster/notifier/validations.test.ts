@@ -18,7 +18,7 @@ import { until } from '../../support/until.ts'
 let cluster: TestCluster
 let receiver: WebhookReceiver
 let node: ReturnType<typeof createLabAgent> | undefined
-/** Whether the clock of leaf01 is in sync, as its agent reads it. */
+/** Sets the NTP sync state that leaf01's agent reports. */
 let inSync: (is: boolean) => void
 
 beforeEach(async () => {
@@ -36,13 +36,13 @@ afterEach(async () => {
   await receiver.stop()
 })
 
-/** No command takes so short an interval. */
+/** Shorter than the CLI allows, so the test writes the validation to Redis directly. */
 const EVERY = 3000
 const watch: Validation = {
   ...{ name: 'watch', check: 'ntp', args: {}, by: 'alice on 10.0.0.5', created: 1, every: EVERY },
 }
 
-/** A node that has a clock, and nothing else. */
+/** Starts an agent that reports only the NTP table. */
 function startNode(): void {
   node = createLabAgent({
     ...{ host: 'leaf01', root: join(cluster.folder, 'agents', 'leaf01'), heartbeatMs: 1000, observer: {} },
@@ -63,12 +63,12 @@ function startNode(): void {
   node.start()
 }
 
-async function hooked(): Promise<void> {
+async function addWebhook(): Promise<void> {
   const hook = ['add', 'notifier', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
   expect(await cluster.netq('ts02', 'config', 'ts', ...hook)).toMatchObject({ status: 0 })
 }
 
-/** What `netq show validation watch` says on this server, once it says so. */
+/** Waits until `netq show validation watch` on this server has the verdict, and returns the result. */
 async function shows(name: string, verdict: string, after = 0): Promise<Record<string, unknown>> {
   let found: Record<string, unknown> = {}
   await until(`watch is shown as ${verdict} on ${name}`, async () => {
@@ -80,14 +80,14 @@ async function shows(name: string, verdict: string, after = 0): Promise<Record<s
   return found
 }
 
-const told = () =>
+const validationMessages = () =>
   receiver.events
     .filter(({ type }) => type === 'Validation')
     .map(({ message }) => message.split(':').slice(1, 3))
 
-test('a scheduled check goes on through the loss of the master, and is told once when it fails and once when it passes', async () => {
+test('a scheduled check survives a failover and notifies once on failure and once on recovery', async () => {
   await cluster.form()
-  await hooked()
+  await addWebhook()
   startNode()
   const add = ['config', 'ts', 'add', 'validation', 'peering', 'type', 'bgp', 'every', '5m']
   expect(await cluster.netq('ts02', ...add)).toMatchObject({
@@ -112,8 +112,8 @@ test('a scheduled check goes on through the loss of the master, and is told once
   inSync(false)
   const failing = await shows('ts02', 'failed')
   expect(failing).toMatchObject({ judged: 1, failed: 1, first: 'leaf01 chrony: the clock is not in sync' })
-  // What a master has told and not written down the next one tells again (decision 12).
-  await until('it is told, and the others know that', async () => {
+  // Wait for the record to replicate, or the next master would notify again (decision 12).
+  await until('the notification is recorded on the replicas', async () => {
     for (const name of ['ts02', 'ts03'])
       expect((await cluster.netq(name, 'show', 'notifications')).out).toMatch(
         / hook +default +sent .*VALIDATION: watch/,
@@ -126,49 +126,49 @@ test('a scheduled check goes on through the loss of the master, and is told once
   expect(await shows('ts03', 'failed', Number(failing.time))).toMatchObject({ failed: 1 })
   inSync(true)
   await shows('ts03', 'passed')
-  await until('its end is told', () => told().length > 1)
-  expect(told()).toEqual([
+  await until('the recovery is reported', () => validationMessages().length > 1)
+  expect(validationMessages()).toEqual([
     [' watch', ' failed for 1 of 1, first leaf01 chrony'],
     [' watch', ' passed again'],
   ])
 
-  // None was made twice.
+  // No schedule slot ran twice.
   const entries = (await callAsAdmin(cluster.getServer('ts02'), 'redis', 'XRANGE', log, '-', '+')) as [
     string,
     string[],
   ][]
-  const turns = entries.flatMap(([, fields]) => {
+  const slots = entries.flatMap(([, fields]) => {
     const [, row] = /^P\tcluster\tvalidation watch\t(.*)$/.exec(fields[fields.indexOf('d') + 1]!) ?? []
     return row ? [Math.floor(((JSON.parse(row) as ValidationResult).at - watch.created) / EVERY)] : []
   })
-  expect(turns.length).toBeGreaterThan(3)
-  expect(new Set(turns).size).toBe(turns.length)
+  expect(slots.length).toBeGreaterThan(3)
+  expect(new Set(slots).size).toBe(slots.length)
 })
 
-test('all checks are made without being asked for, and tell nobody; each server judges the others', async () => {
+test('built-in validations run without notifications, and each server checks its peers', async () => {
   await cluster.form()
-  await hooked()
+  await addWebhook()
   for (const { name } of cluster.servers)
-    await until(`${name} judges all three`, async () => {
+    await until(`${name} checks all three servers`, async () => {
       const { out } = await cluster.netq(name, 'check', 'cluster', 'include', '0,2,4', 'json')
       const { verdict, summary } = JSON.parse(out)
       expect([verdict, summary.totalServerCount], out).toEqual(['passed', 3])
       return true
     })
 
-  // As if it had been the master since yesterday: the full hour is past.
+  // Backdate the promotion, so that the hourly validations are due.
   const [master] = cluster.servers
   const { cluster: state } = buildStoreKeys(readSecrets(master!.paths)!.prefix)
   await callAsAdmin(master!, 'redis', 'HSET', state, 'writable-since', '1')
-  await until('all are made', async () => {
+  await until('all validations have run', async () => {
     const { out } = await cluster.netq('ts02', 'show', 'validation', 'json')
     const { validation } = JSON.parse(out) as { validation: { time: number | null; first: string | null }[] }
     const open = validation.filter(({ time }) => time === null)
     if (open.length > 0 || validation.length < withBuiltinValidations([]).length) throw new Error(out)
-    // None was asked what it does not understand.
+    // No check failed because of an invalid request.
     return validation.every(({ first }) => !/argument|question/.test(first ?? ''))
   })
   const { out } = await cluster.netq('ts02', 'show', 'validation', 'upkeep')
   expect(out).toMatch(/^upkeep +cluster +unknown .* no backup was made yet$/m)
-  expect(told()).toEqual([])
+  expect(validationMessages()).toEqual([])
 })

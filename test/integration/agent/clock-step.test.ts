@@ -10,7 +10,7 @@ import { linkTable } from '../../../src/tables/link/link.ts'
 import { createTempDir, recordingLog } from '../../support/agent/helpers.ts'
 import { show } from '../../support/query/fake-reader.ts'
 import { startStore } from '../../support/redis.ts'
-import { inCase } from '../../support/tables/fixtures.ts'
+import { caseFixture } from '../../support/tables/fixtures.ts'
 
 const FAST_POLL = { interval: 20 }
 let store: Awaited<ReturnType<typeof startStore>>
@@ -23,7 +23,7 @@ beforeAll(async () => {
 afterAll(() => store.stop())
 
 test('79: row timestamps stay correct when NTP steps the clock by decades', async () => {
-  const { clockAtStart } = JSON.parse(inCase('79-clock-step')) as { clockAtStart: number }
+  const { clockAtStart } = JSON.parse(caseFixture('79-clock-step')) as { clockAtStart: number }
   const now = Date.now.bind(Date)
   let skewMs = clockAtStart - now()
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + skewMs)

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { findTable } from '../../../src/tables/index.ts'
-import { captured, handwritten, inCase } from '../../support/tables/fixtures.ts'
+import { captured, caseFixture, handwritten } from '../../support/tables/fixtures.ts'
 
 /** Standard Debian tools that the scripts need. A directory of fake programs contains nothing else. */
 const standard = Object.fromEntries(
@@ -64,7 +64,7 @@ describe('on this machine', () => {
 })
 
 describe('LLDP neighbors', () => {
-  const text = printing(inCase('22-lldp-old-lldpcli.txt').trim())
+  const text = printing(caseFixture('22-lldp-old-lldpcli.txt').trim())
   const json = `echo '{"lldp":{"interface":{"swp1":{"chassis":{"spine01":{"id":{"type":"mac"}}},"port":{"id":{"type":"ifname","value":"swp1"}}}}}}'`
   const old = `case $2 in json) ${json} ;; *) ${text}\nesac`
 
@@ -112,7 +112,7 @@ describe('NTP', () => {
     const state = createProgramDir({ synchronized: '' })
     const then = Date.now() / 1000 - ago
     utimesSync(join(state, 'synchronized'), then, then)
-    const timedatectl = printing(inCase('56-timesyncd-stale.txt').trim())
+    const timedatectl = printing(caseFixture('56-timesyncd-stale.txt').trim())
     const paths = { '/run/systemd/timesync': state }
     expect(collectRows('ntp', { timedatectl, ...standard }, paths)).toMatchObject([
       { ntpApp: 'timesyncd', ntpSync },

@@ -3,7 +3,7 @@ import type { AddressInfo, Socket } from 'node:net'
 import type { ChannelContext } from '../../../src/notifier/channels/integration-type.ts'
 import type { Notification } from '../../../src/notifier/channels/types.ts'
 
-/** A notification as a test needs it; `n` makes it one of many. */
+/** Builds a test notification with an ID, time and port derived from `n`. */
 export function notification(n: number, event: Partial<Notification['event']> = {}): Notification {
   return {
     filter: 'default',
@@ -21,15 +21,15 @@ export function notification(n: number, event: Partial<Notification['event']> = 
   }
 }
 
-export const some = (count: number, event: Partial<Notification['event']> = {}) =>
+export const notifications = (count: number, event: Partial<Notification['event']> = {}) =>
   Array.from({ length: count }, (_, n) => notification(n, event))
 
-/** What a channel needs, and the warnings that it wrote. */
-export function contextFor(given: Partial<ChannelContext> = {}) {
+/** Builds a channel context that collects logged warnings. */
+export function createChannelContext(overrides: Partial<ChannelContext> = {}) {
   const warnings: string[] = []
   const silent = () => {}
   const log = { debug: silent, info: silent, warning: (text: string) => warnings.push(text), error: silent }
-  return { server: 'ts01', logFile: '/nowhere', timeoutMs: 5000, log, ...given, warnings }
+  return { server: 'ts01', logFile: '/nowhere', timeoutMs: 5000, log, ...overrides, warnings }
 }
 
 export interface Received {
@@ -40,10 +40,9 @@ export interface Received {
 }
 
 /**
- * A real HTTP server on the loopback that keeps what it gets. `behave` may answer for itself (or not at all)
- * and then returns true; what it leaves is answered with 200.
+ * Starts an HTTP server on loopback that records requests. It responds with 200 unless `behave` returns true.
  */
-export async function receiver(
+export async function startHttpReceiver(
   behave: (received: Received, reply: ServerResponse, request: IncomingMessage) => boolean | undefined = () =>
     undefined,
 ) {
@@ -55,9 +54,9 @@ export async function receiver(
     request.on('data', (chunk: Buffer) => chunks.push(chunk))
     request.on('end', () => {
       const { method = '', url: path = '', headers } = request
-      const one = { method, path, headers, body: Buffer.concat(chunks).toString() }
-      received.push(one)
-      if (!behave(one, reply, request)) reply.end('ok')
+      const entry = { method, path, headers, body: Buffer.concat(chunks).toString() }
+      received.push(entry)
+      if (!behave(entry, reply, request)) reply.end('ok')
     })
   })
   server.on('connection', (socket) => {

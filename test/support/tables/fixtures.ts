@@ -3,28 +3,28 @@ import { join } from 'node:path'
 import type { Row, StoredRow, TableQuerySpec } from '../../../src/tables/core/table.ts'
 
 /**
- * What the programs printed on a leaf made of namespaces: a bridge, a VXLAN and a MACVLAN interface, two
+ * Output captured on a leaf built from network namespaces: a bridge, VXLAN and MACVLAN interfaces, and two
  * uplinks.
  */
 export const captured = (name: string) => fixture('captured', name)
 
-/** In the form of iproute2's source, for what the capturing kernel lacks: bonds, VRFs, VLANs in bridges. */
+/**
+ * Synthetic output in iproute2's format, for features that the capture kernel lacks: bonds, VRFs and bridge
+ * VLANs.
+ */
 export const handwritten = (name: string) => fixture('handwritten', name)
 
-/**
- * After a public report of a bug, made up in its shape; the number is the report's in the list that they came
- * from.
- */
-export const inCase = (name: string) => fixture('cases', name)
+/** Synthetic input modeled on a public bug report. The name starts with the case number. */
+export const caseFixture = (name: string) => fixture('cases', name)
 
-/** @param name with its ending, unless that is `.json` */
+/** @param name the file name; the extension defaults to `.json` */
 function fixture(folder: string, name: string): string {
   const file = name.includes('.') ? name : `${name}.json`
   return readFileSync(join(import.meta.dirname, '../../fixtures', folder, file), 'utf8')
 }
 
-/** The cells of the rows that a show asks for, as an operator reads them; no host name, no age. */
-export function screen(show: TableQuerySpec, rows: readonly Row[], args = {}): string[] {
+/** Renders the matching rows as text, without the Hostname and Last Changed columns. */
+export function renderRows(show: TableQuerySpec, rows: readonly Row[], args = {}): string[] {
   const columns = show.columns.filter(({ header }) => header !== 'Hostname' && header !== 'Last Changed')
   return rows
     .map((row): StoredRow => ({ hostname: 'leaf01', row, agentTime: 0, serverTime: 0 }))

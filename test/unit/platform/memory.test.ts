@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { readUsableMemoryBytes } from '../../../src/platform/memory.ts'
-import { inCase } from '../../support/tables/fixtures.ts'
+import { caseFixture } from '../../support/tables/fixtures.ts'
 
-const [limit, machine] = [...inCase('73-container-memory.txt').matchAll(/: (\d+)$/gm)].map(([, n]) =>
+const [limit, machine] = [...caseFixture('73-container-memory.txt').matchAll(/: (\d+)$/gm)].map(([, n]) =>
   Number(n),
 )
 const MB = 1 << 20

@@ -3,11 +3,13 @@ import { describe, expect, it } from 'vitest'
 import type { Row, TableChange } from '../../../src/tables/core/table.ts'
 import { findTable, tables } from '../../../src/tables/index.ts'
 
-/** What an operator is told, as `severity message`, with `(over)` where it ends a trouble. */
-function told(table: string, before: Row | undefined, after: Row | undefined): string | undefined {
+/**
+ * Formats the event of a change as `severity message`, with `(recovery)` appended if it resolves a problem.
+ */
+function formatEvent(table: string, before: Row | undefined, after: Row | undefined): string | undefined {
   const change: TableChange = { hostname: 'leaf01', ...(before && { before }), ...(after && { after }) }
-  const happening = findTable(table)!.toEvent!(change)
-  return happening && `${happening.severity} ${happening.message}${happening.recovers ? ' (over)' : ''}`
+  const event = findTable(table)!.toEvent!(change)
+  return event && `${event.severity} ${event.message}${event.recovers ? ' (recovery)' : ''}`
 }
 
 const swp5 = { interface: 'swp5', type: 'swp', state: 'up', adminState: 'up', mtu: 9000 }
@@ -23,20 +25,25 @@ describe('links', () => {
       'down',
       swp5,
       { ...swp5, state: 'down' },
-      'ERROR LINK: leaf01 swp5: state changed from up to down, though it is configured to be up',
+      'ERROR LINK: leaf01 swp5: state changed from up to down (admin up)',
     ],
-    ['up', { ...swp5, state: 'down' }, swp5, 'INFO LINK: leaf01 swp5: state changed from down to up (over)'],
+    [
+      'up',
+      { ...swp5, state: 'down' },
+      swp5,
+      'INFO LINK: leaf01 swp5: state changed from down to up (recovery)',
+    ],
     [
       'shut down',
       swp5,
       { ...swp5, state: 'down', adminState: 'down' },
-      'INFO LINK: leaf01 swp5: state changed from up to down: it was shut down by configuration',
+      'INFO LINK: leaf01 swp5: state changed from up to down: administratively down',
     ],
     [
       'shut down when it was down',
       { ...swp5, state: 'down' },
       { ...swp5, state: 'down', adminState: 'down' },
-      'INFO LINK: leaf01 swp5: was shut down by configuration; it was down already (over)',
+      'INFO LINK: leaf01 swp5: was shut down by configuration; it was down already (recovery)',
     ],
     [
       'enabled, without a carrier yet',
@@ -48,50 +55,50 @@ describe('links', () => {
       'dormant',
       swp5,
       { ...swp5, state: 'dormant' },
-      'ERROR LINK: leaf01 swp5: state changed from up to dormant, though it is configured to be up',
+      'ERROR LINK: leaf01 swp5: state changed from up to dormant (admin up)',
     ],
-    ['down in another way', { ...swp5, state: 'dormant' }, { ...swp5, state: 'down' }, undefined],
-    ['gone', swp5, undefined, 'WARNING LINK: leaf01 swp5: is gone; it was up'],
+    ['dormant to down', { ...swp5, state: 'dormant' }, { ...swp5, state: 'down' }, undefined],
+    ['removed', swp5, undefined, 'WARNING LINK: leaf01 swp5: is gone; it was up'],
     [
-      'gone when it was down',
+      'removed while down',
       { ...swp5, state: 'down' },
       undefined,
-      'INFO LINK: leaf01 swp5: is gone; it was down (over)',
+      'INFO LINK: leaf01 swp5: is gone; it was down (recovery)',
     ],
     [
-      "gone, a container's",
+      'container interface removed',
       { ...swp5, interface: 'veth1a2b', type: 'eth' },
       undefined,
       'INFO LINK: leaf01 veth1a2b: is gone; it was up',
     ],
     [
-      'gone, a VLAN',
+      'VLAN interface removed',
       { ...swp5, type: 'vlan', interface: 'br.10' },
       undefined,
       'INFO LINK: leaf01 br.10: is gone; it was up',
     ],
     [
-      'up without its partner',
+      'LACP partner lost',
       { ...swp5, master: 'bond1', lacp: 'up' },
       { ...swp5, master: 'bond1', lacp: 'no partner' },
       'ERROR LINK: leaf01 swp5: LACP of bond1 went down, though the link is up: no partner',
     ],
     [
-      'up with its partner again',
+      'LACP partner restored',
       { ...swp5, master: 'bond1', lacp: 'no partner' },
       { ...swp5, master: 'bond1', lacp: 'up' },
-      'INFO LINK: leaf01 swp5: LACP of bond1 is up again (over)',
+      'INFO LINK: leaf01 swp5: LACP of bond1 is up again (recovery)',
     ],
     [
-      'down, and LACP with it',
+      'LACP down on a down link',
       { ...swp5, state: 'down', master: 'bond1', lacp: 'up' },
       { ...swp5, state: 'down', master: 'bond1', lacp: 'down' },
       undefined,
     ],
     ['new', undefined, swp5, undefined],
-    ['another MTU', swp5, { ...swp5, mtu: 1500 }, undefined],
+    ['MTU changed', swp5, { ...swp5, mtu: 1500 }, undefined],
   ])('%s', (_, before, after, message) => {
-    expect(told('link', before, after)).toBe(message)
+    expect(formatEvent('link', before, after)).toBe(message)
   })
 })
 
@@ -104,7 +111,7 @@ describe('BGP sessions', () => {
       'ERROR BGP: leaf01 swp51: session state changed from established to failed',
     ],
     [
-      'failed, and FRR says why',
+      'failed with a reason',
       peer,
       { ...peer, state: 'failed', reason: 'BGP Notification send: Hold Timer Expired' },
       'ERROR BGP: leaf01 swp51: session state changed from established to failed: BGP Notification send: Hold Timer Expired',
@@ -113,7 +120,7 @@ describe('BGP sessions', () => {
       'established',
       { ...peer, state: 'failed' },
       peer,
-      'INFO BGP: leaf01 swp51: session state changed from failed to established (over)',
+      'INFO BGP: leaf01 swp51: session state changed from failed to established (recovery)',
     ],
     [
       'in a VRF',
@@ -125,26 +132,26 @@ describe('BGP sessions', () => {
       'shut down',
       peer,
       { ...peer, state: 'shut down' },
-      'INFO BGP: leaf01 swp51: session state changed from established to shut down by configuration (over)',
+      'INFO BGP: leaf01 swp51: session state changed from established to shut down by configuration (recovery)',
     ],
     ['enabled', { ...peer, state: 'shut down' }, { ...peer, state: 'failed' }, undefined],
     [
-      'gone',
+      'removed',
       peer,
       undefined,
-      'WARNING BGP: leaf01 swp51: session is gone; it was established: bgpd does not run any more, or the neighbor was ' +
-        'taken out of its configuration',
+      'WARNING BGP: leaf01 swp51: session is gone; it was established: bgpd stopped, or the neighbor was ' +
+        'removed from the configuration',
     ],
     [
-      'gone when it had failed',
+      'removed while failed',
       { ...peer, state: 'failed' },
       undefined,
-      'INFO BGP: leaf01 swp51: session is gone; it was failed (over)',
+      'INFO BGP: leaf01 swp51: session is gone; it was failed (recovery)',
     ],
     ['new', undefined, { ...peer, state: 'failed' }, undefined],
-    ['another name of the peer', { ...peer, peerHostname: null }, peer, undefined],
+    ['peer hostname changed', { ...peer, peerHostname: null }, peer, undefined],
   ])('%s', (_, before, after, message) => {
-    expect(told('bgp', before, after)).toBe(message)
+    expect(formatEvent('bgp', before, after)).toBe(message)
   })
 })
 
@@ -161,110 +168,110 @@ const pair = {
 describe('MLAG pairs', () => {
   it.each<[string, Row | undefined, Row | undefined, string | undefined]>([
     [
-      'lose the peer link',
+      'peer link lost',
       pair,
       { ...pair, state: 'down' },
-      'ERROR CLAG: leaf01: leaf02 is lost: it does not answer on the peer link, but by its backup address',
+      'ERROR CLAG: leaf01: leaf02 is lost: no response on the peer link, but its backup IP is reachable',
     ],
     [
-      'lose the peer',
+      'peer lost',
       pair,
       { ...pair, state: 'down', backup: 'down', peer: null, dual: [], single: ['bond1', 'bond2'] },
-      'ERROR CLAG: leaf01: leaf02 is lost: it does not answer on the peer link',
+      'ERROR CLAG: leaf01: leaf02 is lost: no response on the peer link',
     ],
     [
-      'are whole again',
+      'peer restored',
       { ...pair, state: 'down', peer: null },
       pair,
-      'INFO CLAG: leaf01: leaf02 is there again (over)',
+      'INFO CLAG: leaf01: leaf02 is there again (recovery)',
     ],
     [
-      'have a bond on one side',
+      'bond singly connected',
       pair,
       { ...pair, dual: ['bond2'], single: ['bond1'] },
       'WARNING CLAG: leaf01: bond1 is connected to this switch alone, and not to leaf02',
     ],
     [
-      'have all bonds on both sides again',
+      'all bonds dual-connected again',
       { ...pair, dual: ['bond2'], single: ['bond1'] },
       pair,
-      'INFO CLAG: leaf01: every bond is connected to leaf02, too (over)',
+      'INFO CLAG: leaf01: every bond is connected to leaf02, too (recovery)',
     ],
     [
-      'end',
+      'removed',
       pair,
       undefined,
       'WARNING CLAG: leaf01: is no part of a pair any more: clagd does not run; its state was up',
     ],
-    ['are new', undefined, pair, undefined],
-    ['get a bond', pair, { ...pair, dual: ['bond1', 'bond2', 'bond3'] }, undefined],
+    ['new', undefined, pair, undefined],
+    ['bond added', pair, { ...pair, dual: ['bond1', 'bond2', 'bond3'] }, undefined],
   ])('%s', (_, before, after, message) => {
-    expect(told('clag', before, after)).toBe(message)
+    expect(formatEvent('clag', before, after)).toBe(message)
   })
 })
 
 describe('spanning trees', () => {
   it.each<[string, Row | undefined, Row | undefined, string | undefined]>([
     [
-      'lose their root',
+      'root lost',
       tree,
       { ...tree, rootId: tree.bridgeId, rootPort: null },
       'WARNING STP: leaf01 bridge: the root of the spanning tree changed from 1000.02:00:00:00:00:01 to this bridge',
     ],
     [
-      'get another root',
+      'root changed',
       { ...tree, rootId: tree.bridgeId, rootPort: null },
       tree,
       'WARNING STP: leaf01 bridge: the root of the spanning tree changed from 8000.02:00:00:00:00:0b to ' +
         '1000.02:00:00:00:00:01 by swp1',
     ],
     [
-      'go another way',
+      'root port changed',
       tree,
       { ...tree, rootPort: 'swp2', topologyChanges: 5 },
       'WARNING STP: leaf01 bridge: the way to the root of the spanning tree changed from swp1 to swp2',
     ],
     [
-      'change elsewhere',
+      'topology changed',
       tree,
       { ...tree, topologyChanges: 5 },
       'INFO STP: leaf01 bridge: the topology of the spanning tree changed',
     ],
-    ['get a port', tree, { ...tree, forwarding: ['swp1', 'swp3'] }, undefined],
-    ['are new', undefined, tree, undefined],
+    ['port added', tree, { ...tree, forwarding: ['swp1', 'swp3'] }, undefined],
+    ['new', undefined, tree, undefined],
   ])('%s', (_, before, after, message) => {
-    expect(told('stp', before, after)).toBe(message)
+    expect(formatEvent('stp', before, after)).toBe(message)
   })
 })
 
 describe('OSPF, BFD and EVPN', () => {
-  const one = {
+  const adjacent = {
     ...{ interface: 'swp3', daemon: 'ospfd', state: 'Full' },
     ...{ neighbors: ['10.0.0.12'], neighborStates: ['Full'] },
   }
-  const alone = { ...one, neighbors: [], neighborStates: [], state: 'No neighbor' }
-  const init = { ...one, neighborStates: ['Init'], state: 'Init' }
+  const isolated = { ...adjacent, neighbors: [], neighborStates: [], state: 'No neighbor' }
+  const init = { ...adjacent, neighborStates: ['Init'], state: 'Init' }
   const live = { vrf: 'default', interface: 'swp51', peer: '192.0.2.1', state: 'up', diagnostic: 'ok' }
   const vni = { vni: 13, duplicates: [] }
-  const twice = { ...vni, duplicates: ['10.13.0.99'] }
+  const duplicated = { ...vni, duplicates: ['10.13.0.99'] }
   it.each<[string, Row | undefined, Row | undefined, string | undefined]>([
-    ['ospf', one, alone, 'ERROR OSPF: leaf01 swp3: neighbor lost: 10.0.0.12 (not heard any more)'],
-    ['ospf', one, init, 'ERROR OSPF: leaf01 swp3: neighbor lost: 10.0.0.12 (from Full to Init)'],
+    ['ospf', adjacent, isolated, 'ERROR OSPF: leaf01 swp3: neighbor lost: 10.0.0.12 (not heard any more)'],
+    ['ospf', adjacent, init, 'ERROR OSPF: leaf01 swp3: neighbor lost: 10.0.0.12 (from Full to Init)'],
     [
       'ospf',
-      { ...one, daemon: 'ospf6d' },
-      { ...alone, daemon: 'ospf6d', state: 'Down' },
-      'ERROR OSPFv3: leaf01 swp3: neighbor lost: 10.0.0.12 (not heard any more), as the interface is down',
+      { ...adjacent, daemon: 'ospf6d' },
+      { ...isolated, daemon: 'ospf6d', state: 'Down' },
+      'ERROR OSPFv3: leaf01 swp3: neighbor lost: 10.0.0.12 (not heard any more): the interface is down',
     ],
-    ['ospf', alone, one, 'INFO OSPF: leaf01 swp3: neighbor is Full: 10.0.0.12 (over)'],
-    ['ospf', alone, init, undefined],
-    ['ospf', one, { ...one, cost: 20 }, undefined],
+    ['ospf', isolated, adjacent, 'INFO OSPF: leaf01 swp3: neighbor is Full: 10.0.0.12 (recovery)'],
+    ['ospf', isolated, init, undefined],
+    ['ospf', adjacent, { ...adjacent, cost: 20 }, undefined],
     [
       'ospf',
-      one,
+      adjacent,
       undefined,
-      'WARNING OSPF: leaf01 swp3: is gone; it had the neighbor 10.0.0.12: ospfd does not run any more, or the interface ' +
-        'was taken out of its configuration',
+      'WARNING OSPF: leaf01 swp3: is gone; it had the neighbor 10.0.0.12: ospfd stopped, or the interface ' +
+        'was removed from the configuration',
     ],
     [
       'bfd',
@@ -276,60 +283,60 @@ describe('OSPF, BFD and EVPN', () => {
       'bfd',
       { ...live, state: 'init' },
       live,
-      'INFO BFD: leaf01 swp51 192.0.2.1: session state changed from init to up (over)',
+      'INFO BFD: leaf01 swp51 192.0.2.1: session state changed from init to up (recovery)',
     ],
     ['bfd', { ...live, state: 'down' }, { ...live, state: 'init' }, undefined],
-    ['bfd', live, undefined, 'INFO BFD: leaf01 swp51 192.0.2.1: session is gone; it was up (over)'],
+    ['bfd', live, undefined, 'INFO BFD: leaf01 swp51 192.0.2.1: session is gone; it was up (recovery)'],
     [
       'evpn',
       vni,
-      twice,
-      'ERROR EVPN: leaf01 VNI 13: duplicate address: 10.13.0.99 moves between hosts again and again',
+      duplicated,
+      'ERROR EVPN: leaf01 VNI 13: duplicate address: 10.13.0.99 is flapping between hosts',
     ],
     [
       'evpn',
-      twice,
+      duplicated,
       vni,
-      'INFO EVPN: leaf01 VNI 13: no duplicate address any more; there was 10.13.0.99 (over)',
+      'INFO EVPN: leaf01 VNI 13: no duplicate address any more; there was 10.13.0.99 (recovery)',
     ],
     ['evpn', undefined, vni, undefined],
   ])('%s: %j to %j', (table, before, after, message) => {
-    expect(told(table, before, after)).toBe(message)
+    expect(formatEvent(table, before, after)).toBe(message)
   })
 })
 
-describe('services, sensors, clocks and ports', () => {
+describe('services, sensors, NTP and ports', () => {
   it.each<[string, Row | undefined, Row | undefined, string | undefined]>([
     [
       'services',
       ssh,
       { ...ssh, pid: null, status: 'fail' },
-      'ERROR SERVICES: leaf01 ssh: status changed from ok to fail: it died, and nothing has started it again',
+      'ERROR SERVICES: leaf01 ssh: status changed from ok to fail: the service crashed and was not restarted',
     ],
     [
       'services',
       ssh,
       { ...ssh, pid: null, status: 'error' },
-      'ERROR SERVICES: leaf01 ssh: status changed from ok to error: it should run and does not',
+      'ERROR SERVICES: leaf01 ssh: status changed from ok to error: the service should be running but is not',
     ],
     [
       'services',
       ssh,
       { ...ssh, status: 'warning' },
-      'WARNING SERVICES: leaf01 ssh: status changed from ok to warning: it is on its way up or down',
+      'WARNING SERVICES: leaf01 ssh: status changed from ok to warning: the service is starting or stopping',
     ],
     [
       'services',
       { ...ssh, vrf: 'mgmt', status: 'fail' },
       { ...ssh, vrf: 'mgmt' },
-      'INFO SERVICES: leaf01 ssh vrf mgmt: status changed from fail to ok (over)',
+      'INFO SERVICES: leaf01 ssh vrf mgmt: status changed from fail to ok (recovery)',
     ],
     ['services', ssh, { ...ssh, pid: 91 }, 'INFO SERVICES: leaf01 ssh: was restarted (PID 90, now 91)'],
     [
       'services',
       { ...ssh, status: 'fail' },
       undefined,
-      'INFO SERVICES: leaf01 ssh: is not there any more; its status was fail (over)',
+      'INFO SERVICES: leaf01 ssh: is not there any more; its status was fail (recovery)',
     ],
     ['services', undefined, { ...ssh, status: 'fail' }, undefined],
     [
@@ -348,7 +355,7 @@ describe('services, sensors, clocks and ports', () => {
       'sensors',
       { ...core, state: 'crit' },
       core,
-      'INFO SENSORS: leaf01 temp coretemp-temp2 (Core 0): state changed from crit to ok (max 85 C) (over)',
+      'INFO SENSORS: leaf01 temp coretemp-temp2 (Core 0): state changed from crit to ok (max 85 C) (recovery)',
     ],
     [
       'sensors',
@@ -361,14 +368,14 @@ describe('services, sensors, clocks and ports', () => {
       'ntp',
       clock,
       { ...clock, ntpSync: 'no', currentServer: null },
-      'ERROR NTP: leaf01: sync state changed from in sync with 192.0.2.1 to out of sync (chrony): its clock will drift, ' +
-        'and the times of what it reports with it',
+      'ERROR NTP: leaf01: sync state changed from in sync with 192.0.2.1 to out of sync (chrony): the clock will drift, ' +
+        'which skews the timestamps this host reports',
     ],
     [
       'ntp',
       { ...clock, ntpSync: 'no' },
       clock,
-      'INFO NTP: leaf01: sync state changed from out of sync to in sync with 192.0.2.1 (chrony) (over)',
+      'INFO NTP: leaf01: sync state changed from out of sync to in sync with 192.0.2.1 (chrony) (recovery)',
     ],
     ['ntp', clock, { ...clock, currentServer: '192.0.2.2', stratum: 2 }, undefined],
     [
@@ -381,7 +388,7 @@ describe('services, sensors, clocks and ports', () => {
       'port',
       { ...cage, module: 'empty' },
       cage,
-      'INFO PORT: leaf01 swp1: plugged: QSFP28 module (Mellanox MCP1600) (over)',
+      'INFO PORT: leaf01 swp1: plugged: QSFP28 module (Mellanox MCP1600) (recovery)',
     ],
     [
       'port',
@@ -392,10 +399,10 @@ describe('services, sensors, clocks and ports', () => {
     ['port', { ...cage, module: null }, cage, undefined],
     ['port', cage, { ...cage, state: 'down' }, undefined],
   ])('%s: %j to %j', (table, before, after, message) => {
-    expect(told(table, before, after)).toBe(message)
+    expect(formatEvent(table, before, after)).toBe(message)
   })
 
-  it('of sensors have the type that filters know', () => {
+  it('maps sensor types to event types', () => {
     const types = ['temp', 'fan', 'psu', 'toString'].map((type) => {
       const change = { hostname: 'leaf01', before: { ...core, type }, after: { ...core, type, state: 'bad' } }
       return findTable('sensors')!.toEvent!(change)?.type
@@ -404,8 +411,8 @@ describe('services, sensors, clocks and ports', () => {
   })
 })
 
-/** Rows as anybody may have written them: fields of the table, or others, with values of any kind. */
-const rowOf = (fields: readonly string[]) =>
+/** Generates arbitrary rows, with known or unknown fields and values of any type. */
+const arbitraryRow = (fields: readonly string[]) =>
   fc.dictionary(
     fc.constantFrom(...fields, 'other', 'constructor'),
     fc.oneof(
@@ -427,18 +434,18 @@ const rowOf = (fields: readonly string[]) =>
     ),
   ) as fc.Arbitrary<Row>
 
-describe('whatever a row has in it', () => {
+describe('arbitrary rows', () => {
   it.each(tables.filter(({ toEvent }) => toEvent).map((table) => [table.name, table] as const))(
-    'a change of %s is one line or nothing',
+    'produce at most a single-line event for %s',
     (_, table) => {
-      const row = fc.option(rowOf(table.fields), { nil: undefined })
+      const row = fc.option(arbitraryRow(table.fields), { nil: undefined })
       fc.assert(
         fc.property(fc.string({ unit: 'binary' }), row, row, (hostname, before, after) => {
-          const happening = table.toEvent!({ hostname, ...(before && { before }), ...(after && { after }) })
-          if (!happening) return
-          expect(happening.message).not.toMatch(/[\x00-\x1f\x7f-\x9f]/)
-          expect(happening.message.length).toBeLessThan(1000)
-          expect(happening.about.length).toBeGreaterThan(0)
+          const event = table.toEvent!({ hostname, ...(before && { before }), ...(after && { after }) })
+          if (!event) return
+          expect(event.message).not.toMatch(/[\x00-\x1f\x7f-\x9f]/)
+          expect(event.message.length).toBeLessThan(1000)
+          expect(event.about.length).toBeGreaterThan(0)
         }),
         { numRuns: 300 },
       )

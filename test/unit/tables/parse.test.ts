@@ -3,7 +3,7 @@ import { formatRowKey } from '../../../src/tables/core/table.ts'
 import { findTable, tables } from '../../../src/tables/index.ts'
 import { captured, handwritten } from '../../support/tables/fixtures.ts'
 
-/** The outputs of each table's sources, in the order of its sources. */
+/** The source outputs of each table, in declared order. */
 const outputs = {
   link: [captured('addr'), '[]'],
   address: [captured('addr')],
@@ -12,40 +12,40 @@ const outputs = {
   mac: [captured('fdb'), captured('addr')],
   lldp: [captured('lldp')],
 }
-const named = (name: string) => findTable(name)!
+const getTable = (name: string) => findTable(name)!
 
-describe.each(Object.entries(outputs))('the table %s', (name, texts) => {
-  const table = named(name)
+describe.each(Object.entries(outputs))('table %s', (name, texts) => {
+  const table = getTable(name)
   const rows = table.parse(texts)
 
-  it('has rows with exactly the declared fields, in order', () => {
+  it('builds rows with exactly the declared fields, in order', () => {
     expect(rows.length).toBeGreaterThan(0)
     for (const row of rows) expect(Object.keys(row)).toEqual(table.fields)
   })
 
-  it('has one row a key', () => {
+  it('builds one row per key', () => {
     expect(new Set(rows.map((row) => formatRowKey(table, row))).size).toBe(rows.length)
   })
 
-  it('does not depend on the order in which the kernel lists things', () => {
-    const turned = texts.map((text) => (name === 'lldp' ? text : JSON.stringify(JSON.parse(text).reverse())))
-    expect(JSON.stringify(table.parse(turned))).toBe(JSON.stringify(rows))
+  it('does not depend on the order of the input', () => {
+    const reversed = texts.map((text) =>
+      name === 'lldp' ? text : JSON.stringify(JSON.parse(text).reverse()),
+    )
+    expect(JSON.stringify(table.parse(reversed))).toBe(JSON.stringify(rows))
   })
 
-  it('has no rows where the programs are not installed', () => {
+  it('returns no rows if the commands are not installed', () => {
     expect(table.parse(texts.map(() => undefined))).toEqual([])
   })
 
-  it.each(texts.map((_, index) => index))('refuses wrong output of source %i in one sentence', (index) => {
+  it.each(texts.map((_, index) => index))('throws on unexpected output of source %i', (index) => {
     for (const wrong of ['', 'Cannot open netlink socket\n', '"text"', '[1]', '{"error": 1}', '[{"a": 1}]']) {
       const broken = texts.map((text, i) => (i === index ? wrong : text))
-      expect(() => table.parse(broken)).toThrow(
-        /^"(ip|bridge|lldpcli) .*" printed .*, so what it reports was not read$/,
-      )
+      expect(() => table.parse(broken)).toThrow(/^cannot parse the output of "(ip|bridge|lldpcli) .*": .+$/)
     }
   })
 
-  it('keeps neither counters nor timers', () => {
+  it('ignores counters and timers', () => {
     const later = texts.map((text) =>
       text
         .replace(/("(?:gc_timer|forward_delay_timer|valid_life_time|preferred_life_time)": ?)[\d.]+/g, '$177')
@@ -57,8 +57,8 @@ describe.each(Object.entries(outputs))('the table %s', (name, texts) => {
   })
 })
 
-describe('the tables together', () => {
-  it('name every argv with the same triggers, so that one run of it can serve all', () => {
+describe('all tables', () => {
+  it('declare the same triggers for a shared source', () => {
     const triggers = new Map<string, string>()
     const all = tables.flatMap(({ sources }) => sources)
     for (const { argv, triggers: own } of all) {
@@ -69,7 +69,7 @@ describe('the tables together', () => {
     expect(triggers.size).toBeLessThan(all.length)
   })
 
-  it('have names and keys that the store can hold', () => {
+  it('have valid names and keys', () => {
     for (const table of tables) {
       expect(table.name).toMatch(/^[a-z][a-z0-9-]*$/)
       for (const key of table.keys) expect(table.fields).toContain(key)
@@ -79,9 +79,9 @@ describe('the tables together', () => {
 })
 
 describe('VRFs', () => {
-  it('come from the master of the interface, and from the table of a route', () => {
+  it('come from the master of an interface and the table of a route', () => {
     const vrf = Object.fromEntries(
-      named('link')
+      getTable('link')
         .parse([handwritten('addr'), '[]'])
         .map((row) => [row.interface, row.vrf]),
     )
@@ -92,7 +92,7 @@ describe('VRFs', () => {
       bond01: 'default',
       swp1: 'default',
     })
-    const routes = named('route').parse([handwritten('route4'), '[]', handwritten('addr')])
+    const routes = getTable('route').parse([handwritten('route4'), '[]', handwritten('addr')])
     expect(routes.map(({ vrf, prefix, type }) => `${vrf} ${prefix} ${type}`).sort()).toEqual([
       'default 10.0.0.21/32 unicast',
       'mgmt 0.0.0.0/0 unicast',
@@ -103,10 +103,10 @@ describe('VRFs', () => {
   })
 })
 
-describe('a bridge that does not filter VLANs', () => {
-  it('does not show VLAN settings that have no effect', () => {
+describe('a bridge without VLAN filtering', () => {
+  it('omits VLAN settings that have no effect', () => {
     const vlans = JSON.stringify([{ ifname: 'swp1', vlans: [{ vlan: 1, flags: ['PVID'] }] }])
-    const swp1 = named('link')
+    const swp1 = getTable('link')
       .parse([captured('addr'), vlans])
       .find((row) => row.interface === 'swp1')
     expect(swp1).toMatchObject({ vlans: [], pvid: null })
@@ -114,16 +114,16 @@ describe('a bridge that does not filter VLANs', () => {
 })
 
 describe('LLDP', () => {
-  it('has no rows while no neighbour is heard', () => {
-    expect(named('lldp').parse([captured('lldp-none')])).toEqual([])
+  it('returns no rows without neighbors', () => {
+    expect(getTable('lldp').parse([captured('lldp-none')])).toEqual([])
   })
 
-  it('calls a nameless neighbour by its chassis, and prefers the interface name that it gave', () => {
-    const heard = (chassis: object, port: object) =>
+  it('falls back to the chassis ID and prefers the port ID to the description', () => {
+    const lldpOutput = (chassis: object, port: object) =>
       JSON.stringify({ lldp: [{ interface: [{ name: 'swp7', chassis: [chassis], port: [port] }] }] })
     const chassis = { id: [{ type: 'mac', value: '02:00:00:00:00:01' }] }
     const port = { id: [{ type: 'ifname', value: 'swp3' }], descr: [{ value: 'to the rack' }] }
-    expect(named('lldp').parse([heard(chassis, port)])).toEqual([
+    expect(getTable('lldp').parse([lldpOutput(chassis, port)])).toEqual([
       { interface: 'swp7', peerHostname: '02:00:00:00:00:01', peerInterface: 'swp3' },
     ])
   })

@@ -8,81 +8,96 @@ import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import { formatRowKey, getFieldType, type Row, type Table } from '../../../src/tables/core/table.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { agent, FakeReader, NOW, show, stored } from '../../support/query/fake-reader.ts'
-import { nameOf, outputsOf, partsOf, rowsOf, shownFiles } from './shown.ts'
+import {
+  getFixtureOutputs,
+  getFixtureSourceName,
+  parseFixtureRows,
+  readFixtureSections,
+  screenFixtureFiles,
+} from './shown.ts'
 
 const NODE = 'leaf01'
 const commands = buildCommands(tables)
 
-async function screenOf(typed: string, outputs: ReadonlyMap<string, string>): Promise<string> {
+async function runQuery(typed: string, outputs: ReadonlyMap<string, string>): Promise<string> {
   const found = findCommand(commands, typed.split(' ').slice(1))
   if ('problem' in found) return `${found.problem}\n`
-  if (found.command.handledBy !== 'netqd') return 'This is no question.\n'
-  const held = tables.map((table) => [table.name, rowsOf(table, outputs).map((row) => stored(NODE, row))])
-  const reader = new FakeReader([agent(NODE)], Object.fromEntries(held))
-  const answer = await show(found.command.request(found.args).body as ShowRequest, reader, NOW)
-  return answer.type === 'json'
-    ? answer.body
-    : [...answer.warnings.map(queryWarnings.format), answer.body].join('\n')
+  if (found.command.handledBy !== 'netqd') return 'Not a query.\n'
+  const rowsByTable = tables.map((table) => [
+    table.name,
+    parseFixtureRows(table, outputs).map((row) => stored(NODE, row)),
+  ])
+  const reader = new FakeReader([agent(NODE)], Object.fromEntries(rowsByTable))
+  const response = await show(found.command.request(found.args).body as ShowRequest, reader, NOW)
+  return response.type === 'json'
+    ? response.body
+    : [...response.warnings.map(queryWarnings.format), response.body].join('\n')
 }
 
-describe.each(shownFiles.map((file) => [basename(file), file] as const))('%s', (_, file) => {
-  const parts = partsOf(file)
-  const outputs = outputsOf(parts)
-  const told = tables.filter(({ sources }) => sources.every((source) => outputs.has(nameOf(source))))
+describe.each(screenFixtureFiles.map((file) => [basename(file), file] as const))('%s', (_, file) => {
+  const parts = readFixtureSections(file)
+  const outputs = getFixtureOutputs(parts)
+  const coveredTables = tables.filter(({ sources }) =>
+    sources.every((source) => outputs.has(getFixtureSourceName(source))),
+  )
 
-  it('is shown so', async () => {
+  it('matches the expected output', async () => {
     const shown = await Promise.all(
       parts.map(async ({ line, text }) => {
         const isScreen = line.startsWith('> ')
-        return `${line}\n${isScreen ? await screenOf(line.slice(2), outputs) : text}`
+        return `${line}\n${isScreen ? await runQuery(line.slice(2), outputs) : text}`
       }),
     )
     await expect(shown.join('')).toMatchFileSnapshot(file)
   })
 
-  it('names programs that tables are read from', () => {
-    const known = tables.flatMap(({ sources }) => sources.map(nameOf))
+  it('names only declared sources', () => {
+    const known = tables.flatMap(({ sources }) => sources.map(getFixtureSourceName))
     expect(known).toEqual(expect.arrayContaining([...outputs.keys()]))
   })
 
-  it('makes rows with the declared fields and types, one a key', () => {
-    for (const table of told) {
-      const rows = rowsOf(table, outputs)
+  it('builds rows with the declared fields and types, one per key', () => {
+    for (const table of coveredTables) {
+      const rows = parseFixtureRows(table, outputs)
       for (const row of rows) expect(Object.keys(row)).toEqual(table.fields)
-      expect(rows.flatMap((row) => mistyped(table, row))).toEqual([])
+      expect(rows.flatMap((row) => findMistypedFields(table, row))).toEqual([])
       expect(table.fields).toEqual(expect.arrayContaining(Object.values(table.types ?? {}).flat()))
       expect(new Set(rows.map((row) => formatRowKey(table, row))).size).toBe(rows.length)
     }
   })
 
-  it.each(told.map((table) => [table.name, table] as const))('bears any value anywhere: %s', (_, table) => {
-    const texts = table.sources.map((source) => outputs.get(nameOf(source))!)
-    fc.assert(
-      fc.property(fc.nat(), fc.nat(), fc.jsonValue(), (which, where, value) => {
-        const changed = texts.map((text, i) =>
-          i === which % texts.length ? spoilt(text, where, value) : text,
-        )
-        const rows = parsed(table, changed)
-        for (const row of rows) {
-          expect(Object.keys(row)).toEqual(table.fields)
-          expect(mistyped(table, row)).toEqual([])
-        }
-      }),
-      { numRuns: 50 },
-    )
-  })
+  it.each(coveredTables.map((table) => [table.name, table] as const))(
+    'tolerates an arbitrary value anywhere in the output: %s',
+    (_, table) => {
+      const texts = table.sources.map((source) => outputs.get(getFixtureSourceName(source))!)
+      fc.assert(
+        fc.property(fc.nat(), fc.nat(), fc.jsonValue(), (index, position, value) => {
+          const changed = texts.map((text, i) =>
+            i === index % texts.length ? corruptOutput(text, position, value) : text,
+          )
+          const rows = parseOrEmpty(table, changed)
+          for (const row of rows) {
+            expect(Object.keys(row)).toEqual(table.fields)
+            expect(findMistypedFields(table, row)).toEqual([])
+          }
+        }),
+        { numRuns: 50 },
+      )
+    },
+  )
 })
 
-it('leave no table out', () => {
-  const printed = shownFiles.map((file) => outputsOf(partsOf(file)))
+it('the fixtures cover every table', () => {
+  const printed = screenFixtureFiles.map((file) => getFixtureOutputs(readFixtureSections(file)))
   const missing = tables.filter(
-    ({ sources }) => !printed.some((outputs) => sources.every((source) => outputs.has(nameOf(source)))),
+    ({ sources }) =>
+      !printed.some((outputs) => sources.every((source) => outputs.has(getFixtureSourceName(source)))),
   )
   expect(missing.map(({ name }) => name)).toEqual([])
 })
 
-it('have a screen of every question of a table, as text and as JSON', () => {
-  const typed = shownFiles.flatMap(partsOf).filter(({ line }) => line.startsWith('> '))
+it('the fixtures cover every table query, as text and as JSON', () => {
+  const typed = screenFixtureFiles.flatMap(readFixtureSections).filter(({ line }) => line.startsWith('> '))
   const shown = typed.map(({ line }) => {
     const found = findCommand(commands, line.split(' ').slice(2))
     return 'command' in found && 'queryName' in found.command
@@ -90,37 +105,37 @@ it('have a screen of every question of a table, as text and as JSON', () => {
       : ''
   })
   const all = tables.flatMap(({ shows }) => shows).flatMap(({ name }) => [`${name} text`, `${name} json`])
-  expect(all.filter((one) => !shown.includes(one))).toEqual([])
+  expect(all.filter((entry) => !shown.includes(entry))).toEqual([])
 })
 
-/** The rows, or none where the output is refused in one sentence; anything else that is thrown is a fault. */
-function parsed(table: Table, texts: readonly string[]): Row[] {
+/** Returns the rows, or none on a parse error. Any other error fails the test. */
+function parseOrEmpty(table: Table, texts: readonly string[]): Row[] {
   try {
     return table.parse(texts)
   } catch (error) {
-    expect(String(error)).toMatch(/^Error: .* printed .*, so what it reports was not read$/)
+    expect(String(error)).toMatch(/^Error: cannot parse the output of .*: .+$/)
     return []
   }
 }
 
-/** The fields of a row that are not what its table declares. */
-function mistyped(table: Table, row: Row): string[] {
+/** Lists the fields whose values do not have the declared type. */
+function findMistypedFields(table: Table, row: Row): string[] {
   const wrong = Object.entries(row).filter(([field, value]) => {
     const type = getFieldType(table, field)
     if (value === null) return false
-    if (type === 'list') return !Array.isArray(value) || value.some((one) => typeof one !== 'string')
+    if (type === 'list') return !Array.isArray(value) || value.some((entry) => typeof entry !== 'string')
     return typeof value !== { text: 'string', integer: 'number', boolean: 'boolean' }[type]
   })
   return wrong.map(([field, value]) => `${table.name}.${field}: ${JSON.stringify(value)}`)
 }
 
-/** An output with one value of its JSON replaced, or, where it is none, one line. */
-function spoilt(text: string, where: number, value: unknown): string {
+/** Replaces one JSON value in the output, or one line if the output is not JSON. */
+function corruptOutput(text: string, position: number, value: unknown): string {
   try {
-    let left = where % (text.match(/[:,[]/g)?.length ?? 1)
-    return JSON.stringify(JSON.parse(text), (_, one: unknown) => (left-- === 0 ? value : one))
+    let left = position % (text.match(/[:,[]/g)?.length ?? 1)
+    return JSON.stringify(JSON.parse(text), (_, entry: unknown) => (left-- === 0 ? value : entry))
   } catch {
     const lines = text.split('\n')
-    return lines.with(where % lines.length, JSON.stringify(value)).join('\n')
+    return lines.with(position % lines.length, JSON.stringify(value)).join('\n')
   }
 }

@@ -5,7 +5,7 @@ import type { Row, Table, TableSource } from '../../../src/tables/core/table.ts'
 import { NOW } from '../../support/query/fake-reader.ts'
 
 /*
- * Each file of test/fixtures/shown is what the programs printed on one node, and what netq shows of it:
+ * Each file of test/fixtures/shown holds the source outputs of one node and the expected netq output:
  *
  *   # where it was recorded
  *   $ ip -d -j addr show
@@ -14,20 +14,21 @@ import { NOW } from '../../support/query/fake-reader.ts'
  *   > netq show vlan
  *   Matching vlan records: ...
  *
- * A script goes by its name. A program that is not in the file is not installed on that node. After a change
- * that is meant, `npm test -- test/unit/tables/shown.test.ts -u` writes the screens again; read them then.
+ * A script is identified by its name. A source missing from the file counts as not installed. After an
+ * intended change, run `npm test -- test/unit/tables/shown.test.ts -u` and review the diff.
  */
 const FIXTURES = join(import.meta.dirname, '../../fixtures')
-/** The files, by the whole paths of theirs. */
-export const shownFiles = readdirSync(join(FIXTURES, 'shown')).map((name) => join(FIXTURES, 'shown', name))
+export const screenFixtureFiles = readdirSync(join(FIXTURES, 'shown')).map((name) =>
+  join(FIXTURES, 'shown', name),
+)
 
-interface Part {
+interface FixtureSection {
   readonly line: string
   readonly text: string
 }
 
-/** The parts of a file: what stands before the first, which begins with `#`, and one for each `$` and `>`. */
-export function partsOf(file: string): Part[] {
+/** Splits a fixture into its leading comment and one section per `$` or `>` line. */
+export function readFixtureSections(file: string): FixtureSection[] {
   const parts = readFileSync(file, 'utf8').split(/^(?=[$>] )/m)
   return parts.map((part) => {
     const end = part.indexOf('\n') + 1
@@ -35,10 +36,11 @@ export function partsOf(file: string): Part[] {
   })
 }
 
-export const nameOf = ({ argv }: TableSource) => (argv[0] === 'sh' ? argv[3]! : commandLine(argv))
+export const getFixtureSourceName = ({ argv }: TableSource) =>
+  argv[0] === 'sh' ? argv[3]! : commandLine(argv)
 
-/** What the programs of a file printed, by the name of their source. */
-export function outputsOf(parts: readonly Part[]): Map<string, string> {
+/** Returns a fixture's source outputs, keyed by source name. */
+export function getFixtureOutputs(parts: readonly FixtureSection[]): Map<string, string> {
   return new Map(
     parts
       .filter(({ line }) => line.startsWith('$ '))
@@ -49,14 +51,16 @@ export function outputsOf(parts: readonly Part[]): Map<string, string> {
   )
 }
 
-export function rowsOf(table: Table, outputs: ReadonlyMap<string, string>): Row[] {
+export function parseFixtureRows(table: Table, outputs: ReadonlyMap<string, string>): Row[] {
   return table.parse(
-    table.sources.map((source) => outputs.get(nameOf(source))),
+    table.sources.map((source) => outputs.get(getFixtureSourceName(source))),
     NOW,
   )
 }
 
-/** The rows of a table that follow from any of the files. */
-export function shownRows(table: Table): Row[] {
-  return shownFiles.flatMap((file) => rowsOf(table, outputsOf(partsOf(file))))
+/** Returns a table's rows from all fixtures. */
+export function readAllFixtureRows(table: Table): Row[] {
+  return screenFixtureFiles.flatMap((file) =>
+    parseFixtureRows(table, getFixtureOutputs(readFixtureSections(file))),
+  )
 }

@@ -10,12 +10,12 @@ function read(typed: string): unknown {
   return 'problem' in found ? found.problem : found.args
 }
 
-it('whatever is asked of a daemon can be asked for in JSON', () => {
-  const without = commands.filter((one) => 'request' in one && !/[[|]json[\]|]/.test(one.usage))
+it('every daemon request supports JSON output', () => {
+  const without = commands.filter((entry) => 'request' in entry && !/[[|]json[\]|]/.test(entry.usage))
   expect(without.map(({ usage }) => usage)).toEqual([])
 })
 
-describe('the lines of the tables together', () => {
+describe('table usage lines', () => {
   it.each([
     ['show bgp', {}],
     [

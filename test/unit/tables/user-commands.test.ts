@@ -7,7 +7,7 @@ import { readNetqConfig } from '../../../src/config/netq-yml.ts'
 import { readFileIfExists } from '../../../src/platform/files.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { servicesTable } from '../../../src/tables/host/services.ts'
-import { screen } from '../../support/tables/fixtures.ts'
+import { renderRows } from '../../support/tables/fixtures.ts'
 
 function node(yml: string) {
   const root = mkdtempSync(join(tmpdir(), 'commands-'))
@@ -18,13 +18,13 @@ function node(yml: string) {
   return { root, paths }
 }
 
-/** As NetQ's manual writes them: periods are texts, one command is a list of a single line. */
-const commands = (mark: string) => `user-commands:
+/** Uses the forms in the NetQ manual: a period as a string, and a command as a one-element list. */
+const commands = (markerFile: string) => `user-commands:
   - service: misc
     commands:
       - period: "60"
         key: kept
-        command: "echo said && touch ${mark}"
+        command: "echo said && touch ${markerFile}"
   - service: web
     commands:
       - period: 60
@@ -43,13 +43,13 @@ const commands = (mark: string) => `user-commands:
     commands: [{ period: 60, key: unmeant, command: 'true' }]
 `
 
-it("an operator's commands are run, and shown as services", async () => {
+it('runs user-defined commands and shows them as services', async () => {
   const { root, paths } = node('')
   writeFileSync(join(paths.netqConfigDir, 'netq-agent-commands.yml'), commands(join(root, 'mark')))
   const { userCommands } = await readNetqConfig(paths)
-  const said: string[] = []
-  const note = (sentence: string) => void said.push(sentence)
-  const log = { debug: note, info: note, warning: note, error: note }
+  const logged: string[] = []
+  const record = (message: string) => void logged.push(message)
+  const log = { debug: record, info: record, warning: record, error: record }
   const running = new UserCommandRunner({
     commands: userCommands,
     file: paths.agentCommands,
@@ -59,7 +59,7 @@ it("an operator's commands are run, and shown as services", async () => {
   running.start()
   onTestFinished(() => running.stop())
   const shown = (args = {}) =>
-    screen(
+    renderRows(
       servicesTable.shows[0]!,
       servicesTable.parse(['', '', readFileIfExists(paths.agentCommands)]),
       args,
@@ -74,13 +74,13 @@ it("an operator's commands are run, and shown as services", async () => {
     .toEqual(['misc:kept ok', 'web:missing error', 'web:ping error', 'web:words ok'])
   expect(existsSync(join(root, 'mark'))).toBe(true)
   expect(shown({ name: 'web', status: true, ok: true })).toEqual(['web:words ok'])
-  expect(said.sort()).toEqual([
+  expect(logged.sort()).toEqual([
     'the command web:missing does not succeed: a program of it is not installed',
     'the command web:ping does not succeed: the script "web:ping" exited with 7',
   ])
 })
 
-it('all mistakes are told, with their lines', async () => {
+it('reports every configuration error with its line', async () => {
   const { paths } = node(`user-commands:
   - service: web
     commands:
@@ -89,9 +89,9 @@ it('all mistakes are told, with their lines', async () => {
       - { period: 60, key: a b, command: 'true', run: sometimes }
       - { period: 60, key: a, command: 'true', always: yes }
 `)
-  const mistakes = await readNetqConfig(paths).catch((error: Error) => error.message.split('\n'))
+  const errors = await readNetqConfig(paths).catch((error: Error) => error.message.split('\n'))
   const file = join(paths.netqConfigDir, 'netq-agent-commands.yml')
-  expect(mistakes).toEqual([
+  expect(errors).toEqual([
     `${file}, line 4: \`period\` must be whole seconds, from 10 to 86400`,
     `${file}, line 5: \`command\` must be a line for the shell, or a list of a program and its arguments`,
     `${file}, line 6: \`key\` must be a name: letters, digits, dots, dashes, underscores, at most 64`,

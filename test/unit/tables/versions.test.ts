@@ -3,40 +3,43 @@ import { findTable } from '../../../src/tables/index.ts'
 import { parseOspfv3Interfaces } from '../../../src/tables/routing/ospf-interfaces.ts'
 import { captured } from '../../support/tables/fixtures.ts'
 
-// What programs print in versions and in states that the lab does not have: written by hand.
+// Synthetic output for tool versions and states that the lab cannot produce.
 
 const AT = 1_795_446_000
 const rows = (table: string, ...outputs: unknown[]) =>
   findTable(table)!.parse(
-    outputs.map((one) => JSON.stringify(one)),
+    outputs.map((entry) => JSON.stringify(entry)),
     1000 * AT,
   )
 
-test('FRR 9 without EVPN has no VNI', () => {
+test('FRR 9 without EVPN has no VNIs', () => {
   expect(rows('evpn', {}, {}, {}, {})).toEqual([])
 })
 
-test('an L3 VNI without an interface is not in the kernel, whatever bgpd says', () => {
+test('an L3 VNI without an interface is not in the kernel, even if bgpd says it is', () => {
   const vni = { vni: 4001, type: 'L3' }
   expect(rows('evpn', [{ ...vni, vxlanIntf: 'None' }], { 4001: { ...vni, inKernel: 'True' } })).toMatchObject(
     [{ inKernel: false }],
   )
 })
 
-test('the states of OSPFv3 are called as those of OSPFv2', () => {
+test('OSPFv3 states use the OSPFv2 names', () => {
   const neighbors = captured('frr/ospf6-neighbors').replaceAll('"Full"', '"Twoway"')
   const all = parseOspfv3Interfaces(captured('frr/ospf6-interfaces'), neighbors)
   expect(new Set(all.flatMap(({ neighborStates }) => neighborStates))).toEqual(new Set(['2-Way']))
 })
 
-test.each([3600, 86_405, 30 * 86_400 + 3600])('a session that was reset %i s ago was reset then', (ago) => {
-  for (const told of [ago, ago % 86_400]) {
-    const swp1 = { bgpTimerUpMsec: 1000 * (ago - 20), lastResetTimerMsecs: 1000 * told }
-    expect(rows('bgp-details', { default: { swp1 } })).toMatchObject([{ lastReset: AT - ago }])
-  }
-})
+test.each([3600, 86_405, 30 * 86_400 + 3600])(
+  'computes the reset time of a session reset %i s ago',
+  (ago) => {
+    for (const reported of [ago, ago % 86_400]) {
+      const swp1 = { bgpTimerUpMsec: 1000 * (ago - 20), lastResetTimerMsecs: 1000 * reported }
+      expect(rows('bgp-details', { default: { swp1 } })).toMatchObject([{ lastReset: AT - ago }])
+    }
+  },
+)
 
-test('a container has its own name, and no masquerade in an internal network', () => {
+test('a container ignores link aliases and does not masquerade on an internal network', () => {
   const container = { Id: 'ab', Names: ['/app/db', '/postgres'], NetworkSettings: { Networks: { back: {} } } }
   const network = { Name: 'back', Driver: 'bridge', Internal: true }
   expect(rows('docker-container', [container], [network])).toMatchObject([
@@ -44,7 +47,7 @@ test('a container has its own name, and no masquerade in an internal network', (
   ])
 })
 
-test('two VXLAN interfaces without a bridge may know the same address', () => {
+test('two unbridged VXLAN interfaces can have the same MAC address', () => {
   const names = ['vx10', 'vx20']
   const entries = names.map((ifname) => ({
     mac: '02:00:00:00:00:01',
@@ -56,7 +59,7 @@ test('two VXLAN interfaces without a bridge may know the same address', () => {
   expect(rows('mac', entries, links).map(({ egressPort }) => egressPort)).toEqual(names)
 })
 
-test('a rule has its masks, and what it suppresses', () => {
+test('a rule includes its masks and suppress options', () => {
   const rule = { priority: 5, src: 'all', table: 'main', dport: 1024 }
   const all = rows(
     'rule',
@@ -72,11 +75,11 @@ test('a rule has its masks, and what it suppresses', () => {
   ])
 })
 
-test('BFD may have two sessions between two addresses', () => {
+test('BFD can have two sessions between the same addresses', () => {
   const session = { peer: '10.0.0.2', local: '10.0.0.1', status: 'up' }
   expect(rows('bfd', [session, { ...session, multihop: true }])).toHaveLength(2)
 })
 
-test('a stratum that timesyncd does not tell is not made up', () => {
+test('the stratum is null if timesyncd does not report one', () => {
   expect(findTable('ntp')!.parse(['timesyncd\nSynchronized \nAge=20\n'])).toMatchObject([{ stratum: null }])
 })

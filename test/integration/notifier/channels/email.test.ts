@@ -5,12 +5,12 @@ import { SMTPServer, type SMTPServerOptions } from 'smtp-server'
 import { afterEach, describe, expect, it } from 'vitest'
 import { createChannel, type Integration } from '../../../../src/notifier/channels/index.ts'
 import type { Channel } from '../../../../src/notifier/channels/types.ts'
-import { contextFor, notification, some } from '../../../support/notifier/receiver.ts'
+import { createChannelContext, notification, notifications } from '../../../support/notifier/receiver.ts'
 
-const never = new AbortController().signal
-const closing: (() => Promise<unknown>)[] = []
+const neverAborted = new AbortController().signal
+const cleanups: (() => Promise<unknown>)[] = []
 afterEach(async () => {
-  for (const close of closing.splice(0).reverse()) await close()
+  for (const close of cleanups.splice(0).reverse()) await close()
 })
 
 interface Mail {
@@ -21,7 +21,7 @@ interface Mail {
   readonly source: string
 }
 
-/** A real SMTP server on the loopback that keeps the mails. */
+/** Starts an SMTP server on loopback that records messages. */
 async function smtp(options: SMTPServerOptions = {}) {
   const mails: Mail[] = []
   const server = new SMTPServer({
@@ -44,14 +44,14 @@ async function smtp(options: SMTPServerOptions = {}) {
     },
     ...options,
   })
-  // A client that does not trust the certificate ends the connection, which is what a test wants to see.
+  // A client that distrusts the certificate disconnects, which some tests expect.
   server.on('error', () => {})
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  closing.push(() => new Promise<void>((resolve) => server.close(() => resolve())))
+  cleanups.push(() => new Promise<void>((resolve) => server.close(() => resolve())))
   return { mails, port: (server.server.address() as AddressInfo).port }
 }
 
-/** A certificate for 127.0.0.1 that no authority signed. */
+/** Creates a self-signed certificate for 127.0.0.1. */
 function selfSigned(): { key: string; cert: string } {
   const request = [
     'req',
@@ -65,7 +65,7 @@ function selfSigned(): { key: string; cert: string } {
     '2',
   ]
   const names = ['-subj', '/CN=127.0.0.1', '-addext', 'subjectAltName=IP:127.0.0.1']
-  // Both are written to the standard output, one after the other.
+  // openssl prints the key and then the certificate.
   const both = execFileSync('openssl', [...request, ...names, '-keyout', '-', '-out', '-'], {
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'ignore'],
@@ -75,7 +75,7 @@ function selfSigned(): { key: string; cert: string } {
 
 type Email = Extract<Integration, { type: 'email' }>
 
-function mailTo(port: number, given: Partial<Email> = {}, context = contextFor()): Channel {
+function mailTo(port: number, given: Partial<Email> = {}, context = createChannelContext()): Channel {
   const channel = createChannel(
     {
       name: 'noc',
@@ -90,11 +90,11 @@ function mailTo(port: number, given: Partial<Email> = {}, context = contextFor()
     },
     context,
   )
-  closing.push(() => channel.close())
+  cleanups.push(() => channel.close())
   return channel
 }
 
-/** Refuses with the number that stands in the local part of the address. */
+/** Rejects a recipient with the SMTP code in its local part. */
 const refusingByName: SMTPServerOptions = {
   onRcptTo({ address }, _session, done) {
     const responseCode = Number.parseInt(address, 10)
@@ -108,14 +108,16 @@ const header = (mail: Mail | undefined, name: string) =>
     ?.replace(/\r\n/g, '')
     .trim()
 
-describe('e-mail', () => {
-  it('has one event in the subject and in the text', async () => {
+describe('email channel', () => {
+  it('puts a single event in the subject without header injection', async () => {
     const { mails, port } = await smtp()
     const message = 'LINK: leaf01 swp1: state changed\r\nBcc: all@example.net'
     const events = [notification(1, { message })]
-    expect(await mailTo(port, { to: ['a@example.net', 'b@example.net'] }).send(events, never)).toEqual({
-      taken: 1,
-    })
+    expect(await mailTo(port, { to: ['a@example.net', 'b@example.net'] }).send(events, neverAborted)).toEqual(
+      {
+        accepted: 1,
+      },
+    )
     expect(mails).toMatchObject([{ from: 'netq@example.net', to: ['a@example.net', 'b@example.net'] }])
     const [mail] = mails
     expect(header(mail, 'Subject')).toBe('netq: ERROR: LINK: leaf01 swp1: state changed Bcc: all@example.net')
@@ -124,7 +126,7 @@ describe('e-mail', () => {
     expect(header(mail, 'Bcc')).toBeUndefined()
   })
 
-  it('has all events of a burst in one mail, in order, over a connection that is kept', async () => {
+  it('sends a burst as one ordered message and reuses the connection', async () => {
     let connections = 0
     const { mails, port } = await smtp({
       onConnect(_session, done) {
@@ -133,9 +135,9 @@ describe('e-mail', () => {
       },
     })
     const channel = mailTo(port)
-    const events = some(500)
-    expect(await channel.send(events, never)).toEqual({ taken: 500 })
-    expect(await channel.send([notification(1)], never)).toEqual({ taken: 1 })
+    const events = notifications(500)
+    expect(await channel.send(events, neverAborted)).toEqual({ accepted: 500 })
+    expect(await channel.send([notification(1)], neverAborted)).toEqual({ accepted: 1 })
     expect(mails).toHaveLength(2)
     expect(connections).toBe(1)
     expect(header(mails[0], 'Subject')).toBe('netq: 500 events: 500 ERROR')
@@ -144,18 +146,18 @@ describe('e-mail', () => {
     expect(ids).toEqual(events.map(({ event }) => event.id))
   })
 
-  it('has the same Message-ID when the same events are sent again, from whichever server', async () => {
+  it('uses the same Message-ID for the same events from any server', async () => {
     const { mails, port } = await smtp()
-    await mailTo(port).send(some(3), never)
-    await mailTo(port, {}, contextFor({ server: 'ts02' })).send(some(3), never)
-    await mailTo(port).send(some(4), never)
+    await mailTo(port).send(notifications(3), neverAborted)
+    await mailTo(port, {}, createChannelContext({ server: 'ts02' })).send(notifications(3), neverAborted)
+    await mailTo(port).send(notifications(4), neverAborted)
     const ids = mails.map((mail) => header(mail, 'Message-ID'))
     expect(ids[0]).toMatch(/^<netq\.[\w.-]+@example\.net>$/)
     expect(ids[1]).toBe(ids[0])
     expect(ids[2]).not.toBe(ids[0])
   })
 
-  it('is sent with the password of the configuration', async () => {
+  it('authenticates with the configured password', async () => {
     const { mails, port } = await smtp({
       authOptional: false,
       allowInsecureAuth: true,
@@ -164,64 +166,71 @@ describe('e-mail', () => {
         else done(new Error(`wrong: ${password}`))
       },
     })
-    expect(await mailTo(port, { user: 'u', password: 'right' }).send(some(1), never)).toEqual({ taken: 1 })
+    expect(await mailTo(port, { user: 'u', password: 'right' }).send(notifications(1), neverAborted)).toEqual(
+      { accepted: 1 },
+    )
     expect(mails[0]!.user).toBe('u')
-    const sent = await mailTo(port, { user: 'u', password: 'SECRET' }).send(some(1), never)
-    expect(sent).toEqual({ taken: 0, problem: `127.0.0.1:${port} answered 535 (EAUTH)` })
+    const sent = await mailTo(port, { user: 'u', password: 'SECRET' }).send(notifications(1), neverAborted)
+    expect(sent).toEqual({ accepted: 0, problem: `127.0.0.1:${port} returned SMTP 535 (EAUTH)` })
   })
 
-  it('is not sent where the certificate is nobody\u2019s, nor in the clear where TLS is wanted', async () => {
+  it('does not send to an untrusted certificate or fall back to plaintext', async () => {
     const unknown = await smtp({ disabledCommands: [], ...selfSigned() })
-    const sent = await mailTo(unknown.port, { security: 'starttls' }).send(some(1), never)
-    expect(sent).toMatchObject({ taken: 0, problem: expect.stringContaining('could not be sent a mail') })
+    const sent = await mailTo(unknown.port, { security: 'starttls' }).send(notifications(1), neverAborted)
+    expect(sent).toMatchObject({ accepted: 0, problem: expect.stringContaining('cannot send mail through') })
     expect(sent).not.toHaveProperty('refused')
     const clear = await smtp()
-    expect(await mailTo(clear.port, { security: 'starttls' }).send(some(1), never)).toMatchObject({
-      taken: 0,
+    expect(
+      await mailTo(clear.port, { security: 'starttls' }).send(notifications(1), neverAborted),
+    ).toMatchObject({
+      accepted: 0,
     })
     expect([...unknown.mails, ...clear.mails]).toEqual([])
   })
 
-  it('that the server will never take is refused, that it may take later is not', async () => {
+  it('treats 5xx as permanent and 4xx as retryable', async () => {
     const { port } = await smtp(refusingByName)
-    const refused = await mailTo(port, { to: ['550@example.net'] }).send(some(1), never)
+    const refused = await mailTo(port, { to: ['550@example.net'] }).send(notifications(1), neverAborted)
     expect(refused).toEqual({
-      taken: 0,
-      problem: `127.0.0.1:${port} answered 550 (EENVELOPE)`,
+      accepted: 0,
+      problem: `127.0.0.1:${port} returned SMTP 550 (EENVELOPE)`,
       refused: true,
     })
-    const later = await mailTo(port, { to: ['450@example.net'] }).send(some(1), never)
-    expect(later).toEqual({ taken: 0, problem: `127.0.0.1:${port} answered 450 (EENVELOPE)` })
+    const later = await mailTo(port, { to: ['450@example.net'] }).send(notifications(1), neverAborted)
+    expect(later).toEqual({ accepted: 0, problem: `127.0.0.1:${port} returned SMTP 450 (EENVELOPE)` })
   })
 
-  it('goes to those of the list that the server takes, and the log says who is missing', async () => {
+  it('delivers to accepted recipients and logs rejected ones', async () => {
     const { mails, port } = await smtp(refusingByName)
-    const context = contextFor()
+    const context = createChannelContext()
     const channel = mailTo(port, { to: ['550@example.net', 'noc@example.net'] }, context)
-    expect(await channel.send(some(1), never)).toEqual({ taken: 1 })
+    expect(await channel.send(notifications(1), neverAborted)).toEqual({ accepted: 1 })
     expect(mails[0]!.to).toEqual(['noc@example.net'])
     expect(context.warnings).toEqual([
-      '127.0.0.1 takes no mail for 550@example.net; the others of the list got it',
+      '127.0.0.1 rejected mail to 550@example.net; the other recipients were accepted',
     ])
   })
 
-  it('is tried again at a server that is gone, hangs, or is left by the notifier', async () => {
+  it('reports a closed port, a timeout and a shutdown as retryable', async () => {
     const gone = await smtp()
-    await closing.pop()!()
-    expect(await mailTo(gone.port).send(some(1), never)).toMatchObject({
-      taken: 0,
-      problem: expect.stringContaining(`127.0.0.1:${gone.port} could not be sent a mail (ECONNREFUSED)`),
+    await cleanups.pop()!()
+    expect(await mailTo(gone.port).send(notifications(1), neverAborted)).toMatchObject({
+      accepted: 0,
+      problem: expect.stringContaining(`cannot send mail through 127.0.0.1:${gone.port} (ECONNREFUSED)`),
     })
     const hanging = createServer((socket) => socket.on('error', () => {}).resume())
     await new Promise<void>((resolve) => hanging.listen(0, '127.0.0.1', resolve))
-    closing.push(() => new Promise((resolve) => hanging.close(resolve)))
+    cleanups.push(() => new Promise((resolve) => hanging.close(resolve)))
     const { port } = hanging.address() as AddressInfo
-    const late = await mailTo(port, {}, contextFor({ timeoutMs: 300 })).send(some(1), never)
-    expect(late).toMatchObject({ taken: 0 })
+    const late = await mailTo(port, {}, createChannelContext({ timeoutMs: 300 })).send(
+      notifications(1),
+      neverAborted,
+    )
+    expect(late).toMatchObject({ accepted: 0 })
     expect(late).not.toHaveProperty('refused')
     const stop = new AbortController()
-    const sending = mailTo(port).send(some(1), stop.signal)
+    const sending = mailTo(port).send(notifications(1), stop.signal)
     stop.abort()
-    expect(await sending).toEqual({ taken: 0, problem: 'stopped before 127.0.0.1 took the mail' })
+    expect(await sending).toEqual({ accepted: 0, problem: 'sending mail through 127.0.0.1 was canceled' })
   })
 })

@@ -7,10 +7,10 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createChannel, redactIntegration } from '../../../../src/notifier/channels/index.ts'
 import { selectProxy } from '../../../../src/notifier/channels/proxy.ts'
 import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
-import { contextFor, receiver, some } from '../../../support/notifier/receiver.ts'
-import { inCase } from '../../../support/tables/fixtures.ts'
+import { createChannelContext, notifications, startHttpReceiver } from '../../../support/notifier/receiver.ts'
+import { caseFixture } from '../../../support/tables/fixtures.ts'
 
-const never = new AbortController().signal
+const neverAborted = new AbortController().signal
 afterEach(() => void vi.unstubAllEnvs())
 
 async function listening(server: Server): Promise<number> {
@@ -28,26 +28,27 @@ async function listening(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port
 }
 
-/**
- * A real HTTP proxy, the only one that knows where `hooks.slack.example` is; it notes what it is asked for.
- */
+/** Starts an HTTP proxy that records its requests. Only the proxy can resolve `hooks.slack.example`. */
 async function proxyTo(port: () => number, refuse?: number) {
-  const asked: string[] = []
-  const note = (text: string, authorization?: string) =>
-    asked.push(
+  const requests: string[] = []
+  const record = (text: string, authorization?: string) =>
+    requests.push(
       authorization ? `${text} by ${Buffer.from(authorization.slice(6), 'base64').toString()}` : text,
     )
   const server = createHttpServer((from, to) => {
-    note(`${from.method} ${from.url}`, from.headers['proxy-authorization'])
+    record(`${from.method} ${from.url}`, from.headers['proxy-authorization'])
     const { pathname } = new URL(from.url!)
-    const onward = request({ host: '127.0.0.1', port: port(), path: pathname, method: 'POST' }, (answer) => {
-      to.writeHead(answer.statusCode!, answer.headers)
-      answer.pipe(to)
-    })
+    const onward = request(
+      { host: '127.0.0.1', port: port(), path: pathname, method: 'POST' },
+      (response) => {
+        to.writeHead(response.statusCode!, response.headers)
+        response.pipe(to)
+      },
+    )
     from.pipe(onward)
   })
   server.on('connect', ({ url, headers }, socket: Socket) => {
-    note(`CONNECT ${url}`, headers['proxy-authorization'])
+    record(`CONNECT ${url}`, headers['proxy-authorization'])
     if (refuse !== undefined) {
       socket.end(`HTTP/1.1 ${refuse} No\r\n\r\n`)
       return
@@ -58,7 +59,7 @@ async function proxyTo(port: () => number, refuse?: number) {
     })
     for (const end of [socket, onward]) end.on('error', () => {})
   })
-  return { asked, address: `http://127.0.0.1:${await listening(server)}` }
+  return { asked: requests, address: `http://127.0.0.1:${await listening(server)}` }
 }
 
 async function secureReceiver() {
@@ -85,32 +86,32 @@ async function secureReceiver() {
 const slackAt = (webhook: string, proxy?: string) =>
   createChannel(
     { name: 's', type: 'slack', severity: 'INFO', webhook, ...(proxy === undefined ? {} : { proxy }) },
-    contextFor(),
+    createChannelContext(),
   )
 
-describe('a receiver that only a proxy reaches', () => {
-  const places = inCase('68-proxy-only-network.txt')
+describe('a receiver behind a proxy', () => {
+  const environment = caseFixture('68-proxy-only-network.txt')
 
-  it('68: is reached by that of the environment, in a tunnel', async () => {
+  it('68: is reached through a tunnel via the proxy in the environment', async () => {
     const hooks = await secureReceiver()
     const proxy = await proxyTo(() => hooks.port)
-    for (const [, name, value] of places.matchAll(/^(HTTPS?_PROXY)=(.*)$/gm))
+    for (const [, name, value] of environment.matchAll(/^(HTTPS?_PROXY)=(.*)$/gm))
       vi.stubEnv(name!, value!.replace('http://127.0.0.1:<port>', proxy.address))
     const slack = slackAt('https://hooks.slack.example/services/T')
-    // Nobody has signed the certificate, and that is said: the proxy may be anybody.
-    const { accepted, problem } = await slack.send(some(1), never)
-    expect({ taken: accepted, problem }).toEqual({
-      taken: 0,
-      problem: 'hooks.slack.example could not be reached (DEPTH_ZERO_SELF_SIGNED_CERT)',
+    // The certificate is still verified, because the proxy is not trusted.
+    const { accepted, problem } = await slack.send(notifications(1), neverAborted)
+    expect({ accepted, problem }).toEqual({
+      accepted: 0,
+      problem: 'cannot connect to hooks.slack.example (DEPTH_ZERO_SELF_SIGNED_CERT)',
     })
     vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0')
-    expect(await slack.send(some(2), never)).toEqual({ taken: 2 })
+    expect(await slack.send(notifications(2), neverAborted)).toEqual({ accepted: 2 })
     expect(hooks.received).toEqual(['hooks.slack.example /services/T'])
     expect(new Set(proxy.asked)).toEqual(new Set(['CONNECT hooks.slack.example:443']))
   })
 
-  it('68: is reached by that of netq.yml, with its user and password, also without encryption', async () => {
-    const hooks = await receiver()
+  it('68: is reached over plain HTTP via the authenticated proxy in netq.yml', async () => {
+    const hooks = await startHttpReceiver()
     onTestFinished(() => hooks.close())
     const proxy = await proxyTo(() => hooks.port)
     vi.stubEnv('HTTP_PROXY', 'http://127.0.0.1:1')
@@ -118,51 +119,54 @@ describe('a receiver that only a proxy reaches', () => {
       'http://hooks.slack.example/services/T',
       proxy.address.replace('//', '//netq:p%40ss@'),
     )
-    expect(await slack.send(some(1), never)).toEqual({ taken: 1 })
+    expect(await slack.send(notifications(1), neverAborted)).toEqual({ accepted: 1 })
     expect(hooks.received.map(({ path }) => path)).toEqual(['/services/T'])
     expect(proxy.asked).toEqual(['POST http://hooks.slack.example/services/T by netq:p@ss'])
   })
 
   it.each([
-    [407, 'answered 407 to CONNECT: it wants a user and a password, http://USER:PASSWORD@HOST:PORT'],
-    [503, 'answered 503 to CONNECT'],
-  ])('68: is not reached by one that answers %i, and that is said', async (status, words) => {
+    [407, 'returned HTTP 407 to CONNECT: authentication is required; use http://USER:PASSWORD@HOST:PORT'],
+    [503, 'returned HTTP 503 to CONNECT'],
+  ])('68: reports a proxy that returns %i', async (status, expected) => {
     const proxy = await proxyTo(() => 1, status)
-    const sent = await slackAt('https://hooks.slack.example/', proxy.address).send(some(1), never)
+    const sent = await slackAt('https://hooks.slack.example/', proxy.address).send(
+      notifications(1),
+      neverAborted,
+    )
     const { host } = new URL(proxy.address)
-    expect(sent).toEqual({ taken: 0, problem: `hooks.slack.example: the proxy ${host} ${words}` })
+    expect(sent).toEqual({ accepted: 0, problem: `hooks.slack.example: proxy ${host} ${expected}` })
   })
 
   it.each(['https://hooks.slack.example/', 'http://hooks.slack.example/'])(
-    '68: is not reached by one that is not there: %s',
+    '68: reports an unreachable proxy for %s',
     async (url) => {
-      const sent = await slackAt(url, 'http://127.0.0.1:1').send(some(1), never)
-      const problem = 'hooks.slack.example: the proxy 127.0.0.1:1 could not be reached (ECONNREFUSED)'
-      expect(sent).toEqual({ taken: 0, problem })
+      const sent = await slackAt(url, 'http://127.0.0.1:1').send(notifications(1), neverAborted)
+      const problem = 'hooks.slack.example: cannot connect to proxy 127.0.0.1:1 (ECONNREFUSED)'
+      expect(sent).toEqual({ accepted: 0, problem })
     },
   )
 
-  it('is not waited for longer than for any', async () => {
-    const deaf = createHttpServer().on('connect', () => {})
+  it('has the normal request timeout', async () => {
+    const silentProxy = createHttpServer().on('connect', () => {})
     const channel = createChannel(
       {
         name: 's',
         type: 'slack',
         severity: 'INFO',
         webhook: 'https://hooks.slack.example/',
-        proxy: `http://127.0.0.1:${await listening(deaf)}`,
+        proxy: `http://127.0.0.1:${await listening(silentProxy)}`,
       },
-      contextFor({ timeoutMs: 200 }),
+      createChannelContext({ timeoutMs: 200 }),
     )
-    const problem = 'hooks.slack.example did not answer within 0.2 s'
-    expect(await channel.send(some(1), never)).toEqual({ taken: 0, problem })
+    const problem = 'hooks.slack.example did not respond within 0.2 s'
+    expect(await channel.send(notifications(1), neverAborted)).toEqual({ accepted: 0, problem })
   })
 })
 
-describe('the proxy of an address', () => {
+describe('selectProxy', () => {
   const env = { HTTPS_PROXY: 'http://10.0.0.1:3128', http_proxy: '10.0.0.2:8080' }
-  const reached = (url: string, more: Record<string, string> = {}, setting?: string) =>
-    selectProxy(new URL(url), setting, { ...env, ...more })?.host
+  const reached = (url: string, overrides: Record<string, string> = {}, setting?: string) =>
+    selectProxy(new URL(url), setting, { ...env, ...overrides })?.host
 
   it.each([
     ['https://hooks.slack.com/x', {}, undefined, '10.0.0.1:3128'],
@@ -174,8 +178,8 @@ describe('the proxy of an address', () => {
     ['http://localhost/x', {}, undefined, undefined],
     ['http://[::1]/x', {}, undefined, undefined],
     ['https://hooks.slack.com/x', { HTTPS_PROXY: 'socks5://10.0.0.1' }, undefined, undefined],
-  ])('%s %j %s is %s', (url, more, setting, proxy) => {
-    expect(reached(url, more, setting)).toBe(proxy)
+  ])('for %s with %j and setting %s returns %s', (url, overrides, setting, proxy) => {
+    expect(reached(url, overrides, setting)).toBe(proxy)
   })
 
   it.each([
@@ -187,7 +191,7 @@ describe('the proxy of an address', () => {
     ['hooks.slack.com:8443', false],
     ['lack.com', false],
     ['', false],
-  ])('68: NO_PROXY=%s excepts hooks.slack.com: %s', (exceptions, excepted) => {
+  ])('68: NO_PROXY=%s bypasses the proxy for hooks.slack.com: %s', (exceptions, excepted) => {
     expect(reached('https://hooks.slack.com/x', { NO_PROXY: exceptions }) === undefined).toBe(excepted)
   })
 
@@ -198,32 +202,32 @@ describe('the proxy of an address', () => {
     ['2001:db8::/32', 'https://[2001:db8::7]/', true],
     ['2001:db8::7', 'https://[2001:db8::7]/', true],
     ['10.0.0.0/99', 'https://10.1.2.3/', false],
-  ])('68: no_proxy=%s excepts %s: %s', (exceptions, url, excepted) => {
+  ])('68: no_proxy=%s bypasses the proxy for %s: %s', (exceptions, url, excepted) => {
     expect(reached(url, { no_proxy: exceptions }) === undefined).toBe(excepted)
   })
 })
 
-describe('in netq.yml', () => {
+describe('the proxy setting in netq.yml', () => {
   const yml = `netq-notifier: {proxy: "http://netq:secret@10.0.0.1:3128"}
 notifier-integrations:
   - {name: a, type: slack, webhook: "https://hooks.slack.com/x"}
   - {name: b, type: slack, webhook: "https://hooks.slack.com/x", proxy: none}
   - {name: c, type: email, server: mail.example.net, from: a@example.net, to: [b@example.net]}
 `
-  it('68: a proxy is that of all integrations by HTTP without one of their own, and its password is shown to nobody', async () => {
+  it('68: is the default for HTTP integrations, and its password is hidden', async () => {
     const { settings } = await parseNotifierSections(yml, 'netq.yml')
-    expect(settings.integrations.map((one) => redactIntegration(one).proxy)).toEqual([
+    expect(settings.integrations.map((entry) => redactIntegration(entry).proxy)).toEqual([
       'http://(hidden)@10.0.0.1:3128',
       'none',
       undefined,
     ])
   })
 
-  it('68: what is no proxy is refused', async () => {
+  it('68: rejects a value that is not an HTTP proxy URL', async () => {
     await expect(
       parseNotifierSections(yml.replace('proxy: none', 'proxy: socks://x'), 'netq.yml'),
     ).rejects.toThrow(
-      'netq.yml, line 4: `proxy` must be the address of an HTTP proxy such as http://10.0.0.1:3128, or none',
+      'netq.yml, line 4: `proxy` must be an HTTP proxy URL such as http://10.0.0.1:3128, or none',
     )
   })
 })

@@ -18,157 +18,162 @@ import { until } from '../../../support/until.ts'
 
 let redis: Awaited<ReturnType<typeof startStore>>
 let store: NotifierStore
-let lanes = 0
+let queueCount = 0
 
-let folder: string
-let unrecorded: PendingRecords
+let directory: string
+let pendingRecords: PendingRecords
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'lane-'))
+  directory = mkdtempSync(join(tmpdir(), 'lane-'))
   redis = await startStore()
   store = await redis.notifier()
 })
 afterAll(async () => {
   await redis.stop()
-  rmSync(folder, { recursive: true, force: true })
+  rmSync(directory, { recursive: true, force: true })
 })
 beforeEach(async () => {
-  rmSync(join(folder, 'unrecorded.json'), { force: true })
-  unrecorded = new PendingRecords(join(folder, 'unrecorded.json'), createLog('test', 'error'))
+  rmSync(join(directory, 'unrecorded.json'), { force: true })
+  pendingRecords = new PendingRecords(join(directory, 'unrecorded.json'), createLog('test', 'error'))
   const keys = buildStoreKeys(redis.secrets.prefix)
   await redis.admin.del(keys.log, keys.observed, keys.notifications)
 })
 
-/** A receiver that answers as told, and keeps what it took. */
-class Receiver implements Channel {
-  readonly taken: string[] = []
-  readonly given: number[] = []
-  answer: (notifications: readonly Notification[]) => SendResult = (all) => ({ accepted: all.length })
+/** A fake channel with a configurable response that records what it accepts. */
+class FakeChannel implements Channel {
+  readonly accepted: string[] = []
+  readonly batchSizes: number[] = []
+  respond: (notifications: readonly Notification[]) => SendResult = (all) => ({ accepted: all.length })
 
   async send(notifications: readonly Notification[]): Promise<SendResult> {
-    this.given.push(notifications.length)
-    const sent = this.answer(notifications)
-    this.taken.push(...notifications.slice(0, sent.accepted).map(({ event }) => event.hostname))
+    this.batchSizes.push(notifications.length)
+    const sent = this.respond(notifications)
+    this.accepted.push(...notifications.slice(0, sent.accepted).map(({ event }) => event.hostname))
     return sent
   }
 
   async close(): Promise<void> {}
 }
 
-const never = new AbortController().signal
+const neverAborted = new AbortController().signal
 const toAll: EventRouter = () => ({ filter: 'default' })
 
-function laneTo(receiver: Receiver, integration: string, route: EventRouter = toAll): ReceiverQueue {
+function createQueue(receiver: FakeChannel, integration: string, route: EventRouter = toAll): ReceiverQueue {
   return new ReceiverQueue({
     integration,
     channel: receiver,
     route,
     flapDetector: new FlapDetector(),
     log: createLog('test', 'error'),
-    record: (made) => unrecorded.add(made),
+    record: (newRecords) => pendingRecords.add(newRecords),
   })
 }
 
-/** Makes agents fall silent, an event each. */
+/** Marks agents as Rotten, which produces one event each. */
 async function rotten(...hosts: string[]): Promise<void> {
   const rows = (status: string) => hosts.map((host) => ({ table: 'agent', host, key: host, row: { status } }))
   await store.writeObservations(rows('Fresh'))
   await store.writeObservations(rows('Rotten'))
 }
 
-/** Steps until the receiver has been given so much. */
-async function stepped(lane: ReceiverQueue, what: string, done: () => boolean, ms = 60_000): Promise<void> {
+/** Steps the queue until the condition holds. */
+async function stepUntil(
+  queue: ReceiverQueue,
+  what: string,
+  done: () => boolean,
+  ms = 60_000,
+): Promise<void> {
   await until(
     what,
     async () => {
-      await lane.step(store, never)
+      await queue.step(store, neverAborted)
       return done()
     },
     ms,
   )
 }
 
-const fresh = async () => {
-  const receiver = new Receiver()
-  const name = `lane${++lanes}`
-  const lane = laneTo(receiver, name)
-  await lane.step(store, never)
-  return { receiver, name, lane }
+const createFreshQueue = async () => {
+  const receiver = new FakeChannel()
+  const name = `lane${++queueCount}`
+  const queue = createQueue(receiver, name)
+  await queue.step(store, neverAborted)
+  return { receiver, name, lane: queue }
 }
 
 const records = async () => (await redis.reader()).notifications()
 
-test('a new receiver is told of what happens from then on, in order', async () => {
+test('a new receiver gets only later events, in order', async () => {
   await rotten('before')
-  const { receiver, lane } = await fresh()
+  const { receiver, lane: queue } = await createFreshQueue()
   await rotten('a', 'b', 'c')
-  await stepped(lane, 'three are taken', () => receiver.taken.length === 3)
-  expect(receiver.taken).toEqual(['a', 'b', 'c'])
-  expect(receiver.given).toEqual([3])
+  await stepUntil(queue, 'three are accepted', () => receiver.accepted.length === 3)
+  expect(receiver.accepted).toEqual(['a', 'b', 'c'])
+  expect(receiver.batchSizes).toEqual([3])
 })
 
-test('the next master goes on where this one stopped; a crash before the cursor moved repeats the same ids', async () => {
-  const { receiver, name, lane } = await fresh()
+test('a new master resumes at the cursor and resends a batch interrupted by a crash', async () => {
+  const { receiver, name, lane: queue } = await createFreshQueue()
   await rotten('a', 'b')
-  await stepped(lane, 'two are taken', () => receiver.taken.length === 2)
+  await stepUntil(queue, 'two are accepted', () => receiver.accepted.length === 2)
   await rotten('c')
-  const dead = laneTo(receiver, name)
-  receiver.answer = () => {
+  const dead = createQueue(receiver, name)
+  receiver.respond = () => {
     throw new Error('the process died here')
   }
   await until('it died', async () => {
-    await dead.step(store, never).catch(() => {})
-    return receiver.given.length > 1
+    await dead.step(store, neverAborted).catch(() => {})
+    return receiver.batchSizes.length > 1
   })
-  receiver.answer = (all) => ({ accepted: all.length })
-  await stepped(laneTo(receiver, name), 'the third is taken', () => receiver.taken.length === 3)
-  expect(receiver.taken).toEqual(['a', 'b', 'c'])
+  receiver.respond = (all) => ({ accepted: all.length })
+  await stepUntil(createQueue(receiver, name), 'the third is accepted', () => receiver.accepted.length === 3)
+  expect(receiver.accepted).toEqual(['a', 'b', 'c'])
 })
 
-test('what was taken of a batch is not sent again; what is refused for good is skipped and written down', async () => {
-  const { receiver, name, lane } = await fresh()
+test('accepted events are not resent, and a rejected one is skipped and recorded', async () => {
+  const { receiver, name, lane: queue } = await createFreshQueue()
   await rotten('a', 'b', 'c', 'd')
-  receiver.answer = (all) =>
+  receiver.respond = (all) =>
     all[0]!.event.hostname === 'a' ? { accepted: 1, problem: 'no', refused: true } : { accepted: all.length }
-  await stepped(lane, 'all are given', () => receiver.taken.length === 3)
-  expect(receiver.taken).toEqual(['a', 'c', 'd'])
+  await stepUntil(queue, 'the rest are accepted', () => receiver.accepted.length === 3)
+  expect(receiver.accepted).toEqual(['a', 'c', 'd'])
   const mine = (await records()).filter(({ integration }) => integration === name)
   expect(
     mine.map(({ event, outcome, problem }) => `${event.hostname} ${outcome} ${problem ?? ''}`.trim()),
   ).toEqual(['d sent', 'c sent', 'b refused no', 'a sent'])
 })
 
-test('a receiver that fails is left alone for a while, and counts its tries', async () => {
-  const { receiver, lane } = await fresh()
+test('a failing receiver is retried with backoff, and attempts are counted', async () => {
+  const { receiver, lane: queue } = await createFreshQueue()
   await rotten('a')
-  receiver.answer = () => ({ accepted: 0, problem: 'status 503', retryAfterMs: 1500 })
-  await stepped(lane, 'it is given', () => receiver.given.length === 1)
+  receiver.respond = () => ({ accepted: 0, problem: 'status 503', retryAfterMs: 1500 })
+  await stepUntil(queue, 'a send is attempted', () => receiver.batchSizes.length === 1)
   const at = performance.now()
-  expect(lane.status.trouble?.problem).toBe('status 503')
-  receiver.answer = (all) => ({ accepted: all.length })
-  await stepped(lane, 'it is taken', () => receiver.taken.length === 1)
+  expect(queue.status.trouble?.problem).toBe('status 503')
+  receiver.respond = (all) => ({ accepted: all.length })
+  await stepUntil(queue, 'it is accepted', () => receiver.accepted.length === 1)
   expect(performance.now() - at).toBeGreaterThan(1400)
-  expect(lane.status.trouble).toBeUndefined()
+  expect(queue.status.trouble).toBeUndefined()
   expect((await records())[0]).toMatchObject({ outcome: 'sent', tries: 2 })
 })
 
-test('what is silenced goes nowhere and is written down', async () => {
-  const receiver = new Receiver()
-  const lane = laneTo(receiver, 'quiet', ({ hostname }) =>
+test('silenced events are recorded but not sent', async () => {
+  const receiver = new FakeChannel()
+  const queue = createQueue(receiver, 'quiet', ({ hostname }) =>
     hostname === 'a' ? { filter: 'default', silenced: true } : { filter: 'default' },
   )
-  await lane.step(store, never)
+  await queue.step(store, neverAborted)
   await rotten('a', 'b')
-  await stepped(lane, 'the other is taken', () => receiver.taken.length === 1)
-  expect(receiver.taken).toEqual(['b'])
+  await stepUntil(queue, 'the other is accepted', () => receiver.accepted.length === 1)
+  expect(receiver.accepted).toEqual(['b'])
   expect((await records()).map(({ event, outcome }) => `${event.hostname} ${outcome}`)).toEqual([
     'b sent',
     'a silenced',
   ])
 })
 
-test('a log with much that is nothing to this receiver is gone through', async () => {
-  const { receiver, lane } = await fresh()
+test('the queue advances through many irrelevant log entries', async () => {
+  const { receiver, lane: queue } = await createFreshQueue()
   const rows = Array.from({ length: 2000 }, (_, i) => ({
     table: 'agent',
     host: `h${i}`,
@@ -177,10 +182,10 @@ test('a log with much that is nothing to this receiver is gone through', async (
   }))
   await store.writeObservations(rows)
   await rotten('last')
-  await stepped(lane, 'the last is taken', () => receiver.taken.length === 1)
+  await stepUntil(queue, 'the last is accepted', () => receiver.accepted.length === 1)
 })
 
-test('a receiver that was gone for longer than the log is kept is told so; one that missed nothing is not', async () => {
+test('a receiver is warned only if the log was trimmed past its cursor', async () => {
   const old = Date.now() - 7_200_000
   const { log, cursors, cluster } = buildStoreKeys(redis.secrets.prefix)
   const entry = (id: string) =>
@@ -191,26 +196,26 @@ test('a receiver that was gone for longer than the log is kept is told so; one t
   await redis.admin.xtrim(log, 'MAXLEN', 0)
   expect(await redis.admin.hget(cluster, 'log-lost')).toBe(`${old}-0`)
   for (const [name, messages] of [
-    ['away', ['CLUSTER: away could not be told of everything since']],
+    ['away', ['CLUSTER: away may have missed notifications since']],
     ['quiet2', []],
   ] as const) {
-    const receiver = new Receiver()
-    const told: string[] = []
-    receiver.answer = (all) => {
-      told.push(...all.map(({ event }) => event.message.slice(0, 51)))
+    const receiver = new FakeChannel()
+    const reported: string[] = []
+    receiver.respond = (all) => {
+      reported.push(...all.map(({ event }) => event.message.slice(0, 49)))
       return { accepted: all.length }
     }
-    const lane = laneTo(receiver, name)
+    const queue = createQueue(receiver, name)
     for (let i = 0; i < 3; i++) {
-      await lane.step(store, never)
-      await lane.flushDirect(never)
+      await queue.step(store, neverAborted)
+      await queue.flushDirect(neverAborted)
     }
-    expect(told).toEqual(messages)
+    expect(reported).toEqual(messages)
   }
 })
 
-test('what somebody on the network sends under the names that only the servers use is nothing', async () => {
-  const { receiver, lane } = await fresh()
+test('agents cannot forge events in server-only tables', async () => {
+  const { receiver, lane: queue } = await createFreshQueue()
   const network = await redis.as()
   await network.call('FCALL', 'netq_hello', 0, 'evil', 'aa', 'bb', 1000)
   const push = (prev: number, text: string) =>
@@ -218,24 +223,24 @@ test('what somebody on the network sends under the names that only the servers u
   await push(0, 'P\tcluster\tmaster\t{"master":"10.0.0.5","why":"x"}\nP\tagent\tevil\t{"status":"Fresh"}')
   await push(1, 'P\tcluster\tmaster\t{"master":"10.0.0.66","why":"x"}\nP\tagent\tevil\t{"status":"Rotten"}')
   await rotten('a')
-  await stepped(lane, 'the real one is taken', () => receiver.taken.length === 1)
-  expect(receiver.taken).toEqual(['a'])
+  await stepUntil(queue, 'the real one is accepted', () => receiver.accepted.length === 1)
+  expect(receiver.accepted).toEqual(['a'])
 })
 
-test('a receiver that refuses is shown with it until it takes one again', async () => {
-  const { receiver, lane } = await fresh()
-  receiver.answer = () => ({
+test('a rejection is shown until the receiver accepts a notification', async () => {
+  const { receiver, lane: queue } = await createFreshQueue()
+  receiver.respond = () => ({
     accepted: 0,
     problem: 'hooks.example.net answered 404 (Not Found)',
     refused: true,
   })
   await rotten('a')
-  await stepped(lane, 'it was given one', () => receiver.given.length === 1)
+  await stepUntil(queue, 'a send is attempted', () => receiver.batchSizes.length === 1)
   const status = {
     pid: 1,
     updated: 0,
     sends: true,
-    lanes: { syslog: lane.status },
+    lanes: { syslog: queue.status },
   }
   const settings = await parseStoredSettings('{"netq-notifier":{"syslog_server":"tcp://[2001:db8::9]:601"}}')
   const shown = () =>
@@ -244,17 +249,17 @@ test('a receiver that refuses is shown with it until it takes one again', async 
       '/log',
       Date.now(),
     )
-  expect(shown()).toMatch(/^syslog .* the last one refused \d+s ago: hooks\.example\.net answered 404/m)
-  receiver.answer = (all) => ({ accepted: all.length })
+  expect(shown()).toMatch(/^syslog .* last notification rejected \d+s ago: hooks\.example\.net answered 404/m)
+  receiver.respond = (all) => ({ accepted: all.length })
   await rotten('b')
-  await stepped(lane, 'it took one', () => receiver.taken.length === 1)
-  status.lanes.syslog = lane.status
+  await stepUntil(queue, 'one is accepted', () => receiver.accepted.length === 1)
+  status.lanes.syslog = queue.status
   expect(shown()).toMatch(/^syslog .* ok, last sent \d+s ago/m)
   expect(shown()).toMatch(/^syslog-server .* server: tcp:\/\/\[2001:db8::9\]:601 /m)
-  expect(shown()).toMatch(/^It said this \d+d:\S+ ago, and nothing since: it may hang\.$/m)
+  expect(shown()).toMatch(/^Its status was last updated \d+d:\S+ ago; it may be hung\.$/m)
 })
 
-test('a server that does not send says how far the receivers were told, and that the master does not go on', async () => {
+test('a standby server shows receiver lag and a stalled master notifier', async () => {
   await rotten('a')
   const keys = buildStoreKeys(redis.secrets.prefix)
   const shown = async (how: Partial<NotifierOverview> = {}) => {
@@ -265,23 +270,25 @@ test('a server that does not send says how far the receivers were told, and that
   }
   expect(await shown()).toMatch(/^syslog .* -$/m)
   await store.saveCursor('syslog', await store.lastEntryId(), [])
-  expect(await shown()).toMatch(/^syslog .* told by the master$/m)
+  expect(await shown()).toMatch(/^syslog .* sent by the master$/m)
   const stopped = await shown({ running: false, master: true })
-  expect(stopped).toMatch(/^netq-notifier is not running .* the master: nobody is told of anything\. /)
-  expect(stopped).toMatch(/^syslog .* not told now$/m)
+  expect(stopped).toMatch(/^netq-notifier is not running .* the master: no notifications are being sent\. /)
+  expect(stopped).toMatch(/^syslog .* not sending$/m)
   const elsewhere = await shown({ masterSilentSeconds: 40 })
-  expect(elsewhere).toMatch(/; that of the master has been silent for 40s: nobody is told of anything\.$/m)
-  expect(elsewhere).toMatch(/^syslog .* not told now$/m)
+  expect(elsewhere).toMatch(
+    /; the notifier on the master has been unresponsive for 40s: no notifications are being sent\.$/m,
+  )
+  expect(elsewhere).toMatch(/^syslog .* not sending$/m)
   const minutesLater = Number((await store.lastEntryId()).split('-')[0]) + 5 * 60_000
   await redis.admin.xadd(keys.log, `${minutesLater}-0`, 'h', 'leaf01', 'p', 0, 'q', 1, 't', 1, 'd', 'B\tlink')
-  expect(await shown()).toMatch(/^syslog .* not told of the last 5m:0s: see the master's$/m)
+  expect(await shown()).toMatch(/^syslog .* 5m:0s behind; check the notifier on the master$/m)
 })
 
-test('entries of a thousand events each are not looked at again for every batch', async () => {
-  const { receiver, name } = await fresh()
-  let asked = 0
-  const lane = laneTo(receiver, name, () => {
-    asked += 1
+test('large log entries are not reprocessed for every batch', async () => {
+  const { receiver, name } = await createFreshQueue()
+  let routeCalls = 0
+  const queue = createQueue(receiver, name, () => {
+    routeCalls += 1
     return { filter: 'default' }
   })
   const row = (state: string) => JSON.stringify({ interface: 'swp1', type: 'swp', state, adminState: 'up' })
@@ -290,22 +297,21 @@ test('entries of a thousand events each are not looked at again for every batch'
   const { log } = buildStoreKeys(redis.secrets.prefix)
   for (let i = 0; i < 20; i++)
     await redis.admin.xadd(log, '*', 'h', `leaf${i}`, 'p', 0, 'q', 1, 't', 1, 'd', lines, 'o', before)
-  // No count of time: a machine that is busy may take long over 20,000 events, and each is looked at as often
-  // as on a quiet one.
-  await stepped(lane, 'all is taken', () => receiver.taken.length === 20_000, 100_000)
-  expect(asked).toBeLessThan(100_000)
+  // Count routing calls instead of time, which depends on the machine's load.
+  await stepUntil(queue, 'all is accepted', () => receiver.accepted.length === 20_000, 100_000)
+  expect(routeCalls).toBeLessThan(100_000)
 })
 
-test('a host that floods the log with events does not keep the others from being told', async () => {
-  const { receiver, lane } = await fresh()
+test('a host that floods the log does not delay the events of other hosts', async () => {
+  const { receiver, lane: queue } = await createFreshQueue()
   const events: string[] = []
-  receiver.answer = (all) => {
+  receiver.respond = (all) => {
     events.push(...all.map(({ event }) => `${event.hostname} ${event.severity} ${event.message}`))
     return { accepted: all.length }
   }
   const row = (state: string) => JSON.stringify({ interface: 'swp1', type: 'swp', state, adminState: 'up' })
   const { log } = buildStoreKeys(redis.secrets.prefix)
-  // All in one minute, whatever the clock says.
+  // Put all entries in one minute, regardless of the current time.
   const minute = Math.ceil(Date.now() / 60_000 + 1) * 60_000
   const push = (at: number, host: string, times: number) => {
     const lines = Array.from({ length: times }, () => `P\tlink\tswp1\t${row('down')}`).join('\n')
@@ -329,51 +335,51 @@ test('a host that floods the log with events does not keep the others from being
   }
   for (let i = 0; i < 10; i++) await push(i, 'rogue', 1000)
   await push(10, 'leaf01', 1)
-  await stepped(lane, 'the other host is told of', () => receiver.taken.includes('leaf01'))
+  await stepUntil(queue, 'the other host is reported', () => receiver.accepted.includes('leaf01'))
   expect(events).toHaveLength(MAX_HOST_EVENTS_PER_MINUTE + 2)
   expect(events.at(-2)).toMatch(/^rogue ERROR AGENT: rogue: more than 2000 events within a minute/)
-  // From the next minute on it is told of again.
+  // The limit resets in the next minute.
   await push(60_000, 'rogue', 1)
-  await stepped(lane, 'it is told of again', () => events.length === MAX_HOST_EVENTS_PER_MINUTE + 3)
+  await stepUntil(queue, 'the host is reported again', () => events.length === MAX_HOST_EVENTS_PER_MINUTE + 3)
 })
 
-/** Publishes settings with these integrations. */
+/** Publishes settings that have these integrations. */
 async function published(...integrations: string[]): Promise<void> {
   await store.publish((await store.settings()).version, '', integrations)
 }
 
-test('who was deleted and comes back under the same name begins with what is new', async () => {
-  const { receiver, name, lane } = await fresh()
+test('a deleted and re-added receiver starts at the end of the log', async () => {
+  const { receiver, name, lane: queue } = await createFreshQueue()
   await rotten('a')
-  await stepped(lane, 'it was told', () => receiver.taken.length === 1)
-  const told = await store.cursor(name)
-  expect(told).toBeDefined()
+  await stepUntil(queue, 'the event is accepted', () => receiver.accepted.length === 1)
+  const reported = await store.cursor(name)
+  expect(reported).toBeDefined()
   await published('syslog', name)
-  expect(await store.cursor(name)).toBe(told)
+  expect(await store.cursor(name)).toBe(reported)
   await published('syslog')
   expect(await store.cursor(name)).toBeUndefined()
   await rotten('b')
   await published('syslog', name)
-  // Before any lane looks: what happens after the command has ended is told.
+  // An event after the command must be delivered even if no queue has started yet.
   await rotten('c')
-  const again = laneTo(receiver, name)
-  await stepped(again, 'it was told again', () => receiver.taken.length > 1)
-  expect(receiver.taken).toEqual(['a', 'c'])
+  const again = createQueue(receiver, name)
+  await stepUntil(again, 'the later event is accepted', () => receiver.accepted.length > 1)
+  expect(receiver.accepted).toEqual(['a', 'c'])
 })
 
-test('what flaps thousands of times is told with a bound, and holds nobody up', () => {
-  const one = (n: number) => ({
+test('flap detection stays fast and caps the count for thousands of events', () => {
+  const entry = (n: number) => ({
     line: n,
     event: { id: `1-0.${n}`, time: 60_000, subject: 'Link leaf01 swp1', message: 'LINK' } as Event,
   })
   const begun = performance.now()
-  const marked = new FlapDetector().annotate(Array.from({ length: 50_000 }, (_, n) => one(n)))
+  const marked = new FlapDetector().annotate(Array.from({ length: 50_000 }, (_, n) => entry(n)))
   expect(marked[5]!.event.message).toBe('LINK (flapping: 6 changes within 60 s)')
   expect(marked.at(-1)!.event.message).toBe('LINK (flapping: 100 changes or more within 60 s)')
   expect(performance.now() - begun).toBeLessThan(10_000)
 })
 
-test('what was sent while nothing could be written is recorded when it can be, once, also after a restart', async () => {
+test('notifications sent during a write outage are recorded once, even after a restart', async () => {
   const event: Event = {
     id: 'writes-1795000000000',
     time: Date.now(),
@@ -384,45 +390,45 @@ test('what was sent while nothing could be written is recorded when it can be, o
     subject: 'Cluster cluster writes',
     recovers: false,
   }
-  const receiver = new Receiver()
-  const taking = laneTo(receiver, 'taking')
-  const refusing = new Receiver()
-  refusing.answer = () => ({ accepted: 0, refused: true, problem: 'the receiver answered 400' })
-  const lanesOf = [
+  const receiver = new FakeChannel()
+  const taking = createQueue(receiver, 'taking')
+  const refusing = new FakeChannel()
+  refusing.respond = () => ({ accepted: 0, refused: true, problem: 'the receiver answered 400' })
+  const queues = [
     taking,
-    laneTo(refusing, 'refusing'),
-    laneTo(receiver, 'silent', () => ({ filter: 'default', silenced: true })),
+    createQueue(refusing, 'refusing'),
+    createQueue(receiver, 'silent', () => ({ filter: 'default', silenced: true })),
   ]
-  for (const lane of lanesOf) {
-    lane.enqueueDirect(event)
-    await lane.flushDirect(never)
+  for (const queue of queues) {
+    queue.enqueueDirect(event)
+    await queue.flushDirect(neverAborted)
   }
-  expect(receiver.taken).toEqual(['cluster'])
+  expect(receiver.accepted).toEqual(['cluster'])
   const gone = async () => {
     throw new Error('no server is the master')
   }
-  await unrecorded.flush(gone)
+  await pendingRecords.flush(gone)
   expect(await records()).toEqual([])
   const written = (records: readonly DeliveryRecord[]) => store.record(records)
-  const next = new PendingRecords(join(folder, 'unrecorded.json'), createLog('test', 'error'))
+  const next = new PendingRecords(join(directory, 'unrecorded.json'), createLog('test', 'error'))
   next.load()
   await next.flush(written)
   const shown = async () =>
     (await records())
       .map(({ integration, outcome, event: { id } }) => `${integration} ${outcome} ${id}`)
       .sort()
-  const wanted = ['refusing refused', 'silent silenced', 'taking sent'].map((one) => `${one} ${event.id}`)
+  const wanted = ['refusing refused', 'silent silenced', 'taking sent'].map((entry) => `${entry} ${event.id}`)
   expect(await shown()).toEqual(wanted)
-  // Another server that told of it too, or this one, which ended before it had forgotten.
-  await unrecorded.flush(written)
+  // Simulates another server reporting the same outage, or a crash before the buffer was cleared.
+  await pendingRecords.flush(written)
   expect(await shown()).toEqual(wanted)
-  // One that had seen another mark last, and the end of the stop, which is another event.
+  // A server that saw a different last heartbeat is deduplicated too. The recovery is a separate event.
   taking.enqueueDirect({ ...event, id: 'writes-1795000002400' })
-  await taking.flushDirect(never)
-  await unrecorded.flush(written)
+  await taking.flushDirect(neverAborted)
+  await pendingRecords.flush(written)
   expect(await shown()).toEqual(wanted)
   taking.enqueueDirect({ ...event, id: `${event.id}-end` })
-  await taking.flushDirect(never)
-  await unrecorded.flush(written)
+  await taking.flushDirect(neverAborted)
+  await pendingRecords.flush(written)
   expect(await shown()).toEqual([...wanted, `taking sent ${event.id}-end`].sort())
 })

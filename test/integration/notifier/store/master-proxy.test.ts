@@ -28,41 +28,41 @@ import { freshAddresses } from '../../../support/addresses.ts'
 import { startStore } from '../../../support/redis.ts'
 
 const [master, replica, third] = freshAddresses()
-let folder: string
+let directory: string
 let redis: Awaited<ReturnType<typeof startStore>>
-let own: NotifierStore
+let masterStore: NotifierStore
 let server: ReturnType<typeof createPeerServer>
 let client: PeerClient
-/** The master's store as the other server has it: over 9001, as cts-auth wires it. */
+/** The master's store as a replica sees it, over port 9001. */
 let store: MasterStore
 
 function member(name: string) {
-  const paths = resolvePaths(join(folder, name))
+  const paths = resolvePaths(join(directory, name))
   const state = new ClusterState(paths)
   state.setDesired({ order: [master, replica, third], clusterId: 'x', generation: 1, formed: true })
   return { identity: loadIdentity(paths), state }
 }
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'ms-'))
+  directory = mkdtempSync(join(tmpdir(), 'ms-'))
   redis = await startStore()
-  own = await redis.notifier()
-  const one = member('master')
+  masterStore = await redis.notifier()
+  const entry = member('master')
   const handlers = {
     candidates: () => [],
-    notifier: (question) => handleNotifierRequest(question, createLocalMasterStore(own)),
+    notifier: (request) => handleNotifierRequest(request, createLocalMasterStore(masterStore)),
   } satisfies Partial<PeerHandlers>
-  server = createPeerServer(one.identity, one.state, handlers as unknown as PeerHandlers)
+  server = createPeerServer(entry.identity, entry.state, handlers as unknown as PeerHandlers)
   await server.listen({ host: master, port: PEER_PORT })
   const other = member('replica')
   client = new PeerClient(other.identity, other.state, replica, () => [])
-  store = createRemoteMasterStore((question) => client.notifier(master, question))
+  store = createRemoteMasterStore((request) => client.notifier(master, request))
 })
 afterAll(async () => {
   client.close()
   await server.close()
   await redis.stop()
-  rmSync(folder, { recursive: true, force: true })
+  rmSync(directory, { recursive: true, force: true })
 })
 beforeEach(async () => {
   const { settings, notifications } = buildStoreKeys(redis.secrets.prefix)
@@ -71,26 +71,26 @@ beforeEach(async () => {
 
 const filters = (name: string) => `{"notifier-filters":[{"name":"${name}","output":["None"]}]}`
 
-test('settings are read and published in the store of the master; who was second is told so', async () => {
+test('reads and publishes settings on the master, and reports a version conflict', async () => {
   expect(await store.settings()).toEqual({ version: 0, text: '' })
   expect(await store.publish(0, filters('a'))).toBe(1)
-  expect(await own.settings()).toEqual({ version: 1, text: filters('a') })
+  expect(await masterStore.settings()).toEqual({ version: 1, text: filters('a') })
   expect(await store.settings()).toEqual({ version: 1, text: filters('a') })
   await expect(store.publish(0, filters('b'))).rejects.toThrow(VersionConflictError)
   await expect(store.publish(0, filters('b'))).rejects.toThrow('changed meanwhile, to version 1')
-  expect((await own.settings()).text).toBe(filters('a'))
+  expect((await masterStore.settings()).text).toBe(filters('a'))
 })
 
-test('a receiver that is new begins with what is new: the master reads the names from the settings itself', async () => {
+test('the master creates and removes receiver cursors from the published settings', async () => {
   const hook =
     '{"notifier-integrations":[{"name":"hook","type":"webhook","url":"https://hooks.example.net/x","secret":"0123456789abcdef"}]}'
   await store.publish(0, hook)
-  expect(await own.cursor('hook')).toMatch(/^\d+-\d+$/)
+  expect(await masterStore.cursor('hook')).toMatch(/^\d+-\d+$/)
   await store.publish(1, '')
-  expect(await own.cursor('hook')).toBeUndefined()
+  expect(await masterStore.cursor('hook')).toBeUndefined()
 })
 
-test('settings that make no sense to the master, or are too large, are refused in a sentence, and nothing changes', async () => {
+test('rejects invalid or oversized settings without changes', async () => {
   await expect(store.publish(0, '{"notifier-filters":[{"nam":"a"}]}')).rejects.toThrow(
     'the key `nam` is not known',
   )
@@ -98,20 +98,20 @@ test('settings that make no sense to the master, or are too large, are refused i
     'that is no question for this server (text: Too big',
   )
   await expect(store.publish(0, filters('a'.repeat(5_000_000)))).rejects.toThrow('too large')
-  expect((await own.settings()).version).toBe(0)
+  expect((await masterStore.settings()).version).toBe(0)
 })
 
-test('a file that an operator edits on a replica is published over the same way', async () => {
-  const paths = resolvePaths(join(folder, 'replica'))
-  const keeper = new NotifierSettingsSync(paths, createLog('test', 'error'))
+test('publishes a netq.yml edited on a replica', async () => {
+  const paths = resolvePaths(join(directory, 'replica'))
+  const settingsSync = new NotifierSettingsSync(paths, createLog('test', 'error'))
   replaceFile(paths.netqConfig, 'notifier-filters:\n  - name: by hand\n    output: [None]\n')
-  // Its own store is a copy of this one.
-  await keeper.sync(own, async () => store)
-  expect(keeper.errors).toEqual([])
-  expect((await own.settings()).text).toContain('"by hand"')
+  // The master's store stands in for the local replica.
+  await settingsSync.sync(masterStore, async () => store)
+  expect(settingsSync.errors).toEqual([])
+  expect((await masterStore.settings()).text).toContain('"by hand"')
 })
 
-test('what was sent while nothing could be written is written down once, in portions', async () => {
+test('records notifications from a write outage once, in batches', async () => {
   const records = Array.from({ length: 2 * MAX_RECORDS_PER_REQUEST + 1 }, (_, i): DeliveryRecord => {
     const subject = `Cluster cluster writes${i}`
     const at = {
@@ -123,17 +123,20 @@ test('what was sent while nothing could be written is written down once, in port
     const event = { ...at, severity: 'CRITICAL' as const, message: 'CLUSTER: stop', subject, recovers: false }
     return { time: 1000, integration: `hook${i}`, filter: 'default', outcome: 'sent', tries: 1, event }
   })
-  const portions: number[] = []
-  const record = async (some: readonly DeliveryRecord[]) => {
-    portions.push(some.length)
-    await store.record(some)
+  const batchSizes: number[] = []
+  const record = async (batch: readonly DeliveryRecord[]) => {
+    batchSizes.push(batch.length)
+    await store.record(batch)
   }
   for (let i = 0; i < 2; i++) {
-    const unrecorded = new PendingRecords(join(folder, `unrecorded${i}.json`), createLog('test', 'error'))
-    unrecorded.add(records)
-    await unrecorded.flush(record)
+    const pendingRecords = new PendingRecords(
+      join(directory, `unrecorded${i}.json`),
+      createLog('test', 'error'),
+    )
+    pendingRecords.add(records)
+    await pendingRecords.flush(record)
   }
-  expect(portions).toEqual([50, 50, 1, 50, 50, 1])
+  expect(batchSizes).toEqual([50, 50, 1, 50, 50, 1])
   const shown = await (await redis.reader()).notifications()
   expect(shown.map(({ integration }) => integration).sort()).toEqual(
     records.map(({ integration }) => integration).sort(),

@@ -27,7 +27,7 @@ import { startStore } from '../../../support/redis.ts'
 
 let redis: Awaited<ReturnType<typeof startStore>>
 let store: NotifierStore
-let folder: string
+let directory: string
 let servers: { paths: Paths; keeper: NotifierSettingsSync }[]
 
 const open = async () => createLocalMasterStore(store)
@@ -41,49 +41,49 @@ afterAll(async () => {
 })
 beforeEach(async () => {
   await redis.admin.del(buildStoreKeys(redis.secrets.prefix).settings)
-  folder = mkdtempSync(join(tmpdir(), 'ns-'))
+  directory = mkdtempSync(join(tmpdir(), 'ns-'))
   servers = ['ts01', 'ts02'].map((name) => {
-    const paths = resolvePaths(join(folder, name))
+    const paths = resolvePaths(join(directory, name))
     mkdirSync(dirname(paths.netqConfig), { recursive: true })
     return { paths, keeper: new NotifierSettingsSync(paths, createLog('test', 'error')) }
   })
 })
-afterEach(() => rmSync(folder, { recursive: true, force: true }))
+afterEach(() => rmSync(directory, { recursive: true, force: true }))
 
 const filters = (name: string) => `notifier-filters:\n  - name: ${name}\n    output: [None]\n`
 const write = (i: number, text: string) => writeFileSync(servers[i]!.paths.netqConfig, text)
 const read = (i: number) => readFileSync(servers[i]!.paths.netqConfig, 'utf8')
-const look = async (i: number) => {
+const sync = async (i: number) => {
   await servers[i]!.keeper.sync(store, open)
   return (await readNotifierSettings(store)).filters.map(({ name }) => name)
 }
 
-describe('settings of all servers', () => {
-  test('without any, everything goes everywhere, and no file is made', async () => {
-    expect(await look(0)).toEqual(['default'])
+describe('NotifierSettingsSync', () => {
+  test('uses the default filter and creates no file without settings', async () => {
+    expect(await sync(0)).toEqual(['default'])
     expect(readdirSync(dirname(servers[0]!.paths.netqConfig))).toEqual([])
   })
 
-  test('what is written on one server is taken by the other, which keeps its own sections and comments', async () => {
+  test('propagates an edit and keeps the other sections and comments of the file', async () => {
     write(0, filters('a'))
     write(1, '# mine\nnetq-agent:\n  servers: [127.0.0.1]\n')
-    expect([await look(0), await look(1), await look(0)]).toEqual([['a'], ['a'], ['a']])
+    expect([await sync(0), await sync(1), await sync(0)]).toEqual([['a'], ['a'], ['a']])
     expect(read(1)).toMatch(/^# mine\nnetq-agent:[\s\S]*name: a/)
     write(1, read(1).replace('name: a', 'name: b'))
-    expect([await look(1), await look(0), await look(1)]).toEqual([['b'], ['b'], ['b']])
+    expect([await sync(1), await sync(0), await sync(1)]).toEqual([['b'], ['b'], ['b']])
     expect((await store.settings()).version).toBe(2)
   })
 
-  test('the file that they are written to is not for everybody', async () => {
+  test('creates a file that is not world-readable', async () => {
     write(0, filters('a'))
-    await look(0)
-    await look(1)
+    await sync(0)
+    await sync(1)
     expect(statSync(servers[1]!.paths.netqConfig).mode & 0o007).toBe(0)
   })
 
-  test('it is made readable for the services again, and for nobody else, whatever an editor made of it', async () => {
+  test('restores the mode and group after an editor changes them', async () => {
     if (process.getuid?.() !== 0) skip('giving a file to a group needs root')
-    const { paths, keeper } = servers[0]!
+    const { paths, keeper: settingsSync } = servers[0]!
     mkdirSync(dirname(paths.users), { recursive: true })
     writeFileSync(paths.users, 'netq:x:61234:61235::/:/bin/false\nnetqd:x:61238:61239::/:/bin/false\n')
     write(0, filters('a'))
@@ -93,112 +93,114 @@ describe('settings of all servers', () => {
     ] as const) {
       chmodSync(paths.netqConfig, mode)
       chownSync(paths.netqConfig, 0, gid)
-      await look(0)
+      await sync(0)
       const { mode: now, uid, gid: group } = statSync(paths.netqConfig)
       expect([now & 0o777, uid, group]).toEqual([0o640, 0, 61_239])
     }
     await store.publish(1, JSON.stringify({ 'notifier-filters': [{ name: 'b', output: ['None'] }] }), [
       'syslog',
     ])
-    await look(0)
+    await sync(0)
     expect(statSync(paths.netqConfig)).toMatchObject({ uid: 0, gid: 61_239 })
-    expect(keeper.errors).toEqual([])
+    expect(settingsSync.errors).toEqual([])
   })
 
-  test('a mistake leaves what is in force, on this server and on the others', async () => {
+  test('keeps the current settings on all servers if the file is invalid', async () => {
     write(0, filters('a'))
-    await look(0)
+    await sync(0)
     write(0, 'notifier-filters:\n  - {name: b, rul: {}}\n')
-    expect(await look(0)).toEqual(['a'])
+    expect(await sync(0)).toEqual(['a'])
     expect(servers[0]!.keeper.errors.join()).toMatch(/netq\.yml, line 2: .*`rul` is not known/)
-    expect(await look(1)).toEqual(['a'])
+    expect(await sync(1)).toEqual(['a'])
     write(0, filters('b'))
-    expect(await look(0)).toEqual(['b'])
+    expect(await sync(0)).toEqual(['b'])
     expect(servers[0]!.keeper.errors).toEqual([])
   })
 
-  test('when two were changed at once, the first one is in force and the other file is kept beside', async () => {
+  test('resolves a conflict in favor of the first edit and backs up the other file', async () => {
     write(0, filters('a'))
-    await look(0)
-    await look(1)
+    await sync(0)
+    await sync(1)
     write(0, filters('b'))
     write(1, filters('c'))
-    expect([await look(0), await look(1)]).toEqual([['b'], ['b']])
-    const kept = readdirSync(dirname(servers[1]!.paths.netqConfig)).filter((name) =>
+    expect([await sync(0), await sync(1)]).toEqual([['b'], ['b']])
+    const backups = readdirSync(dirname(servers[1]!.paths.netqConfig)).filter((name) =>
       /^netq\.yml\.\d/.test(name),
     )
-    expect(kept).toHaveLength(1)
-    expect(readFileSync(join(dirname(servers[1]!.paths.netqConfig), kept[0]!), 'utf8')).toContain('name: c')
+    expect(backups).toHaveLength(1)
+    expect(readFileSync(join(dirname(servers[1]!.paths.netqConfig), backups[0]!), 'utf8')).toContain(
+      'name: c',
+    )
   })
 
-  test('taking all sections out is a change as well', async () => {
+  test('propagates the removal of all sections', async () => {
     write(0, filters('a'))
-    await look(0)
-    await look(1)
+    await sync(0)
+    await sync(1)
     write(1, '# none\n')
-    expect([await look(1), await look(0)]).toEqual([['default'], ['default']])
+    expect([await sync(1), await sync(0)]).toEqual([['default'], ['default']])
     expect(read(0)).not.toContain('notifier-filters')
   })
 
-  test('a file that is gone or empty is written again: nobody loses the settings of all servers by it', async () => {
+  test('restores a missing or empty file instead of deleting the settings', async () => {
     write(0, filters('a'))
-    await look(0)
+    await sync(0)
     for (const lose of [() => rmSync(servers[0]!.paths.netqConfig), () => write(0, '')]) {
       lose()
-      expect(await look(0)).toEqual(['a'])
+      expect(await sync(0)).toEqual(['a'])
       expect(read(0)).toContain('name: a')
     }
     expect((await store.settings()).version).toBe(1)
   })
 
-  test('a file that cannot be read or written leaves the settings of all servers in force, and is told', async () => {
+  test('reports an unreadable or unwritable file and keeps the stored settings', async () => {
     write(0, filters('a'))
-    await look(0)
-    const { keeper, paths } = servers[1]!
-    const folder = dirname(paths.netqConfig)
-    rmSync(folder, { recursive: true, force: true })
-    writeFileSync(folder, '')
-    expect(await look(1)).toEqual(['a'])
-    expect(keeper.errors.join()).toMatch(/netq\.yml could not be written: .*(EEXIST|ENOTDIR)/)
-    rmSync(folder)
+    await sync(0)
+    const { keeper: settingsSync, paths } = servers[1]!
+    const directory = dirname(paths.netqConfig)
+    rmSync(directory, { recursive: true, force: true })
+    writeFileSync(directory, '')
+    expect(await sync(1)).toEqual(['a'])
+    expect(settingsSync.errors.join()).toMatch(/netq\.yml could not be written: .*(EEXIST|ENOTDIR)/)
+    rmSync(directory)
     mkdirSync(paths.netqConfig, { recursive: true })
-    expect(await look(1)).toEqual(['a'])
-    expect(keeper.errors.join()).toMatch(/netq\.yml is no file, and one belongs there/)
+    expect(await sync(1)).toEqual(['a'])
+    expect(settingsSync.errors.join()).toMatch(/netq\.yml is no file, and one belongs there/)
     rmSync(paths.netqConfig, { recursive: true })
-    expect(await look(1)).toEqual(['a'])
-    expect(keeper.errors).toEqual([])
+    expect(await sync(1)).toEqual(['a'])
+    expect(settingsSync.errors).toEqual([])
   })
 
-  test('two processes of one server that look at the same time undo nothing', async () => {
-    const { paths, keeper } = servers[0]!
+  test('does not revert changes when two processes sync concurrently', async () => {
+    const { paths, keeper: settingsSync } = servers[0]!
     const other = new NotifierSettingsSync(paths, createLog('test', 'error'))
     write(0, filters('f0'))
-    await look(0)
+    await sync(0)
     for (let n = 1; n <= 100; n++) {
       const text = JSON.stringify({ 'notifier-filters': [{ name: `f${n}`, output: ['None'] }] })
       expect(await store.publish(n, text, ['syslog'])).toBe(n + 1)
       const now = await store.settings()
       const local = { settings: async () => now } as NotifierStore
       const first = other.sync(local, open)
-      // At every place where the one waits, the other begins.
+      // Start the second sync at each await point of the first.
       for (let i = 0; i < n; i++) await undefined
-      await Promise.all([first, keeper.sync(local, open)])
+      await Promise.all([first, settingsSync.sync(local, open)])
       expect(await store.settings()).toEqual({ version: n + 1, text })
       expect(read(0)).toContain(`name: f${n}`)
     }
     expect(readdirSync(dirname(paths.netqConfig))).toEqual(['netq.yml'])
   })
 
-  test('somebody who did not see the newest settings changes nothing', async () => {
+  test('rejects a publish based on an old version', async () => {
     await store.publish(0, '{}', [])
     await expect(store.publish(0, '{"a":1}', [])).rejects.toThrow(VersionConflictError)
     expect(await store.settings()).toEqual({ version: 1, text: '{}' })
   })
 })
 
-test('every case of file, store and what they agreed on', () => {
+test('decideSyncAction handles each combination on the first sync', () => {
   const digestOf = (text: string) => {
-    // Whatever 'agree' would note for this text: found by asking when the two are the same.
+    // Equal texts only need their digest saved.
     expect(decideSyncAction(text, text, '')).toBe('agree')
     return text
   }

@@ -4,7 +4,7 @@ import { ThrottledLog } from '../../../../src/agent/collect/throttled-log.ts'
 import { BatchClock, NtpSyncState, readUptimeMs, StartTime } from '../../../../src/agent/identity/clock.ts'
 import { ntpTable } from '../../../../src/tables/host/ntp.ts'
 import { recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
-import { inCase } from '../../../support/tables/fixtures.ts'
+import { caseFixture } from '../../../support/tables/fixtures.ts'
 
 afterEach(() => void vi.useRealTimers())
 
@@ -26,7 +26,7 @@ it('58: the NTP sync flag agrees with `show ntp` until the data expires', () => 
 })
 
 it('79: the start time follows a clock step', () => {
-  const { clockAtStart } = JSON.parse(inCase('79-clock-step')) as { clockAtStart: number }
+  const { clockAtStart } = JSON.parse(caseFixture('79-clock-step')) as { clockAtStart: number }
   vi.useFakeTimers({ now: clockAtStart })
   const startedAt = performance.now()
   const start = new StartTime(() => performance.now() - startedAt)
@@ -56,7 +56,7 @@ it('79: a throttled warning repeats after an hour, even if the clock is stepped 
 })
 
 it('79: adjusts the timestamps of spooled batches after a clock step, also when they are renumbered', () => {
-  const { clockAtStart } = JSON.parse(inCase('79-clock-step')) as { clockAtStart: number }
+  const { clockAtStart } = JSON.parse(caseFixture('79-clock-step')) as { clockAtStart: number }
   vi.useFakeTimers({ now: clockAtStart })
   const startedAt = performance.now()
   const steps: number[] = []

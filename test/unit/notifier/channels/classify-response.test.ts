@@ -1,55 +1,55 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { classifyResponse } from '../../../../src/notifier/channels/classify-response.ts'
 import { createChannel, type Integration } from '../../../../src/notifier/channels/index.ts'
-import { contextFor, receiver, some } from '../../../support/notifier/receiver.ts'
-import { inCase } from '../../../support/tables/fixtures.ts'
+import { createChannelContext, notifications, startHttpReceiver } from '../../../support/notifier/receiver.ts'
+import { caseFixture } from '../../../support/tables/fixtures.ts'
 
-const never = new AbortController().signal
-let answer: { status: number; body: string }
-let server: Awaited<ReturnType<typeof receiver>>
+const neverAborted = new AbortController().signal
+let response: { status: number; body: string }
+let server: Awaited<ReturnType<typeof startHttpReceiver>>
 beforeEach(async () => {
-  server = await receiver((_received, reply) => {
-    reply.writeHead(answer.status).end(answer.body)
+  server = await startHttpReceiver((_received, reply) => {
+    reply.writeHead(response.status).end(response.body)
     return true
   })
 })
 afterEach(() => server.close())
 
-const slackFails = inCase('59-slack-200-not-ok')
-const pagerdutyKey = inCase('63-pagerduty-400-key')
+const slackFails = caseFixture('59-slack-200-not-ok')
+const pagerdutyKey = caseFixture('63-pagerduty-400-key')
 const teams = (status: number) =>
   `Webhook message delivery failed with error: Microsoft Teams endpoint returned HTTP error ${status} with ContextId tcid=0`
 
-/** Every kind of receiver that is spoken to by HTTP. */
+/** One integration of each HTTP type. */
 const integrations = (): Integration[] => [
   { name: 's', type: 'slack', severity: 'INFO', webhook: server.url('/services/x') },
   { name: 'p', type: 'pagerduty', severity: 'INFO', api_integration_key: 'key', url: server.url('/') },
   { name: 'w', type: 'webhook', severity: 'INFO', url: server.url('/'), secret: '0123456789abcdef' },
 ]
 
-describe.each([0, 1, 2])('receiver %i', (which) => {
+describe.each([0, 1, 2])('HTTP integration %i', (index) => {
   const sent = (status: number, body: string) => {
-    answer = { status, body }
-    return createChannel(integrations()[which]!, contextFor()).send(some(1), never)
+    response = { status, body }
+    return createChannel(integrations()[index]!, createChannelContext()).send(notifications(1), neverAborted)
   }
 
-  it('59: that says 200 and no gets the events again', async () => {
+  it('59: retries after a 200 response with an error body', async () => {
     const host = `127.0.0.1:${server.port}`
-    const problem = `${host} answered 200 (OK): it does not take the key or the address that is in netq.yml`
-    expect(await sent(200, slackFails)).toEqual({ taken: 0, problem })
+    const problem = `${host} returned HTTP 200 (OK): the key or URL in netq.yml was rejected`
+    expect(await sent(200, slackFails)).toEqual({ accepted: 0, problem })
     const { accepted, problem: of429, refused } = await sent(200, teams(429))
-    expect({ taken: accepted, of429, refused }).toEqual({
-      taken: 0,
-      of429: `${host} answered 200 (OK), and in its text that it did not take the message`,
+    expect({ accepted, of429, refused }).toEqual({
+      accepted: 0,
+      of429: `${host} returned HTTP 200 (OK), but the response body reports an error`,
       refused: undefined,
     })
     expect(await sent(200, '{"ok":false,"error":"invalid_payload"}')).toMatchObject({ refused: true })
   })
 
-  it('63: that says 400 for a key gets the events when the key is right', async () => {
+  it('63: retries after a 400 response caused by a wrong key', async () => {
     const { accepted, problem, refused } = await sent(400, pagerdutyKey)
-    expect({ taken: accepted, refused }).toEqual({ taken: 0, refused: undefined })
-    expect(problem).toContain('answered 400 (Bad Request): it does not take the key or the address')
+    expect({ accepted, refused }).toEqual({ accepted: 0, refused: undefined })
+    expect(problem).toContain('returned HTTP 400 (Bad Request): the key or URL in netq.yml was rejected')
     expect(problem).not.toContain('routing')
     expect(await sent(400, '{"status":"invalid event","errors":["summary is too long"]}')).toMatchObject({
       refused: true,
@@ -57,66 +57,66 @@ describe.each([0, 1, 2])('receiver %i', (which) => {
   })
 })
 
-describe('an answer', () => {
+describe('classifyResponse', () => {
   it.each([
-    ['', 'yes'],
-    ['ok', 'yes'],
-    ['1', 'yes'],
-    ['<html>thank you</html>', 'yes'],
-    ['{"ok":true,"warning":"missing_charset"}', 'yes'],
-    ['{"ok":true,"error":""}', 'yes'],
-    ['{"status":"success","message":"Event processed","dedup_key":"x"}', 'yes'],
-    ['{"result":"Request will be processed","took":0.3,"requestId":"x"}', 'yes'],
-    ['{"errcode":0,"errmsg":"ok"}', 'yes'],
-    ['{"StatusCode":0,"StatusMessage":"success","code":0,"msg":"success"}', 'yes'],
-    ['{"code":200,"msg":"OK"}', 'yes'],
-    ['{"error":null,"errors":[]}', 'yes'],
-    ['{"accepted": tru', 'yes'],
-    ['[]', 'yes'],
-    [slackFails, 'address'],
-    ['{"ok":false,"error":"ratelimited"}', 'later'],
-    ['{"ok":false,"error":"invalid_blocks"}', 'message'],
-    ['{"ok":false,"error_code":429,"description":"Too Many Requests"}', 'later'],
-    ['{"success":false}', 'later'],
-    ['{"status":"error","message":"queue is full"}', 'later'],
-    ['{"result":"failure","message":"routing key is invalid"}', 'address'],
-    ['{"errcode":310000,"errmsg":"sign not match"}', 'later'],
-    ['{"code":11232,"msg":"frequency limited"}', 'later'],
-    ['{"error":{"message":"no","status":"failure"}}', 'later'],
-    ['{"errors":["nope"]}', 'later'],
-    ['no_service', 'address'],
-    [teams(429), 'later'],
-    [teams(502), 'later'],
-    [teams(413), 'message'],
-  ])('59: of 200 with %s means %s', (body, meaning) => {
+    ['', 'accepted'],
+    ['ok', 'accepted'],
+    ['1', 'accepted'],
+    ['<html>thank you</html>', 'accepted'],
+    ['{"ok":true,"warning":"missing_charset"}', 'accepted'],
+    ['{"ok":true,"error":""}', 'accepted'],
+    ['{"status":"success","message":"Event processed","dedup_key":"x"}', 'accepted'],
+    ['{"result":"Request will be processed","took":0.3,"requestId":"x"}', 'accepted'],
+    ['{"errcode":0,"errmsg":"ok"}', 'accepted'],
+    ['{"StatusCode":0,"StatusMessage":"success","code":0,"msg":"success"}', 'accepted'],
+    ['{"code":200,"msg":"OK"}', 'accepted'],
+    ['{"error":null,"errors":[]}', 'accepted'],
+    ['{"accepted": tru', 'accepted'],
+    ['[]', 'accepted'],
+    [slackFails, 'bad-credentials'],
+    ['{"ok":false,"error":"ratelimited"}', 'retry'],
+    ['{"ok":false,"error":"invalid_blocks"}', 'bad-message'],
+    ['{"ok":false,"error_code":429,"description":"Too Many Requests"}', 'retry'],
+    ['{"success":false}', 'retry'],
+    ['{"status":"error","message":"queue is full"}', 'retry'],
+    ['{"result":"failure","message":"routing key is invalid"}', 'bad-credentials'],
+    ['{"errcode":310000,"errmsg":"sign not match"}', 'retry'],
+    ['{"code":11232,"msg":"frequency limited"}', 'retry'],
+    ['{"error":{"message":"no","status":"failure"}}', 'retry'],
+    ['{"errors":["nope"]}', 'retry'],
+    ['no_service', 'bad-credentials'],
+    [teams(429), 'retry'],
+    [teams(502), 'retry'],
+    [teams(413), 'bad-message'],
+  ])('59: classifies 200 with %s as %s', (body, meaning) => {
     expect(classifyResponse(200, body)).toBe(meaning)
     expect(classifyResponse(202, body)).toBe(meaning)
   })
 
   it.each([
-    [400, pagerdutyKey, 'address'],
+    [400, pagerdutyKey, 'bad-credentials'],
     [
       400,
       '{"status":"invalid event","errors":["Length of \'routing_key\' is incorrect (should be 32)"]}',
-      'address',
+      'bad-credentials',
     ],
-    [400, '{"status":"invalid event","errors":["\'payload.summary\' is missing or blank"]}', 'message'],
-    [400, 'invalid_token', 'address'],
-    [400, 'invalid_payload', 'message'],
-    [400, 'no_text', 'message'],
-    [400, 'user_not_found', 'address'],
-    [400, 'Bad payload received by generic incoming webhook.', 'message'],
-    [400, '{"error":{"code":"InvalidRequest","message":"Invalid webhook URL"}}', 'address'],
-    [400, '<html><title>Bad Request</title></html>', 'message'],
-    [400, '', 'message'],
-    [422, '{"message":"Key format is not valid!","took":0.0}', 'address'],
-    [422, '{"message":"Message is too long"}', 'message'],
-    [413, 'invalid_token', 'message'],
-    [415, '', 'message'],
-    // What it repeats of an event is none of its reasons.
-    [400, '{"title":"Bad","received":{"message":"BGP: authentication failed"}}', 'message'],
-    ...[401, 403, 404, 407, 408, 410, 429, 500, 503].map((status) => [status, '', 'later'] as const),
-  ] as [number, string, string][])('63: of %i with %s means %s', (status, body, meaning) => {
+    [400, '{"status":"invalid event","errors":["\'payload.summary\' is missing or blank"]}', 'bad-message'],
+    [400, 'invalid_token', 'bad-credentials'],
+    [400, 'invalid_payload', 'bad-message'],
+    [400, 'no_text', 'bad-message'],
+    [400, 'user_not_found', 'bad-credentials'],
+    [400, 'Bad payload received by generic incoming webhook.', 'bad-message'],
+    [400, '{"error":{"code":"InvalidRequest","message":"Invalid webhook URL"}}', 'bad-credentials'],
+    [400, '<html><title>Bad Request</title></html>', 'bad-message'],
+    [400, '', 'bad-message'],
+    [422, '{"message":"Key format is not valid!","took":0.0}', 'bad-credentials'],
+    [422, '{"message":"Message is too long"}', 'bad-message'],
+    [413, 'invalid_token', 'bad-message'],
+    [415, '', 'bad-message'],
+    // An echo of the event is not treated as the reason.
+    [400, '{"title":"Bad","received":{"message":"BGP: authentication failed"}}', 'bad-message'],
+    ...[401, 403, 404, 407, 408, 410, 429, 500, 503].map((status) => [status, '', 'retry'] as const),
+  ] as [number, string, string][])('63: classifies %i with %s as %s', (status, body, meaning) => {
     expect(classifyResponse(status, body)).toBe(meaning)
   })
 })

@@ -1,9 +1,14 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { createChannel } from '../../../../src/notifier/channels/index.ts'
 import type { Notification } from '../../../../src/notifier/channels/types.ts'
-import { contextFor, notification, receiver, some } from '../../../support/notifier/receiver.ts'
+import {
+  createChannelContext,
+  notification,
+  notifications,
+  startHttpReceiver,
+} from '../../../support/notifier/receiver.ts'
 
-const never = new AbortController().signal
+const neverAborted = new AbortController().signal
 
 interface Enqueued {
   routing_key: string
@@ -12,12 +17,12 @@ interface Enqueued {
   payload?: { summary: string; severity: string; custom_details: { id?: string; events?: string[] } }
 }
 
-/** Answers 429 from the request on that this says. */
+/** The server returns 429 after this many requests. */
 let throttledFrom: number
-let server: Awaited<ReturnType<typeof receiver>>
+let server: Awaited<ReturnType<typeof startHttpReceiver>>
 beforeEach(async () => {
   throttledFrom = Number.POSITIVE_INFINITY
-  server = await receiver((_received, reply) => {
+  server = await startHttpReceiver((_received, reply) => {
     const throttled = server.received.length > throttledFrom
     reply.writeHead(throttled ? 429 : 202, throttled ? { 'retry-after': '2' } : {}).end('{}')
     return true
@@ -35,17 +40,17 @@ const pagerdutyTo = () =>
       api_integration_key: 'ROUTING',
       url: server.url('/v2/enqueue'),
     },
-    contextFor(),
+    createChannelContext(),
   )
 const enqueued = (): Enqueued[] => server.received.map(({ body }) => JSON.parse(body))
 
-/** The end of the trouble that `notification(of)` begins. */
-const end = (of: number, n: number): Notification =>
+/** Builds the recovery for `notification(of)`. */
+const recovery = (of: number, n: number): Notification =>
   notification(n, { subject: `Link leaf01 swp${of}`, recovers: true, severity: 'INFO' })
 
 describe('PagerDuty', () => {
-  it('has an incident opened and closed by its subject', async () => {
-    expect(await pagerdutyTo().send([notification(1), end(1, 2)], never)).toEqual({ taken: 2 })
+  it('triggers and resolves an incident by subject', async () => {
+    expect(await pagerdutyTo().send([notification(1), recovery(1, 2)], neverAborted)).toEqual({ accepted: 2 })
     expect(server.received[0]!.path).toBe('/v2/enqueue')
     expect(enqueued()).toEqual([
       {
@@ -71,38 +76,38 @@ describe('PagerDuty', () => {
     expect(JSON.stringify(server.received)).not.toContain('ACCESS')
   })
 
-  it('gets what fits into its fields', async () => {
+  it('truncates fields to the API limits', async () => {
     const long = 'x'.repeat(3000)
-    await pagerdutyTo().send([notification(1, { message: long, subject: long, hostname: '' })], never)
+    await pagerdutyTo().send([notification(1, { message: long, subject: long, hostname: '' })], neverAborted)
     const [{ dedup_key, payload }] = enqueued() as [Enqueued]
     expect(dedup_key).toMatch(/^sha256 [0-9a-f]{64}$/)
     expect(payload!.summary).toHaveLength(1024)
     expect(payload).toMatchObject({ source: 'netq', custom_details: { message: long } })
   })
 
-  it('is left alone when it asks, and goes on with the next', async () => {
+  it('honors Retry-After and resumes at the failed event', async () => {
     throttledFrom = 3
     const channel = pagerdutyTo()
-    const sent = await channel.send(some(10), never)
+    const sent = await channel.send(notifications(10), neverAborted)
     expect(sent).toEqual({
-      taken: 3,
-      problem: `127.0.0.1:${server.port} answered 429 (Too Many Requests)`,
+      accepted: 3,
+      problem: `127.0.0.1:${server.port} returned HTTP 429 (Too Many Requests)`,
       retryAfterMs: 2000,
     })
     throttledFrom = Number.POSITIVE_INFINITY
-    expect(await channel.send(some(10).slice(3), never)).toEqual({ taken: 7 })
+    expect(await channel.send(notifications(10).slice(3), neverAborted)).toEqual({ accepted: 7 })
     const ids = enqueued().map(({ payload }) => payload?.custom_details.id)
     expect(new Set(ids).size).toBe(10)
-    // The one that was answered with 429 came twice.
+    // The throttled event was sent twice.
     expect(ids).toHaveLength(11)
   })
 
-  it('gets 50 as they are, and 51 as one incident that has them all', async () => {
+  it('sends 50 events individually and 51 as one incident', async () => {
     const channel = pagerdutyTo()
-    expect(await channel.send(some(50), never)).toEqual({ taken: 50 })
+    expect(await channel.send(notifications(50), neverAborted)).toEqual({ accepted: 50 })
     expect(enqueued()).toHaveLength(50)
-    const events = [...some(50), notification(50, { severity: 'CRITICAL' })]
-    expect(await channel.send(events, never)).toEqual({ taken: 51 })
+    const events = [...notifications(50), notification(50, { severity: 'CRITICAL' })]
+    expect(await channel.send(events, neverAborted)).toEqual({ accepted: 51 })
     expect(enqueued()).toHaveLength(51)
     const { event_action, dedup_key, payload } = enqueued().at(-1)!
     expect({ event_action, dedup_key }).toEqual({
@@ -114,24 +119,28 @@ describe('PagerDuty', () => {
       severity: 'critical',
       source: 'ts01',
     })
-    const { events: told = [] } = payload!.custom_details
-    expect(told).toHaveLength(51)
+    const { events: listed = [] } = payload!.custom_details
+    expect(listed).toHaveLength(51)
     for (const [n, { event }] of events.entries()) {
-      expect(told[n]).toContain(event.id)
-      expect(told[n]).toContain(event.message)
+      expect(listed[n]).toContain(event.id)
+      expect(listed[n]).toContain(event.message)
     }
   })
 
-  it('has what ended in a burst closed first, and does not start over after 429', async () => {
-    // 30 troubles that are over at the end, 30 that are not, and one that came back.
-    const events = [...some(61), ...Array.from({ length: 31 }, (_, n) => end(n, 100 + n)), notification(30)]
+  it('sends the recoveries of a burst first and does not resend them after a 429', async () => {
+    // 30 problems that recover, 30 that do not, and one that recurs.
+    const events = [
+      ...notifications(61),
+      ...Array.from({ length: 31 }, (_, n) => recovery(n, 100 + n)),
+      notification(30),
+    ]
     const channel = pagerdutyTo()
     const closed = () => enqueued().filter(({ event_action }) => event_action === 'resolve').length
     throttledFrom = 20
-    expect(await channel.send(events, never)).toMatchObject({ taken: 0, retryAfterMs: 2000 })
+    expect(await channel.send(events, neverAborted)).toMatchObject({ accepted: 0, retryAfterMs: 2000 })
     expect(closed()).toBe(21)
     throttledFrom = Number.POSITIVE_INFINITY
-    expect(await channel.send(events, never)).toEqual({ taken: events.length })
+    expect(await channel.send(events, neverAborted)).toEqual({ accepted: events.length })
     expect(closed()).toBe(31)
     const keys = new Set(enqueued().map(({ dedup_key }) => dedup_key))
     expect(keys).toContain('Link leaf01 swp29')
@@ -140,18 +149,18 @@ describe('PagerDuty', () => {
     expect(last.payload!.custom_details.events).toHaveLength(events.length)
   })
 
-  it('is told of ends alone without an incident that wakes somebody', async () => {
-    const events = Array.from({ length: 60 }, (_, n) => end(n, n))
-    expect(await pagerdutyTo().send(events, never)).toEqual({ taken: 60 })
+  it('does not open an incident for a burst of only recoveries', async () => {
+    const events = Array.from({ length: 60 }, (_, n) => recovery(n, n))
+    expect(await pagerdutyTo().send(events, neverAborted)).toEqual({ accepted: 60 })
     expect(enqueued().map(({ event_action }) => event_action)).toEqual(Array(60).fill('resolve'))
   })
 
-  it('gets no more than 512 KB at once, and the rest after', async () => {
-    const events = some(100, { message: 'ü'.repeat(5000) })
-    expect(await pagerdutyTo().send(events, never)).toEqual({ taken: 100 })
+  it('splits a burst larger than 512 KB', async () => {
+    const events = notifications(100, { message: 'ü'.repeat(5000) })
+    expect(await pagerdutyTo().send(events, neverAborted)).toEqual({ accepted: 100 })
     expect(server.received.length).toBeGreaterThan(1)
     for (const { body } of server.received) expect(Buffer.byteLength(body)).toBeLessThan(512 * 1024)
-    const told = enqueued().flatMap(({ payload }) => payload!.custom_details.events ?? [])
-    expect(told.map((line) => line.split(' ')[0])).toEqual(events.map(({ event }) => event.id))
+    const listed = enqueued().flatMap(({ payload }) => payload!.custom_details.events ?? [])
+    expect(listed.map((line) => line.split(' ')[0])).toEqual(events.map(({ event }) => event.id))
   })
 })

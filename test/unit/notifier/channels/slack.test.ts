@@ -1,33 +1,38 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { createChannel } from '../../../../src/notifier/channels/index.ts'
-import { contextFor, notification, receiver, some } from '../../../support/notifier/receiver.ts'
+import {
+  createChannelContext,
+  notification,
+  notifications,
+  startHttpReceiver,
+} from '../../../support/notifier/receiver.ts'
 
-const never = new AbortController().signal
-let answer: { status: number; headers: Record<string, string> } | undefined
-let server: Awaited<ReturnType<typeof receiver>>
+const neverAborted = new AbortController().signal
+let response: { status: number; headers: Record<string, string> } | undefined
+let server: Awaited<ReturnType<typeof startHttpReceiver>>
 beforeEach(async () => {
-  answer = undefined
-  server = await receiver((_received, reply) => {
-    if (answer) reply.writeHead(answer.status, answer.headers).end()
-    return answer !== undefined
+  response = undefined
+  server = await startHttpReceiver((_received, reply) => {
+    if (response) reply.writeHead(response.status, response.headers).end()
+    return response !== undefined
   })
 })
 afterEach(() => server.close())
 
-const slackTo = (more: { tag?: string; url?: string } = {}) =>
+const slackTo = (overrides: { tag?: string; url?: string } = {}) =>
   createChannel(
-    { name: 's', type: 'slack', severity: 'INFO', webhook: server.url('/services/T/B/x'), ...more },
-    contextFor(),
+    { name: 's', type: 'slack', severity: 'INFO', webhook: server.url('/services/T/B/x'), ...overrides },
+    createChannelContext(),
   )
 const bodies = () => server.received.map(({ body }) => JSON.parse(body))
 
 describe('Slack', () => {
-  it('gets a line an event, where nothing of a message is markup, and the tag as it is', async () => {
+  it('sends one escaped line per event and the tag verbatim', async () => {
     const events = [
       notification(1, { message: 'BGP: <!channel> & <http://x|y>\nforged', severity: 'CRITICAL' }),
       notification(2),
     ]
-    expect(await slackTo({ tag: '<@netops>' }).send(events, never)).toEqual({ taken: 2 })
+    expect(await slackTo({ tag: '<@netops>' }).send(events, neverAborted)).toEqual({ accepted: 2 })
     expect(server.received[0]!.path).toBe('/services/T/B/x')
     expect(bodies()).toEqual([
       {
@@ -41,15 +46,15 @@ describe('Slack', () => {
     ])
   })
 
-  it('gets 20 as they are, and 21 with their counts', async () => {
-    await slackTo().send(some(20), never)
+  it('adds a summary line above 20 events', async () => {
+    await slackTo().send(notifications(20), neverAborted)
     await slackTo().send(
       [
-        ...some(18),
+        ...notifications(18),
         notification(18, { severity: 'INFO' }),
-        ...some(2, { severity: 'CRITICAL', type: 'Agent' }),
+        ...notifications(2, { severity: 'CRITICAL', type: 'Agent' }),
       ],
-      never,
+      neverAborted,
     )
     const [few, many] = bodies()
     expect(few.text.split('\n')).toHaveLength(20)
@@ -59,9 +64,9 @@ describe('Slack', () => {
     expect(lines).toHaveLength(22)
   })
 
-  it('gets as many lines of a burst as fit, and how many did not', async () => {
-    const events = some(500, { message: `LINK: ${'x'.repeat(200)} & ${'y'.repeat(200)}` })
-    expect(await slackTo({ tag: '@ops' }).send(events, never)).toEqual({ taken: 500 })
+  it('sends as many lines as fit and counts the rest', async () => {
+    const events = notifications(500, { message: `LINK: ${'x'.repeat(200)} & ${'y'.repeat(200)}` })
+    expect(await slackTo({ tag: '@ops' }).send(events, neverAborted)).toEqual({ accepted: 500 })
     const [{ text }] = bodies()
     expect(text.length).toBeLessThan(40_000)
     expect(text.length).toBeGreaterThan(38_000)
@@ -69,20 +74,20 @@ describe('Slack', () => {
     expect(lines[0]).toMatch(/^\*500 events\*: 500 ERROR/)
     const missing = 500 - (lines.length - 3)
     expect(lines.at(-2)).toBe(
-      `... and ${missing} more, up to [1511476000499-0.0]: the log of the notifier has them all`,
+      `... and ${missing} more, up to [1511476000499-0.0]; see the notifier log for the full list`,
     )
     expect(lines.at(-1)).toBe('@ops')
   })
 
-  it('is left alone for as long as it asks', async () => {
-    answer = { status: 429, headers: { 'retry-after': '30' } }
-    const sent = await slackTo().send(some(3), never)
-    expect(sent).toMatchObject({ taken: 0, retryAfterMs: 30_000 })
+  it('honors Retry-After', async () => {
+    response = { status: 429, headers: { 'retry-after': '30' } }
+    const sent = await slackTo().send(notifications(3), neverAborted)
+    expect(sent).toMatchObject({ accepted: 0, retryAfterMs: 30_000 })
     expect(sent.problem).not.toContain('services')
   })
 
-  it('is reached by another address where one is set', async () => {
-    await slackTo({ url: server.url('/proxy') }).send(some(1), never)
+  it('posts to the url override if set', async () => {
+    await slackTo({ url: server.url('/proxy') }).send(notifications(1), neverAborted)
     expect(server.received[0]!.path).toBe('/proxy')
   })
 })

@@ -7,24 +7,28 @@ import type { QueryArguments } from '../../../../src/tables/core/table.ts'
 
 const NOW = Date.UTC(2026, 10, 23, 15)
 
-/** What an operator is told of this command. */
-const told = (sections: EditableSections, edit: NotifierEdit) =>
+/** Applies an edit and returns its result message. */
+const applyAndFormat = (sections: EditableSections, edit: NotifierEdit) =>
   commandResults.format(applyNotifierEdit(sections, edit, NOW))
 
-/** The sections after these commands, from nothing. */
-function made(...edits: NotifierEdit[]): EditableSections {
+/** Applies the edits to empty sections. */
+function applyEdits(...edits: NotifierEdit[]): EditableSections {
   const sections: EditableSections = {}
   for (const edit of edits) applyNotifierEdit(sections, edit, NOW)
   return sections
 }
 
 const slack = { do: 'add-integration', type: 'slack', name: 'ops', keys: { webhook: 'https://a/b' } } as const
-const filter = (name: string, more: object = {}): NotifierEdit => ({ do: 'add-filter', name, ...more })
+const filter = (name: string, overrides: object = {}): NotifierEdit => ({
+  do: 'add-filter',
+  name,
+  ...overrides,
+})
 const names = (sections: EditableSections) => sections['notifier-filters']?.map(({ name }) => name)
 
 describe('integrations', () => {
-  test('adding one again changes it; another type under its name is refused', () => {
-    const sections = made(slack, { ...slack, keys: { webhook: 'https://c/d', severity: 'ERROR' } })
+  test('re-adding an integration replaces it, unless the type differs', () => {
+    const sections = applyEdits(slack, { ...slack, keys: { webhook: 'https://c/d', severity: 'ERROR' } })
     expect(sections['notifier-integrations']).toEqual([
       { name: 'ops', type: 'slack', webhook: 'https://c/d', severity: 'ERROR' },
     ])
@@ -33,18 +37,18 @@ describe('integrations', () => {
     )
   })
 
-  test('what is not set cannot be taken away', () => {
-    for (const [what, said] of [
+  test('deleting an unset setting fails', () => {
+    for (const [what, message] of [
       ['del-syslog', 'No syslog server is set. Nothing was changed'],
       ['del-loglevel', 'No log level is set. Nothing was changed'],
     ] as const) {
-      expect(() => applyNotifierEdit({}, { do: what }, NOW)).toThrow(said)
+      expect(() => applyNotifierEdit({}, { do: what }, NOW)).toThrow(message)
     }
   })
 
-  test('deleting one that is not there names those that are', () => {
-    const sections = made(slack)
-    const del = (what: string, name: string) => told(sections, { do: 'del', what, name })
+  test('deleting an unknown integration lists the existing ones', () => {
+    const sections = applyEdits(slack)
+    const del = (what: string, name: string) => applyAndFormat(sections, { do: 'del', what, name })
     expect(() => del('slack', 'pos')).toThrow(
       'There is no slack called pos. Nothing was changed. There are: ops',
     )
@@ -56,54 +60,60 @@ describe('integrations', () => {
   })
 })
 
-describe('an integration that filters use', () => {
+describe('an integration used by filters', () => {
   const del = { do: 'del', what: 'slack', name: 'ops' } as const
 
-  test('is not deleted, and the filters that use it are named', () => {
-    const one = made(slack, filter('f1', { output: 'ops' }), filter('f2', { output: 'pd' }))
-    const before = structuredClone(one)
-    expect(() => applyNotifierEdit(one, del, NOW)).toThrow(
+  test('cannot be deleted, and the error lists the filters', () => {
+    const entry = applyEdits(slack, filter('f1', { output: 'ops' }), filter('f2', { output: 'pd' }))
+    const before = structuredClone(entry)
+    expect(() => applyNotifierEdit(entry, del, NOW)).toThrow(
       'The filter f1 uses ops: change that first. Nothing was changed. E.g.: netq config ts del notifier filter f1',
     )
-    expect(one).toEqual(before)
-    const two = made(slack, filter('f1', { output: 'ops' }), filter('f2', { output: 'pd,ops' }))
+    expect(entry).toEqual(before)
+    const two = applyEdits(slack, filter('f1', { output: 'ops' }), filter('f2', { output: 'pd,ops' }))
     expect(() => applyNotifierEdit(two, del, NOW)).toThrow('The filters f1, f2 use ops: change that first.')
   })
 
-  test('is deleted once none does, or where they use all', () => {
-    const sections = made(slack, filter('f1', { output: 'ops' }), { do: 'del', what: 'filter', name: 'f1' })
-    expect(told(sections, del)).toBe('The slack ops is deleted.')
-    expect(told(made(slack, filter('f1', { output: 'ALL' })), del)).toBe('The slack ops is deleted.')
+  test('can be deleted once no filter names it', () => {
+    const sections = applyEdits(slack, filter('f1', { output: 'ops' }), {
+      do: 'del',
+      what: 'filter',
+      name: 'f1',
+    })
+    expect(applyAndFormat(sections, del)).toBe('The slack ops is deleted.')
+    expect(applyAndFormat(applyEdits(slack, filter('f1', { output: 'ALL' })), del)).toBe(
+      'The slack ops is deleted.',
+    )
   })
 })
 
-describe("another machine's syslog", () => {
-  test('is set, set again, and deleted; what else the section has stays', () => {
-    const sections = made({ do: 'set-loglevel', level: 'debug' })
-    const set = (server: string) => told(sections, { do: 'set-syslog', server })
+describe('the remote syslog server', () => {
+  test('can be set, changed and deleted without affecting other keys', () => {
+    const sections = applyEdits({ do: 'set-loglevel', level: 'debug' })
+    const set = (server: string) => applyAndFormat(sections, { do: 'set-syslog', server })
     expect(set('udp://10.0.0.9:514')).toBe('Everything that goes to syslog goes to udp://10.0.0.9:514 too.')
     set('tcp://10.0.0.9:601')
     expect(sections['netq-notifier']).toEqual({ log_level: 'debug', syslog_server: 'tcp://10.0.0.9:601' })
-    expect(told(sections, { do: 'del-syslog' })).toBe('The syslog server is told no more.')
+    expect(applyAndFormat(sections, { do: 'del-syslog' })).toBe('The syslog server is told no more.')
     expect(sections['netq-notifier']).toEqual({ log_level: 'debug' })
     expect(() => applyNotifierEdit(sections, { do: 'del-syslog' }, NOW)).toThrow(
       'No syslog server is set. Nothing was changed',
     )
   })
 
-  test('leaves no empty section behind', () => {
-    const sections = made({ do: 'set-syslog', server: 'udp://10.0.0.9:514' }, { do: 'del-syslog' })
+  test('leaves no empty section when deleted', () => {
+    const sections = applyEdits({ do: 'set-syslog', server: 'udp://10.0.0.9:514' }, { do: 'del-syslog' })
     expect(sections).toEqual({})
   })
 })
 
-describe('what is typed becomes an edit', () => {
-  /** The body of the request that the command with this beginning makes of its values. */
-  function edit(beginning: string, args: QueryArguments): NotifierEdit {
+describe('CLI arguments to edits', () => {
+  /** Returns the request body that the matching command builds from the arguments. */
+  function edit(usagePrefix: string, args: QueryArguments): NotifierEdit {
     const command = notifierCommands.find(({ usage }) =>
-      usage.startsWith(`config ts add notifier ${beginning}`),
+      usage.startsWith(`config ts add notifier ${usagePrefix}`),
     )
-    if (!command || !('request' in command)) throw new Error(`there is no ${beginning}`)
+    if (!command || !('request' in command)) throw new Error(`there is no ${usagePrefix}`)
     return command.request(args).body as NotifierEdit
   }
 
@@ -113,12 +123,12 @@ describe('what is typed becomes an edit', () => {
     ['10.0.0.9:25', { server: '10.0.0.9', port: 25 }],
     ['[2001:db8::25]:587', { server: '2001:db8::25', port: 587 }],
     ['[2001:db8::25]', { server: '2001:db8::25' }],
-    // Without brackets nothing tells where its port begins, so it has none.
+    // Without brackets, an IPv6 address has no port.
     ['2001:db8::25', { server: '2001:db8::25' }],
-    // What is no port is for the schema to refuse, by its name.
+    // An invalid port is left for the schema to reject.
     ['mail.example.net:smtp', { server: 'mail.example.net:smtp' }],
     ['mail.example.net:70000', { server: 'mail.example.net', port: 70_000 }],
-  ])('the mail server %s', (word, keys) => {
+  ])('parses mail server %s', (word, keys) => {
     const typed = edit('email', {
       name: 'noc',
       'mail-server': word,
@@ -134,7 +144,7 @@ describe('what is typed becomes an edit', () => {
     })
   })
 
-  test('the log-in to the mail server', () => {
+  test('passes the mail credentials', () => {
     const typed = {
       name: 'noc',
       'mail-server': 'm',
@@ -150,11 +160,11 @@ describe('what is typed becomes an edit', () => {
     [{ ip: '10.0.0.9' }, 'udp://10.0.0.9:514'],
     [{ ip: '10.0.0.9', '1-65535': '601', tcp: true }, 'tcp://10.0.0.9:601'],
     [{ ip: 'fd00::9', '1-65535': '601' }, 'udp://[fd00::9]:601'],
-  ] as const)('the syslog server %j', (args, server) => {
+  ] as const)('builds the syslog URL from %j', (args, server) => {
     expect(edit('syslog', { ...args })).toEqual({ do: 'set-syslog', server })
   })
 
-  test('the end of a silence', () => {
+  test('parses the end time of a silence', () => {
     const args = {
       key: 'hostname',
       value: 'leaf01',
@@ -166,17 +176,17 @@ describe('what is typed becomes an edit', () => {
 })
 
 describe('filters', () => {
-  test('the first one is put before the default, which is then written down', () => {
+  test('the first filter is inserted before an explicit default filter', () => {
     expect(
-      made(filter('leaf drop', { rule: ['hostname', 'leaf-.*'], output: 'None' }))['notifier-filters'],
+      applyEdits(filter('leaf drop', { rule: ['hostname', 'leaf-.*'], output: 'None' }))['notifier-filters'],
     ).toEqual([
       { name: 'leaf drop', rule: { hostname: 'leaf-.*' }, output: ['None'] },
       { name: 'default', rule: null, output: ['ALL'] },
     ])
   })
 
-  test('before and after an anchor; again under its name it takes more rules and outputs, and another place', () => {
-    const sections = made(
+  test('filters can be positioned, extended and moved', () => {
+    const sections = applyEdits(
       filter('a', { output: 'ops' }),
       filter('b', { before: 'a' }),
       filter('c', { after: 'a' }),
@@ -191,8 +201,8 @@ describe('filters', () => {
     })
   })
 
-  test('an anchor that is not there is refused, and nothing is changed', () => {
-    const sections = made(filter('a'))
+  test('an unknown anchor is rejected without changes', () => {
+    const sections = applyEdits(filter('a'))
     expect(() => applyNotifierEdit(sections, filter('b', { before: 'x' }), NOW)).toThrow(
       'There is no filter x. Nothing was changed. The filters are a, default',
     )
@@ -201,9 +211,9 @@ describe('filters', () => {
 })
 
 describe('silences', () => {
-  test('each has a name of its own and an end; those that are over are forgotten', () => {
-    const sections = made({ do: 'add-silence', rule: ['hostname', 'leaf01'], forMs: 7_200_000 })
-    expect(told(sections, { do: 'add-silence', rule: ['type', 'Link'], forMs: 60_000 })).toContain(
+  test('each gets a unique name and an end time, and expired ones are removed', () => {
+    const sections = applyEdits({ do: 'add-silence', rule: ['hostname', 'leaf01'], forMs: 7_200_000 })
+    expect(applyAndFormat(sections, { do: 'add-silence', rule: ['type', 'Link'], forMs: 60_000 })).toContain(
       'silence-2: nobody is told of events with type Link until 2026-11-23T15:01:00Z',
     )
     applyNotifierEdit(sections, { do: 'add-silence', rule: ['type', 'Fan'], forMs: 60_000 }, NOW + 3_600_000)
@@ -214,9 +224,9 @@ describe('silences', () => {
   })
 })
 
-test('a silence that ends at a time ends then; one whose end is past is refused, and nothing is changed', () => {
+test('a silence accepts a future end time and rejects a past one without changes', () => {
   const silence = (until: number) => ({ do: 'add-silence', rule: ['hostname', 'leaf01'], until }) as const
-  const sections = made(silence(NOW + 60_000))
+  const sections = applyEdits(silence(NOW + 60_000))
   const before = structuredClone(sections)
   expect(before['notifier-silences']).toMatchObject([{ until: '2026-11-23T15:01:00Z' }])
   for (const until of [NOW, NOW - 1000])
@@ -226,16 +236,16 @@ test('a silence that ends at a time ends then; one whose end is past is refused,
   expect(sections).toEqual(before)
 })
 
-test('None and ALL are known in whatever capitals', () => {
-  const sections = made(filter('a', { output: 'all' }), filter('a', { output: 'ops' }))
+test('None and ALL are case-insensitive', () => {
+  const sections = applyEdits(filter('a', { output: 'all' }), filter('a', { output: 'ops' }))
   expect(sections['notifier-filters']![0]!.output).toEqual(['ops'])
   applyNotifierEdit(sections, filter('a', { output: 'none' }), NOW)
   expect(sections['notifier-filters']![0]!.output).toEqual(['none'])
 })
 
-test('a silence of centuries is refused with what to do instead', () => {
+test('a silence longer than a year is rejected with a hint', () => {
   const silence = { do: 'add-silence', rule: ['hostname', 'leaf01'], forMs: 1e17 } as const
-  expect(() => made(silence)).toThrow(
+  expect(() => applyEdits(silence)).toThrow(
     'A silence lasts for a year at most. Nothing was changed. For longer use a filter with output None',
   )
 })

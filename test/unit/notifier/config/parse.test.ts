@@ -4,10 +4,10 @@ import { redactIntegration } from '../../../../src/notifier/channels/index.ts'
 import { parseNotifierSections, replaceNotifierSections } from '../../../../src/notifier/config/parse.ts'
 
 const lines = (...text: string[]) => `${text.join('\n')}\n`
-const settingsOf = async (...text: string[]) =>
+const parseSettings = async (...text: string[]) =>
   (await parseNotifierSections(lines(...text), 'netq.yml')).settings
 
-async function mistakes(...text: string[]): Promise<readonly string[]> {
+async function parseErrors(...text: string[]): Promise<readonly string[]> {
   const error = await parseNotifierSections(lines(...text), 'netq.yml').then(
     () => undefined,
     (thrown: unknown) => thrown,
@@ -16,9 +16,9 @@ async function mistakes(...text: string[]): Promise<readonly string[]> {
   return (error as ConfigError).lines
 }
 
-const everything = { name: 'default', rule: {}, output: 'ALL', terminateOnMatch: true }
+const defaultFilter = { name: 'default', rule: {}, output: 'ALL', terminateOnMatch: true }
 
-describe('the sections of the notifier', () => {
+describe('parseNotifierSections', () => {
   it.each([
     ['nothing', ['']],
     ['only the agent', ['netq-agent: {port: 2000}']],
@@ -27,17 +27,17 @@ describe('the sections of the notifier', () => {
       ['netq-notifier:', 'notifier-integrations:', 'notifier-filters:', 'notifier-silences:'],
     ],
     ['no filter left', ['notifier-filters: []']],
-  ])('%s: the defaults', async (_what, text) => {
-    expect(await settingsOf(...text)).toEqual({
+  ])('applies the defaults for %s', async (_what, text) => {
+    expect(await parseSettings(...text)).toEqual({
       logLevel: 'info',
       integrations: [],
-      filters: [everything],
+      filters: [defaultFilter],
       silences: [],
     })
   })
 
-  it('are read as an operator of NetQ writes them', async () => {
-    const settings = await settingsOf(
+  it('parses a NetQ-style configuration', async () => {
+    const settings = await parseSettings(
       'netq-notifier: {log_level: warning, syslog_server: "tcp://10.0.0.9:6514"}',
       'notifier-integrations:',
       '- name: slack-1',
@@ -108,7 +108,7 @@ describe('the sections of the notifier', () => {
           terminateOnMatch: false,
         },
         { name: 'quiet', rule: {}, output: [], terminateOnMatch: true },
-        everything,
+        defaultFilter,
       ],
       silences: [{ name: 'works', rule: { hostname: 'leaf01' }, until: Date.UTC(2026, 10, 23, 17) }],
     })
@@ -117,9 +117,9 @@ describe('the sections of the notifier', () => {
     expect(JSON.stringify(shown)).not.toMatch(/hooks\.slack|1234567890|9876543210|0123456789abcdef/)
   })
 
-  it('tell all their mistakes together, each with its line', async () => {
+  it('reports all errors together, each with its line', async () => {
     expect(
-      await mistakes(
+      await parseErrors(
         'netq-notifier:',
         '  log_level: loud',
         '  syslog_server: tcp://logs.example.net:514',
@@ -151,26 +151,26 @@ describe('the sections of the notifier', () => {
       ),
     ).toEqual([
       'netq.yml, line 2: `log_level` must be one of debug, info, warning, error',
-      'netq.yml, line 3: `syslog_server` must be udp:// or tcp:// with the IP address of one machine and a port, such as udp://10.0.0.9:514',
-      'netq.yml, line 7: `webhook` must be an address that begins with https:// or http://, without a user and a password',
+      'netq.yml, line 3: `syslog_server` must be udp:// or tcp:// with a unicast IP address and a port, such as udp://10.0.0.9:514',
+      'netq.yml, line 7: `webhook` must be an https:// or http:// URL without a username or password',
       'netq.yml, line 8: `severity` must be one of INFO, WARNING, ERROR, CRITICAL',
       'netq.yml, line 9: the key `colour` is not known (known: name, type, severity, webhook, tag, url, proxy)',
-      'netq.yml, line 10: an integration needs a `type`: one of slack, pagerduty, webhook, email',
-      'netq.yml, line 10: there are two integrations with the name slack-1',
-      'netq.yml, line 11: an integration cannot be called ALL, None, syslog, syslog-server',
-      'netq.yml, line 13: `api_integration_key` is needed, a text (in quotes if it has only digits)',
-      'netq.yml, line 14: an integration needs a `name` of up to 64 letters, digits, dots, dashes and underscores, without spaces',
-      'netq.yml, line 15: `url` must be an address that begins with https:// or http://, without a user and a password',
-      'netq.yml, line 16: `secret` is needed, a text of at least 16 characters (in quotes if it has only digits)',
-      'netq.yml, line 18: a filter needs a `name` of up to 64 printable characters',
+      'netq.yml, line 10: an integration requires a `type`, one of slack, pagerduty, webhook, email',
+      'netq.yml, line 10: duplicate integration name slack-1',
+      'netq.yml, line 11: these integration names are reserved: ALL, None, syslog, syslog-server',
+      'netq.yml, line 13: `api_integration_key` is required and must be a string (quote it if it is all digits)',
+      'netq.yml, line 14: an integration requires a `name` of up to 64 letters, digits, dots, dashes and underscores, without spaces',
+      'netq.yml, line 15: `url` must be an https:// or http:// URL without a username or password',
+      'netq.yml, line 16: `secret` is required and must be a string of at least 16 characters (quote it if it is all digits)',
+      'netq.yml, line 18: a filter requires a `name` of up to 64 printable characters',
       'netq.yml, line 18: `hostname` is not a regular expression (missing closing ): `leaf-(.*`; look-around and back-references are not supported)',
-      'netq.yml, line 19: `output` names the integration slack-2, which is not there (there are slack-1, all)',
-      'netq.yml, line 21: `severity` must be one of INFO, WARNING, ERROR, CRITICAL, or a regular expression for several',
-      'netq.yml, line 21: `ifname` must be a regular expression, in quotes if it has only digits',
+      'netq.yml, line 19: `output` refers to unknown integration slack-2 (configured: slack-1, all)',
+      'netq.yml, line 21: `severity` must be one of INFO, WARNING, ERROR, CRITICAL, or a regular expression',
+      'netq.yml, line 21: `ifname` must be a regular expression (quote it if it is all digits)',
       'netq.yml, line 21: the key `hostnam` is not known (known: hostname, type, severity, ifname, message)',
-      'netq.yml, line 22: `output` has None and others: it stands alone',
-      'netq.yml, line 23: there are two filters with the name twice',
-      'netq.yml, line 24: `output` must be a list: of integrations, or [ALL], or [None]',
+      'netq.yml, line 22: `output` cannot combine None with other outputs',
+      'netq.yml, line 23: duplicate filter name twice',
+      'netq.yml, line 24: `output` must be a list of integrations, [ALL] or [None]',
       'netq.yml, line 25: `terminate_on_match` must be True or False',
       'netq.yml, line 27: `until` must be a time such as 2026-11-23T18:00:00Z',
       'netq.yml, line 28: the key `notifier-filter` is not known (known: netq-agent, netq-notifier, notifier-integrations, notifier-filters, notifier-silences, netq-stats, netq-backup, user-commands)',
@@ -179,12 +179,9 @@ describe('the sections of the notifier', () => {
 
   it.each([
     [['notifier-filters: {name: x}'], 'line 1: `notifier-filters` must be a list'],
-    [['notifier-filters: [x]'], 'line 1: a filter is a map of keys'],
-    [['notifier-integrations: [x]'], 'line 1: an integration needs a `type`'],
-    [
-      ['notifier-filters:', '- {name: a, rule: leaf}'],
-      'line 2: `rule` must be keys with regular expressions',
-    ],
+    [['notifier-filters: [x]'], 'line 1: a filter must be a mapping'],
+    [['notifier-integrations: [x]'], 'line 1: an integration requires a `type`'],
+    [['notifier-filters:', '- {name: a, rule: leaf}'], 'line 2: `rule` must map keys to regular expressions'],
     [['notifier-filters:', '- {name: a, rule: {hostname: "(?=leaf)"}}'], 'look-around and back-references'],
     [['notifier-filters:', '- {name: a, rule: {hostname: "(a{1000}){9}"}}'], 'line 2: `hostname` is'],
     [
@@ -195,30 +192,30 @@ describe('the sections of the notifier', () => {
     [['netq-notifier: {syslog_server: "udp://fd00::9:514"}'], 'line 1: `syslog_server` must be'],
     [['notifier-silences:', '- {name: a, until: 2026-13-41T00:00:00Z}'], 'line 2: `until` must be a time'],
     [['notifier-silences:', '- {name: a, until: 2026-02-30T18:00:00Z}'], 'line 2: `until` must be a time'],
-  ])('%j', async (text, mistake) => {
-    const found = await mistakes(...text)
+  ])('rejects %j', async (text, expected) => {
+    const found = await parseErrors(...text)
     expect(found).toHaveLength(1)
-    expect(found[0]).toContain(mistake)
+    expect(found[0]).toContain(expected)
   })
 
   const mail = '- {name: noc, type: email, from: a@b, to: [c@d], '
   it.each([
-    ['server: mail, user: u}', 'line 2: `user` and `password` belong together'],
+    ['server: mail, user: u}', 'line 2: `user` and `password` must be set together'],
     [
       'server: mail, user: u, password: SECRET, security: none}',
-      'line 2: `password` would travel in the clear',
+      'line 2: `password` would be sent unencrypted',
     ],
     ['server: mail, security: maybe}', 'line 2: `security` must be one of starttls, tls, none'],
-    ['server: mail, port: 0}', 'line 2: `port` must be a whole number from 1 to 65535'],
-    ['security: none}', 'line 2: `server` is needed'],
-  ])('e-mail with %j', async (keys, mistake) => {
-    const found = await mistakes('notifier-integrations:', `${mail}${keys}`)
+    ['server: mail, port: 0}', 'line 2: `port` must be an integer from 1 to 65535'],
+    ['security: none}', 'line 2: `server` is required'],
+  ])('rejects an email integration with %j', async (keys, expected) => {
+    const found = await parseErrors('notifier-integrations:', `${mail}${keys}`)
     expect(found).toHaveLength(1)
-    expect(found[0]).toContain(mistake)
+    expect(found[0]).toContain(expected)
   })
 })
 
-describe('writing the sections', () => {
+describe('replaceNotifierSections', () => {
   const file = lines(
     '# kept by hand',
     'netq-agent:',
@@ -232,7 +229,7 @@ describe('writing the sections', () => {
     'netq-notifier: {log_level: debug}',
   )
 
-  it('replaces what differs, and keeps the rest and its comments', async () => {
+  it('replaces changed sections and keeps the others with their comments', async () => {
     const { sections } = await parseNotifierSections(file, 'netq.yml')
     expect(await replaceNotifierSections(file, sections)).toBe(file)
     const { 'netq-notifier': _gone, ...others } = sections
@@ -258,7 +255,7 @@ describe('writing the sections', () => {
     expect((await parseNotifierSections(fresh, 'netq.yml')).settings.integrations).toHaveLength(1)
   })
 
-  it('makes the same settings of the same sections, in whatever file', async () => {
+  it('produces the same settings in any target file', async () => {
     const { sections, settings } = await parseNotifierSections(file, 'netq.yml')
     const elsewhere = await replaceNotifierSections('', JSON.parse(JSON.stringify(sections)))
     expect((await parseNotifierSections(elsewhere, 'other.yml')).settings).toEqual(settings)
@@ -268,15 +265,15 @@ describe('writing the sections', () => {
   })
 
   it.each(['0.0.0.0', '255.255.255.255', '224.0.0.1', '[::]', '[ff02::1]'])(
-    'sends no syslog to %s, which is the address of no machine',
+    'rejects the non-unicast syslog address %s',
     async (address) => {
-      expect(await mistakes(`netq-notifier: {syslog_server: "udp://${address}:514"}`)).toEqual([
-        expect.stringContaining('with the IP address of one machine'),
+      expect(await parseErrors(`netq-notifier: {syslog_server: "udp://${address}:514"}`)).toEqual([
+        expect.stringContaining('with a unicast IP address'),
       ])
     },
   )
 
-  it('refuses a text that is no YAML', async () => {
+  it('rejects invalid YAML', async () => {
     await expect(replaceNotifierSections('a: [', {})).rejects.toBeInstanceOf(ConfigError)
   })
 })

@@ -10,10 +10,10 @@ notifier-integrations:
 - {name: chat, type: slack, webhook: "https://x/"}
 - {name: pd, type: pagerduty, severity: ERROR, api_integration_key: k}
 `
-const settingsOf = async (text: string) =>
+const parseSettings = async (text: string) =>
   (await parseNotifierSections(integrations + text, 'netq.yml')).settings
 const withFilters = (...filters: string[]) =>
-  settingsOf(`notifier-filters:\n${filters.map((filter) => `- {${filter}}\n`).join('')}`)
+  parseSettings(`notifier-filters:\n${filters.map((filter) => `- {${filter}}\n`).join('')}`)
 
 const bgp: Partial<Event> = {
   hostname: 'leaf-01',
@@ -27,79 +27,79 @@ const routed = (event: Partial<Event>, settings: NotifierSettings) =>
     ([name, { filter, silenced }]) => `${name} by ${filter}${silenced ? ', silenced' : ''}`,
   )
 
-describe('an event', () => {
+describe('routeEvent', () => {
   const rest = 'name: default, output: [ALL]'
   it.each<[what: string, filters: string[], event: Partial<Event>, routes: string[]]>([
-    ['goes to all whose severity it has', [rest], bgp, ['syslog by default', 'chat by default']],
+    ['skips receivers with a higher minimum severity', [rest], bgp, ['syslog by default', 'chat by default']],
     [
-      'goes to all when it is bad enough',
+      'routes a critical event to all receivers',
       [rest],
       { severity: 'CRITICAL' },
       ['syslog by default', 'chat by default', 'pd by default'],
     ],
-    ['goes to syslog only where there is no output', ['name: quiet', rest], bgp, ['syslog by quiet']],
-    ['goes to syslog only by name', ['name: quiet, output: [syslog]'], bgp, ['syslog by quiet']],
-    ['goes nowhere for None', ['name: drop, rule: {hostname: "leaf-.*"}, output: [None]', rest], bgp, []],
-    ['words in other letters', ['name: drop, output: [none]'], bgp, []],
+    ['routes to syslog only if the output is empty', ['name: quiet', rest], bgp, ['syslog by quiet']],
     [
-      'goes past a filter that it does not match',
+      'routes to syslog only if it is the named output',
+      ['name: quiet, output: [syslog]'],
+      bgp,
+      ['syslog by quiet'],
+    ],
+    ['drops the event for None', ['name: drop, rule: {hostname: "leaf-.*"}, output: [None]', rest], bgp, []],
+    ['accepts None in lowercase', ['name: drop, output: [none]'], bgp, []],
+    [
+      'skips a filter that does not match',
       ['name: drop, rule: {hostname: "spine-.*"}, output: [None]', rest],
       bgp,
       ['syslog by default', 'chat by default'],
     ],
-    ['goes to the list and to syslog', ['name: a, output: [chat]', rest], bgp, ['syslog by a', 'chat by a']],
     [
-      'goes on where the filter does not end it, and each output is told once',
+      'routes to the listed outputs and syslog',
+      ['name: a, output: [chat]', rest],
+      bgp,
+      ['syslog by a', 'chat by a'],
+    ],
+    [
+      'continues after a non-terminating filter and routes to each output once',
       ['name: a, output: [chat], terminate_on_match: False', rest],
       { severity: 'ERROR' },
       ['syslog by a', 'chat by a', 'pd by default'],
     ],
     [
-      'keeps what it had when a later filter drops it',
+      'keeps earlier routes when a later filter drops the event',
       ['name: a, output: [chat], terminate_on_match: False', 'name: drop, output: [None]', rest],
       bgp,
       ['syslog by a', 'chat by a'],
     ],
-    ['goes nowhere if no filter matches', ['name: a, rule: {type: Link}, output: [ALL]'], bgp, []],
+    ['drops the event if no filter matches', ['name: a, rule: {type: Link}, output: [ALL]'], bgp, []],
     [
-      'needs all keys of a rule',
+      'requires all keys of a rule to match',
       ['name: a, rule: {type: BgpSession, hostname: spine}, output: [ALL]'],
       bgp,
       [],
     ],
-    ['is matched as a whole', ['name: a, rule: {hostname: leaf-0}'], bgp, []],
-    ['is matched in its case', ['name: a, rule: {type: bgp}'], bgp, []],
-    ['is matched by its host in any case', ['name: a, rule: {hostname: LEAF-01}'], bgp, ['syslog by a']],
-    ['is matched in any case for (?i)', ['name: a, rule: {hostname: (?i)LEAF-01}'], bgp, ['syslog by a']],
+    ['matches the whole value', ['name: a, rule: {hostname: leaf-0}'], bgp, []],
+    ['matches case-sensitively', ['name: a, rule: {type: bgp}'], bgp, []],
+    ['matches hostnames case-insensitively', ['name: a, rule: {hostname: LEAF-01}'], bgp, ['syslog by a']],
+    ['supports (?i)', ['name: a, rule: {hostname: (?i)LEAF-01}'], bgp, ['syslog by a']],
+    ['matches the interface', ['name: a, rule: {type: BgpSession, ifname: swp51}'], bgp, ['syslog by a']],
+    ['matches the whole interface name', ['name: a, rule: {ifname: swp5}'], bgp, []],
+    ['matches the message', ['name: a, rule: {message: ".*established to failed"}'], bgp, ['syslog by a']],
+    ['treats a severity name as a minimum', ['name: a, rule: {severity: warning}'], bgp, ['syslog by a']],
+    ['does not match a lower severity', ['name: a, rule: {severity: ERROR}'], bgp, []],
+    ['matches a severity pattern', ['name: a, rule: {severity: "WARNING|CRITICAL"}'], bgp, ['syslog by a']],
     [
-      'is matched by its interface',
-      ['name: a, rule: {type: BgpSession, ifname: swp51}'],
-      bgp,
-      ['syslog by a'],
-    ],
-    ['is matched by its interface, whole', ['name: a, rule: {ifname: swp5}'], bgp, []],
-    [
-      'is matched by its message',
-      ['name: a, rule: {message: ".*established to failed"}'],
-      bgp,
-      ['syslog by a'],
-    ],
-    ['a severity means at least it', ['name: a, rule: {severity: warning}'], bgp, ['syslog by a']],
-    ['a severity is not for what is below it', ['name: a, rule: {severity: ERROR}'], bgp, []],
-    ['a pattern of severities', ['name: a, rule: {severity: "WARNING|CRITICAL"}'], bgp, ['syslog by a']],
-    [
-      'the end of a trouble goes to who has an incident of it, whatever its severity',
+      'routes a recovery to incident trackers regardless of severity',
       [rest],
       { severity: 'INFO', recovers: true },
       ['syslog by default', 'chat by default', 'pd by default'],
     ],
-    ['just one severity', ['name: a, rule: {severity: (INFO)}'], bgp, []],
+    ['matches one exact severity', ['name: a, rule: {severity: (INFO)}'], bgp, []],
   ])('%s', async (_what, filters, event, routes) => {
     expect(routed(event, await withFilters(...filters))).toEqual(routes)
   })
 
-  it('goes to the syslog server wherever it goes to syslog', async () => {
-    const settings = await settingsOf('netq-notifier: {syslog_server: "udp://127.0.0.1:514"}')
+  it('routes to the syslog server whenever it routes to syslog', async () => {
+    const settings = await parseSettings('netq-notifier: {syslog_server: "udp://127.0.0.1:514"}')
     expect(routed(bgp, settings)).toEqual([
       'syslog by default',
       'syslog-server by default',
@@ -107,8 +107,8 @@ describe('an event', () => {
     ])
   })
 
-  it('is silenced by a rule until the time is over', async () => {
-    const settings = await settingsOf(
+  it('silences matching events until the end time', async () => {
+    const settings = await parseSettings(
       'notifier-silences: [{name: works, rule: {hostname: leaf-01}, until: 2026-11-23T18:00:00Z}]',
     )
     const end = Date.UTC(2026, 10, 23, 18)
@@ -123,8 +123,8 @@ describe('an event', () => {
   })
 })
 
-describe('the explanation', () => {
-  it('says of every filter why it matched or not, and where the event goes', async () => {
+describe('explainRouting', () => {
+  it('explains each filter and lists the receivers', async () => {
     const settings = await withFilters(
       'name: drop, rule: {hostname: "spine-.*"}, output: [None]',
       'name: bgp, rule: {type: BgpSession}, output: [chat], terminate_on_match: False',
@@ -135,33 +135,33 @@ describe('the explanation', () => {
     const { lines, ...forPrograms } = explainRouting(notification(0, bgp).event, settings)
     expect(lines).toEqual([
       'Event: BgpSession on leaf-01, WARNING: BGP: leaf-01 swp51: session state changed from established to failed',
-      'Filter drop: does not match, as hostname "leaf-01" is not spine-.*',
-      'Filter bgp: matches (type), output chat; the next filter is asked too',
-      'Filter bad: does not match, as severity WARNING is below CRITICAL',
-      'Filter default: matches (its rule is empty), output ALL',
-      '  not to pd: WARNING is below its severity ERROR',
-      'Filter late: not asked, as default ended it',
+      'Filter drop: no match (hostname "leaf-01" does not match spine-.*)',
+      'Filter bgp: matches (type), output chat; matching continues',
+      'Filter bad: no match (severity WARNING is below CRITICAL)',
+      'Filter default: matches (empty rule), output ALL',
+      '  not sent to pd: WARNING is below its minimum severity ERROR',
+      'Filter late: skipped (matching stopped at default)',
       'Sent to: syslog, chat',
     ])
     expect(forPrograms).toEqual({ sentTo: ['syslog', 'chat'], silence: null })
   })
 
-  it('says that nothing matches, and which silence is in force', async () => {
-    const settings = await settingsOf(
+  it('reports that no filter matches, and the active silence', async () => {
+    const settings = await parseSettings(
       'notifier-filters: [{name: a, rule: {type: Link}}]\nnotifier-silences: [{name: works, until: 2099-01-01T00:00:00Z}]',
     )
     const { lines, ...forPrograms } = explainRouting(notification(0, bgp).event, settings)
     expect(lines.slice(1)).toEqual([
-      'Filter a: does not match, as type "BgpSession" is not Link',
+      'Filter a: no match (type "BgpSession" does not match Link)',
       'No filter matches',
-      'Sent to: nowhere, because of the silence works (without it: nowhere)',
+      'Sent to: nowhere, silenced by works (would be sent to: nowhere)',
     ])
     expect(forPrograms).toEqual({ sentTo: [], silence: 'works' })
   })
 })
 
-describe('whatever the event', () => {
-  it('the filters never throw, and send to what is there', async () => {
+describe('arbitrary events', () => {
+  it('never throw and are routed to known receivers', async () => {
     const settings = await withFilters(
       'name: a, rule: {message: "(a|b)*c?.*", ifname: "[^x]*"}, output: [chat], terminate_on_match: False',
       'name: b, rule: {severity: "E.*", hostname: "(?i)leaf\\\\\\\\d+"}, output: [pd]',
@@ -187,12 +187,12 @@ describe('whatever the event', () => {
     )
   })
 
-  it('a pattern that explodes elsewhere needs a time that grows with the text', async () => {
+  it('are matched in linear time, even by a catastrophic pattern', async () => {
     const settings = await withFilters('name: a, rule: {message: "(a+)+$"}')
     const message = `${'a'.repeat(20_000)}b`
     const start = performance.now()
     expect(routed({ message }, settings)).toEqual([])
-    // Node's own needs 2^20000 steps; this needs 10 ms, and a second under load is far from that.
+    // A backtracking engine needs 2^20000 steps. This takes 10 ms, so the limit leaves room for load.
     expect(performance.now() - start).toBeLessThan(2000)
   })
 })

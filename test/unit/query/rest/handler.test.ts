@@ -15,9 +15,9 @@ import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/que
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 import { requiredArgs } from '../../../support/required-args.ts'
 import { type RestResponse, TestQueryServer } from '../../../support/rest.ts'
-import { shownRows } from '../../tables/shown.ts'
+import { readAllFixtureRows } from '../../tables/shown.ts'
 
-const GOOD = `netq_${'a'.repeat(43)}`
+const VALID_TOKEN = `netq_${'a'.repeat(43)}`
 
 const sent: DeliveryRecord = {
   time: NOW,
@@ -37,22 +37,22 @@ const sent: DeliveryRecord = {
     recovers: false,
   },
 }
-const known = { type: 'swp', vlans: ['10'], ports: ['swp1 10'], svis: ['10'], duplicates: ['10.0.0.1'] }
-/** Those that were recorded, and a row of each table and of each family of addresses. */
-const made = (fields: readonly string[], family: Readonly<Record<string, string>>) =>
-  Object.fromEntries(fields.map((field) => [field, { ...known, ...family }[field] ?? `a ${field}`]))
+const fieldValues = { type: 'swp', vlans: ['10'], ports: ['swp1 10'], svis: ['10'], duplicates: ['10.0.0.1'] }
+/** Builds a synthetic row. Each table gets its recorded rows, plus one of these per address family. */
+const buildRow = (fields: readonly string[], family: Readonly<Record<string, string>>) =>
+  Object.fromEntries(fields.map((field) => [field, { ...fieldValues, ...family }[field] ?? `a ${field}`]))
 const rows = Object.fromEntries(
   tables.map((table) => [
     table.name,
     [
-      ...shownRows(table).map((row) => stored('leaf01', row)),
+      ...readAllFixtureRows(table).map((row) => stored('leaf01', row)),
       stored(
         'leaf01',
-        made(table.fields, { address: '10.0.0.1/24', prefix: '10.0.0.0/24', ipAddress: '10.0.0.1' }),
+        buildRow(table.fields, { address: '10.0.0.1/24', prefix: '10.0.0.0/24', ipAddress: '10.0.0.1' }),
       ),
       stored(
         'leaf01',
-        made(table.fields, { address: 'fd00::1/64', prefix: 'fd00::/64', ipAddress: 'fd00::1' }),
+        buildRow(table.fields, { address: 'fd00::1/64', prefix: 'fd00::/64', ipAddress: 'fd00::1' }),
       ),
     ],
   ]),
@@ -71,74 +71,76 @@ const reader = Object.assign(
   },
 )
 
-/** Interfaces are new, and go down; addresses are new. */
-const past = new HistoryFixture(NOW - 2 * HOUR)
+/** History in which interfaces appear and go down, and addresses appear. */
+const history = new HistoryFixture(NOW - 2 * HOUR)
 const learned = { macAddress: '00:02:00:00:00:11', vlan: 10, bridge: 'bridge', egressPort: 'swp1' }
-past.add(NOW - HOUR / 2, 'leaf01', {
-  link: shownRows(linkTable).map((row) => ({ ...row, state: 'up' })),
+history.add(NOW - HOUR / 2, 'leaf01', {
+  link: readAllFixtureRows(linkTable).map((row) => ({ ...row, state: 'up' })),
   mac: { ...learned, origin: false, vtep: null, remote: false },
   address: { address: '10.0.0.1/24', interface: 'swp1', vrf: 'default' },
 })
-past.add(NOW - HOUR / 3, 'leaf01', { link: shownRows(linkTable).map((row) => ({ ...row, state: 'down' })) })
-past.observe(NOW - HOUR / 3, 'cluster', 'cluster', 'validation peering', {
+history.add(NOW - HOUR / 3, 'leaf01', {
+  link: readAllFixtureRows(linkTable).map((row) => ({ ...row, state: 'down' })),
+})
+history.observe(NOW - HOUR / 3, 'cluster', 'cluster', 'validation peering', {
   ...{ check: 'bgp', every: HOUR, verdict: 'failed', at: NOW - HOUR / 3, since: NOW - HOUR / 3 },
   ...{ judged: 8, failed: 1, unknown: 0, what: 'leaf01 swp51: not established' },
 })
 
-/** What the next questions are answered with in the place of the real answer. */
-let instead: ((request: ShowRequest) => Promise<HttpReply>) | undefined
-let asked: ShowRequest[] = []
-let door: TestQueryServer
+/** If set, replaces the real query execution. */
+let override: ((request: ShowRequest) => Promise<HttpReply>) | undefined
+let received: ShowRequest[] = []
+let server: TestQueryServer
 
-const parts: ConstructorParameters<typeof TestQueryServer>[0] = {
+const deps: ConstructorParameters<typeof TestQueryServer>[0] = {
   async show(request) {
-    asked.push(request)
-    if (instead) return instead(request)
-    const { body } = await show(request, reader, NOW, past.history)
+    received.push(request)
+    if (override) return override(request)
+    const { body } = await show(request, reader, NOW, history.history)
     return { status: 200, type: 'application/json', body }
   },
   token: async (text) =>
-    text.startsWith(GOOD) ? { name: `dashboard${text}`, created: NOW, by: 'alice' } : undefined,
+    text.startsWith(VALID_TOKEN) ? { name: `dashboard${text}`, created: NOW, by: 'alice' } : undefined,
 }
 
 beforeAll(async () => {
-  door = new TestQueryServer(parts)
-  await door.open()
+  server = new TestQueryServer(deps)
+  await server.open()
 })
 afterAll(async () => {
-  past.close()
-  await door.close()
+  history.close()
+  await server.close()
 })
 beforeEach(() => {
-  instead = undefined
-  asked = []
+  override = undefined
+  received = []
 })
 
-/** A token may ask so often a second only: each of these questions has its own. */
+/** Each request uses a fresh token to stay below the per-token rate limit. */
 let tokens = 0
-const get = (path: string, token: string | undefined = `${GOOD}${tokens++}`) =>
-  door.get(`/api/v1/${path}`, { token })
+const get = (path: string, token: string | undefined = `${VALID_TOKEN}${tokens++}`) =>
+  server.get(`/api/v1/${path}`, { token })
 
-/** All but the one that needs an InfluxDB. */
-const plain = [...getRestRoutes().keys()].filter((name) => name !== 'interface-stats')
+/** All queries except the one that needs InfluxDB. */
+const storeQueries = [...getRestRoutes().keys()].filter((name) => name !== 'interface-stats')
 
-describe('every question is answered over REST as by its command with `json`', () => {
-  it.each(plain)('%s', async (question) => {
+describe('each REST endpoint returns the `json` output of its command', () => {
+  it.each(storeQueries)('%s', async (question) => {
     const { query = '', args = {} } = requiredArgs[question] ?? {}
     const { status, headers, body } = await get(question + query)
     expect(status).toBe(200)
     expect(headers['content-type']).toBe('application/json')
     expect(headers['cache-control']).toBe('no-store')
-    const typed = await show({ question, args: { ...args, json: true } }, reader, NOW, past.history)
-    expect(JSON.parse(body)).toEqual(JSON.parse(typed.body))
-    // People read what they have typed; of what programs read half would be indentation.
-    expect(typed.body).toMatch(/^\{\n {4}"/)
+    const cliResult = await show({ question, args: { ...args, json: true } }, reader, NOW, history.history)
+    expect(JSON.parse(body)).toEqual(JSON.parse(cliResult.body))
+    // CLI output is indented for people. REST output is compact.
+    expect(cliResult.body).toMatch(/^\{\n {4}"/)
     expect(body).toMatch(/^\{".*\}\n$/)
   })
 
-  it('with its parameters', async () => {
+  it('passes on the URL parameters', async () => {
     await get('ip-routes?hostname=leaf*&ip=10.0.0.0%2F24&vrf=red&origin=true&count=true')
-    expect(asked).toEqual([
+    expect(received).toEqual([
       {
         question: 'ip-routes',
         hostname: 'leaf*',
@@ -150,8 +152,8 @@ describe('every question is answered over REST as by its command with `json`', (
 })
 
 describe('the OpenAPI document', () => {
-  it('is one, needs no token, and has every command', async () => {
-    const { status, body } = await door.get('/api/v1/openapi.json')
+  it('is valid, needs no token, and lists every command', async () => {
+    const { status, body } = await server.get('/api/v1/openapi.json')
     expect(status).toBe(200)
     const document = JSON.parse(body)
     expect(await new Validator().validate(structuredClone(document))).toMatchObject({ valid: true })
@@ -170,7 +172,7 @@ describe('the OpenAPI document', () => {
     })
   })
 
-  it.each(plain)('says what %s answers', async (question) => {
+  it.each(storeQueries)('describes the response of %s', async (question) => {
     const document = buildOpenApiDocument() as {
       components: object
       paths: Record<
@@ -184,30 +186,32 @@ describe('the OpenAPI document', () => {
     const { query = '' } = requiredArgs[question] ?? {}
     const { parameters } = getRestRoutes().get(question)!
     const counts = parameters.list.some(({ name }) => name === 'count')
-    for (const more of counts ? ['', 'count=true'] : ['']) {
-      const { body } = await get([question + query, more].filter(Boolean).join(query === '' ? '?' : '&'))
-      const answer = JSON.parse(body)
-      expect(valid(answer), JSON.stringify(valid.errors)).toBe(true)
-      const { name, fields } = getRestRoutes().get(question)!.records
-      // Each field is described, and each that is described is there, but for those that say when they are.
-      const records = [...(answer[name] ?? []), ...(answer.unknownNodes ?? [])] as object[]
-      // A check may have nothing to complain of.
-      if (more === '' && !question.startsWith('check-')) expect(records.length).toBeGreaterThan(0)
-      const inViews = Object.keys(fields).filter((field) =>
-        String(fields[field]!.description).startsWith('only with'),
+    for (const extraParam of counts ? ['', 'count=true'] : ['']) {
+      const { body } = await get(
+        [question + query, extraParam].filter(Boolean).join(query === '' ? '?' : '&'),
       )
-      const sometimes = ['current', 'problem', ...inViews]
-      // What a query has is said by the query.
+      const result = JSON.parse(body)
+      expect(valid(result), JSON.stringify(valid.errors)).toBe(true)
+      const { name, fields } = getRestRoutes().get(question)!.records
+      // Every field is documented, and every documented field is present unless it is marked as conditional.
+      const records = [...(result[name] ?? []), ...(result.unknownNodes ?? [])] as object[]
+      // A check may have no failures to list.
+      if (extraParam === '' && !question.startsWith('check-')) expect(records.length).toBeGreaterThan(0)
+      const conditionalFields = Object.keys(fields).filter((field) =>
+        String(fields[field]!.description).startsWith('present only with'),
+      )
+      const optionalFields = ['current', 'problem', ...conditionalFields]
+      // The fields of a SQL result depend on the query.
       if (question === 'query') continue
       for (const record of records)
-        expect([...new Set([...Object.keys(record), ...sometimes])].sort()).toEqual(
-          [...new Set([...Object.keys(fields), ...sometimes])].sort(),
+        expect([...new Set([...Object.keys(record), ...optionalFields])].sort()).toEqual(
+          [...new Set([...Object.keys(fields), ...optionalFields])].sort(),
         )
     }
   })
 })
 
-/** A problem document, as RFC 9457 has it. */
+/** Asserts that the response is an RFC 9457 problem document. */
 function expectProblem({ headers, body, status }: RestResponse, expected: object): void {
   expect(headers['content-type']).toBe('application/problem+json')
   const problem = JSON.parse(body)
@@ -218,10 +222,10 @@ function expectProblem({ headers, body, status }: RestResponse, expected: object
   expect(problem.detail).toMatch(/[.>]$/)
 }
 
-describe('what cannot be answered is a problem document', () => {
+describe('errors are problem documents', () => {
   it.each([
     ['agents?colour=red', 400, 'There is no parameter "colour" here; there are: hostname, around, count.'],
-    ['agents?count=true&count=true', 400, 'The parameter "count" is given twice.'],
+    ['agents?count=true&count=true', 400, 'The parameter "count" was given more than once.'],
     ['macs?vlan=9999', 400, 'The parameter vlan is not a number from 1 to 4096.'],
     ['agents?hostname=', 400, 'The parameter hostname is not a host name.'],
     ['agents?hostname=%00', 400, 'The parameter hostname is not a host name.'],
@@ -231,112 +235,114 @@ describe('what cannot be answered is a problem document', () => {
       400,
       '10.0.0.1 is an IPv4 address, so nothing was looked up: use "show ip ...".',
     ],
-    ['isis', 404, 'There is no such question; /api/v1/openapi.json has all there are.'],
-    ['names', 404, 'There is no such question'],
-    ['constructor', 404, 'There is no such question'],
-    ['../../v1/show', 404, 'There is no such question'],
-    ['', 404, 'There is no such question'],
-  ])('%s: %i', async (path, status, detail) => {
-    const answer = await get(path)
-    expect(answer.status).toBe(status)
-    expectProblem(answer, { detail: expect.stringContaining(detail) })
+    ['isis', 404, 'Unknown query. See /api/v1/openapi.json for the available queries.'],
+    ['names', 404, 'Unknown query'],
+    ['constructor', 404, 'Unknown query'],
+    ['../../v1/show', 404, 'Unknown query'],
+    ['', 404, 'Unknown query'],
+  ])('returns an error for %s: %i', async (path, status, detail) => {
+    const result = await get(path)
+    expect(result.status).toBe(status)
+    expectProblem(result, { detail: expect.stringContaining(detail) })
   })
 
-  it('401 without a token, or with one that nobody has, and nothing is asked', async () => {
+  it('returns 401 for a missing or unknown token, without running the query', async () => {
     const none = await get('agents', '')
     expect(none.status).toBe(401)
     expect(none.headers['www-authenticate']).toBe('Bearer realm="netq"')
-    const detail = 'A token is missing. To make one: netq config ts add api-token <name>'
+    const detail = 'An API token is required. To create one, run: netq config ts add api-token <name>'
     expectProblem(none, { code: 'no-token', detail })
-    for (const token of [`${GOOD.slice(0, -1)}b`, 'x', 'a'.repeat(8000)]) {
+    for (const token of [`${VALID_TOKEN.slice(0, -1)}b`, 'x', 'a'.repeat(8000)]) {
       const wrong = await get('agents', token)
       expect(wrong.status).toBe(401)
       expect(wrong.headers['www-authenticate']).toBe('Bearer realm="netq", error="invalid_token"')
       expectProblem(wrong, { code: 'unknown-token' })
     }
-    expect((await door.get(`/api/v1/agents?token=${GOOD}`)).status).toBe(401)
-    expect(asked).toEqual([])
-    // That there was one is told once, and never what it was.
-    expect(door.logged.filter((line) => line.includes('its token is not known'))).toHaveLength(1)
-    expect(door.logged.join()).not.toContain('netq_')
+    expect((await server.get(`/api/v1/agents?token=${VALID_TOKEN}`)).status).toBe(401)
+    expect(received).toEqual([])
+    // The failure is logged once, and never with the token.
+    expect(server.logged.filter((line) => line.includes('unknown API token'))).toHaveLength(1)
+    expect(server.logged.join()).not.toContain('netq_')
   })
 
-  it('405 for what would change something, 413 for a body', async () => {
+  it('returns 405 for other methods than GET, and 413 for a request body', async () => {
     for (const method of ['POST', 'PUT', 'DELETE', 'PATCH', 'OPTIONS']) {
-      const answer = await door.get('/api/v1/agents', { token: GOOD, method })
-      expect(answer.status).toBe(405)
-      expect(answer.headers.allow).toBe('GET')
-      expectProblem(answer, { code: 'only-get' })
+      const result = await server.get('/api/v1/agents', { token: VALID_TOKEN, method })
+      expect(result.status).toBe(405)
+      expect(result.headers.allow).toBe('GET')
+      expectProblem(result, { code: 'only-get' })
     }
-    const answer = await door.get('/api/v1/agents', {
-      token: GOOD,
+    const result = await server.get('/api/v1/agents', {
+      token: VALID_TOKEN,
       headers: { 'content-length': '70000' },
       body: 'x'.repeat(70_000),
     })
-    expect(answer.status).toBe(413)
-    expectProblem(answer, { code: 'no-body' })
-    expect(asked).toEqual([])
+    expect(result.status).toBe(413)
+    expectProblem(result, { code: 'no-body' })
+    expect(received).toEqual([])
   })
 
-  it('503 with what is missing, and when to ask again', async () => {
-    instead = () => Promise.reject(new Error('the Redis of this server cannot be asked: it is loading'))
-    const answer = await get('agents')
-    expect(answer.status).toBe(503)
-    expect(answer.headers['retry-after']).toBe('5')
-    expectProblem(answer, { detail: 'the Redis of this server cannot be asked: it is loading.' })
-    instead = undefined
+  it('returns 503 with the unavailable dependency and Retry-After', async () => {
+    override = () => Promise.reject(new Error('cannot query the local Redis: it is loading'))
+    const result = await get('agents')
+    expect(result.status).toBe(503)
+    expect(result.headers['retry-after']).toBe('5')
+    expectProblem(result, { detail: 'cannot query the local Redis: it is loading.' })
+    override = undefined
     const stats = await get('interface-stats')
     expect(stats.status).toBe(503)
-    expectProblem(stats, { detail: expect.stringContaining('(services netq-influxdb, netq-stats-pushd)') })
+    expectProblem(stats, {
+      detail: expect.stringContaining('(check the netq-influxdb and netq-stats-pushd services)'),
+    })
   })
 
-  it('431 for a head that is too large, 400 for what is no HTTP', async () => {
+  it('returns 431 for oversized headers, and 400 for malformed HTTP', async () => {
     const huge = await get(`agents?hostname=${'a'.repeat(20_000)}`)
     expect(huge.status).toBe(431)
     expectProblem(huge, { code: 'too-large' })
-    const socket: TLSSocket = tlsConnect({ host: door.address, port: SHOW_PORT, rejectUnauthorized: false })
+    const socket: TLSSocket = tlsConnect({ host: server.address, port: SHOW_PORT, rejectUnauthorized: false })
     await once(socket, 'secureConnect')
-    let said = ''
-    socket.on('data', (part) => {
-      said += part
+    let raw = ''
+    socket.on('data', (chunk) => {
+      raw += chunk
     })
     socket.write('TELNET\r\n\r\n')
     await once(socket, 'close')
-    expect(said).toMatch(/^HTTP\/1\.1 400 Bad Request\r\n/)
-    expect(said).toContain('"code":"not-http"')
+    expect(raw).toMatch(/^HTTP\/1\.1 400 Bad Request\r\n/)
+    expect(raw).toContain('"code":"not-http"')
   })
 })
 
-describe('many at once', () => {
-  it('are answered as far as there is room, four at a time, and the others are told to come again', async () => {
-    let [working, most] = [0, 0]
+describe('concurrent requests', () => {
+  it('run four at a time, and those over the per-token limit get 503', async () => {
+    let [running, maxRunning] = [0, 0]
     let release = () => {}
     const released = new Promise<void>((resolve) => {
       release = resolve
     })
-    instead = async () => {
-      most = Math.max(most, ++working)
+    override = async () => {
+      maxRunning = Math.max(maxRunning, ++running)
       await released
-      working--
+      running--
       return { status: 200, type: 'application/json', body: '{}' }
     }
-    // An address may connect so often a second only, and the tests before this one have.
-    await door.close()
-    door = new TestQueryServer(parts)
-    await door.open()
-    const all = Array.from({ length: 45 }, () => get('agents', GOOD))
-    const refused: RestResponse[] = []
-    const answers = all.map((one) =>
-      one.then((answer) => {
-        if (answer.status === 503 && refused.push(answer) === 13) release()
-        return answer.status
+    // Restart the server, because the earlier tests have used up this address's connection rate.
+    await server.close()
+    server = new TestQueryServer(deps)
+    await server.open()
+    const pending = Array.from({ length: 45 }, () => get('agents', VALID_TOKEN))
+    const rejected: RestResponse[] = []
+    const results = pending.map((item) =>
+      item.then((result) => {
+        if (result.status === 503 && rejected.push(result) === 13) release()
+        return result.status
       }),
     )
-    const statuses = await Promise.all(answers)
-    expect(most).toBe(4)
+    const statuses = await Promise.all(results)
+    expect(maxRunning).toBe(4)
     expect(statuses.filter((status) => status === 200)).toHaveLength(32)
-    expect(refused).toHaveLength(13)
-    expect(refused[0]!.headers['retry-after']).toBe('1')
-    expectProblem(refused[0]!, { code: 'busy' })
+    expect(rejected).toHaveLength(13)
+    expect(rejected[0]!.headers['retry-after']).toBe('1')
+    expectProblem(rejected[0]!, { code: 'busy' })
   })
 })

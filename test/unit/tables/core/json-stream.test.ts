@@ -5,7 +5,7 @@ import type { JsonObject } from '../../../../src/tables/core/table.ts'
 
 const argv = ['ip', 'route']
 
-/** What the stream makes of an output that comes in pieces of these lengths, over and over. */
+/** Parses the output in chunks, cycling through the given lengths. */
 function read(output: string, lengths: readonly number[]): JsonObject[] {
   const bytes = Buffer.from(output)
   const stream = new JsonArrayStream(argv, ['dst'])
@@ -19,28 +19,28 @@ function read(output: string, lengths: readonly number[]): JsonObject[] {
   return items
 }
 
-it('a list of objects is the same, wherever its pieces end', () => {
+it('returns the same objects for any chunk boundaries', () => {
   const object = fc.record({
     dst: fc.string({ unit: 'binary', minLength: 1 }),
     nexthops: fc.array(fc.record({ gateway: fc.constantFrom('}', '{"', '\\', 'é', ']') })),
   })
   const lengths = fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 })
   fc.assert(
-    fc.property(fc.array(object), lengths, fc.boolean(), (objects, pieces, lines) => {
+    fc.property(fc.array(object), lengths, fc.boolean(), (objects, chunkLengths, lines) => {
       const output = lines
-        ? `[${objects.map((one) => JSON.stringify(one)).join(',\n')}]\n`
+        ? `[${objects.map((entry) => JSON.stringify(entry)).join(',\n')}]\n`
         : JSON.stringify(objects)
-      expect(read(output, pieces)).toEqual(objects)
+      expect(read(output, chunkLengths)).toEqual(objects)
     }),
   )
 })
 
 it.each([
-  ['', 'printed nothing'],
-  ['Error: no such thing', 'printed no JSON but "Error: no such thing"'],
-  ['[{"dst":"default"}', 'printed no JSON'],
-  ['[{"dst":"default"},{"dst":"10.0', 'printed no JSON'],
-  ['[{"colour":"red"}]', 'printed an object without "dst"'],
-])('%j is refused', (output, sentence) => {
-  expect(() => read(output, [7])).toThrow(sentence)
+  ['', ': empty output'],
+  ['Error: no such thing', ': expected JSON, got "Error: no such thing"'],
+  ['[{"dst":"default"}', ': expected JSON'],
+  ['[{"dst":"default"},{"dst":"10.0', ': expected JSON'],
+  ['[{"colour":"red"}]', ': missing "dst"'],
+])('rejects %j', (output, message) => {
+  expect(() => read(output, [7])).toThrow(message)
 })

@@ -1,14 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { sensorsTable } from '../../../../src/tables/host/sensors.ts'
-import { handwritten, screen } from '../../../support/tables/fixtures.ts'
+import { handwritten, renderRows } from '../../../support/tables/fixtures.ts'
 
-/**
- * In the form of the kernel's hwmon and power supply classes, which the machine that captured the others
- * lacks.
- */
+/** Modeled on the kernel's hwmon and power_supply classes, which the capture machine lacks. */
 const output = handwritten('hwmon.txt')
 const rows = sensorsTable.parse([output])
-const shown = (args: Record<string, string | true>) => screen(sensorsTable.shows[0]!, rows, args)
+const render = (args: Record<string, string | true>) => renderRows(sensorsTable.shows[0]!, rows, args)
 
 describe('show sensors', () => {
   it.each([
@@ -41,18 +38,18 @@ describe('show sensors', () => {
       ],
     ],
   ])('%s', (type, lines) => {
-    expect(shown({ [type]: true })).toEqual(lines)
+    expect(render({ [type]: true })).toEqual(lines)
   })
 
-  it('shows all, or one by its name', () => {
-    expect(shown({ all: true })).toHaveLength(13)
-    expect(shown({ all: true, name: 'AC0' })).toHaveLength(1)
-    expect(shown({ temp: true, name: 'AC0' })).toEqual([])
+  it('shows all sensors or filters by name', () => {
+    expect(render({ all: true })).toHaveLength(13)
+    expect(render({ all: true, name: 'AC0' })).toHaveLength(1)
+    expect(render({ temp: true, name: 'AC0' })).toEqual([])
   })
 })
 
 describe('sensors', () => {
-  it('do not change with the values as long as those are within the limits', () => {
+  it('ignores readings that stay within the limits', () => {
     const later = output
       .replace(/(temp1_input):45000/, '$1:52000')
       .replace('fan1_input:8200', 'fan1_input:8140')
@@ -67,18 +64,18 @@ describe('sensors', () => {
     ['temp1_input:-5000', 'ok'],
     ['fan1_input:500\nhwmon/hwmon0/fan1_alarm:1', 'bad'],
     ['fan1_input:500\nhwmon/hwmon0/fan1_fault:1', 'bad'],
-  ])('with %j are %s', (values, state) => {
+  ])('maps %j to state %s', (values, state) => {
     expect(sensorsTable.parse([`hwmon/hwmon0/${values}\n`])).toMatchObject([{ state }])
   })
 
-  it('are none on a machine without any', () => {
+  it('returns no rows on a host without sensors', () => {
     expect(sensorsTable.parse([''])).toEqual([])
     expect(sensorsTable.parse([undefined])).toEqual([])
   })
 
-  it('are refused in one sentence if the output is something else', () => {
+  it('throws on unexpected output', () => {
     expect(() => sensorsTable.parse(['no such thing\n'])).toThrow(
-      /^"the sensors" printed no value .* was not read$/,
+      /^cannot parse the output of "the sensors": expected a sensor value, got .+$/,
     )
   })
 })

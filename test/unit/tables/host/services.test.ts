@@ -1,12 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import type { StoredRow } from '../../../../src/tables/core/table.ts'
 import { servicesTable } from '../../../../src/tables/host/services.ts'
-import { captured, screen } from '../../../support/tables/fixtures.ts'
+import { captured, renderRows } from '../../../support/tables/fixtures.ts'
 
 /**
- * Captured from a Debian 12 that was booted with systemd-nspawn: chrony may not run in a container (it is
- * enabled and inactive), lldpd was disabled and killed, and so was ospfd, which watchfrr had not started
- * again yet.
+ * Captured from Debian 12 under systemd-nspawn. chrony is enabled but cannot run in a container, lldpd was
+ * disabled and killed, and ospfd was killed and not yet restarted by watchfrr.
  */
 const outputs = [captured('services.txt'), captured('frr-daemons.txt')]
 const rows = servicesTable.parse(outputs)
@@ -27,8 +26,8 @@ function unit(values: Record<string, string>): string {
 }
 
 describe('show services', () => {
-  it('says of each whether it runs, and whether it should', () => {
-    expect(screen(servicesTable.shows[0]!, rows).map(withoutPid)).toEqual([
+  it('shows the configured and actual state of each service', () => {
+    expect(renderRows(servicesTable.shows[0]!, rows).map(withoutPid)).toEqual([
       'bgpd | PID | default | yes | yes | yes | ok ',
       'chrony | - | default | yes | no | no | error ',
       'frr | PID | default | yes | yes | yes | ok ',
@@ -49,11 +48,11 @@ describe('show services', () => {
     [{ monitored: true }, 6],
     [{ status: true, fail: true }, 2],
     [{ status: true, error: true, name: 'chrony' }, 1],
-  ])('narrowed by %j', (args, count) => {
-    expect(screen(servicesTable.shows[0]!, rows, args)).toHaveLength(count)
+  ])('filters by %j', (args, count) => {
+    expect(renderRows(servicesTable.shows[0]!, rows, args)).toHaveLength(count)
   })
 
-  it('counts the uptime from when the service started', () => {
+  it('computes the uptime from the start time', () => {
     const row = servicesTable.parse([
       unit({ ActiveEnterTimestamp: 'Mon 2026-11-23 18:33:07 UTC' }),
       undefined,
@@ -72,11 +71,11 @@ describe('services', () => {
     [{ ActiveState: 'inactive' }, 'error'],
     [{ ActiveState: 'inactive', UnitFileState: 'disabled' }, 'ok'],
     [{ ActiveState: 'failed', UnitFileState: 'disabled' }, 'fail'],
-  ])('with %j are %s', (values, status) => {
+  ])('maps %j to status %s', (values, status) => {
     expect(servicesTable.parse([unit(values), undefined])[0]).toMatchObject({ status })
   })
 
-  it('of a template are those of a VRF', () => {
+  it('uses the instance name of a template unit as the VRF', () => {
     const output = unit({ Id: 'ntp@mgmt.service', UnitFileState: 'enabled' }) + unit({ Id: 'ntp.service' })
     expect(servicesTable.parse([output, undefined]).map(({ service, vrf }) => [service, vrf])).toEqual([
       ['ntp', 'default'],
@@ -84,26 +83,28 @@ describe('services', () => {
     ])
   })
 
-  it('that are not there, or masked, have no row', () => {
+  it('skips missing and masked units', () => {
     const output = unit({ LoadState: 'not-found' }) + unit({ LoadState: 'masked' })
     expect(servicesTable.parse([output, 'bgpd=no\n'])).toEqual([])
     expect(servicesTable.parse(['', ''])).toEqual([])
   })
 
-  it('of FRR that are configured and have no pid file do not run though they should', () => {
+  it('reports an enabled FRR daemon without a PID file as error', () => {
     expect(servicesTable.parse(['', 'bgpd=yes\nospfd=no\n'])).toMatchObject([
       { service: 'bgpd', status: 'error' },
     ])
   })
 
-  it('do not run if their process is another program by now', () => {
+  it('treats a PID reused by another program as not running', () => {
     expect(named('ospfd')).toMatchObject({ pid: null, active: false, since: null })
   })
 
-  it('are refused in one sentence if the output is something else', () => {
+  it('throws on unexpected output', () => {
     expect(() => servicesTable.parse(['Failed to connect to bus\n', ''])).toThrow(
-      /^"systemctl show" printed no unit of systemd/,
+      /^cannot parse the output of "systemctl show": expected a systemd unit/,
     )
-    expect(() => servicesTable.parse(['', 'what?\n'])).toThrow(/^"the daemons of FRR" printed no daemon/)
+    expect(() => servicesTable.parse(['', 'what?\n'])).toThrow(
+      /^cannot parse the output of "the daemons of FRR": expected a daemon entry/,
+    )
   })
 })

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest'
 import { portTable } from '../../../../src/tables/link/port.ts'
-import { handwritten, screen } from '../../../support/tables/fixtures.ts'
+import { handwritten, renderRows } from '../../../support/tables/fixtures.ts'
 
-/** In ethtool 6.1's form; that of eth0 is what it said of a virtual machine's port. */
+/** In ethtool 6.1's format. The eth0 entry was captured from a virtual machine. */
 const outputs = [handwritten('ports.txt'), handwritten('ethtool.txt')]
-const shown = (args = {}) => screen(portTable.shows[0]!, portTable.parse(outputs), args)
+const render = (args = {}) => renderRows(portTable.shows[0]!, portTable.parse(outputs), args)
 
 describe('show interfaces physical', () => {
-  it('shows the ports and what is plugged into them', () => {
-    expect(shown()).toEqual([
+  it('shows ports and their modules', () => {
+    expect(render()).toEqual([
       'eth0 | up | - | off | - | - | -',
       'swp1 | up | 100G | off | QSFP28 | Mellanox | MCP1600-C003',
       'swp10 | down | - | on | empty | - | -',
@@ -24,13 +24,13 @@ describe('show interfaces physical', () => {
     [{ vendor: 'mellanox' }, ['swp1']],
     [{ model: 'MCP1600-C003', plugged: true }, ['swp1']],
     [{ vendor: 'Finisar' }, []],
-  ])('narrowed by %j', (args, names) => {
-    expect(shown(args).map((line) => line.split(' ')[0])).toEqual(names)
+  ])('filters by %j', (args, names) => {
+    expect(render(args).map((line) => line.split(' ')[0])).toEqual(names)
   })
 })
 
 describe('ports', () => {
-  it('are known without ethtool, too', () => {
+  it('lists ports without ethtool', () => {
     const rows = portTable.parse([outputs[0], ''])
     expect(rows.map((row) => [row.interface, row.speed, row.module])).toEqual([
       ['eth0', null, null],
@@ -42,12 +42,16 @@ describe('ports', () => {
     for (const row of rows) expect(Object.keys(row)).toEqual(portTable.fields)
   })
 
-  it('are none on a host without hardware', () => {
+  it('returns no rows on a host without physical ports', () => {
     expect(portTable.parse(['', ''])).toEqual([])
   })
 
-  it('are refused in one sentence if the output is something else', () => {
-    expect(() => portTable.parse(['what?\n', ''])).toThrow(/^"the ports" printed no state .* was not read$/)
-    expect(() => portTable.parse(['', 'what?\n'])).toThrow(/^"ethtool" printed no port .* was not read$/)
+  it('throws on unexpected output', () => {
+    expect(() => portTable.parse(['what?\n', ''])).toThrow(
+      /^cannot parse the output of "the ports": expected a port state, got .+$/,
+    )
+    expect(() => portTable.parse(['', 'what?\n'])).toThrow(
+      /^cannot parse the output of "ethtool": expected a port name, got .+$/,
+    )
   })
 })
