@@ -18,14 +18,14 @@ function entry(lines: readonly string[], before: readonly string[]): LogEntry {
   }
 }
 
-it('a change is told by its row and the row before, at its line', () => {
+it('derives an event from the old and new row, with its line number', () => {
   const placed = extractEvents(
     entry([batchLines.put('route', 'r', '{}'), batchLines.put('link', 'swp1', down)], ['', up]),
   )
   expect(placed.map(({ event, line }) => [event.id, event.hostname, line])).toEqual([['5-0.1', 'leaf01', 1]])
 })
 
-it('what is no row is neither a change nor the end of the row before', () => {
+it('treats a malformed row as neither a change nor a deletion', () => {
   for (const text of ['{"state":}', '{"state":"down"} {}', '{no row}']) {
     expect(extractEvents(entry([batchLines.put('link', 'swp1', text)], [up])), text).toEqual([])
     expect(() => extractEvents(entry([batchLines.put('link', 'swp1', down)], [text])), text).not.toThrow()

@@ -13,11 +13,11 @@ it.each([
   ],
   [['1-4094', '7'], ['1-4094']],
   [[], []],
-])('the VLANs %j of several ports are %j together', (vlans, all) => {
+])('merges VLAN ranges %j into %j', (vlans, all) => {
   expect(mergeVlanRanges(vlans)).toEqual(all)
 })
 
-it('a VLAN is among ranges by its number, and not by its digits', () => {
+it('matches a VLAN against ranges numerically', () => {
   const vlans = ['1', '20-30']
   expect([1, 2, 3, 19, 20, 25, 30, 31].filter((number) => isInRanges(vlans, number))).toEqual([1, 20, 25, 30])
 })
