@@ -98,7 +98,7 @@ function createAddressHistoryHandler(
       const resultTable = {
         name: spec.name,
         count: timeline.length,
-        isTruncated: isTruncated,
+        isTruncated,
         headers: ['When', 'What'],
         cells: () => timeline.map((entry) => [formatAge(now - entry.time), formatTimelineEntry(entry)]),
         records: () =>

@@ -1,5 +1,5 @@
 import { forEachDifference, forEachHost } from '../../history/read/change-scan.ts'
-import { Shelf } from '../../history/read/newest-buffer.ts'
+import { NewestBuffer } from '../../history/read/newest-buffer.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { EXIT } from '../../model/messages/exit.ts'
 import { queryWarnings, type Warning, warningsToJson } from '../../model/messages/warnings.ts'
@@ -96,7 +96,7 @@ async function executeDiff(
   const tables = selectTables(params.args)
   const counts = new Map<string, TableDiffCounts>()
   const missing = new MissingRowTracker()
-  const buffer = new Shelf<ParsedChange>(MAX_CHANGES_PER_RESULT)
+  const buffer = new NewestBuffer<ParsedChange>(MAX_CHANGES_PER_RESULT)
   const names = tables.map(({ name }) => name)
   const isComplete = await forEachHost(hosts, performance.now() + DIFF_TIMEOUT_MS, (host) =>
     forEachDifference(available.file, host, names, range, (transition) => {

@@ -43,7 +43,7 @@ export const eventsHandler: QueryHandler = {
     const resultTable = {
       name: 'events',
       count,
-      isTruncated: isTruncated,
+      isTruncated,
       headers: ['When', 'Severity', 'Type', 'Message'],
       cells: () =>
         items.map(({ time, severity, type, message }) => [formatAge(now - time), severity, type, message]),
@@ -60,7 +60,7 @@ function createEventSelector({ args }: QueryParams): (change: Transition) => Uni
   const type = EVENT_TYPES.find(hasOption)
   return (change) => {
     // Rows that were removed by decommissioning a host are expected, and raise no events.
-    const event = change.withHost ? undefined : changeToEvent(change, change.at)
+    const event = change.isDecommission ? undefined : changeToEvent(change, change.at)
     if (!event || SEVERITIES.indexOf(event.severity) < minSeverity) return undefined
     return type === undefined || event.type === type ? event : undefined
   }

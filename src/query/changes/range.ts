@@ -106,7 +106,7 @@ export async function scanHistory<T>(
     ...(hosts.length > 0 ? [] : buildHostWarnings([], params.hostname, await range.store.health())),
     ...(await readAgentWarnings(range, tables, matchesHost)),
   ]
-  return { items: found, count, isTruncated: isTruncated, range, warnings: allWarnings }
+  return { items: found, count, isTruncated, range, warnings: allWarnings }
 }
 
 /** Defaults the time range to the last day, for data that changes rarely or hourly. */

@@ -7,9 +7,16 @@ import { truncatePrintable } from '../../text/format/table.ts'
 import { type QueryHandler, renderResultTable } from '../core/handler.ts'
 import { stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { formatFieldChanges } from './field-diff.ts'
-import type { ParsedChange } from './range.ts'
-import { readChanges } from './range.ts'
+import { type ParsedChange, readChanges } from './range.ts'
 import { changeJsonFields, toChangeJson, toDbState } from './table-changes.ts'
+
+export const changeSummaryFields = {
+  hostname: stringSchema,
+  table: stringSchema,
+  what: stringSchema,
+  change: stringSchema,
+  ...changeJsonFields,
+}
 
 /** Handles `show changes`: recent changes across all tables, such as those that preceded an incident. */
 export const changesHandler: QueryHandler = {
@@ -28,7 +35,7 @@ export const changesHandler: QueryHandler = {
     const resultTable = {
       name: 'changes',
       count,
-      isTruncated: isTruncated,
+      isTruncated,
       headers: CHANGE_SUMMARY_HEADERS,
       cells: () => formatChangeRows(items, now),
       records: () => items.map(toChangeSummaryJson),
@@ -130,12 +137,4 @@ export function toChangeSummaryJson(change: ParsedChange): Record<string, unknow
     after,
     lastChanged,
   }
-}
-
-export const changeSummaryFields = {
-  hostname: stringSchema,
-  table: stringSchema,
-  what: stringSchema,
-  change: stringSchema,
-  ...changeJsonFields,
 }

@@ -7,6 +7,9 @@ import { formatAgentFingerprint } from '../../text/net/fingerprint.ts'
 import { evaluateLiveness, hasClockSkew, type LivenessStatus } from './agent-liveness.ts'
 import { type JsonSchema, messageJsonSchema, nullableStringSchema, timestampSchema } from './json-schema.ts'
 
+/** Further hosts are only counted, so that a warning does not push the table off the screen. */
+const MAX_LISTED_HOSTS = 5
+
 /**
  * Warns about agents that are pending approval. An agent that claims an existing hostname is listed
  * individually, because it may be that node reinstalled. New hosts are only counted.
@@ -17,9 +20,7 @@ export function buildEnrollmentWarnings(
   now: number,
 ): Warning[] {
   const knownHosts = new Set(agents.map(({ hostname }) => hostname))
-  const active = pendingAgents.filter(
-    ({ asked: lastRequestTime }) => now - lastRequestTime < PENDING_AGENT_ACTIVE_MS,
-  )
+  const active = pendingAgents.filter(({ asked }) => now - asked < PENDING_AGENT_ACTIVE_MS)
   const conflicting = active.filter(({ hostname }) => knownHosts.has(hostname))
   const result: Warning[] = conflicting
     .slice(0, MAX_LISTED_HOSTS)
@@ -40,15 +41,10 @@ export function buildEnrollmentWarnings(
 }
 
 /** Timestamps in the JSON are in seconds since the epoch. */
-export function toPendingAgentJson({
-  since,
-  asked: lastRequestTime,
-  digest,
-  address,
-}: PendingAgent): Record<string, unknown> {
+export function toPendingAgentJson({ since, asked, digest, address }: PendingAgent): Record<string, unknown> {
   return {
     since: since / 1000,
-    lastAsked: lastRequestTime / 1000,
+    lastAsked: asked / 1000,
     address: address ?? null,
     fingerprint: digest === undefined ? null : formatAgentFingerprint(digest),
   }
@@ -108,9 +104,6 @@ export const quotaJsonSchema: JsonSchema = {
   type: ['object', 'null'],
   properties: { ...(messageJsonSchema.properties as object), since: timestampSchema, last: timestampSchema },
 }
-
-/** Further hosts are only counted, so that a warning does not push the table off the screen. */
-export const MAX_LISTED_HOSTS = 5
 
 /** Returns the details of the first few hosts for a warning, and the number omitted. */
 export function summarizeHosts<T, F>(

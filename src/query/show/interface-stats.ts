@@ -1,12 +1,11 @@
-import { ApiError } from '../../model/messages/errors.ts'
 import { queryWarnings, type Warning, warningsToJson } from '../../model/messages/warnings.ts'
-import { parseEntryTime } from '../../model/protocol/entry-id.ts'
+
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
-import { errorMessage } from '../../platform/log.ts'
+
 import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../stats/influx/constants.ts'
-import type { InfluxStore } from '../../stats/influx/store.ts'
-import { type InterfaceUsage, queryInterfaceUsage } from '../../stats/rates.ts'
+
+import type { InterfaceUsage } from '../../stats/rates.ts'
 import { buildReplicaWarnings, isReplicaStale } from '../../store/read/staleness.ts'
 import { createNameFilter } from '../../tables/core/filters.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -23,12 +22,10 @@ import {
   type QueryResult,
   type QuerySources,
 } from '../core/handler.ts'
+import { parseStatsRange, readInterfaceUsage } from '../core/interface-usage.ts'
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
-import { parseTimeRange } from '../core/time-range.ts'
 
-/** Covers 20 samples. */
-const DEFAULT_RANGE_MS = 5 * 60 * 1000
 /** Warn when InfluxDB lags behind the statistics stream by this much. */
 const LAG_WARNING_THRESHOLD_MS = 30_000
 
@@ -112,7 +109,7 @@ async function showInterfaceStats(
       ? { interface: interfaceName }
       : {}),
   }
-  const { found: allUsages, upTo: storedUntil } = await readUsage(statistics, range, filter)
+  const { usages: allUsages, storedUntil } = await readInterfaceUsage(statistics, range, filter)
   const matchesInterface = createNameFilter(args, 'interface')
   const hostnames = new Set(agents.map(({ hostname }) => hostname))
   const usages = allUsages
@@ -136,36 +133,6 @@ async function showInterfaceStats(
   const headers = columns.map(([header]) => header)
   const cells = usages.map((usage) => columns.map(([, cell]) => cell(usage)))
   return { text: `Matching interface-stats records:\n${formatTable(headers, cells)}`, warnings: warnings }
-}
-
-function parseStatsRange(args: QueryParams['args'], now: number): { from: number; to: number } {
-  const { from, to } = parseTimeRange({ args }, now) ?? { from: now - DEFAULT_RANGE_MS, to: now }
-  // InfluxDB cannot represent times before 1677.
-  return { from: Math.max(0, from), to: Math.max(0, to) + 1 }
-}
-
-/** Reads the counters of all interfaces over the query's time range. Rejects if InfluxDB is unavailable. */
-export async function readInterfaceUsage(
-  { args }: QueryParams,
-  { statistics }: QuerySources,
-  now: number,
-): Promise<readonly InterfaceUsage[]> {
-  return (await readUsage(statistics, parseStatsRange(args, now), {})).found
-}
-
-async function readUsage(database: InfluxStore, range: { from: number; to: number }, filter: object) {
-  try {
-    // Run the single-statement query first: with several statements, a missing database is reported only as
-    // "not executed".
-    const progress = await database.readCheckpoint()
-    const allUsages = await queryInterfaceUsage(database, range, filter)
-    return { found: allUsages, upTo: parseEntryTime(progress?.id ?? '0-0') }
-  } catch (error) {
-    if (error instanceof ApiError) throw error
-    throw new Error(
-      `cannot read interface statistics on this server: ${errorMessage(error)} (check the netq-influxdb and netq-stats-pushd services)`,
-    )
-  }
 }
 
 /** @param streamEnd time of the newest stream entry, or undefined if the stream is empty */

@@ -18,7 +18,7 @@ import {
   type UnreadableTable,
 } from '../core/collection-warnings.ts'
 import { buildHostWarnings, createHostFilter, type QueryParams, type QuerySources } from '../core/handler.ts'
-import { readInterfaceUsage } from '../show/interface-stats.ts'
+import { parseStatsRange, readInterfaceUsage } from '../core/interface-usage.ts'
 import type { SendRows } from './engine-client.ts'
 import {
   AFTER_SUFFIX,
@@ -143,7 +143,10 @@ export class SqlLoader {
 
   private async readStatistics(hostnames: readonly string[]): Promise<Record<string, unknown>[]> {
     const hosts = new Set(hostnames)
-    const usages = await readInterfaceUsage(this.params, this.sources, this.at)
+    const { usages } = await readInterfaceUsage(
+      this.sources.statistics,
+      parseStatsRange(this.params.args, this.at),
+    )
     return usages
       .filter(({ hostname }) => hosts.has(hostname))
       .map(({ totals, from, to, ...usage }) => ({

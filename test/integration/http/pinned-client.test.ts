@@ -21,15 +21,15 @@ import { freshAddresses } from '../../support/addresses.ts'
 import { until } from '../../support/until.ts'
 
 const PORT = 9001
-let folder: string
-let theirs: ServerIdentity
-let mine: ServerIdentity
+let directory: string
+let serverIdentity: ServerIdentity
+let clientIdentity: ServerIdentity
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'pi-'))
-  theirs = loadIdentity(resolvePaths(join(folder, 'theirs')))
-  mine = loadIdentity(resolvePaths(join(folder, 'mine')))
+  directory = mkdtempSync(join(tmpdir(), 'pi-'))
+  serverIdentity = loadIdentity(resolvePaths(join(directory, 'theirs')))
+  clientIdentity = loadIdentity(resolvePaths(join(directory, 'mine')))
 })
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+afterAll(() => rmSync(directory, { recursive: true, force: true }))
 
 let host: string
 const closers: (() => unknown)[] = []
@@ -40,7 +40,7 @@ afterEach(async () => {
   for (const close of closers.splice(0)) await close()
 })
 
-/** Listens, and counts the connections that are open. */
+/** Starts the server and tracks its open connections. */
 async function listen<S extends Server>(server: S): Promise<{ server: S; open: Set<Socket> }> {
   const open = new Set<Socket>()
   server.on('connection', (socket: Socket) => {
@@ -61,149 +61,161 @@ async function listen<S extends Server>(server: S): Promise<{ server: S; open: S
 const serve = (listener: RequestListener) =>
   listen(
     createServer(
-      { key: theirs.key, cert: theirs.certificate, requestCert: true, rejectUnauthorized: false },
+      {
+        key: serverIdentity.key,
+        cert: serverIdentity.certificate,
+        requestCert: true,
+        rejectUnauthorized: false,
+      },
       listener,
     ),
   )
 
-function asker(way: Partial<PinnedClientOptions> = {}): PinnedHttpsClient {
-  const https = new PinnedHttpsClient({ connectMs: 5000, maxKeepAliveSockets: 4, ...way })
+function createClient(behavior: Partial<PinnedClientOptions> = {}): PinnedHttpsClient {
+  const https = new PinnedHttpsClient({ connectMs: 5000, maxKeepAliveSockets: 4, ...behavior })
   closers.unshift(() => https.close())
   return https
 }
 
-const question = (more: Partial<PinnedRequest> = {}): PinnedRequest => ({
+const buildRequest = (overrides: Partial<PinnedRequest> = {}): PinnedRequest => ({
   host,
   port: PORT,
   path: '/v1/thing',
   body: '{"secret":1}',
   verifyCertificate: () => {},
-  ...more,
+  ...overrides,
 })
 
-/** The whole of an answer. */
-async function answered(https: PinnedHttpsClient, more: Partial<PinnedRequest> = {}): Promise<string> {
-  return readResponseBody(await https.request(question(more)).response, 1000, 'it answered')
+/** Sends a request and returns the response body. */
+async function fetchBody(https: PinnedHttpsClient, overrides: Partial<PinnedRequest> = {}): Promise<string> {
+  return readResponseBody(await https.request(buildRequest(overrides)).response, 1000, 'the server')
 }
 
-test('a question comes to the server as it is, from whom it is, and the certificate is given to be judged', async () => {
+test('sends the request with the client certificate, and passes the server certificate to the verifier', async () => {
   const seen: unknown[] = []
-  await serve(async (call, reply) => {
-    const { fingerprint256 } = (call.socket as TLSSocket).getPeerCertificate()
-    seen.push(`${call.method} ${call.url} ${await readResponseBody(call, 100, 'it asked')}`, fingerprint256)
-    reply.end('well')
+  await serve(async (incoming, reply) => {
+    const { fingerprint256 } = (incoming.socket as TLSSocket).getPeerCertificate()
+    seen.push(
+      `${incoming.method} ${incoming.url} ${await readResponseBody(incoming, 100, 'the client')}`,
+      fingerprint256,
+    )
+    reply.end('ok')
   })
-  const https = asker({ identity: mine })
-  const judged: (string | undefined)[] = []
-  expect(await answered(https, { verifyCertificate: (one) => judged.push(one) })).toBe('well')
-  expect(await answered(https, { body: undefined, path: '/v1/other' })).toBe('well')
-  expect(judged).toEqual([theirs.fingerprint])
-  const me = mine.fingerprint
+  const https = createClient({ identity: clientIdentity })
+  const verified: (string | undefined)[] = []
+  expect(await fetchBody(https, { verifyCertificate: (fingerprint) => verified.push(fingerprint) })).toBe(
+    'ok',
+  )
+  expect(await fetchBody(https, { body: undefined, path: '/v1/other' })).toBe('ok')
+  expect(verified).toEqual([serverIdentity.fingerprint])
+  const me = clientIdentity.fingerprint
   expect(seen).toEqual(['POST /v1/thing {"secret":1}', me, 'GET /v1/other ', me])
 })
 
-test('nothing is sent to a server whose certificate is not the right one', async () => {
+test('sends nothing to a server that fails certificate verification', async () => {
   let bytes = 0
-  const pair = { key: theirs.key, cert: theirs.certificate }
+  const pair = { key: serverIdentity.key, cert: serverIdentity.certificate }
   const { open } = await listen(
     createTlsServer(pair, (socket) => {
       socket.on('error', () => {})
-      socket.on('data', (part) => {
-        bytes += part.length
+      socket.on('data', (chunk) => {
+        bytes += chunk.length
       })
     }),
   )
-  const judge = () => {
-    throw new Error('its certificate is another')
+  const verify = () => {
+    throw new Error('certificate mismatch')
   }
-  await expect(answered(asker(), { verifyCertificate: judge })).rejects.toThrow('its certificate is another')
-  await until('the connection is ended', () => open.size === 0)
+  await expect(fetchBody(createClient(), { verifyCertificate: verify })).rejects.toThrow(
+    'certificate mismatch',
+  )
+  await until('the connection is closed', () => open.size === 0)
   expect(bytes).toBe(0)
-  const { response, abort } = asker().request(question())
-  await until('the question comes to the right one', () => bytes > 0)
+  const { response, abort } = createClient().request(buildRequest())
+  await until('the request reaches the server', () => bytes > 0)
   abort(new Error('enough'))
   await expect(response).rejects.toThrow('enough')
 })
 
-test('a connection is kept for the next questions, and the certificate judged for each; or not kept', async () => {
+test('reuses connections if keep-alive is on, and verifies the certificate for every request', async () => {
   let connections = 0
-  const { server, open } = await serve((_, reply) => reply.end('well'))
+  const { server, open } = await serve((_, reply) => reply.end('ok'))
   server.on('secureConnection', () => {
     connections += 1
   })
-  const https = asker()
-  let right = true
-  const judge = () => {
-    if (!right) throw new Error('it is no member any more')
+  const https = createClient()
+  let isTrusted = true
+  const verify = () => {
+    if (!isTrusted) throw new Error('no longer a member')
   }
-  for (let i = 0; i < 3; i++) await answered(https, { verifyCertificate: judge })
+  for (let i = 0; i < 3; i++) await fetchBody(https, { verifyCertificate: verify })
   expect([connections, open.size]).toEqual([1, 1])
-  right = false
-  await expect(answered(https, { verifyCertificate: judge })).rejects.toThrow('it is no member any more')
-  await until('the connection is ended', () => open.size === 0)
-  const once = asker({ maxKeepAliveSockets: 0 })
-  for (let i = 0; i < 3; i++) await answered(once)
+  isTrusted = false
+  await expect(fetchBody(https, { verifyCertificate: verify })).rejects.toThrow('no longer a member')
+  await until('the connection is closed', () => open.size === 0)
+  const once = createClient({ maxKeepAliveSockets: 0 })
+  for (let i = 0; i < 3; i++) await fetchBody(once)
   expect(connections).toBe(4)
-  await until('none is kept', () => open.size === 0)
+  await until('no connection is open', () => open.size === 0)
 })
 
-test('a server that takes connections and says nothing is given up in time, and leaves none open', async () => {
+test('times out on a silent server and leaves no connection open', async () => {
   const { open } = await listen(createTcpServer((socket) => socket.resume()))
-  const https = asker({ connectMs: 200, maxKeepAliveSockets: 1 })
-  const asked = [1, 2, 3].map(() => https.request(question()).response)
-  const results = await Promise.allSettled(asked)
-  expect(results.map((one) => (one as PromiseRejectedResult).reason.message)).toEqual(
+  const https = createClient({ connectMs: 200, maxKeepAliveSockets: 1 })
+  const pending = [1, 2, 3].map(() => https.request(buildRequest()).response)
+  const results = await Promise.allSettled(pending)
+  expect(results.map((fingerprint) => (fingerprint as PromiseRejectedResult).reason.message)).toEqual(
     Array(3).fill('no connection within 0.2 s'),
   )
-  await until('none is left', () => open.size === 0)
+  await until('no connection is open', () => open.size === 0)
 })
 
-test('who asks can give up at any time: while the connection is made, and while the answer comes', async () => {
+test('can abort while connecting and while reading the body', async () => {
   const silent = await listen(createTcpServer((socket) => socket.resume()))
-  const early = asker({ connectMs: 300 }).request(question())
+  const early = createClient({ connectMs: 300 }).request(buildRequest())
   early.abort(new Error('enough'))
   await expect(early.response).rejects.toThrow('enough')
-  await until('none is left', () => silent.open.size === 0)
+  await until('no connection is open', () => silent.open.size === 0)
   for (const close of closers.splice(1)) await close()
   const { open } = await serve((_, reply) => void reply.writeHead(200).write('half'))
-  const late = asker().request(question())
+  const late = createClient().request(buildRequest())
   const head = await late.response
   const text = expect(readResponseBody(head, 1000, 'it')).rejects.toThrow('too long')
   late.abort(new Error('too long'))
   await text
-  await until('none is left', () => open.size === 0)
+  await until('no connection is open', () => open.size === 0)
 })
 
-test('what is not running, breaks off or answers too much is an error, and never waited for', async () => {
-  await expect(answered(asker())).rejects.toMatchObject({ code: 'ECONNREFUSED' })
-  let way: RequestListener = (_, reply) => reply.end('x'.repeat(2000))
-  await serve((call, reply) => way(call, reply))
-  await expect(answered(asker())).rejects.toThrow('it answered more than 1.0 kB')
-  way = (_, reply) => reply.writeHead(200, { 'content-length': 99 }).write('x', () => reply.destroy())
-  await expect(answered(asker())).rejects.toThrow('aborted')
-  way = (call) => call.socket.destroy()
-  await expect(answered(asker())).rejects.toThrow('hang up')
+test('rejects promptly if the server is down, disconnects or sends too much', async () => {
+  await expect(fetchBody(createClient())).rejects.toMatchObject({ code: 'ECONNREFUSED' })
+  let behavior: RequestListener = (_, reply) => reply.end('x'.repeat(2000))
+  await serve((incoming, reply) => behavior(incoming, reply))
+  await expect(fetchBody(createClient())).rejects.toThrow('the response from the server exceeds 1.0 kB')
+  behavior = (_, reply) => reply.writeHead(200, { 'content-length': 99 }).write('x', () => reply.destroy())
+  await expect(fetchBody(createClient())).rejects.toThrow('aborted')
+  behavior = (incoming) => incoming.socket.destroy()
+  await expect(fetchBody(createClient())).rejects.toThrow('hang up')
 })
 
-test('it is told once that the server is at work, however often the server says so', async () => {
+test('reports 102 Processing only once', async () => {
   await serve((_, reply) => {
     for (let i = 0; i < 3; i++) reply.writeProcessing()
-    reply.end('well')
+    reply.end('ok')
   })
-  const told: string[] = []
-  const hooks = { onConnected: () => told.push('connected'), onAtWork: () => told.push('at work') }
-  expect(await answered(asker(), hooks)).toBe('well')
-  expect(told).toEqual(['connected', 'at work'])
+  const events: string[] = []
+  const hooks = { onConnected: () => events.push('connected'), onProcessing: () => events.push('processing') }
+  expect(await fetchBody(createClient(), hooks)).toBe('ok')
+  expect(events).toEqual(['connected', 'processing'])
 })
 
-/** A pair whose certificate was valid for a day in the year 2000. */
-function expired(): { key: string; cert: string } {
-  const at = (name: string) => join(folder, name)
+/** Creates a key and a certificate that was valid for one day in 2000. */
+function createExpiredPair(): { key: string; cert: string } {
+  const at = (name: string) => join(directory, name)
   const settings = `
 [ca]
 default_ca = it
 [it]
-new_certs_dir = ${folder}
+new_certs_dir = ${directory}
 database = ${at('database')}
 rand_serial = yes
 default_md = sha256
@@ -213,7 +225,7 @@ commonName = supplied
 `
   writeFileSync(at('settings'), settings)
   writeFileSync(at('database'), '')
-  const openssl = (words: string) => execFileSync('openssl', words.split(' '), { stdio: 'pipe' })
+  const openssl = (args: string) => execFileSync('openssl', args.split(' '), { stdio: 'pipe' })
   openssl(
     `req -new -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=old -keyout ${at('old.key')} -out ${at('old.csr')}`,
   )
@@ -223,23 +235,23 @@ commonName = supplied
   return { key: readFileSync(at('old.key'), 'utf8'), cert: readFileSync(at('old.crt'), 'utf8') }
 }
 
-test('the dates of certificates count for nothing: those that are pinned are taken (docs/security.md)', async () => {
-  const pair = expired()
+test('accepts a pinned certificate even if it has expired (docs/security.md)', async () => {
+  const pair = createExpiredPair()
   const { fingerprint256, validToDate } = new X509Certificate(pair.cert)
   expect(validToDate.getUTCFullYear()).toBe(2000)
-  const shown: (string | undefined)[] = []
+  const presented: (string | undefined)[] = []
   await listen(
-    createServer({ ...pair, requestCert: true, rejectUnauthorized: false }, (call, reply) => {
-      shown.push((call.socket as TLSSocket).getPeerCertificate().fingerprint256)
-      reply.end('taken')
+    createServer({ ...pair, requestCert: true, rejectUnauthorized: false }, (incoming, reply) => {
+      presented.push((incoming.socket as TLSSocket).getPeerCertificate().fingerprint256)
+      reply.end('accepted')
     }),
   )
-  const judge = (fingerprint: string | undefined) => void shown.push(fingerprint)
-  const https = asker({ identity: { key: pair.key, certificate: pair.cert } })
-  const { response } = https.request(question({ verifyCertificate: judge }))
-  expect(await readResponseBody(await response, 100, 'it')).toBe('taken')
-  expect(shown).toEqual([fingerprint256, fingerprint256])
-  // Those that are made now are valid for longer than any server runs.
-  const left = new X509Certificate(theirs.certificate).validToDate.getTime() - Date.now()
-  expect(left / 86_400_000).toBeGreaterThan(36_000)
+  const verify = (fingerprint: string | undefined) => void presented.push(fingerprint)
+  const https = createClient({ identity: { key: pair.key, certificate: pair.cert } })
+  const { response } = https.request(buildRequest({ verifyCertificate: verify }))
+  expect(await readResponseBody(await response, 100, 'it')).toBe('accepted')
+  expect(presented).toEqual([fingerprint256, fingerprint256])
+  // New certificates outlast any server.
+  const remainingMs = new X509Certificate(serverIdentity.certificate).validToDate.getTime() - Date.now()
+  expect(remainingMs / 86_400_000).toBeGreaterThan(36_000)
 })

@@ -2,27 +2,27 @@ import type { AgentInfo, AgentRecord, StoreHealth } from '../../../src/model/que
 import type { Row, StoredRow } from '../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, healthy, NOW, stored } from './fake-reader.ts'
 
-/** A network that is written down and not there: the rows that its agents would have pushed. */
+/** Builds the rows that the agents of a fake network would have pushed. */
 export class FakeNetwork {
   readonly agents = new Map<string, AgentRecord>()
   private readonly rowsByTable: Record<string, StoredRow[]> = {}
   private interfaceCount = 0
 
-  /** Nodes with an agent, each with its loopback address. */
+  /** Adds a node with an agent and a loopback interface. */
   node(hostname: string, loopback?: string): this {
     this.agents.set(hostname, agent(hostname))
     this.link(hostname, 'lo', { type: 'loopback', macAddress: null, mtu: 65536 })
     return loopback === undefined ? this : this.address(hostname, 'lo', `${loopback}/32`)
   }
 
-  /** An agent that was not heard for an hour; or one that is heard, and cannot read these tables. */
+  /** Makes the agent silent for an hour or, with `unreadable`, unable to collect those tables. */
   silent(hostname: string, unreadable?: AgentInfo['unreadable']): this {
     const overrides = unreadable ? agent(hostname, {}, { unreadable }) : agent(hostname, { seen: NOW - HOUR })
     this.agents.set(hostname, overrides)
     return this
   }
 
-  /** An interface; returns its MAC address. */
+  /** Adds an interface and returns its MAC address. */
   link(hostname: string, name: string, overrides: Partial<Row> = {}): string {
     this.interfaceCount++
     const macAddress = `02:00:00:00:00:${this.interfaceCount.toString(16).padStart(2, '0')}`
@@ -48,7 +48,7 @@ export class FakeNetwork {
     return String(row.macAddress)
   }
 
-  /** An address of a node's own, as the kernel has it: with the route to its network. */
+  /** Adds an interface address with its local and connected routes, as the kernel does. */
   address(hostname: string, name: string, address: string, vrf = 'default'): this {
     const [ip, length = ''] = address.split('/')
     const hostLength = ip!.includes(':') ? '128' : '32'
@@ -58,7 +58,7 @@ export class FakeNetwork {
     return length === hostLength ? this : this.route(hostname, network, [name], { vrf, origin: true })
   }
 
-  /** @param nexthops as `netq show ip routes` has them: `10.9.2.2: swp2`, or `swp2` */
+  /** @param nexthops in the format of `netq show ip routes`: `10.9.2.2: swp2`, or `swp2` */
   route(hostname: string, prefix: string, nexthops: readonly string[], overrides: Partial<Row> = {}): this {
     const defaults = { vrf: 'default', prefix, type: 'unicast', metric: 0, origin: false, protocol: 'bgp' }
     return this.put('route', hostname, { ...defaults, nexthops, ...overrides } as Row)
@@ -68,7 +68,7 @@ export class FakeNetwork {
     return this.put('neighbor', hostname, { ipAddress, interface: name, macAddress, vrf: 'default', remote })
   }
 
-  /** What a bridge has learned. */
+  /** Adds a MAC address that a bridge has learned. */
   learned(hostname: string, macAddress: string, egressPort: string, overrides: Partial<Row> = {}): this {
     const defaults = {
       macAddress,
@@ -82,13 +82,13 @@ export class FakeNetwork {
     return this.put('mac', hostname, { ...defaults, ...overrides } as Row)
   }
 
-  /** A cable of which LLDP tells at both ends. */
+  /** Adds a cable that LLDP reports at both ends. */
   cable(hostA: string, portA: string, hostB: string, portB: string): this {
     this.put('lldp', hostA, { interface: portA, peerHostname: hostB, peerInterface: portB })
     return this.put('lldp', hostB, { interface: portB, peerHostname: hostA, peerInterface: portA })
   }
 
-  /** Two ports with a cable between them, that know each other by their link-local addresses. */
+  /** Adds two cabled ports that are neighbors by their link-local addresses. */
   routed(hostA: string, portA: string, hostB: string, portB: string, overrides: Partial<Row> = {}): this {
     const [macA, macB] = [this.link(hostA, portA, overrides), this.link(hostB, portB, overrides)]
     this.neighbor(hostA, portA, linkLocal(hostB, portB), macB)
@@ -102,13 +102,13 @@ export class FakeNetwork {
     return this
   }
 
-  /** Takes rows away again. */
+  /** Removes the matching rows. */
   drop(table: string, matches: (stored: StoredRow) => boolean): this {
     this.rowsByTable[table] = (this.rowsByTable[table] ?? []).filter((item) => !matches(item))
     return this
   }
 
-  /** Changes the fields of an interface. */
+  /** Updates the fields of an interface. */
   change(hostname: string, name: string, overrides: Partial<Row>): this {
     this.rowsByTable.link = this.rowsByTable.link!.map((item) =>
       item.hostname === hostname && item.row.interface === name
@@ -127,6 +127,6 @@ export class FakeNetwork {
   }
 }
 
-/** The address by which a port is its neighbour's next hop. */
+/** Returns a deterministic link-local address for a port, to use as a next hop. */
 export const linkLocal = (hostname: string, port: string) =>
   `fe80::${[...`${hostname}${port}`].reduce((sum, char) => (sum * 31 + char.charCodeAt(0)) % 65521, 7).toString(16)}`

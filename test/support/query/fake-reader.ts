@@ -17,12 +17,12 @@ import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { formatRowKey, type Row, type StoredRow } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'
 
-/** The instant at which these tests ask: 2026-11-23T15:00:00Z. */
+/** The current time in these tests: 2026-11-23T15:00:00Z. */
 export const NOW = Date.UTC(2026, 10, 23, 15)
 export const SECOND = 1000
 export const HOUR = 3_600_000
 
-/** A healthy agent, heard 10 s ago. */
+/** A healthy agent whose last heartbeat was 10 s ago. */
 export function agent(
   hostname: string,
   overrides: Partial<AgentRecord> = {},
@@ -54,7 +54,6 @@ export function stored(hostname: string, row: Row, agentTime = NOW - HOUR, serve
   return { hostname, row, agentTime, serverTime }
 }
 
-/** A telemetry server that is in order. */
 export const healthyServer = (server: string, role = 'replica'): ClusterView['servers'][number] => ({
   ...{ server, role, status: serverStatuses.create('ok'), clock: NOW, certificateEnd: NOW + 365 * 24 * HOUR },
   room: { memoryUsed: 10, memoryMax: 100, diskFree: 50, diskTotal: 100 },
@@ -65,16 +64,15 @@ const healthyCluster: ClusterView = {
   servers: [healthyServer('10.0.0.5', 'master'), healthyServer('10.0.0.6'), healthyServer('10.0.0.7')],
 }
 
-/** The store as far as `show` sees it; remembers which hosts' rows were asked for. */
+/** An in-memory StoreReader that records the hosts whose rows were requested. */
 export class FakeReader implements StoreReader {
   readonly requestedHosts: string[] = []
-  /** Who asks for names. */
   pendingAgents: readonly PendingAgent[] = []
-  /** The host of each text that is held as a row and is none. */
+  /** One hostname per malformed row. */
   malformedRowHosts: readonly string[] = []
-  /** The checks that the servers make by themselves. */
+  /** The scheduled checks. */
   scheduled: readonly ValidationStatus[] = []
-  /** Hosts with more rows than there is room for. */
+  /** Hosts whose rows exceed the size limit. */
   oversizedHosts: readonly string[] = []
   private readonly agentRecords: readonly AgentRecord[]
   private readonly rowsByTable: Readonly<Record<string, readonly StoredRow[]>>
@@ -133,7 +131,7 @@ export class FakeReader implements StoreReader {
   }
 }
 
-/** The answer to a question that needs no InfluxDB. */
+/** Runs a query that does not need InfluxDB. */
 export function show(
   request: ShowRequest,
   store: StoreReader,

@@ -12,14 +12,14 @@ import { formatRowKey, type Row } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { FakeReader, NOW, show } from './fake-reader.ts'
 
-/** A past in which a test says what happened, and of which it asks. */
+/** A temporary history file that a test fills with changes and then queries. */
 export class HistoryFixture {
   readonly file: HistoryDb
   readonly history: LocalHistory
   private readonly directory: string
   private entryCount = 0
 
-  /** @param begin ms since the epoch */
+  /** @param begin start of the history, in ms since the epoch */
   constructor(begin: number) {
     this.directory = mkdtempSync(join(tmpdir(), 'past-'))
     this.file = new HistoryDb(join(this.directory, 'history.db'))
@@ -34,7 +34,7 @@ export class HistoryFixture {
     rmSync(this.directory, { recursive: true })
   }
 
-  /** @param rows by their tables, as they are from then on; a text is the key of one that is gone */
+  /** @param rows the new rows by table; a string is the key of a row to delete */
   add(at: number, host: string, rows: Readonly<Record<string, string | Row | readonly Row[]>>): void {
     const lines = Object.entries(rows).flatMap(([name, value]) =>
       typeof value === 'string'
@@ -46,7 +46,7 @@ export class HistoryFixture {
     this.write(at, host, 1, lines.join('\n'))
   }
 
-  /** What the servers see of an agent or of themselves. @param row undefined: it is gone */
+  /** Records a server's observation of an agent or of the cluster. An undefined row is a deletion. */
   observe(at: number, table: 'agent' | 'cluster', host: string, key: string, row: Row | undefined): void {
     this.write(
       at,
@@ -56,7 +56,7 @@ export class HistoryFixture {
     )
   }
 
-  /** An entry of the log. @param seq 0: the servers wrote it */
+  /** Appends a raw log entry. `seq` is 0 for entries that the servers write. */
   write(at: number, host: string, seq: number, text: string): void {
     const entry = { id: `${at}-${this.entryCount++}`, host, seq, changed: at, text }
     this.file.appendEntry(entry)

@@ -21,229 +21,242 @@ import { freshAddresses } from '../../support/addresses.ts'
 import { until } from '../../support/until.ts'
 
 const PORT = 9003
-const [here, one, two] = freshAddresses()
-const plenty = { connectsPerClientPerSecond: 1000, anonymousConnectsPerSecond: 1000, requestsPerSecond: 1000 }
+const [serverAddress, clientA, clientB] = freshAddresses()
+const GENEROUS_RATES = {
+  connectsPerClientPerSecond: 1000,
+  anonymousConnectsPerSecond: 1000,
+  requestsPerSecond: 1000,
+}
 let server: Server
-let open: Socket[]
-let answer: RequestListener
+let openSockets: Socket[]
+let handler: RequestListener
 beforeEach(() => {
-  open = []
-  answer = (_, reply) => reply.end('yes')
+  openSockets = []
+  handler = (_, reply) => reply.end('yes')
 })
 afterEach(async () => {
-  for (const socket of open) socket.destroy()
+  for (const socket of openSockets) socket.destroy()
   server.closeAllConnections()
   server.close()
   await once(server, 'close')
 })
 
-async function start(limits: ConnectionLimits, made = createServer({ connectionsCheckingInterval: 50 })) {
-  server = made as Server
-  server.on('request', (call, reply) => answer(call, reply))
+async function start(
+  limits: ConnectionLimits,
+  httpServer = createServer({ connectionsCheckingInterval: 50 }),
+) {
+  server = httpServer as Server
+  server.on('request', (incoming, reply) => handler(incoming, reply))
   limitConnections(server, limits)
-  server.listen({ host: here, port: PORT })
+  server.listen({ host: serverAddress, port: PORT })
   await once(server, 'listening')
 }
 
-/** A connection that says nothing. */
-async function silent(localAddress: string): Promise<Socket> {
-  const socket = connect({ host: here, port: PORT, localAddress })
+/** Opens a connection that sends nothing. */
+async function connectIdle(localAddress: string): Promise<Socket> {
+  const socket = connect({ host: serverAddress, port: PORT, localAddress })
   socket.on('error', () => {})
-  open.push(socket)
+  openSockets.push(socket)
   await once(socket, 'connect')
   return socket
 }
-async function ask(localAddress: string): Promise<string> {
-  const call = request({ host: here, port: PORT, localAddress, agent: false })
-  call.end()
-  const [response] = await once(call, 'response')
+async function get(localAddress: string): Promise<string> {
+  const incoming = request({ host: serverAddress, port: PORT, localAddress, agent: false })
+  incoming.end()
+  const [response] = await once(incoming, 'response')
   return text(response)
 }
-const ended = (sockets: readonly Socket[]) => sockets.filter(({ closed }) => closed).length
+const countClosed = (sockets: readonly Socket[]) => sockets.filter(({ closed }) => closed).length
 
-test('an address that has its share loses its own silent connections, and gets none while all are answered', async () => {
-  await start({ maxConnections: 100, maxConnectionsPerClient: 3, ...plenty })
-  const others = await silent(two)
-  const held = [await silent(one), await silent(one), await silent(one)]
-  // A load balancer and a user may have one address.
-  expect(await ask(one)).toBe('yes')
-  expect([ended(held), ended([others])]).toEqual([1, 0])
+test('a client at its limit loses its own idle connections, and is rejected while all are busy', async () => {
+  await start({ maxConnections: 100, maxConnectionsPerClient: 3, ...GENEROUS_RATES })
+  const otherClientSocket = await connectIdle(clientB)
+  const held = [await connectIdle(clientA), await connectIdle(clientA), await connectIdle(clientA)]
+  // A load balancer and a user may share an address.
+  expect(await get(clientA)).toBe('yes')
+  expect([countClosed(held), countClosed([otherClientSocket])]).toEqual([1, 0])
   const release = Promise.withResolvers<void>()
-  let came = 0
-  answer = async (_, reply) => {
-    came += 1
+  let arrived = 0
+  handler = async (_, reply) => {
+    arrived += 1
     await release.promise
     reply.end('late')
   }
-  const asked = [ask(one), ask(one), ask(one)]
-  await until('all have come', () => came === 3)
-  await expect(ask(one)).rejects.toThrow()
+  const pending = [get(clientA), get(clientA), get(clientA)]
+  await until('all requests have arrived', () => arrived === 3)
+  await expect(get(clientA)).rejects.toThrow()
   release.resolve()
-  expect(await Promise.all(asked)).toEqual(['late', 'late', 'late'])
+  expect(await Promise.all(pending)).toEqual(['late', 'late', 'late'])
 })
 
-test('when all places are taken, who was without a question for longest gives way, and who waits for an answer never', async () => {
-  await start({ maxConnections: 4, maxConnectionsPerClient: 100, ...plenty })
+test('at the total limit, the longest-idle connection is closed and busy ones are kept', async () => {
+  await start({ maxConnections: 4, maxConnectionsPerClient: 100, ...GENEROUS_RATES })
   const release = Promise.withResolvers<void>()
-  let came = false
-  answer = async (_, reply) => {
-    came = true
+  let arrived = false
+  handler = async (_, reply) => {
+    arrived = true
     await release.promise
     reply.end('late')
   }
-  const asked = ask(two)
-  await until('the question is there', () => came)
+  const pending = get(clientB)
+  await until('the request has arrived', () => arrived)
   const idle: Socket[] = []
-  for (let i = 0; i < 20; i++) idle.push(await silent(one))
-  await until('the first have gone', () => ended(idle) === 17)
+  for (let i = 0; i < 20; i++) idle.push(await connectIdle(clientA))
+  await until('the oldest connections are closed', () => countClosed(idle) === 17)
   expect(idle.slice(-3).some(({ closed }) => closed)).toBe(false)
-  answer = (_, reply) => reply.end('yes')
-  expect(await ask(two)).toBe('yes')
+  handler = (_, reply) => reply.end('yes')
+  expect(await get(clientB)).toBe('yes')
   release.resolve()
-  expect(await asked).toBe('late')
+  expect(await pending).toBe('late')
 })
 
-test('where all wait for answers that they may never read, who has most places gives way', async () => {
-  await start({ maxConnections: 4, maxConnectionsPerClient: 3, ...plenty })
-  let came = 0
-  answer = () => {
-    came += 1
+test('if all connections are busy, the client with the most connections loses one', async () => {
+  await start({ maxConnections: 4, maxConnectionsPerClient: 3, ...GENEROUS_RATES })
+  let arrived = 0
+  handler = () => {
+    arrived += 1
   }
-  const never = [one, one, one, two].map((from) => ask(from).catch(() => from))
-  await until('all have come', () => came === 4)
-  answer = (_, reply) => reply.end('yes')
-  expect(await ask(one.replace(/\d+$/, '98'))).toBe('yes')
-  expect(await Promise.race(never)).toBe(one)
+  const unanswered = [clientA, clientA, clientA, clientB].map((from) => get(from).catch(() => from))
+  await until('all requests have arrived', () => arrived === 4)
+  handler = (_, reply) => reply.end('yes')
+  expect(await get(clientA.replace(/\d+$/, '98'))).toBe('yes')
+  expect(await Promise.race(unanswered)).toBe(clientA)
 })
 
-test('new connections of an address, and of all strangers, are so many a second; who is known is no stranger', async () => {
-  const limits = { ...plenty, connectsPerClientPerSecond: 4, anonymousConnectsPerSecond: 2 }
+test('limits the connection rate per client and for all untrusted clients, exempting trusted ones from the latter', async () => {
+  const limits = { ...GENEROUS_RATES, connectsPerClientPerSecond: 4, anonymousConnectsPerSecond: 2 }
   await start({
     maxConnections: 100,
     maxConnectionsPerClient: 100,
     ...limits,
-    isTrusted: (address) => address === two,
+    isTrusted: (address) => address === clientB,
   })
-  /** How many of many connections from there are taken, and how many may be: a burst of 2 s, and the rate. */
-  const tries = async (from: string, perSecond: number) => {
-    const begun = performance.now()
-    const answers = await Promise.all(Array.from({ length: 100 }, () => ask(from).catch(() => 'no')))
-    const taken = answers.filter((said) => said === 'yes').length
-    return { taken, most: perSecond * (2 + (performance.now() - begun) / 1000) + 1 }
+  /**
+   * Opens 100 connections. Returns how many were accepted, and the maximum that a 2 s burst plus the rate
+   * allows.
+   */
+  const attempts = async (from: string, perSecond: number) => {
+    const startedAt = performance.now()
+    const responses = await Promise.all(Array.from({ length: 100 }, () => get(from).catch(() => 'no')))
+    const accepted = responses.filter((received) => received === 'yes').length
+    return { taken: accepted, most: perSecond * (2 + (performance.now() - startedAt) / 1000) + 1 }
   }
-  const member = await tries(two, limits.connectsPerClientPerSecond)
-  const stranger = await tries(one, limits.anonymousConnectsPerSecond)
-  expect(member.taken).toBeGreaterThanOrEqual(8)
-  expect(member.taken).toBeLessThanOrEqual(member.most)
-  expect(stranger.taken).toBeGreaterThanOrEqual(4)
-  expect(stranger.taken).toBeLessThanOrEqual(stranger.most)
+  const trusted = await attempts(clientB, limits.connectsPerClientPerSecond)
+  const untrusted = await attempts(clientA, limits.anonymousConnectsPerSecond)
+  expect(trusted.taken).toBeGreaterThanOrEqual(8)
+  expect(trusted.taken).toBeLessThanOrEqual(trusted.most)
+  expect(untrusted.taken).toBeGreaterThanOrEqual(4)
+  expect(untrusted.taken).toBeLessThanOrEqual(untrusted.most)
 })
 
-test('a host that has many addresses does not use up what all strangers may open', async () => {
+test('a host with many addresses cannot use up the shared connection rate', async () => {
   await start({
     maxConnections: 1000,
     maxConnectionsPerClient: 100,
-    ...plenty,
+    ...GENEROUS_RATES,
     anonymousConnectsPerSecond: 40,
   })
-  const many = Array.from({ length: 10 }, (_, i) => one.replace(/\d+$/, String(100 + i)))
-  const tries = many.flatMap((from) => Array.from({ length: 50 }, () => ask(from).catch(() => 'no')))
-  expect((await Promise.all(tries)).filter((said) => said === 'no').length).toBeGreaterThan(100)
-  expect(await ask(two)).toBe('yes')
+  const many = Array.from({ length: 10 }, (_, i) => clientA.replace(/\d+$/, String(100 + i)))
+  const attempts = many.flatMap((from) => Array.from({ length: 50 }, () => get(from).catch(() => 'no')))
+  expect((await Promise.all(attempts)).filter((received) => received === 'no').length).toBeGreaterThan(100)
+  expect(await get(clientB)).toBe('yes')
 })
 
-test.each(['', 'expect: a wonder\r\n'])(
-  'who asks more than its share, on however few connections, loses them and gets no other; the rest are heard (%j)',
+test.each(['', 'expect: unsupported\r\n'])(
+  'a client over the request rate is disconnected and banned, and other clients are served (%j)',
   async (header) => {
     const requestsPerSecond = 20
     await start({
       maxConnections: 100,
       maxConnectionsPerClient: 100,
-      ...plenty,
+      ...GENEROUS_RATES,
       requestsPerSecond: requestsPerSecond,
     })
-    let answered = 0
-    answer = (_, reply) => {
-      answered += 1
+    let served = 0
+    handler = (_, reply) => {
+      served += 1
       reply.end('yes')
     }
-    const begun = performance.now()
-    const flood = [await silent(one), await silent(one)]
+    const startedAt = performance.now()
+    const flood = [await connectIdle(clientA), await connectIdle(clientA)]
     flood[1]!.resume()
-    let said = ''
-    flood[0]!.on('data', (piece) => {
-      said += piece
+    let received = ''
+    flood[0]!.on('data', (chunk) => {
+      received += chunk
     })
     flood[0]!.write(`GET / HTTP/1.1\r\nhost: a\r\n${header}\r\n`.repeat(5000))
-    await until('both have ended', () => ended(flood) === 2)
-    // All 5,000 were answered, and who else asked waited for that: 1.7 s on 9003.
-    answered += said.split(' 417 ').length - 1
-    expect(answered).toBeLessThanOrEqual(requestsPerSecond * (2 + (performance.now() - begun) / 1000) + 1)
-    expect(said.split('HTTP/1.1 ').at(-1)).toMatch(
-      /^503 .*retry-after: 10\r\n.*no more are heard for 10 s\./is,
-    )
-    await expect(ask(one)).rejects.toThrow()
-    expect(await ask(two)).toBe('yes')
+    await until('both connections are closed', () => countClosed(flood) === 2)
+    // Serving all 5,000 pipelined requests would delay other clients by 1.7 s.
+    served += received.split(' 417 ').length - 1
+    expect(served).toBeLessThanOrEqual(requestsPerSecond * (2 + (performance.now() - startedAt) / 1000) + 1)
+    expect(received.split('HTTP/1.1 ').at(-1)).toMatch(/^503 .*retry-after: 10\r\n.*blocked for 10 s\./is)
+    await expect(get(clientA)).rejects.toThrow()
+    expect(await get(clientB)).toBe('yes')
   },
 )
 
 describe('on a unix socket', () => {
-  test('each user has a share, and each process of the services', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'pl-'))
+  test('applies the limits per user, and per process for the service user', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'pl-'))
     try {
-      const socketPath = join(folder, 'socket')
-      let came = 0
-      const uidOf = (nth: number) => (nth <= 300 ? 1000 : nth === 301 ? 1001 : 7)
-      server = createServer((call, reply) => reply.end(getClientId(call.socket)))
-      limitConnectionsPerUser(server, () => ({ pid: 812, uid: uidOf(++came) }), 7, 100)
+      const socketPath = join(directory, 'socket')
+      let arrived = 0
+      const getUid = (nth: number) => (nth <= 300 ? 1000 : nth === 301 ? 1001 : 7)
+      server = createServer((incoming, reply) => reply.end(getClientId(incoming.socket)))
+      limitConnectionsPerUser(server, () => ({ pid: 812, uid: getUid(++arrived) }), 7, 100)
       server.listen(socketPath)
       await once(server, 'listening')
-      open = Array.from({ length: 300 }, () => connect(socketPath).on('error', () => {}))
-      await until('the first user has no more than its share', () => ended(open) === 44)
-      const asked = async () => {
-        const call = request({ socketPath, agent: false }).end()
-        const [response] = await once(call, 'response')
+      openSockets = Array.from({ length: 300 }, () => connect(socketPath).on('error', () => {}))
+      await until('the first user is within the limit', () => countClosed(openSockets) === 44)
+      const pending = async () => {
+        const incoming = request({ socketPath, agent: false }).end()
+        const [response] = await once(incoming, 'response')
         return text(response)
       }
-      expect([await asked(), await asked()]).toEqual(['uid 1001', 'a service: 812'])
+      expect([await pending(), await pending()]).toEqual(['uid 1001', 'service pid 812'])
     } finally {
-      rmSync(folder, { recursive: true, force: true })
+      rmSync(directory, { recursive: true, force: true })
     }
   })
 })
 
-describe('above TLS', () => {
-  test('a question keeps its connection, a handshake that does not go on gives way', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'pl-'))
+describe('over TLS', () => {
+  test('keeps a connection with a request in progress, and evicts stalled handshakes', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'pl-'))
     try {
-      const { key, certificate: cert } = loadIdentity(resolvePaths(folder))
-      const made = createSecureServer({
+      const { key, certificate: cert } = loadIdentity(resolvePaths(directory))
+      const httpServer = createSecureServer({
         key,
         cert,
         connectionsCheckingInterval: SLOW_REQUEST_CHECK_INTERVAL_MS,
       })
-      await start({ maxConnections: 3, maxConnectionsPerClient: 100, ...plenty }, made as never)
+      await start({ maxConnections: 3, maxConnectionsPerClient: 100, ...GENEROUS_RATES }, httpServer as never)
       const release = Promise.withResolvers<void>()
-      let came = false
-      answer = async (_, reply) => {
-        came = true
+      let arrived = false
+      handler = async (_, reply) => {
+        arrived = true
         await release.promise
         reply.end('late')
       }
-      const call = secureRequest({ host: here, port: PORT, localAddress: two, rejectUnauthorized: false })
-      call.end()
-      await until('the question is there', () => came)
+      const incoming = secureRequest({
+        host: serverAddress,
+        port: PORT,
+        localAddress: clientB,
+        rejectUnauthorized: false,
+      })
+      incoming.end()
+      await until('the request has arrived', () => arrived)
       const idle: Socket[] = []
-      for (let i = 0; i < 10; i++) idle.push(await silent(one))
-      await until('all but two have gone', () => ended(idle) === 8)
-      const socket = secureConnect({ host: here, port: PORT, rejectUnauthorized: false })
-      open.push(socket)
+      for (let i = 0; i < 10; i++) idle.push(await connectIdle(clientA))
+      await until('all but two are closed', () => countClosed(idle) === 8)
+      const socket = secureConnect({ host: serverAddress, port: PORT, rejectUnauthorized: false })
+      openSockets.push(socket)
       await once(socket, 'secureConnect')
       release.resolve()
-      const [response] = await once(call, 'response')
+      const [response] = await once(incoming, 'response')
       expect(await text(response)).toBe('late')
     } finally {
-      rmSync(folder, { recursive: true, force: true })
+      rmSync(directory, { recursive: true, force: true })
     }
   })
 })

@@ -2,94 +2,96 @@ import { expect, test } from 'vitest'
 import { OverloadedError, QueryQueues, RequestQueue } from '../../../src/http/request-queue.ts'
 import { TokenBucket } from '../../../src/http/token-bucket.ts'
 
-/** A question whose answer is made, and sent, when the test says so. */
-class Asked {
-  readonly made = Promise.withResolvers<void>()
+/** A request whose execution and delivery the test completes by hand. */
+class ManualRequest {
+  readonly executed = Promise.withResolvers<void>()
   readonly sent = Promise.withResolvers<void>()
-  readonly over: Promise<void>
-  begun = false
+  readonly done: Promise<void>
+  hasStarted = false
 
-  constructor(gate: RequestQueue, who: string, log: string[] = []) {
-    const make = () => {
-      this.begun = true
-      log.push(who)
-      return this.made.promise
+  constructor(queue: RequestQueue, clientId: string, log: string[] = []) {
+    const execute = () => {
+      this.hasStarted = true
+      log.push(clientId)
+      return this.executed.promise
     }
-    this.over = gate.run(who, make, () => this.sent.promise)
+    this.done = queue.run(clientId, execute, () => this.sent.promise)
   }
 
-  async answer(): Promise<void> {
-    this.made.resolve()
+  async complete(): Promise<void> {
+    this.executed.resolve()
     this.sent.resolve()
-    await this.over
+    await this.done
   }
 }
 
-test('so many answers are made at a time; whoever has many questions waits behind who has few', async () => {
-  const gate = new RequestQueue({ maxRunning: 1, maxWaiting: 10, maxPerClient: 10 })
+test('limits concurrency and serves clients round-robin', async () => {
+  const queue = new RequestQueue({ maxRunning: 1, maxWaiting: 10, maxPerClient: 10 })
   const log: string[] = []
-  const all = ['busy', 'busy', 'busy', 'busy', 'other', 'third'].map((who) => new Asked(gate, who, log))
+  const requests = ['busy', 'busy', 'busy', 'busy', 'other', 'third'].map(
+    (clientId) => new ManualRequest(queue, clientId, log),
+  )
   expect(log).toEqual(['busy'])
-  for (const one of all) one.made.resolve()
-  for (const one of all) one.sent.resolve()
-  await Promise.all(all.map(({ over }) => over))
+  for (const request of requests) request.executed.resolve()
+  for (const request of requests) request.sent.resolve()
+  await Promise.all(requests.map(({ done }) => done))
   expect(log).toEqual(['busy', 'busy', 'other', 'third', 'busy', 'busy'])
 })
 
-test('checks, traces and questions of the past are answered one at a time, and hold up none of now', async () => {
-  const gates = new QueryQueues({ maxRunning: 4, maxWaiting: 10, maxPerClient: 10 })
-  const asked = (question: string, args = {}) => new Asked(gates.of({ question, args }), 'a')
-  const long = [asked('check-all'), asked('trace'), asked('bgp', { changes: true }), asked('diff')]
-  expect(long.map(({ begun }) => begun)).toEqual([true, false, true, false])
-  await asked('agents').answer()
-  for (const one of long) await one.answer()
+test('runs checks, traces and history queries one at a time, without blocking live queries', async () => {
+  const queues = new QueryQueues({ maxRunning: 4, maxWaiting: 10, maxPerClient: 10 })
+  const submit = (question: string, args = {}) => new ManualRequest(queues.of({ question, args }), 'a')
+  const slow = [submit('check-all'), submit('trace'), submit('bgp', { changes: true }), submit('diff')]
+  expect(slow.map(({ hasStarted }) => hasStarted)).toEqual([true, false, true, false])
+  await submit('agents').complete()
+  for (const request of slow) await request.complete()
 })
 
-test('those who are too many are refused at once, and one that is done makes room', async () => {
-  const gate = new RequestQueue({ maxRunning: 1, maxWaiting: 1, maxPerClient: 10 })
-  const first = new Asked(gate, 'a')
-  const second = new Asked(gate, 'b')
-  await expect(new Asked(gate, 'c').over).rejects.toThrow(OverloadedError)
-  await first.answer()
-  const third = new Asked(gate, 'c')
-  await second.answer()
-  await third.answer()
+test('rejects immediately when the queue is full, and accepts again once a request finishes', async () => {
+  const queue = new RequestQueue({ maxRunning: 1, maxWaiting: 1, maxPerClient: 10 })
+  const first = new ManualRequest(queue, 'a')
+  const second = new ManualRequest(queue, 'b')
+  await expect(new ManualRequest(queue, 'c').done).rejects.toThrow(OverloadedError)
+  await first.complete()
+  const third = new ManualRequest(queue, 'c')
+  await second.complete()
+  await third.complete()
 })
 
-test('where too many wait, it is the last of who has most that is refused, and not who has few', async () => {
-  const gate = new RequestQueue({ maxRunning: 1, maxWaiting: 4, maxPerClient: 10 })
-  const many = ['a', 'a', 'a', 'a', 'b'].map((who) => new Asked(gate, who))
-  const other = new Asked(gate, 'c')
-  await expect(many[3]!.over).rejects.toThrow('busy with the questions of others')
-  for (const one of [many[0]!, many[1]!, many[4]!, other, many[2]!]) await one.answer()
+test('a full queue sheds the newest request of the client with the longest backlog', async () => {
+  const queue = new RequestQueue({ maxRunning: 1, maxWaiting: 4, maxPerClient: 10 })
+  const many = ['a', 'a', 'a', 'a', 'b'].map((clientId) => new ManualRequest(queue, clientId))
+  const other = new ManualRequest(queue, 'c')
+  await expect(many[3]!.done).rejects.toThrow('The query queue on this server is full')
+  for (const request of [many[0]!, many[1]!, many[4]!, other, many[2]!]) await request.complete()
 })
 
-test('an answer that nobody reads counts against who asked, and holds up nobody else', async () => {
-  const gate = new RequestQueue({ maxRunning: 1, maxWaiting: 10, maxPerClient: 2 })
-  const unread = [new Asked(gate, 'a'), new Asked(gate, 'a')]
-  for (const one of unread) one.made.resolve()
-  await new Asked(gate, 'b').answer()
-  expect(unread.every(({ begun }) => begun)).toBe(true)
-  await expect(new Asked(gate, 'a').over).rejects.toThrow('or their answers not read')
-  for (const one of unread) await one.answer()
-  await new Asked(gate, 'a').answer()
+test('an unread response counts against its client and blocks no other', async () => {
+  const queue = new RequestQueue({ maxRunning: 1, maxWaiting: 10, maxPerClient: 2 })
+  const unread = [new ManualRequest(queue, 'a'), new ManualRequest(queue, 'a')]
+  for (const request of unread) request.executed.resolve()
+  await new ManualRequest(queue, 'b').complete()
+  expect(unread.every(({ hasStarted }) => hasStarted)).toBe(true)
+  await expect(new ManualRequest(queue, 'a').done).rejects.toThrow('or unread responses')
+  for (const request of unread) await request.complete()
+  await new ManualRequest(queue, 'a').complete()
 })
 
-test('a question that fails makes room for the next', async () => {
-  const gate = new RequestQueue({ maxRunning: 1, maxWaiting: 1, maxPerClient: 1 })
-  const use = async () => {}
-  await expect(gate.run('a', () => Promise.reject(new Error('no')), use)).rejects.toThrow('no')
+test('a failed request releases its slot', async () => {
+  const queue = new RequestQueue({ maxRunning: 1, maxWaiting: 1, maxPerClient: 1 })
+  const deliver = async () => {}
+  await expect(queue.run('a', () => Promise.reject(new Error('no')), deliver)).rejects.toThrow('no')
   await expect(
-    gate.run(
+    queue.run(
       'a',
       async () => 1,
       () => Promise.reject(new Error('gone')),
     ),
   ).rejects.toThrow('gone')
-  await gate.run('a', async () => 1, use)
+  await queue.run('a', async () => 1, deliver)
 })
 
-test('a rate: a burst, and then so many a second; nobody is held up by another', () => {
+test('TokenBucket allows a burst and then a steady rate, separately for each key', () => {
   const rate = new TokenBucket(10, 20)
   for (let i = 0; i < 10; i++) expect(rate.tryTake('one', 1000)).toBe(true)
   expect(rate.tryTake('one', 1000)).toBe(false)

@@ -8,16 +8,16 @@ import { until } from '../../support/until.ts'
 
 const [operator, rogue] = ['127.0.0.2', '127.0.0.3']
 
-test('who does not read its answers loses them where they are too many, and nobody else does', async () => {
-  const answer: HttpReply = { status: 200, type: 'text/plain', body: 'x'.repeat(20_000_000) }
-  const unread = new ResponseBudget(65_000_000)
-  const ends: string[] = []
-  let begun = 0
-  const server = createServer((call, response) => {
-    begun++
-    unread.send(response, answer).then(
-      () => ends.push(`${call.url} is read`),
-      () => ends.push(`${call.url} is broken off`),
+test('over the budget, only the client that does not read loses its responses', async () => {
+  const reply: HttpReply = { status: 200, type: 'text/plain', body: 'x'.repeat(20_000_000) }
+  const budget = new ResponseBudget(65_000_000)
+  const outcomes: string[] = []
+  let startedCount = 0
+  const server = createServer((incoming, response) => {
+    startedCount++
+    budget.send(response, reply).then(
+      () => outcomes.push(`${incoming.url} is read`),
+      () => outcomes.push(`${incoming.url} aborted`),
     )
   }).listen(0, '127.0.0.1')
   await once(server, 'listening')
@@ -27,21 +27,21 @@ test('who does not read its answers loses them where they are too many, and nobo
     for (const socket of sockets) socket.destroy()
     server.close()
   })
-  const ask = async (from: string, path: string): Promise<Socket> => {
+  const sendRequest = async (from: string, path: string): Promise<Socket> => {
     const socket = createConnection({ port, host: '127.0.0.1', localAddress: from }).pause()
     sockets.push(socket)
-    // One that is broken off may end with an error.
+    // An aborted connection may emit an error.
     socket.on('error', () => {})
     socket.write(`GET ${path} HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n`)
-    const before = begun
-    await until(`${path} is on its way`, () => begun > before)
+    const before = startedCount
+    await until(`${path} is in flight`, () => startedCount > before)
     return socket
   }
-  const slow = await ask(operator, '/slow')
-  for (const path of ['/1', '/2', '/3', '/4']) await ask(rogue, path)
-  await until('two are broken off', () => ends.length === 2)
-  expect(ends).toEqual(['/1 is broken off', '/2 is broken off'])
+  const slow = await sendRequest(operator, '/slow')
+  for (const path of ['/1', '/2', '/3', '/4']) await sendRequest(rogue, path)
+  await until('two responses are aborted', () => outcomes.length === 2)
+  expect(outcomes).toEqual(['/1 aborted', '/2 aborted'])
   slow.resume()
-  await until('the one of the operator is read to its end', () => ends.length === 3)
-  expect(ends[2]).toBe('/slow is read')
+  await until('the slow response is read completely', () => outcomes.length === 3)
+  expect(outcomes[2]).toBe('/slow is read')
 })

@@ -9,7 +9,7 @@ import { formatBytes } from '../../../src/text/format/units.ts'
 import { containsPrefix, hasHostBits, normalizeIp, parsePrefix } from '../../../src/text/net/ip.ts'
 import { compileGlob } from '../../../src/text/parse/glob.ts'
 
-describe('an age', () => {
+describe('formatAge', () => {
   it.each([
     [55_999, '55s'],
     [850_000, '14m:10s'],
@@ -18,11 +18,11 @@ describe('an age', () => {
     [86_400_000, '1d:0h:0m:0s'],
     [0, '0s'],
     [-3_000, '0s'],
-  ])('of %i ms is %s', (ms, text) => {
+  ])('formats %i ms as %s', (ms, text) => {
     expect(formatAge(ms)).toBe(text)
   })
 
-  it('can be read back to the second', () => {
+  it('preserves the value to the second', () => {
     const units: Record<string, number> = { d: 86_400, h: 3600, m: 60, s: 1 }
     fc.assert(
       fc.property(fc.nat(2_000_000_000), (seconds) => {
@@ -36,8 +36,8 @@ describe('an age', () => {
   })
 })
 
-describe('a text table', () => {
-  it('is as wide as its widest cells and two wider than its heads, with dashes under each column', () => {
+describe('formatTable', () => {
+  it('sizes each column to its widest cell or its header plus two, and underlines it', () => {
     expect(
       formatTable(
         ['Hostname', 'State', 'Last Changed'],
@@ -57,12 +57,12 @@ describe('a text table', () => {
     )
   })
 
-  it('lets nothing from the wire drive the terminal', () => {
+  it('replaces control characters from untrusted input', () => {
     const table = formatTable(['Peer'], [['\x1b[2Jevil\nleaf02 \u202ecod\x9b']])
     expect(table.split('\n')[2]).toBe('?[2Jevil?leaf02 ?cod?')
   })
 
-  it('starts each column at the same character in every line, whatever is in the cells', () => {
+  it('aligns the columns for any cell content', () => {
     const cell = fc.string({ unit: 'binary', maxLength: 12 })
     fc.assert(
       fc.property(fc.array(cell, { maxLength: 8 }), (cells) => {
@@ -79,8 +79,8 @@ describe('a text table', () => {
   })
 })
 
-describe('natural order', () => {
-  it('counts as people do', () => {
+describe('naturalCompare', () => {
+  it('compares embedded numbers by value', () => {
     const names = [
       'swp10',
       'swp2',
@@ -98,13 +98,13 @@ describe('natural order', () => {
     ])
   })
 
-  it('has MAC addresses in the order of their letters, and what stands behind them by its numbers', () => {
+  it('sorts MAC addresses as text, and what follows them by number', () => {
     const rows = ['4a:00:00:00:00:01 2', '12:00:00:00:00:01 10', '12:00:00:00:00:01 9', '02:00:00:00:00:0a 1']
     expect(rows.toSorted(naturalCompare)).toEqual([rows[3], rows[2], rows[1], rows[0]])
     expect(['5a:89:19:43:62:b4', '12:1d:64:43:53:a7'].sort(naturalCompare)[0]).toBe('12:1d:64:43:53:a7')
   })
 
-  it('orders the same prefix by its number, however large', () => {
+  it('orders arbitrarily large numbers correctly', () => {
     fc.assert(
       fc.property(fc.bigInt({ min: 0n }), fc.bigInt({ min: 0n }), (a, b) => {
         expect(Math.sign(naturalCompare(`swp${a}`, `swp${b}`))).toBe(a < b ? -1 : a > b ? 1 : 0)
@@ -112,7 +112,7 @@ describe('natural order', () => {
     )
   })
 
-  it('is the same whatever the order was before', () => {
+  it('is independent of the input order', () => {
     const name = fc.stringMatching(/^[a-c0-3.-]{0,8}$/)
     fc.assert(
       fc.property(fc.array(name), (names) => {
@@ -122,7 +122,7 @@ describe('natural order', () => {
   })
 })
 
-describe('a glob over host names', () => {
+describe('compileGlob', () => {
   it.each([
     ['leaf*', 'leaf01', true],
     ['leaf*', 'aleaf01', false],
@@ -137,27 +137,27 @@ describe('a glob over host names', () => {
     ['leaf.1', 'leafx1', false],
     ['*leaf*1', 'oob-leaf01-leaf11', true],
     ['leaf01', 'LEAF01', false],
-  ])('%s and %s: %s', (pattern, name, fits) => {
-    expect(compileGlob(pattern)(name)).toBe(fits)
+  ])('%s against %s is %s', (pattern, name, expected) => {
+    expect(compileGlob(pattern)(name)).toBe(expected)
   })
 
-  it('agrees with the regular expression of the same meaning', () => {
+  it('agrees with the equivalent regular expression', () => {
     fc.assert(
       fc.property(fc.stringMatching(/^[ab*?]{0,7}$/), fc.stringMatching(/^[ab]{0,8}$/), (pattern, name) => {
-        const regular = new RegExp(`^${pattern.replaceAll('*', '.*').replaceAll('?', '.')}$`)
-        expect(compileGlob(pattern)(name)).toBe(regular.test(name))
+        const regex = new RegExp(`^${pattern.replaceAll('*', '.*').replaceAll('?', '.')}$`)
+        expect(compileGlob(pattern)(name)).toBe(regex.test(name))
       }),
     )
   })
 
-  it('is not slowed down by a hostile pattern', () => {
+  it('stays fast on a pathological pattern', () => {
     const start = performance.now()
     expect(compileGlob(`${'*a'.repeat(60)}b`)('a'.repeat(5000))).toBe(false)
     expect(performance.now() - start).toBeLessThan(1000)
   })
 })
 
-describe('addresses and prefixes', () => {
+describe('IP addresses and prefixes', () => {
   const prefix = (text: string) => parsePrefix(text)!
 
   it.each([
@@ -170,11 +170,11 @@ describe('addresses and prefixes', () => {
     'fe80::1%swp1',
     '::/129',
     '',
-  ])('refuses %j', (text) => {
+  ])('rejects %j', (text) => {
     expect(parsePrefix(text)).toBeUndefined()
   })
 
-  it('reads the same IPv6 address however it is written', () => {
+  it('parses equivalent IPv6 notations to the same value', () => {
     expect(prefix('2001:DB8:0:0::1')).toEqual(prefix('2001:db8::0001'))
     expect(prefix('::ffff:10.0.0.1').bits).toBe(0xffff0a000001n)
     expect(prefix('::').bits).toBe(0n)
@@ -186,7 +186,7 @@ describe('addresses and prefixes', () => {
     ['::ffff:a00:1', '10.0.0.1'],
     ['10.0.0.1', '10.0.0.1'],
     ['10.0.0.0/24', '10.0.0.0/24'],
-  ])('%s is %s as programs write it', (text, expected) => {
+  ])('normalizes %s to %s', (text, expected) => {
     expect(normalizeIp(text)).toBe(expected)
   })
 
@@ -197,19 +197,19 @@ describe('addresses and prefixes', () => {
     ['10.0.0.0/24', '10.0.0.0/16', false],
     ['::/0', '10.0.0.1', false],
     ['2001:db8::/32', '2001:db8:ffff::/48', true],
-  ])('%s covers %s: %s', (outer, inner, expected) => {
+  ])('%s contains %s: %s', (outer, inner, expected) => {
     expect(containsPrefix(prefix(outer), prefix(inner))).toBe(expected)
   })
 
-  it('sees host bits', () => {
+  it('detects host bits', () => {
     expect(hasHostBits(prefix('10.0.0.1/24'))).toBe(true)
     expect(hasHostBits(prefix('10.0.0.0/24'))).toBe(false)
     expect(hasHostBits(prefix('10.0.0.1'))).toBe(false)
   })
 })
 
-describe('times in JSON', () => {
-  it('are seconds: points keep their name, lengths are named by their unit', () => {
+describe('convertTimesToSeconds', () => {
+  it('converts to seconds, renaming durations but not timestamps', () => {
     const value = {
       at: 1500,
       noQuorumMs: 700,
@@ -230,8 +230,8 @@ describe('times in JSON', () => {
   })
 })
 
-describe('memory and disks', () => {
-  it('have the unit in which people think of them', () => {
+describe('formatBytes', () => {
+  it('picks the binary unit that suits the size', () => {
     const mebibytes = [0.1, 1023.94, 1023.96, 78163.1, 3 * 2 ** 20]
     expect(mebibytes.map((size) => formatBytes(size * 2 ** 20))).toEqual([
       '0.1 MiB',
@@ -243,8 +243,8 @@ describe('memory and disks', () => {
   })
 })
 
-describe('counts', () => {
-  it('are one or several', () => {
+describe('pluralize', () => {
+  it('uses the singular only for 1', () => {
     expect([
       pluralize(0, 'byte'),
       pluralize(1, 'batch', 'batches'),

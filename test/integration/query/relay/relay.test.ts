@@ -21,17 +21,17 @@ import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/id
 import { ensureHttpsCertificate } from '../../../../src/server/pki/service-certificates.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 
-const question: ShowRequest = { question: 'interfaces', hostname: 'leaf*', args: { json: true, state: 'up' } }
+const query: ShowRequest = { question: 'interfaces', hostname: 'leaf*', args: { json: true, state: 'up' } }
 
-let folder: string
+let directory: string
 let one: ServerIdentity
-let other: ServerIdentity
+let identityB: ServerIdentity
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 're-'))
-  one = loadIdentity(resolvePaths(join(folder, 'one')))
-  other = loadIdentity(resolvePaths(join(folder, 'other')))
+  directory = mkdtempSync(join(tmpdir(), 're-'))
+  one = loadIdentity(resolvePaths(join(directory, 'one')))
+  identityB = loadIdentity(resolvePaths(join(directory, 'other')))
 })
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+afterAll(() => rmSync(directory, { recursive: true, force: true }))
 
 let servers: [string, string, string]
 let file: string
@@ -40,10 +40,10 @@ let log: Log
 const closers: (() => Promise<unknown>)[] = []
 beforeEach(() => {
   servers = freshAddresses()
-  file = join(folder, 'known_servers')
+  file = join(directory, 'known_servers')
   logged = []
-  const keep = (sentence: string) => logged.push(sentence)
-  log = { debug: () => {}, info: keep, warning: keep, error: keep }
+  const record = (message: string) => logged.push(message)
+  log = { debug: () => {}, info: record, warning: record, error: record }
 })
 afterEach(async () => {
   for (const close of closers.splice(0)) await close()
@@ -69,42 +69,40 @@ async function listen(server: Server, address: string): Promise<() => Promise<vo
   return close
 }
 
-/** The netqd of a server; keeps what it was asked. */
-async function netqd(
+/** Starts a fake netqd that records the queries it receives. */
+async function startNetqd(
   address: string,
-  answer: (request: ShowRequest) => Promise<HttpReply>,
+  respond: (request: ShowRequest) => Promise<HttpReply>,
   { key, certificate }: ServerIdentity = one,
-): Promise<{ asked: ShowRequest[]; close: () => Promise<void> }> {
-  const asked: ShowRequest[] = []
+): Promise<{ received: ShowRequest[]; close: () => Promise<void> }> {
+  const received: ShowRequest[] = []
   const show = (request: ShowRequest) => {
-    asked.push(request)
-    return answer(request)
+    received.push(request)
+    return respond(request)
   }
   const listener = createQueryRpcListener({ show, log, responseBudget: new ResponseBudget() })
   const close = await listen(createServer({ key, cert: certificate }, listener), address)
-  return { asked, close }
+  return { received, close }
 }
 
-const says = (text: string) => async (): Promise<HttpReply> => ({
+const respondWith = (text: string) => async (): Promise<HttpReply> => ({
   status: 200,
   type: 'application/json',
   body: text,
 })
 
-/** An answer as the operator sees it. */
-async function shown(
+/** Reads a reply as the operator would see it. */
+async function readReply(
   reply: HttpReply,
 ): Promise<{ status: number; type: string; text: string; note: string | undefined }> {
   const { status, type, body, warningText } = reply
   return { status, type, text: typeof body === 'string' ? body : await textOf(body), note: warningText }
 }
 
-describe('a server whose netqd has a key of its own', () => {
-  /**
-   * What netqd shows on the server with this identity; with `issuer`, it claims that another has signed it.
-   */
-  function doorOf(name: string, identity: ServerIdentity, issuer = identity): ServerIdentity {
-    const paths = resolvePaths(join(folder, name))
+describe('a server with a separate HTTPS key', () => {
+  /** Returns the HTTPS certificate of a server. With `issuer`, the chain falsely claims another signer. */
+  function createHttpsIdentity(name: string, identity: ServerIdentity, issuer = identity): ServerIdentity {
+    const paths = resolvePaths(join(directory, name))
     const fingerprint = ensureHttpsCertificate(paths, identity)!
     const pem = readFileSync(paths.httpsCertificate, 'utf8').replace(identity.certificate, issuer.certificate)
     return { key: pem, certificate: pem, fingerprint }
@@ -113,221 +111,224 @@ describe('a server whose netqd has a key of its own', () => {
   it.each([
     ['nothing', () => ''],
     ['the server', () => one.fingerprint],
-    ['that key, as a node of f0105f5 does', () => doorOf('one', one).fingerprint],
-  ])('is known by its identity to a node that knew %s', async (_, pinned) => {
+    ['the HTTPS key, as build f0105f5 did', () => createHttpsIdentity('one', one).fingerprint],
+  ])('is pinned by its identity on a node that had pinned %s', async (_, pinned) => {
     writeFileSync(file, pinned() && `${servers[0]} ${pinned()}\n`)
-    await netqd(servers[0], says('yes'), doorOf('one', one))
-    expect(await shown(await relayTo(servers[0]).show(question))).toMatchObject({ text: 'yes' })
+    await startNetqd(servers[0], respondWith('yes'), createHttpsIdentity('one', one))
+    expect(await readReply(await relayTo(servers[0]).show(query))).toMatchObject({ text: 'yes' })
     expect(readFileSync(file, 'utf8')).toBe(`${servers[0]} ${one.fingerprint}\n`)
   })
 
-  /** All names the right signer, and the signature is another. */
+  /** Returns a certificate that names the right issuer but has an invalid signature. */
   function forged(): ServerIdentity {
-    const door = doorOf('one', one)
-    const der = Buffer.from(new X509Certificate(door.certificate).raw)
+    const httpsIdentity = createHttpsIdentity('one', one)
+    const der = Buffer.from(new X509Certificate(httpsIdentity.certificate).raw)
     der[der.length - 1]! ^= 1
-    return { ...door, certificate: `${new X509Certificate(der)}${one.certificate}` }
+    return { ...httpsIdentity, certificate: `${new X509Certificate(der)}${one.certificate}` }
   }
 
   it.each([
-    ['only sends its certificate along', () => doorOf('other', other, one)],
-    ['has forged its signature', forged],
-  ])('is not who %s', async (_, shows) => {
+    [
+      'merely includes the pinned certificate in its chain',
+      () => createHttpsIdentity('other', identityB, one),
+    ],
+    ['has a forged signature', forged],
+  ])('is rejected if it %s', async (_, getIdentity) => {
     writeFileSync(file, `${servers[0]} ${one.fingerprint}\n`)
-    const { asked } = await netqd(servers[0], says('no'), shows())
-    expect((await shown(await relayTo(servers[0]).show(question))).text).toContain('its certificate is not')
-    expect(asked).toEqual([])
+    const { received } = await startNetqd(servers[0], respondWith('no'), getIdentity())
+    expect((await readReply(await relayTo(servers[0]).show(query))).text).toContain('certificate mismatch')
+    expect(received).toEqual([])
   })
 })
 
-describe('a node asks', () => {
-  it('the first server, what was asked of it, and hands its answer back', async () => {
-    const { asked } = await netqd(servers[0], says('{"a": "ß"}'))
-    const reply = await shown(await relayTo(...servers).show(question))
+describe('the relay', () => {
+  it('forwards the query to the first server and returns its response', async () => {
+    const { received } = await startNetqd(servers[0], respondWith('{"a": "ß"}'))
+    const reply = await readReply(await relayTo(...servers).show(query))
     expect(reply).toEqual({ status: 200, type: 'application/json', text: '{"a": "ß"}', note: undefined })
-    expect(asked).toEqual([question])
+    expect(received).toEqual([query])
     expect(readFileSync(file, 'utf8')).toBe(`${servers[0]} ${one.fingerprint}\n`)
   })
 
-  it('so that a server of build f0105f5 understands it', async () => {
+  it('sends a request that a server of build f0105f5 understands', async () => {
     const bodies: string[] = []
     const { key, certificate: cert } = one
-    const former = createServer({ key, cert }, async (call, response) => {
-      bodies.push(await textOf(call))
+    const legacyServer = createServer({ key, cert }, async (incoming, response) => {
+      bodies.push(await textOf(incoming))
       response.end()
     })
-    await listen(former, servers[0])
-    await shown(await relayTo(...servers).show(question))
-    expect(bodies.map((body) => JSON.parse(body))).toEqual([{ ...question, table: 'link', show: 0 }])
+    await listen(legacyServer, servers[0])
+    await readReply(await relayTo(...servers).show(query))
+    expect(bodies.map((body) => JSON.parse(body))).toEqual([{ ...query, table: 'link', show: 0 }])
   })
 
-  it('the next server when one does not answer, says so, and goes on with that one', async () => {
-    const second = await netqd(servers[1], says('second'))
+  it('fails over to the next server, reports that, and keeps using it', async () => {
+    const second = await startNetqd(servers[1], respondWith('second'))
     const relay = relayTo(...servers)
-    expect(await shown(await relay.show(question))).toMatchObject({
+    expect(await readReply(await relay.show(query))).toMatchObject({
       text: 'second',
-      note: `${servers[0]} does not answer: netqd is not running there.\nThis is the answer of ${servers[1]}.`,
+      note: `Query to ${servers[0]} failed: netqd is not running on that server.\nShowing the result from ${servers[1]}.`,
     })
-    const first = await netqd(servers[0], says('first'))
-    expect(await shown(await relay.show(question))).toMatchObject({ text: 'second', note: undefined })
-    expect(first.asked).toEqual([])
+    const first = await startNetqd(servers[0], respondWith('first'))
+    expect(await readReply(await relay.show(query))).toMatchObject({ text: 'second', note: undefined })
+    expect(first.received).toEqual([])
     await second.close()
-    expect(await shown(await relay.show(question))).toMatchObject({ text: 'first' })
+    expect(await readReply(await relay.show(query))).toMatchObject({ text: 'first' })
   })
 
-  it('the servers that the cluster has named since: one that was replaced would show an empty network', async () => {
+  it('uses the current cluster members, not a replaced server', async () => {
     const [replaced, ...others] = servers
-    const status = join(folder, 'agent-status.json')
+    const status = join(directory, 'agent-status.json')
     const relay = new QueryRelay(() => readUpstreamServers(status, servers), new KnownServers(file, log), log)
-    await netqd(replaced, says('nothing'))
-    await netqd(others[0]!, says('everything'))
-    const answer = async () => (await shown(await relay.show(question))).text
-    expect(await answer()).toBe('nothing')
+    await startNetqd(replaced, respondWith('nothing'))
+    await startNetqd(others[0]!, respondWith('everything'))
+    const respond = async () => (await readReply(await relay.show(query))).text
+    expect(await respond()).toBe('nothing')
     writeFileSync(status, JSON.stringify({ configured: servers, servers: others }))
-    expect(await answer()).toBe('everything')
-    // The operator has configured others, and the agent does not know them yet.
+    expect(await respond()).toBe('everything')
+    // The operator has configured other servers, and the agent has not picked them up yet.
     writeFileSync(status, JSON.stringify({ configured: others, servers: others }))
     expect(readUpstreamServers(status, servers)).toEqual(servers)
   })
 
-  it('the next server when one takes the connection and says nothing', async () => {
+  it('fails over when a server accepts the connection and stays silent', async () => {
     await listen(
       createTcpServer(() => {}),
       servers[0],
     )
-    await netqd(servers[1], says('second'))
-    const reply = await shown(await relayTo(...servers).show(question))
-    expect(reply.note).toContain(`${servers[0]} does not answer: no connection within 1 s.`)
+    await startNetqd(servers[1], respondWith('second'))
+    const reply = await readReply(await relayTo(...servers).show(query))
+    expect(reply.note).toContain(`Query to ${servers[0]} failed: no connection within 1 s.`)
   })
 
-  it('a server that is at work on a large answer, for as long as that takes', async () => {
-    const large = says('100,000 routes')
-    await netqd(servers[0], () => new Promise((resolve) => setTimeout(() => resolve(large()), 5000)))
-    expect(await shown(await relayTo(...servers).show(question))).toMatchObject({
+  it('waits for a server that is processing a slow query', async () => {
+    const large = respondWith('100,000 routes')
+    await startNetqd(servers[0], () => new Promise((resolve) => setTimeout(() => resolve(large()), 5000)))
+    expect(await readReply(await relayTo(...servers).show(query))).toMatchObject({
       text: '100,000 routes',
       note: undefined,
     })
   })
 
-  it('the next server when one says again and again that it is at work, for a minute', async () => {
-    let said = 0
+  it('fails over after a minute even if a server keeps sending 102 Processing', async () => {
+    let sentCount = 0
     const working = createServer({ key: one.key, cert: one.certificate }, (_, response) => {
-      const saying = setInterval(() => {
+      const timer = setInterval(() => {
         response.writeProcessing()
-        said++
+        sentCount++
       }, 5)
-      response.on('close', () => clearInterval(saying))
+      response.on('close', () => clearInterval(timer))
     })
     await listen(working, servers[0])
-    await netqd(servers[1], says('second'))
+    await startNetqd(servers[1], respondWith('second'))
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
     const timers = vi.spyOn(globalThis, 'setTimeout')
     try {
       let reply: HttpReply | undefined
       void relayTo(...servers)
-        .show(question)
+        .show(query)
         .then((one) => {
           reply = one
         })
-      const isHeard = () => timers.mock.calls.some(([, ms]) => ms! > 50_000)
-      await expect.poll(isHeard).toBe(true)
+      const hasLongTimer = () => timers.mock.calls.some(([, ms]) => ms! > 50_000)
+      await expect.poll(hasLongTimer).toBe(true)
       vi.advanceTimersByTime(30_000)
-      const before = said
-      await expect.poll(() => said).toBeGreaterThan(before + 20)
+      const before = sentCount
+      await expect.poll(() => sentCount).toBeGreaterThan(before + 20)
       expect(reply).toBeUndefined()
       vi.advanceTimersByTime(30_000)
       await expect.poll(() => reply).toBeDefined()
-      expect(await shown(reply!)).toMatchObject({
+      expect(await readReply(reply!)).toMatchObject({
         text: 'second',
-        note: `${servers[0]} does not answer: it did not answer in time.\nThis is the answer of ${servers[1]}.`,
+        note: `Query to ${servers[0]} failed: timed out waiting for the query to finish.\nShowing the result from ${servers[1]}.`,
       })
     } finally {
-      // All, and first: what is restored by itself is restored again at the end of the file, to the fake
-      // timer.
+      // Restore all mocks first. A spy restored on its own is restored again at the end of the file, which
+      // would bring back the fake timer.
       vi.restoreAllMocks()
       vi.useRealTimers()
     }
   })
 
-  it('the next server when one cannot answer, but not when the question was wrong', async () => {
-    await netqd(servers[0], () => Promise.reject(new Error('Redis does not answer.')))
+  it('fails over when a server is unavailable, but not when the query is invalid', async () => {
+    await startNetqd(servers[0], () => Promise.reject(new Error('Redis is unavailable.')))
     const wrong = createProblem(400, 'bad-argument', '`x` is no address.', { problem: 'x' })
-    await netqd(servers[1], async () => toProblemReply(wrong, { exitStatus: 3 }))
-    const { asked } = await netqd(servers[2], says('third'))
-    const reply = await relayTo(...servers).show(question)
+    await startNetqd(servers[1], async () => toProblemReply(wrong, { exitStatus: 3 }))
+    const { received } = await startNetqd(servers[2], respondWith('third'))
+    const reply = await relayTo(...servers).show(query)
     expect(reply).toMatchObject({ status: 400, problem: wrong, exitStatus: 3 })
     expect(reply.warningText).toContain(
-      `${servers[0]} does not answer: Redis does not answer.\nThis is the answer of ${servers[1]}`,
+      `Query to ${servers[0]} failed: Redis is unavailable.\nShowing the result from ${servers[1]}`,
     )
-    expect(asked).toEqual([])
+    expect(received).toEqual([])
   })
 
-  it('all of them in vain, and says why of each', async () => {
-    await netqd(servers[2], () => Promise.reject(new Error('Redis does not answer')))
-    expect((await relayTo(...servers).show(question)).problem).toMatchObject({
+  it('reports the reason for each server when all fail', async () => {
+    await startNetqd(servers[2], () => Promise.reject(new Error('Redis is unavailable')))
+    expect((await relayTo(...servers).show(query)).problem).toMatchObject({
       status: 503,
       code: 'unanswered',
-      detail: `No telemetry server answers:\n  ${servers[0]} does not answer: netqd is not running there.\n  ${servers[1]} does not answer: netqd is not running there.\n  ${servers[2]} does not answer: Redis does not answer.`,
+      detail: `No telemetry server could run the query:\n  Query to ${servers[0]} failed: netqd is not running on that server.\n  Query to ${servers[1]} failed: netqd is not running on that server.\n  Query to ${servers[2]} failed: Redis is unavailable.`,
     })
   })
 
-  it('for a long answer, which comes whole; one that breaks off is not taken for whole', async () => {
+  it('streams a long response completely, and reports a truncated one as an error', async () => {
     const long = 'a line of a big table\n'.repeat(200_000)
-    const { close } = await netqd(servers[0], says(long))
+    const { close } = await startNetqd(servers[0], respondWith(long))
     const relay = relayTo(servers[0])
-    expect((await shown(await relay.show(question))).text).toBe(long)
+    expect((await readReply(await relay.show(query))).text).toBe(long)
     await close()
     const half = new PassThrough()
-    await netqd(servers[0], async () => ({ status: 200, type: 'text/plain', body: half }))
+    await startNetqd(servers[0], async () => ({ status: 200, type: 'text/plain', body: half }))
     half.write('the beginning')
-    const reply = await relay.show(question)
+    const reply = await relay.show(query)
     await once(reply.body as Readable, 'readable')
     half.destroy(new Error('Redis is gone'))
-    await expect(shown(reply)).rejects.toThrow('aborted')
+    await expect(readReply(reply)).rejects.toThrow('aborted')
   })
 })
 
-describe('the certificate of a server', () => {
-  it('is not believed when it is another than the first time; the next server is asked', async () => {
-    const before = await netqd(servers[0], says('first'))
+describe('certificate pinning', () => {
+  it('rejects a changed certificate and fails over to the next server', async () => {
+    const before = await startNetqd(servers[0], respondWith('first'))
     const relay = relayTo(...servers)
-    await shown(await relay.show(question))
+    await readReply(await relay.show(query))
     await before.close()
-    const stranger = await netqd(servers[0], says('not what it was'), other)
-    await netqd(servers[1], says('second'))
-    const known = readFileSync(file, 'utf8')
-    expect(await shown(await relay.show(question))).toMatchObject({
+    const impostor = await startNetqd(servers[0], respondWith('not what it was'), identityB)
+    await startNetqd(servers[1], respondWith('second'))
+    const pinsBefore = readFileSync(file, 'utf8')
+    expect(await readReply(await relay.show(query))).toMatchObject({
       status: 200,
       text: 'second',
-      note: `${servers[0]} does not answer: its certificate is not the one of the first time, ${one.fingerprint}, but ${other.fingerprint}: if it was reinstalled, remove its line from ${file}.\nThis is the answer of ${servers[1]}.`,
+      note: `Query to ${servers[0]} failed: certificate mismatch: expected the pinned ${one.fingerprint} but got ${identityB.fingerprint}; if the server was reinstalled, remove its line from ${file}.\nShowing the result from ${servers[1]}.`,
     })
-    expect(readFileSync(file, 'utf8')).toBe(`${known}${servers[1]} ${one.fingerprint}\n`)
-    expect(stranger.asked).toEqual([])
-    // The operator does as he is told.
+    expect(readFileSync(file, 'utf8')).toBe(`${pinsBefore}${servers[1]} ${one.fingerprint}\n`)
+    expect(impostor.received).toEqual([])
+    // The operator follows the advice in the message.
     writeFileSync(file, '')
-    await shown(await relayTo(servers[0]).show(question))
-    expect(stranger.asked).toEqual([question])
-    expect(readFileSync(file, 'utf8')).toBe(`${servers[0]} ${other.fingerprint}\n`)
+    await readReply(await relayTo(servers[0]).show(query))
+    expect(impostor.received).toEqual([query])
+    expect(readFileSync(file, 'utf8')).toBe(`${servers[0]} ${identityB.fingerprint}\n`)
   })
 
-  it('is believed by nobody while the file of known servers is damaged', async () => {
-    const { asked } = await netqd(servers[0], says('first'))
+  it('trusts no server while the pin file is corrupt', async () => {
+    const { received } = await startNetqd(servers[0], respondWith('first'))
     writeFileSync(file, `${servers[0]} ${one.fingerprint.slice(0, -1)}\n`)
-    expect((await shown(await relayTo(servers[0]).show(question))).text).toContain(
-      `${file}, line 1: not a server and its fingerprint`,
+    expect((await readReply(await relayTo(servers[0]).show(query))).text).toContain(
+      `${file}, line 1: expected "<address> <fingerprint>"`,
     )
-    expect(asked).toEqual([])
+    expect(received).toEqual([])
   })
 
-  it('is kept in memory where the file cannot be written', async () => {
+  it('keeps pins in memory if the file cannot be written', async () => {
     file = '/sys/netq-test/known_servers'
-    const first = await netqd(servers[0], says('first'))
+    const first = await startNetqd(servers[0], respondWith('first'))
     const relay = relayTo(servers[0])
-    expect((await shown(await relay.show(question))).text).toBe('first')
-    expect(logged.join()).toContain('that is forgotten when this process ends')
+    expect((await readReply(await relay.show(query))).text).toBe('first')
+    expect(logged.join()).toContain('cannot save the certificate pins')
     await first.close()
-    await netqd(servers[0], says('first'), other)
-    expect((await shown(await relay.show(question))).text).toContain('not the one of the first time')
+    await startNetqd(servers[0], respondWith('first'), identityB)
+    expect((await readReply(await relay.show(query))).text).toContain('certificate mismatch')
     expect(existsSync(file)).toBe(false)
   })
 })

@@ -13,48 +13,52 @@ import { generateApiToken } from '../../../../src/store/settings/api-tokens.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { startStore } from '../../../support/redis.ts'
 
-test('what cannot be answered is told from a no, and a Redis that is not running is named', async () => {
+test('distinguishes an invalid check from a failed one, and reports that Redis is not running', async () => {
   const root = mkdtempSync(join(tmpdir(), 'l-'))
   const [address] = freshAddresses()
-  const copy = new QueryDispatcher(resolvePaths(root), address)
+  const dispatcher = new QueryDispatcher(resolvePaths(root), address)
   try {
     ensureSecrets(resolvePaths(root))
-    // Of what judges, 1 would say that something is wrong with the network.
-    const then = { around: true, 'text-time': '2x' } as const
-    expect(await copy.show({ question: 'check-bgp', args: then })).toMatchObject({
+    // For a check, exit status 1 would mean that the network has a fault.
+    const pastArgs = { around: true, 'text-time': '2x' } as const
+    expect(await dispatcher.show({ question: 'check-bgp', args: pastArgs })).toMatchObject({
       status: 400,
       exitStatus: 3,
     })
-    expect(await copy.show({ question: 'bgp', args: then })).not.toHaveProperty('exitStatus')
-    await expect(copy.show({ question: 'agents', args: {} })).rejects.toThrow(
-      `the Redis of this server cannot be asked: ${resolvePaths(root).redisSocket} refused the connection (not running). ` +
-        'What is done about it: netq config ts show server config',
+    expect(await dispatcher.show({ question: 'bgp', args: pastArgs })).not.toHaveProperty('exitStatus')
+    await expect(dispatcher.show({ question: 'agents', args: {} })).rejects.toThrow(
+      `cannot query the local Redis: ${resolvePaths(root).redisSocket} refused the connection (not running). ` +
+        'To see the recovery status, run: netq config ts show server config',
     )
   } finally {
-    copy.close()
+    dispatcher.close()
     rmSync(root, { recursive: true })
   }
 })
 
-test('a question is answered though Redis hangs up on it, as it does when it gets another role', async () => {
+test('retries a query when Redis closes the connection, as it does on a role change', async () => {
   const store = await startStore()
   const root = mkdtempSync(join(tmpdir(), 'l-'))
   const paths = store.ownedBy(resolvePaths(root))
   mkdirSync(dirname(paths.secrets), { recursive: true })
   writeSecrets(paths, store.secrets.key)
-  const copy = new QueryDispatcher(paths, store.address)
+  const dispatcher = new QueryDispatcher(paths, store.address)
   onTestFinished(async () => {
-    copy.close()
+    dispatcher.close()
     await store.stop()
     rmSync(root, { recursive: true })
   })
   const login = ['-s', store.admin.options.path!, '--user', ADMIN_USER, '--pass', 'none', '--no-auth-warning']
-  const shown = async (question: string) =>
-    text(Readable.from((await copy.show({ question, args: {} })).body))
-  for (const ask of [() => shown('agents'), () => shown('check-all'), () => copy.token(generateApiToken())]) {
-    const before = await ask()
-    // Nothing else is done here meanwhile: so the question goes into a connection that has ended.
+  const runQuery = async (question: string) =>
+    text(Readable.from((await dispatcher.show({ question, args: {} })).body))
+  for (const run of [
+    () => runQuery('agents'),
+    () => runQuery('check-all'),
+    () => dispatcher.token(generateApiToken()),
+  ]) {
+    const before = await run()
+    // This blocks the event loop, so the next query is written to an already closed connection.
     execFileSync('redis-cli', [...login, 'CLIENT', 'KILL', 'TYPE', 'normal'])
-    expect(await ask()).toEqual(before)
+    expect(await run()).toEqual(before)
   }
 })

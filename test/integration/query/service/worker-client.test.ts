@@ -12,62 +12,61 @@ import { show } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
-let place: ServerLocation
+let location: ServerLocation
 beforeAll(async () => {
   store = await startStore()
   const root = mkdtempSync(join(tmpdir(), 'ap-'))
-  place = { paths: store.ownedBy(resolvePaths(root)), address: store.address }
-  writeSecrets(place.paths, store.secrets.key)
+  location = { paths: store.ownedBy(resolvePaths(root)), address: store.address }
+  writeSecrets(location.paths, store.secrets.key)
 })
 afterAll(async () => {
   await store.stop()
-  rmSync(place.paths.root, { recursive: true })
+  rmSync(location.paths.root, { recursive: true })
 })
 
 const now = Date.now()
-const asked = (question: string, args = {}) => ({ request: { question, args }, at: now, now })
+const buildQuery = (question: string, args = {}) => ({ request: { question, args }, at: now, now })
 
-test('a thread answers as its process would, and so that it cannot be answered as it was asked', async () => {
-  const apart = new QueryWorker(place)
-  onTestFinished(() => apart.close())
-  const question = asked('check-bgp')
-  expect(await apart.execute(question)).toEqual(await show(question.request, await store.reader(), now))
-  await expect(apart.execute(asked('check-bgp', { include: true, tests: '99' }))).rejects.toThrow(ApiError)
+test('a worker returns the same result as the main thread, and passes on API errors', async () => {
+  const worker = new QueryWorker(location)
+  onTestFinished(() => worker.close())
+  const question = buildQuery('check-bgp')
+  expect(await worker.execute(question)).toEqual(await show(question.request, await store.reader(), now))
+  await expect(worker.execute(buildQuery('check-bgp', { include: true, tests: '99' }))).rejects.toThrow(
+    ApiError,
+  )
 })
 
-test('a question that had to wait is answered as of when it is read', async () => {
-  const apart = new QueryWorker(place)
-  onTestFinished(() => apart.close())
+test('a queued live query is evaluated as of when it runs', async () => {
+  const worker = new QueryWorker(location)
+  onTestFinished(() => worker.close())
   const { cluster } = buildStoreKeys(store.secrets.prefix)
   await store.admin.hset(cluster, 'marker-time', Date.now())
   onTestFinished(async () => void (await store.admin.hdel(cluster, 'marker-time')))
-  const came = Date.now() - 60_000
-  const { warnings } = await apart.execute({ ...asked('check-bgp'), at: came, now: came })
-  // As of when it came, the clock here would be a minute behind that of who wrote the mark.
+  const arrivedAt = Date.now() - 60_000
+  const { warnings } = await worker.execute({ ...buildQuery('check-bgp'), at: arrivedAt, now: arrivedAt })
+  // As of the arrival time, the local clock would be a minute behind the master heartbeat.
   expect(warnings.map(({ code }) => code)).not.toContain('clock-behind')
 })
 
 test.each([
   ['time', 'for (;;) {}', { seconds: 1, memory: 1024 }, '1 s'],
   ['memory', 'for (const all = []; ; ) all.push({})', { seconds: 200, memory: 100 }, '100 MiB'],
-])(
-  'what takes more %s than there is for it is given up, and the next is answered',
-  async (_, work, limits, limit) => {
-    const program = join(place.paths.root, 'thread.mjs')
-    writeFileSync(
-      program,
-      `import { parentPort } from 'node:worker_threads'
+])('aborts a query that exceeds the %s limit, and runs the next one', async (_, work, limits, limit) => {
+  const program = join(location.paths.root, 'thread.mjs')
+  writeFileSync(
+    program,
+    `import { parentPort } from 'node:worker_threads'
     parentPort.on('message', ({ request }) => {
       if (request.question === 'endless') ${work}
       parentPort.postMessage({ response: 'another' })
     })`,
-    )
-    const apart = new QueryWorker(place, limits, program)
-    onTestFinished(() => apart.close())
-    await expect(apart.execute(asked('endless'))).rejects.toThrow(
-      new ApiError(apiErrors.create('takes-long', { limit })),
-    )
-    limits.seconds = 200
-    expect(await apart.execute(asked('short'))).toBe('another')
-  },
-)
+  )
+  const worker = new QueryWorker(location, limits, program)
+  onTestFinished(() => worker.close())
+  await expect(worker.execute(buildQuery('endless'))).rejects.toThrow(
+    new ApiError(apiErrors.create('takes-long', { limit })),
+  )
+  limits.seconds = 200
+  expect(await worker.execute(buildQuery('short'))).toBe('another')
+})

@@ -123,7 +123,7 @@ it('netq on a node queries the configured servers and cannot change them', async
   await pinnedServer.stop()
   const after = await netq('show', 'agents')
   expect(after).toMatchObject({ status: 0, out: 'No matching agents records found\n' })
-  expect(after.err).toContain(`${pinnedAddress} does not answer: netqd is not running there.\n`)
+  expect(after.err).toContain(`Query to ${pinnedAddress} failed: netqd is not running on that server.\n`)
 
   const { status, err } = await netq('config', 'ts', 'add', 'server', ...addresses)
   expect(status).toBe(3)
@@ -135,13 +135,13 @@ it('a server accepts only queries over the network, and presents its current cer
   const [server] = servers as [LabServer, LabServer]
   const send = (path: string, body: string) => post(server.address, path, body)
   await until('the server responds', async () => (await send('/v1/alive', '')).startsWith('200'))
-  expect(await send('/v1/servers', '{"addresses":[]}')).toBe('404 There is nothing here but /v1/show.\n')
-  expect(await send('/v1/show', 'x')).toBe('400 The question is not well formed.\n')
+  expect(await send('/v1/servers', '{"addresses":[]}')).toBe('404 Unknown path. Send queries to /v1/show.\n')
+  expect(await send('/v1/show', 'x')).toBe('400 The query is malformed.\n')
   expect(await send('/v1/show', '{"question":"interfaces","args":{"state":{}}}')).toContain('400 ')
   expect(await send('/v1/show', '{"question":"../x","args":{}}')).toContain(
     '404 this server has nothing called',
   )
-  expect(await send('/v1/show', `{"table":"${'x'.repeat(70_000)}"`)).toBe('413 The question is too long.\n')
+  expect(await send('/v1/show', `{"table":"${'x'.repeat(70_000)}"`)).toBe('413 The query is too large.\n')
 
   // A replaced certificate is presented without a restart.
   const fingerprint = () => fetchFingerprint(server.address)

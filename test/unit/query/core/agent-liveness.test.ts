@@ -5,38 +5,38 @@ import { agent, HOUR, healthy, NOW, SECOND } from '../../../support/query/fake-r
 
 const silentFor = (ms: number) => agent('leaf01', { seen: NOW - ms })
 
-describe('the status of an agent', () => {
-  it('is Fresh while it is heard', () => {
+describe('agent liveness', () => {
+  it('is Fresh while heartbeats arrive', () => {
     expect(evaluateLiveness(silentFor(89 * SECOND), healthy, NOW)).toEqual({
       status: 'Fresh',
-      reason: 'heard 1m:29s ago',
+      reason: 'last heartbeat 1m:29s ago',
     })
   })
 
-  it('is Rotten after 90 s of silence while the servers could hear it', () => {
+  it('is Rotten after 90 s without a heartbeat while the cluster is writable', () => {
     expect(evaluateLiveness(silentFor(90 * SECOND), healthy, NOW)).toEqual({
       status: 'Rotten',
-      reason: 'not heard for 1m:30s',
+      reason: 'no heartbeat for 1m:30s',
     })
     expect(evaluateLiveness(agent('leaf01', { seen: 0 }), healthy, NOW)).toEqual({
       status: 'Rotten',
-      reason: 'never heard',
+      reason: 'no heartbeat ever received',
     })
   })
 
-  it('is Fresh where the master was heard of since, though its clock was set back', () => {
+  it("stays Fresh when the master's clock is set back", () => {
     const marked = { ...healthy, marks: 1000 }
-    const statusAfter = (marks: number) =>
-      evaluateLiveness(agent('leaf01', { seen: NOW - 120 * SECOND, heardAt: 1000 - marks }), marked, NOW)
+    const statusAfter = (heartbeats: number) =>
+      evaluateLiveness(agent('leaf01', { seen: NOW - 120 * SECOND, heardAt: 1000 - heartbeats }), marked, NOW)
         .status
     expect([0, 5, 6, 120].map(statusAfter)).toEqual(['Fresh', 'Fresh', 'Rotten', 'Rotten'])
-    // A mark and a heartbeat came between the reading of the marks and that of the agent.
+    // Both heartbeats arrived between reading the counter and reading the agent.
     expect(statusAfter(-1)).toBe('Fresh')
-    // A backup of another cluster, which had made more marks, was restored.
+    // A backup of another cluster with a higher counter was restored.
     expect(statusAfter(-100)).toBe('Rotten')
   })
 
-  it('is Rotten after three of its heartbeats, if those are rarer than 30 s', () => {
+  it('is Rotten after three missed heartbeats if the interval exceeds 30 s', () => {
     const rare = (ms: number) => agent('leaf01', { seen: NOW - ms }, { heartbeatMs: 300_000 })
     expect(evaluateLiveness(rare(899 * SECOND), healthy, NOW).status).toBe('Fresh')
     expect(evaluateLiveness(rare(900 * SECOND), healthy, NOW).status).toBe('Rotten')
@@ -44,33 +44,35 @@ describe('the status of an agent', () => {
     expect(evaluateLiveness(often, healthy, NOW).status).toBe('Fresh')
   })
 
-  it('is Waiting, not Rotten, while the servers have only just become able to hear it', () => {
+  it('is Waiting, not Rotten, just after the cluster becomes writable again', () => {
     const recovered = { ...healthy, writableSince: NOW - 20 * SECOND }
     expect(evaluateLiveness(silentFor(10 * 60 * SECOND), recovered, NOW)).toEqual({
       status: 'Waiting',
-      reason: 'not heard for 10m:0s, but the servers could take data only for 20s',
+      reason: 'no heartbeat for 10m:0s, but the cluster has only been accepting writes for 20s',
     })
     expect(evaluateLiveness(silentFor(10 * 60 * SECOND), recovered, NOW + 70 * SECOND).status).toBe('Waiting')
     const later = { ...recovered, markerTime: NOW + 70 * SECOND }
     expect(evaluateLiveness(silentFor(10 * 60 * SECOND), later, NOW + 70 * SECOND).status).toBe('Rotten')
   })
 
-  it('is Waiting while this copy is stale, unless the agent was rotten before', () => {
+  it('is Waiting while the replica is stale, unless it was already Rotten', () => {
     const stale = { ...healthy, markerTime: NOW - HOUR }
     expect(evaluateLiveness(silentFor(HOUR + 10 * SECOND), stale, NOW)).toMatchObject({
       status: 'Waiting',
-      reason: expect.stringContaining("this server's copy is behind or the servers cannot take data"),
+      reason: expect.stringContaining(
+        "this server's replica is stale, or the cluster is not accepting writes",
+      ),
     })
     expect(evaluateLiveness(silentFor(3 * HOUR), stale, NOW)).toEqual({
       status: 'Rotten',
-      reason: "not heard for 2h:0m:0s, as of this server's copy",
+      reason: "no heartbeat for 2h:0m:0s, as of the last update of this server's replica",
     })
   })
 
-  it('is never Rotten without 90 s in which it could have been heard', () => {
-    const past = fc.nat(500 * SECOND).map((ms) => NOW - ms)
+  it('is never Rotten unless the cluster has been writable for 90 s', () => {
+    const pastTime = fc.nat(500 * SECOND).map((ms) => NOW - ms)
     fc.assert(
-      fc.property(past, past, past, (seen, writableSince, markerTime) => {
+      fc.property(pastTime, pastTime, pastTime, (seen, writableSince, markerTime) => {
         const { status } = evaluateLiveness(agent('leaf01', { seen }), { writableSince, markerTime }, NOW)
         if (status === 'Rotten')
           expect(NOW - Math.max(seen, writableSince)).toBeGreaterThanOrEqual(90 * SECOND)

@@ -11,95 +11,98 @@ import { diffResults, WatchManager } from '../../../../src/query/rest/watch.ts'
 import { TestQueryServer } from '../../../support/rest.ts'
 import { until } from '../../../support/until.ts'
 
-type Answered = Readonly<Record<string, unknown>>
+type JsonResult = Readonly<Record<string, unknown>>
 
-/** What the server answers, or why it does not. */
-let now: Answered | Error
+/** The result that the server currently returns, or the error it fails with. */
+let currentResult: JsonResult | Error
 let tokens: Set<string>
-let door: TestQueryServer
+let server: TestQueryServer
 
 beforeAll(async () => {
-  door = new TestQueryServer({
+  server = new TestQueryServer({
     async show() {
-      if (now instanceof Error) throw now
-      return { status: 200, type: 'application/json', body: `${JSON.stringify(now, null, 4)}\n` }
+      if (currentResult instanceof Error) throw currentResult
+      return { status: 200, type: 'application/json', body: `${JSON.stringify(currentResult, null, 4)}\n` }
     },
     token: async (text) => (tokens.has(text) ? { name: text } : undefined),
     watches: new WatchManager(),
   })
-  await door.open()
+  await server.open()
 })
-afterAll(() => door.close())
+afterAll(() => server.close())
 beforeEach(() => {
-  now = { interfaces: [{ interface: 'swp1', state: 'up' }], truncatedResult: false }
+  currentResult = { interfaces: [{ interface: 'swp1', state: 'up' }], truncatedResult: false }
   tokens = new Set(['one', 'two'])
 })
 
 interface Event {
   readonly event: string
-  readonly data: Answered
+  readonly data: JsonResult
 }
 
-/** Somebody who follows an answer. */
-class Reader {
+/** A client of the event stream. */
+class StreamReader {
   readonly events: Event[] = []
   readonly response: IncomingMessage
   private rest = ''
 
   constructor(response: IncomingMessage) {
     this.response = response
-    response.setEncoding('utf8').on('data', (part) => {
-      const all = (this.rest + part).split('\n\n')
+    response.setEncoding('utf8').on('data', (chunk) => {
+      const all = (this.rest + chunk).split('\n\n')
       this.rest = all.pop()!
-      for (const one of all) {
-        const [, event = '', data = ''] = /^event: (\w+)\ndata: (.*)$/.exec(one) ?? []
+      for (const item of all) {
+        const [, event = '', data = ''] = /^event: (\w+)\ndata: (.*)$/.exec(item) ?? []
         if (event) this.events.push({ event, data: JSON.parse(data) })
       }
     })
   }
 
-  /** The answer with all that became of it. */
-  get known(): Answered {
+  /** The initial result with all changes applied. */
+  get merged(): JsonResult {
     return this.events
       .filter(({ event }) => event !== 'problem')
-      .reduce<Answered>((answer, { event, data }) => (event === 'answer' ? data : applied(answer, data)), {})
+      .reduce<JsonResult>(
+        (result, { event, data }) => (event === 'answer' ? data : applyChange(result, data)),
+        {},
+      )
   }
 }
 
-async function follow(query = 'question=interfaces', token = 'one'): Promise<Reader> {
-  const call = request({
-    ...{ host: door.address, port: SHOW_PORT, path: `/api/v1/stream?${query}`, agent: false },
+async function openStream(query = 'question=interfaces', token = 'one'): Promise<StreamReader> {
+  const outgoing = request({
+    ...{ host: server.address, port: SHOW_PORT, path: `/api/v1/stream?${query}`, agent: false },
     ...{ rejectUnauthorized: false, headers: { authorization: `Bearer ${token}` } },
   })
-  call.end()
-  const [response] = (await once(call, 'response')) as [IncomingMessage]
-  return new Reader(response)
+  outgoing.end()
+  const [response] = (await once(outgoing, 'response')) as [IncomingMessage]
+  return new StreamReader(response)
 }
 
-/** What docs/rest.md tells a program to do with a change. */
-function applied(answer: Answered, change: Answered): Answered {
-  const members = { ...answer }
+/** Applies a change event as docs/rest.md specifies. */
+function applyChange(result: JsonResult, change: JsonResult): JsonResult {
+  const members = { ...result }
   for (const [name, value] of Object.entries(change)) {
-    const { gone, new: come } = (value ?? {}) as { gone?: unknown[]; new?: unknown[] }
-    if (!gone || !come) {
+    const { gone, new: added } = (value ?? {}) as { gone?: unknown[]; new?: unknown[] }
+    if (!gone || !added) {
       members[name] = value
       continue
     }
-    const left = ((answer[name] ?? []) as unknown[]).map((one) => JSON.stringify(one))
-    for (const one of gone) left.splice(left.indexOf(JSON.stringify(one)), 1)
-    members[name] = [...left.map((one) => JSON.parse(one)), ...come]
+    const remaining = ((result[name] ?? []) as unknown[]).map((item) => JSON.stringify(item))
+    for (const item of gone) remaining.splice(remaining.indexOf(JSON.stringify(item)), 1)
+    members[name] = [...remaining.map((item) => JSON.parse(item)), ...added]
   }
   return members
 }
 
-it('tells an answer, and then what changes in it', async () => {
-  const reader = await follow()
+it('sends the initial result, then changes and problems', async () => {
+  const reader = await openStream()
   expect(reader.response.headers['content-type']).toBe('text/event-stream')
-  await until('the answer is there', () => reader.events.length === 1)
-  expect(reader.events).toEqual([{ event: 'answer', data: now }])
+  await until('the initial result arrives', () => reader.events.length === 1)
+  expect(reader.events).toEqual([{ event: 'answer', data: currentResult }])
   const lo = { interface: 'lo', state: 'up' }
-  now = { interfaces: [{ interface: 'swp1', state: 'down' }, lo], truncatedResult: true }
-  await until('the change is there', () => reader.events.length === 2)
+  currentResult = { interfaces: [{ interface: 'swp1', state: 'down' }, lo], truncatedResult: true }
+  await until('the change arrives', () => reader.events.length === 2)
   expect(reader.events[1]).toEqual({
     event: 'change',
     data: {
@@ -110,85 +113,88 @@ it('tells an answer, and then what changes in it', async () => {
       truncatedResult: true,
     },
   })
-  now = new Error('the Redis of this server cannot be asked')
-  await until('it says that there is none', () => reader.events.length === 3)
+  currentResult = new Error('cannot query the local Redis')
+  await until('the problem arrives', () => reader.events.length === 3)
   expect(reader.events[2]).toMatchObject({
     event: 'problem',
-    data: { status: 503, detail: 'the Redis of this server cannot be asked.' },
+    data: { status: 503, detail: 'cannot query the local Redis.' },
   })
-  now = { interfaces: [], truncatedResult: true }
-  await until('it goes on', () => reader.events.length === 4)
-  expect(reader.known).toEqual(now)
+  currentResult = { interfaces: [], truncatedResult: true }
+  await until('the stream recovers', () => reader.events.length === 4)
+  expect(reader.merged).toEqual(currentResult)
   reader.response.destroy()
 })
 
-it('ends with its token', async () => {
-  const reader = await follow()
+it('ends the stream when its token is deleted', async () => {
+  const reader = await openStream()
   const ended = once(reader.response, 'end')
   tokens.delete('one')
   await ended
 })
 
-it('who does not read is told of all changes as of one', async () => {
-  // Nothing of it is taken before it has a socket.
+it('merges the changes for a slow reader into one event', async () => {
+  // Nothing drains this response until it is given a socket.
   const response = new ServerResponse(new IncomingMessage(new Socket()))
   const long = (n: number) => ({ interfaces: [`${n}${'.'.repeat(100_000)}`] })
-  let asked = 0
-  const ask = async (): Promise<HttpReply> => {
-    const body = JSON.stringify(long(++asked))
+  let runCount = 0
+  const runQuery = async (): Promise<HttpReply> => {
+    const body = JSON.stringify(long(++runCount))
     return { status: 200, type: 'application/json', body }
   }
-  const [followed, quick] = [new WatchManager(), new Set<number>()]
-  followed.start({ clientId: 'slow', response, runQuery: ask, isAllowed: async () => true }, await ask())
+  const [watches, quick] = [new WatchManager(), new Set<number>()]
+  watches.start(
+    { clientId: 'slow', response, runQuery: runQuery, isAllowed: async () => true },
+    await runQuery(),
+  )
   const reading = new ServerResponse(new IncomingMessage(new Socket()))
   reading.assignSocket(new PassThrough().resume() as unknown as Socket)
   const count = async (): Promise<HttpReply> => {
     quick.add(quick.size)
     return { status: 200, type: 'application/json', body: `{"n":${quick.size}}` }
   }
-  followed.start(
+  watches.start(
     { clientId: 'quick', response: reading, runQuery: count, isAllowed: async () => true },
     await count(),
   )
-  await until('others are told three times', () => quick.size > 3)
-  expect(asked).toBe(1)
+  await until('the other watch is polled three times', () => quick.size > 3)
+  expect(runCount).toBe(1)
   const socket = new PassThrough({ highWaterMark: 2 ** 20 })
   let text = ''
-  socket.setEncoding('utf8').on('data', (part) => (text += part))
+  socket.setEncoding('utf8').on('data', (chunk) => (text += chunk))
   response.assignSocket(socket as unknown as Socket)
-  await until('it is told of the change', () => text.includes('event: change'))
-  expect(asked).toBe(2)
-  for (const one of [response, reading]) one.destroy()
+  await until('the slow reader gets the change', () => text.includes('event: change'))
+  expect(runCount).toBe(2)
+  for (const item of [response, reading]) item.destroy()
 })
 
-it('is for some at a time, and for what is so now', async () => {
-  const readers = await Promise.all(Array.from({ length: 4 }, () => follow()))
-  const refused = async (query?: string) => {
-    const { response } = await follow(query)
+it('limits the number of streams, and rejects history, SQL and oversized queries', async () => {
+  const readers = await Promise.all(Array.from({ length: 4 }, () => openStream()))
+  const getStatus = async (query?: string) => {
+    const { response } = await openStream(query)
     return response.statusCode
   }
-  expect(await refused()).toBe(503)
+  expect(await getStatus()).toBe(503)
   readers.pop()!.response.destroy()
-  await until('there is room again', async () => (await refused()) === 200)
-  expect(await refused('question=interfaces&around=1h')).toBe(400)
-  expect(await refused('question=query&sql=select+1')).toBe(400)
-  expect(await refused('question=isis')).toBe(404)
-  expect(await refused('')).toBe(404)
-  now = { interfaces: ['x'.repeat(5_000_000)] }
-  expect(await refused('question=interfaces&state=up')).toBe(400)
+  await until('a new stream is accepted', async () => (await getStatus()) === 200)
+  expect(await getStatus('question=interfaces&around=1h')).toBe(400)
+  expect(await getStatus('question=query&sql=select+1')).toBe(400)
+  expect(await getStatus('question=isis')).toBe(404)
+  expect(await getStatus('')).toBe(404)
+  currentResult = { interfaces: ['x'.repeat(5_000_000)] }
+  expect(await getStatus('question=interfaces&state=up')).toBe(400)
   for (const { response } of readers) response.destroy()
 })
 
-it('a change makes of one answer the next', () => {
-  const answers = fc.dictionary(fc.constantFrom('a', 'b'), fc.array(fc.constantFrom(1, 'x', { y: null })))
-  const sorted = (answer: Answered) =>
-    Object.entries(answer)
+it('applying a diff to one result yields the next', () => {
+  const results = fc.dictionary(fc.constantFrom('a', 'b'), fc.array(fc.constantFrom(1, 'x', { y: null })))
+  const sorted = (result: JsonResult) =>
+    Object.entries(result)
       .filter(([, list]) => (list as unknown[]).length > 0)
-      .map(([name, list]) => [name, (list as unknown[]).map((one) => JSON.stringify(one)).sort()])
+      .map(([name, list]) => [name, (list as unknown[]).map((item) => JSON.stringify(item)).sort()])
       .sort()
   fc.assert(
-    fc.property(answers, answers, (before, after) => {
-      expect(sorted(applied(before, diffResults(before, after)))).toEqual(sorted(after))
+    fc.property(results, results, (before, after) => {
+      expect(sorted(applyChange(before, diffResults(before, after)))).toEqual(sorted(after))
     }),
   )
 })

@@ -7,45 +7,45 @@ import { agent, FakeReader, HOUR, NOW, SECOND, show, stored } from '../../../sup
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 /*
- * Any host on the network may push what it likes as rows, a megabyte each: what it costs to answer may not
- * grow with the square of that.
+ * Any host can push arbitrary rows of up to 1 MB each. Query cost must not grow quadratically with their
+ * size.
  */
 
-/** To be looked through for each of its parts, either takes minutes. A row may have a million letters. */
+/** A quadratic scan of either value would take minutes. */
 const long = `${'.'.repeat(500_000)}x`
-const listOf = (letter: string) => Array.from({ length: 100_000 }, (_, i) => `${letter}${i}`)
-const [list, other] = [listOf('a'), listOf('b')]
+const buildList = (letter: string) => Array.from({ length: 100_000 }, (_, i) => `${letter}${i}`)
+const [list, other] = [buildList('a'), buildList('b')]
 
-/** Of the processor, in milliseconds, and not by the clock: the machine may be busy with something else. */
-async function costOf(work: () => unknown): Promise<number> {
+/** Returns CPU time in ms. Wall time is unreliable on a busy machine. */
+async function measureCpuMs(work: () => unknown): Promise<number> {
   const start = process.cpuUsage()
   await work()
   return process.cpuUsage(start).user / 1000
 }
-const MOST_MS = 10_000
+const MAX_CPU_MS = 10_000
 
-/** A row with the same in all fields. */
-const rowOf = (fields: readonly string[], value: string | readonly string[]): Row =>
+/** Builds a row with the same value in every field. */
+const buildRow = (fields: readonly string[], value: string | readonly string[]): Row =>
   Object.fromEntries(fields.map((field) => [field, value]))
-/** Rows in which each field in turn is of this kind. */
+/** Builds one row per field, with the value in that field. */
 const rowsWith = (fields: readonly string[], value: readonly string[]): Row[] =>
-  fields.map((field) => ({ ...rowOf(fields, 'x'), [field]: value }))
+  fields.map((field) => ({ ...buildRow(fields, 'x'), [field]: value }))
 
 const leaves = Array.from({ length: 20 }, (_, i) => `leaf${i}`)
 const agents = ['rogue', ...leaves].map((name) => agent(name))
 
-/** Beside what `rogue` has pushed 2,000 rows of others in each table. */
+/** Builds a store with the rows of `rogue` and 2,000 normal rows in each table. */
 function reader(rogue: (fields: readonly string[]) => readonly Row[]): FakeReader {
   const rows = tables.map(({ name, fields }): [string, StoredRow[]] => {
-    const usual = rowOf(fields, 'x')
+    const usual = buildRow(fields, 'x')
     const others = leaves.flatMap((host) => Array.from({ length: 100 }, () => stored(host, usual)))
     return [name, [...rogue(fields).map((row) => stored('rogue', row)), ...others]]
   })
   return new FakeReader(agents, Object.fromEntries(rows))
 }
 
-/** Those that need neither the past nor the statistics. */
-const asked = [...queryHandlers.keys()].filter(
+/** The queries that need neither history nor statistics. */
+const queryNames = [...queryHandlers.keys()].filter(
   (name) => !/^(changes|events|.*-history|diff|past|retention|interface-stats|notifications)$/.test(name),
 )
 const args: Readonly<Record<string, QueryParams['args']>> = {
@@ -54,18 +54,18 @@ const args: Readonly<Record<string, QueryParams['args']>> = {
   'query-fields': { table: 'bgp' },
 }
 
-it.each(asked)('%s is answered beside rows of a megabyte, and shows the others', async (question) => {
-  const withThem = reader((fields) => [rowOf(fields, long), rowOf(fields, list)])
-  const answers: string[] = []
-  const cost = await costOf(async () => {
-    answers.push((await show({ question, args: args[question] ?? {} }, withThem, NOW)).body)
+it.each(queryNames)('%s stays fast with 1 MB rows, and still shows the other hosts', async (question) => {
+  const hostileReader = reader((fields) => [buildRow(fields, long), buildRow(fields, list)])
+  const results: string[] = []
+  const cost = await measureCpuMs(async () => {
+    results.push((await show({ question, args: args[question] ?? {} }, hostileReader, NOW)).body)
   })
-  expect(cost).toBeLessThan(MOST_MS)
-  expect(answers[0]!.length).toBeLessThan(100_000_000)
-  if (['interfaces', 'bgp', 'lldp', 'services'].includes(question)) expect(answers[0]).toMatch(/^leaf19 /m)
+  expect(cost).toBeLessThan(MAX_CPU_MS)
+  expect(results[0]!.length).toBeLessThan(100_000_000)
+  if (['interfaces', 'bgp', 'lldp', 'services'].includes(question)) expect(results[0]).toMatch(/^leaf19 /m)
 })
 
-it('checks judge the others beside a host with as many rows as it may have', async () => {
+it('checks stay fast when one host has the maximum number of rows', async () => {
   const row = (i: number): Row => ({
     ...{ interface: `swp${i}`, type: 'bridge', master: 'swp1', parent: 'swp1', macAddress: 'a', mtu: i },
     ...{ peerHostname: 'rogue', peerInterface: `swp${i}`, address: '10.0.0.1/24', vrf: 'default' },
@@ -73,18 +73,18 @@ it('checks judge the others beside a host with as many rows as it may have', asy
     ...{ routerId: 'a', state: 'up' },
   })
   const rows = Array.from({ length: 10_000 }, (_, i) => row(i))
-  const answers: string[] = []
+  const results: string[] = []
   for (const pushed of [rows, [...rows, row(0)]])
     expect(
-      await costOf(async () => {
+      await measureCpuMs(async () => {
         const { body } = await show(
           { question: 'check-all', args: {} },
           reader(() => pushed),
           NOW,
         )
-        answers.push(body)
+        results.push(body)
       }),
-    ).toBeLessThan(2 * MOST_MS)
+    ).toBeLessThan(2 * MAX_CPU_MS)
   const { body } = await show(
     { question: 'check-mtu', args: {} },
     reader(() => [...rows, row(0)]),
@@ -93,22 +93,22 @@ it('checks judge the others beside a host with as many rows as it may have', asy
   expect(body).toMatch(/^rogue +.*it has more rows of lldp than are looked through/m)
 })
 
-it('what changed is told beside a row whose lists were exchanged', async () => {
-  const past = new HistoryFixture(NOW - 5 * HOUR)
-  onTestFinished(() => past.close())
+it('changes and diff stay fast when a huge list is replaced', async () => {
+  const history = new HistoryFixture(NOW - 5 * HOUR)
+  onTestFinished(() => history.close())
   const vni = (replicationList: readonly string[]) => ({
     vxlan: { vni: 10, interface: 'vni10', protocol: 'evpn', vtepIp: '10.0.0.1', vlan: 10, replicationList },
   })
-  past.add(NOW - 4 * HOUR, 'rogue', vni(list))
-  past.add(NOW - 20 * SECOND, 'rogue', vni(other))
-  past.add(NOW - 10 * SECOND, 'leaf01', vni([]))
+  history.add(NOW - 4 * HOUR, 'rogue', vni(list))
+  history.add(NOW - 20 * SECOND, 'rogue', vni(other))
+  history.add(NOW - 10 * SECOND, 'leaf01', vni([]))
   for (const question of ['changes', 'diff'])
     expect(
-      await costOf(async () => {
+      await measureCpuMs(async () => {
         const times = { 'text-time': '1h', 'text-endtime': 'now' }
-        expect((await past.query({ question, args: times })).body).toMatch(/leaf01 /)
+        expect((await history.query({ question, args: times })).body).toMatch(/leaf01 /)
       }),
-    ).toBeLessThan(MOST_MS)
+    ).toBeLessThan(MAX_CPU_MS)
 })
 
 it.each(
@@ -119,10 +119,10 @@ it.each(
       fields,
       happening: toEvent!,
     })),
-)('the notifier is not held up by rows of $name', async ({ fields, happening }) => {
+)('event generation stays fast with huge $name rows', async ({ fields, happening: buildEvent }) => {
   const [before, after] = [rowsWith(fields, list), rowsWith(fields, other)]
-  const cost = await costOf(() => {
-    for (const [i, row] of before.entries()) happening({ hostname: 'rogue', before: row, after: after[i]! })
+  const cost = await measureCpuMs(() => {
+    for (const [i, row] of before.entries()) buildEvent({ hostname: 'rogue', before: row, after: after[i]! })
   })
-  expect(cost).toBeLessThan(MOST_MS)
+  expect(cost).toBeLessThan(MAX_CPU_MS)
 })

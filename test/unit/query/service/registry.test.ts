@@ -13,18 +13,18 @@ import { queryHandlers } from '../../../../src/query/service/registry.ts'
 import { createQueryRpcListener, type QueryRpcDeps } from '../../../../src/query/service/rpc-handler.ts'
 import { tables } from '../../../../src/tables/index.ts'
 
-it('every line that can be typed has its question, under a name of its own', () => {
-  const lines = listQuerySpecs(tables)
-  expect(new Set(lines.map(({ name }) => name)).size).toBe(lines.length)
-  for (const line of lines) {
-    expect(line.name).toMatch(/^[a-z][a-z0-9-]*$/)
-    expect(queryHandlers.get(line.name)?.command?.line).toBe(line)
+it('every query spec has a handler and a unique name', () => {
+  const specs = listQuerySpecs(tables)
+  expect(new Set(specs.map(({ name }) => name)).size).toBe(specs.length)
+  for (const spec of specs) {
+    expect(spec.name).toMatch(/^[a-z][a-z0-9-]*$/)
+    expect(queryHandlers.get(spec.name)?.command?.line).toBe(spec)
   }
-  expect(queryHandlers.size).toBe(lines.length + 1)
+  expect(queryHandlers.size).toBe(specs.length + 1)
 })
 
-/** Asks a netqd that answers so. */
-async function asks(show: QueryRpcDeps['show'], body: object, headers = {}): Promise<Response> {
+/** Posts a query to an RPC listener that is backed by `show`. */
+async function post(show: QueryRpcDeps['show'], body: object, headers = {}): Promise<Response> {
   const listener = createQueryRpcListener({
     show,
     log: createLog('netqd', 'error'),
@@ -37,28 +37,28 @@ async function asks(show: QueryRpcDeps['show'], body: object, headers = {}): Pro
   return fetch(url, { method: 'POST', body: JSON.stringify(body), headers })
 }
 
-/** What netqd takes a body for. */
-async function takenFor(body: object): Promise<ShowRequest | undefined> {
-  let taken: ShowRequest | undefined
+/** Returns the query that netqd parses from a request body. */
+async function parseAsNetqd(body: object): Promise<ShowRequest | undefined> {
+  let parsed: ShowRequest | undefined
   const show = async (request: ShowRequest) => {
-    taken = request
+    parsed = request
     return { status: 200, type: 'text/plain', body: 'yes' }
   }
-  await (await asks(show, body)).text()
-  return taken
+  await (await post(show, body)).text()
+  return parsed
 }
 
-it('what is refused has its code, and a former version finds the sentence alone', async () => {
+it('sends an error as a problem document, or as plain text to an older client', async () => {
   const reason = apiErrors.create('no-time', { word: 'soon' })
-  const refuse = () => Promise.reject(new ApiError(reason))
+  const reject = () => Promise.reject(new ApiError(reason))
   const question = { question: 'agents', args: {} }
-  const now = await asks(refuse, question, { accept: PROBLEM_CONTENT_TYPE })
+  const now = await post(reject, question, { accept: PROBLEM_CONTENT_TYPE })
   expect([now.status, now.headers.get('content-type')]).toEqual([400, PROBLEM_CONTENT_TYPE])
   const detail = `${apiErrors.format(reason)}.`
   expect(await now.json()).toMatchObject({ status: 400, ...reason, detail })
-  const former = await asks(refuse, question)
-  expect([former.status, former.headers.get('content-type')]).toEqual([400, 'text/plain'])
-  expect(await former.text()).toBe(`${detail}\n`)
+  const legacy = await post(reject, question)
+  expect([legacy.status, legacy.headers.get('content-type')]).toEqual([400, 'text/plain'])
+  expect(await legacy.text()).toBe(`${detail}\n`)
 })
 
 it.each([
@@ -69,34 +69,34 @@ it.each([
   [{ table: 'route', show: 0 }, 'ip-routes'],
   [{ table: 'mac', show: 0 }, 'macs'],
   [{ table: 'interface-stats', show: 0 }, 'interface-stats'],
-  // What it never had, and what is no index.
+  // An index out of range, and a table name that is an Object property.
   [{ table: 'link', show: 7 }, 'link'],
   [{ table: 'constructor', show: 0 }, 'constructor'],
-])('a node of build f0105f5 that asks %j is answered: %s', async (former, question) => {
+])('maps the legacy request %j from build f0105f5 to %s', async (legacy, question) => {
   const rest = { hostname: 'leaf*', args: { state: 'up', json: true } }
-  expect(await takenFor({ ...former, ...rest })).toEqual({ question, ...rest })
+  expect(await parseAsNetqd({ ...legacy, ...rest })).toEqual({ question, ...rest })
 })
 
-it('a node of build f0105f5 has its names completed', async () => {
+it('maps a legacy completion request from build f0105f5', async () => {
   const args = { prefix: 'sw', of: 'port', argument: 'physical-port' }
-  expect(await takenFor({ table: 'names', show: 0, args })).toEqual({
+  expect(await parseAsNetqd({ table: 'names', show: 0, args })).toEqual({
     question: 'names',
     args: { ...args, of: 'interfaces-physical' },
   })
 })
 
-it('a server of build f0105f5 is asked as it knows the question, and so is one of today', async () => {
-  const known = []
+it('sends each query in a form that both build f0105f5 and the current release understand', async () => {
+  const legacyNames = []
   for (const question of queryHandlers.keys()) {
     const request = { question, args: {} }
-    const { question: _, ...former } = addLegacyFields(request) as unknown as Record<string, unknown>
-    expect(await takenFor(addLegacyFields(request))).toEqual(request)
-    // What it did not have is asked by its name only, and refused there.
-    if (!('table' in former)) continue
-    // All that its netqd reads: a table and the place of a show in the list.
-    expect(former).toMatchObject({ table: expect.any(String), show: expect.any(Number) })
-    expect(await takenFor(former)).toEqual(request)
-    known.push(question)
+    const { question: _, ...legacy } = addLegacyFields(request) as unknown as Record<string, unknown>
+    expect(await parseAsNetqd(addLegacyFields(request))).toEqual(request)
+    // A query that the old build lacks is sent by name only, and rejected there.
+    if (!('table' in legacy)) continue
+    // The old netqd reads only a table name and an index into its queries.
+    expect(legacy).toMatchObject({ table: expect.any(String), show: expect.any(Number) })
+    expect(await parseAsNetqd(legacy)).toEqual(request)
+    legacyNames.push(question)
   }
-  expect(known).toHaveLength(19)
+  expect(legacyNames).toHaveLength(19)
 })

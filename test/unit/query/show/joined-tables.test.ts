@@ -15,10 +15,10 @@ const reader = () =>
       stored('leaf02', prefixes('swp52', '9/-/-'), NOW - SECOND),
     ],
   })
-const ask = (args: Record<string, string | true>) => show({ question: 'bgp', args }, reader(), NOW)
+const runQuery = (args: Record<string, string | true>) => show({ question: 'bgp', args }, reader(), NOW)
 
-it('BGP sessions are shown with their prefixes, which do not make them newer', async () => {
-  expect((await ask({})).body.split('\n').map((line) => line.split(/ {2,}/))).toEqual([
+it('joins BGP sessions with their prefix counts without affecting Last Changed', async () => {
+  expect((await runQuery({})).body.split('\n').map((line) => line.split(/ {2,}/))).toEqual([
     ['Matching bgp records:'],
     ['Hostname', 'Neighbor', 'VRF', 'ASN', 'Peer ASN', 'PfxRx', 'Last Changed'],
     expect.anything(),
@@ -29,8 +29,8 @@ it('BGP sessions are shown with their prefixes, which do not make them newer', a
   ])
 })
 
-it('in JSON they have the fields of both', async () => {
-  const { bgp } = JSON.parse((await ask({ json: true, 'bgp-session': 'swp51' })).body)
+it('includes the fields of both tables in JSON', async () => {
+  const { bgp } = JSON.parse((await runQuery({ json: true, 'bgp-session': 'swp51' })).body)
   expect(bgp[0]).toEqual({
     hostname: 'leaf01',
     ...session,

@@ -19,36 +19,41 @@ import { captured, handwritten } from '../../../support/tables/fixtures.ts'
 const interfaces = findTable('link')!.parse([handwritten('addr'), handwritten('vlan')])
 const uplinks = interfaces.filter((row) => ['swp1', 'swp2', 'swp10'].includes(String(row.interface)))
 
-function rowsOf(hostname: string, rows: readonly Row[] = uplinks, agentTime?: number, serverTime?: number) {
+function storedRows(
+  hostname: string,
+  rows: readonly Row[] = uplinks,
+  agentTime?: number,
+  serverTime?: number,
+) {
   return rows.map((row) => stored(hostname, row, agentTime, serverTime))
 }
 
-function request(changed: Partial<ShowRequest> = {}): ShowRequest {
-  return { question: 'interfaces', args: {}, ...changed }
+function request(overrides: Partial<ShowRequest> = {}): ShowRequest {
+  return { question: 'interfaces', args: {}, ...overrides }
 }
 
-async function text(reader: FakeReader, changed: Partial<ShowRequest> = {}, now = NOW): Promise<string> {
-  const answer = await show(request(changed), reader, now)
-  expect(answer.type).toBe('text')
-  // As on a terminal, where the notes come first, on the standard error.
-  return [...answer.warnings.map((note) => `${queryWarnings.format(note)}\n`), answer.body].join('')
+async function text(reader: FakeReader, overrides: Partial<ShowRequest> = {}, now = NOW): Promise<string> {
+  const result = await show(request(overrides), reader, now)
+  expect(result.type).toBe('text')
+  // As on a terminal, where the warnings come first, on stderr.
+  return [...result.warnings.map((warning) => `${queryWarnings.format(warning)}\n`), result.body].join('')
 }
 
-async function json(reader: FakeReader, changed: Partial<ShowRequest> = {}, now = NOW) {
-  const answer = await show(request({ ...changed, args: { ...changed.args, json: true } }), reader, now)
-  expect(answer.type).toBe('json')
-  const value = JSON.parse(answer.body)
-  expect(value.notes ?? []).toEqual(answer.warnings.map(queryWarnings.toMessage))
+async function json(reader: FakeReader, overrides: Partial<ShowRequest> = {}, now = NOW) {
+  const result = await show(request({ ...overrides, args: { ...overrides.args, json: true } }), reader, now)
+  expect(result.type).toBe('json')
+  const value = JSON.parse(result.body)
+  expect(value.notes ?? []).toEqual(result.warnings.map(queryWarnings.toMessage))
   return value
 }
 
 const fabric = () =>
   new FakeReader([agent('leaf10'), agent('leaf2'), agent('spine01')], {
-    link: [...rowsOf('spine01'), ...rowsOf('leaf10'), ...rowsOf('leaf2')],
+    link: [...storedRows('spine01'), ...storedRows('leaf10'), ...storedRows('leaf2')],
   })
 
-describe('show', () => {
-  it('prints a table in natural order of hosts and interfaces', async () => {
+describe('the show command', () => {
+  it('sorts rows by host and interface in natural order', async () => {
     expect(await text(fabric(), { hostname: 'leaf*' })).toBe(
       [
         'Matching link records:',
@@ -65,9 +70,9 @@ describe('show', () => {
     )
   })
 
-  it('shows the other rows when a row has not what its table says', async () => {
+  it('shows the other rows when one does not match its schema', async () => {
     const reader = new FakeReader([agent('leaf01')], {
-      link: [stored('leaf01', { interface: 'swp1', members: 5, vlans: null }), ...rowsOf('leaf01')],
+      link: [stored('leaf01', { interface: 'swp1', members: 5, vlans: null }), ...storedRows('leaf01')],
     })
     const lines = (await text(reader)).split('\n')
     expect(lines.find((line) => line.includes('swp2'))).toContain('Admin: down, MTU: 1500')
@@ -75,21 +80,21 @@ describe('show', () => {
     expect((await json(reader)).link).toHaveLength(4)
   })
 
-  it('names a row that cannot be looked into, and shows the others', async () => {
+  it('warns about a row that breaks the filter, and shows the others', async () => {
     const reader = new FakeReader([agent('leaf01')], {
       vlan: [
         stored('leaf01', { interface: 'bad', vlans: 'none' }),
         stored('leaf01', { interface: 'bridge', vlans: ['10-20'], svis: [], ports: ['swp1 10'] }),
       ],
     })
-    const shown = await text(reader, { question: 'vlan-ports', args: { '1-4096': '10' } })
-    expect(shown).toMatch(
+    const output = await text(reader, { question: 'vlan-ports', args: { '1-4096': '10' } })
+    expect(output).toMatch(
       /^UNREADABLE: 1 row of leaf01: what was sent as a row is none, and is not shown\.\n/,
     )
-    expect(shown).toMatch(/\nleaf01 +bridge +10 +swp1 +no +/)
+    expect(output).toMatch(/\nleaf01 +bridge +10 +swp1 +no +/)
   })
 
-  it('says where the store holds what is no row', async () => {
+  it('warns about hosts with malformed rows', async () => {
     const reader = fabric()
     expect(await text(reader)).not.toContain('UNREADABLE')
     reader.malformedRowHosts = ['leaf2', 'leaf2', 'leaf\u001b10']
@@ -100,18 +105,18 @@ describe('show', () => {
     expect(await text(reader)).toMatch(/^UNREADABLE: .* of leaf4, and those of 4 more hosts: /)
   })
 
-  it('names a host for whose rows there is no room, and shows the others', async () => {
+  it('warns about a host whose rows exceed the size limit, and shows the others', async () => {
     const reader = fabric()
     reader.oversizedHosts = ['leaf2']
-    const shown = await text(reader)
-    expect(shown).toMatch(
+    const output = await text(reader)
+    expect(output).toMatch(
       /^INCOMPLETE: leaf2: more rows than one answer has room for: not all are shown\. Ask for one host alone\.\n/,
     )
-    expect(shown).toMatch(/^leaf10 /m)
+    expect(output).toMatch(/^leaf10 /m)
     expect(await json(reader)).toMatchObject({ truncatedResult: true, notes: [{ code: 'no-room' }] })
   })
 
-  it('says whose rows are missing where others tell who a neighbor is, and reads them once', async () => {
+  it('reads all hosts once to resolve neighbors, and warns if some rows are missing', async () => {
     const session = (id: string, neighbor: string) => ({
       ...{ interface: 'swp1', daemon: 'ospfd', state: 'Full', area: '0.0.0.0', routerId: `10.0.0.${id}` },
       ...{ address: `10.1.0.${id}`, neighbors: [`10.0.0.${neighbor}`], neighborStates: ['Full'] },
@@ -120,22 +125,22 @@ describe('show', () => {
     const reader = new FakeReader([agent('leaf01'), agent('spine01')], {
       ospf: [stored('leaf01', session('1', '2')), stored('spine01', session('2', '1'))],
     })
-    const asked = { question: 'ospf', hostname: 'leaf01' } as const
-    expect(await text(reader, asked)).toMatch(/^leaf01 .* Full +spine01 +swp1 /m)
+    const ospfQuery = { question: 'ospf', hostname: 'leaf01' } as const
+    expect(await text(reader, ospfQuery)).toMatch(/^leaf01 .* Full +spine01 +swp1 /m)
     expect(reader.requestedHosts).toEqual(['leaf01', 'spine01'])
     reader.oversizedHosts = ['spine01']
-    expect(await text(reader, asked)).toMatch(
+    expect(await text(reader, ospfQuery)).toMatch(
       /^INCOMPLETE: spine01: .*\n(.*\n)*leaf01 .* Full +10\.0\.0\.2 +- /,
     )
   })
 
-  it('reads only the rows of the hosts that were asked for', async () => {
+  it('reads only the rows of the selected hosts', async () => {
     const reader = fabric()
     await text(reader, { hostname: 'leaf2' })
     expect(reader.requestedHosts).toEqual(['leaf2'])
   })
 
-  it('counts', async () => {
+  it('counts the matching rows', async () => {
     expect(await text(fabric(), { args: { count: true } })).toBe('Count of matching link records: 9\n')
     expect(await json(fabric(), { args: { count: true, state: 'up' } })).toEqual({
       count: 3,
@@ -143,7 +148,7 @@ describe('show', () => {
     })
   })
 
-  it('says that nothing was found, and whether there is such a host at all', async () => {
+  it('distinguishes an empty result from an unknown host', async () => {
     expect(await text(fabric(), { args: { state: 'dormant' } })).toBe('No matching link records found\n')
     expect(await text(fabric(), { args: { 'remote-interface': 'swp1*', state: 'up' } })).toContain('leaf10')
     expect(await text(fabric(), { hostname: 'leaf3' })).toBe(
@@ -151,7 +156,7 @@ describe('show', () => {
     )
   })
 
-  it('says what of the question is not known at all, in text and JSON', async () => {
+  it('warns about argument values that exist nowhere, in text and JSON', async () => {
     const nothing = 'No matching link records found\n'
     expect(await text(fabric(), { args: { 'remote-interface': 'swp99' } })).toBe(
       `UNKNOWN: none of these hosts has the interface swp99; there are: swp1, swp2, swp10.\n${nothing}`,
@@ -177,15 +182,15 @@ describe('show', () => {
       'UNKNOWN: none of these hosts has the neighbor swp5; there are: swp51.\n',
     )
     expect(await text(bgp, { question: 'bgp', args: { 'bgp-session': 'swp*' } })).toMatch(/^Matching bgp/)
-    // Hosts that have told nothing yet lack nothing.
+    // Nothing is reported as missing on hosts that have no rows yet.
     expect(await text(new FakeReader([agent('leaf01')]), { args: { 'remote-interface': 'swp1' } })).toBe(
       nothing,
     )
   })
 
-  it('gives JSON with what is on the screen, times in seconds', async () => {
-    const answer = await json(fabric(), { hostname: 'leaf2', args: { 'remote-interface': 'swp2' } })
-    expect(answer).toEqual({
+  it('includes the displayed columns in JSON, with times in seconds', async () => {
+    const result = await json(fabric(), { hostname: 'leaf2', args: { 'remote-interface': 'swp2' } })
+    expect(result).toEqual({
       link: [
         {
           hostname: 'leaf2',
@@ -198,7 +203,7 @@ describe('show', () => {
     })
   })
 
-  it('refuses in one sentence what it cannot answer', async () => {
+  it('rejects an unknown query and an invalid argument', async () => {
     const unknown = show(request({ question: 'isis' }), fabric(), NOW)
     await expect(unknown).rejects.toMatchObject({ reason: { code: 'unknown-question' } })
     await expect(unknown).rejects.toThrow(
@@ -208,7 +213,7 @@ describe('show', () => {
     await expect(show(wrong, fabric(), NOW)).rejects.toThrow('"10.0.0.300" is not an IPv4 address')
   })
 
-  it('answers for 200,000 rows of 100 hosts within seconds', async () => {
+  it('renders 200,000 rows from 100 hosts within seconds', async () => {
     const routes = findTable('route')!.parse([captured('route4'), '[]', captured('addr')])
     const hosts = Array.from({ length: 100 }, (_, i) => `leaf${i}`)
     const rows = hosts.flatMap((host) =>
@@ -223,35 +228,35 @@ describe('show', () => {
     const start = process.cpuUsage()
     const all = await text(reader, { question: 'ip-routes' })
     expect(all.split('\n')).toHaveLength(200_004)
-    // Of the processor, not by the clock: the machine may be busy with something else.
+    // Measure CPU time, because wall time is unreliable on a busy machine.
     expect(process.cpuUsage(start).user / 1000).toBeLessThan(15_000)
   })
 })
 
-describe('Last Changed', () => {
+describe('the Last Changed column', () => {
   const ages = async (skew: number, agentTime: number, serverTime: number) => {
     const reader = new FakeReader([agent('leaf01', { skew })], {
-      link: rowsOf('leaf01', uplinks.slice(0, 1), agentTime, serverTime),
+      link: storedRows('leaf01', uplinks.slice(0, 1), agentTime, serverTime),
     })
     return (await text(reader)).trimEnd().split('\n').at(-1)!.split('  ').at(-1)!.trim()
   }
 
-  it('is when it happened, not when the servers were told after an outage', async () => {
+  it('uses the time of the change, not of its delivery after an outage', async () => {
     expect(await ages(0, NOW - HOUR, NOW - SECOND)).toBe('1h:0m:0s')
   })
 
-  it('79: is the same however wrong the clock of the agent has become since', async () => {
+  it('case 79: is unaffected by later clock skew on the agent', async () => {
     expect(await ages(2 * HOUR, NOW - 60 * SECOND, NOW - 60 * SECOND)).toBe('1m:0s')
     expect(await ages(-2 * HOUR, NOW - 60 * SECOND, NOW - 59 * SECOND)).toBe('1m:0s')
   })
 })
 
-describe('what an operator must know before believing the answer', () => {
-  it('says first that this copy is stale, and how old it is', async () => {
+describe('warnings', () => {
+  it('reports a stale replica and its age first', async () => {
     const stale = { ...healthy, markerTime: NOW - 850 * SECOND }
     const reader = new FakeReader(
       [agent('leaf01', { seen: NOW - 860 * SECOND })],
-      { link: rowsOf('leaf01') },
+      { link: storedRows('leaf01') },
       stale,
     )
     const [first, second] = (await text(reader)).split('\n')
@@ -264,18 +269,20 @@ describe('what an operator must know before believing the answer', () => {
     expect((await text(reader, { args: { count: true } })).split('\n')[0]).toBe(first)
   })
 
-  it('does not say of the master that nothing reaches it from the master', async () => {
+  it('reports a master without writes as such, not as a stale replica', async () => {
     const silent = { ...healthy, markerTime: NOW - 65 * SECOND, isMaster: true }
-    const note = (await text(new FakeReader([agent('leaf01')], {}, silent))).split('\n')[0]
-    expect(note).toMatch(/^NO WRITES: this server is the master, and has taken no write for 1m:5s: /)
-    const begun = { markerTime: 0, writableSince: 0, isMaster: true }
-    expect(await text(new FakeReader([], {}, begun))).toMatch(/^NO WRITES: .* has taken no write yet: /)
+    const warning = (await text(new FakeReader([agent('leaf01')], {}, silent))).split('\n')[0]
+    expect(warning).toMatch(/^NO WRITES: this server is the master, and has taken no write for 1m:5s: /)
+    const neverWritten = { markerTime: 0, writableSince: 0, isMaster: true }
+    expect(await text(new FakeReader([], {}, neverWritten))).toMatch(
+      /^NO WRITES: .* has taken no write yet: /,
+    )
     expect(await text(new FakeReader([agent('leaf01')], {}, { ...healthy, isMaster: true }))).not.toMatch(
       /^NO/,
     )
   })
 
-  it('does not take a server that never had a copy for an empty network', async () => {
+  it('does not present a server that never synced as an empty network', async () => {
     const reader = new FakeReader([], {}, { markerTime: 0, writableSince: 0 })
     expect(await text(reader)).toMatch(
       /^STALE: this server has never had the master's data;.*\nNo matching link/,
@@ -283,22 +290,22 @@ describe('what an operator must know before believing the answer', () => {
     expect(await json(reader)).toMatchObject({ staleSeconds: null })
   })
 
-  it('does not take a server to which nobody reports for an empty network', async () => {
+  it('does not present a server without agents as an empty network', async () => {
     const replaced = new FakeReader([])
     expect(await text(replaced)).toMatch(/^NO AGENTS: none has reported to this server, .*\nNo matching link/)
     expect(await text(fabric(), { args: { state: 'dormant' } })).toMatch(/^No matching link/)
   })
 
-  it('says that its own clock is behind', async () => {
+  it('reports that the local clock is behind', async () => {
     const reader = new FakeReader([agent('leaf01')], {}, { ...healthy, markerTime: NOW + 65 * SECOND })
     expect(await text(reader)).toContain("CLOCK: this server's clock is 1m:5s behind the master's")
   })
 
-  it("names the hosts whose rows are from before their agent's silence", async () => {
+  it('lists the Rotten hosts, whose rows are stale', async () => {
     const rotten = ['leaf1', 'leaf2', 'leaf3', 'leaf4', 'leaf5', 'leaf6'].map((name) =>
       agent(name, { seen: NOW - 850 * SECOND }),
     )
-    const reader = new FakeReader([...rotten, agent('leaf7')], { link: rowsOf('leaf7') })
+    const reader = new FakeReader([...rotten, agent('leaf7')], { link: storedRows('leaf7') })
     expect((await text(reader)).split('\n')[0]).toBe(
       'ROTTEN: not heard from leaf1 (14m:10s), leaf2 (14m:10s), leaf3 (14m:10s), leaf4 (14m:10s), leaf5 (14m:10s), ' +
         'and 1 more; what is shown of them is from before.',
@@ -307,7 +314,7 @@ describe('what an operator must know before believing the answer', () => {
     expect(await json(reader, { hostname: 'leaf7' })).not.toHaveProperty('notes')
   })
 
-  it('warns of wrong clocks', async () => {
+  it('reports clock skew on agents', async () => {
     const reader = new FakeReader([agent('leaf01', { skew: 6 * SECOND }), agent('leaf02', { skew: -HOUR })])
     for (const question of ['agents', 'interfaces'])
       expect(await text(reader, { question })).toMatch(
@@ -317,14 +324,14 @@ describe('what an operator must know before believing the answer', () => {
   })
 })
 
-describe('show agents', () => {
+describe('the show agents command', () => {
   const reader = new FakeReader([
     agent('leaf01'),
     agent('leaf02', { seen: NOW - HOUR }, { ntpSync: false }),
     agent('leaf03', { initialized: 0 }, { version: '', systemStart: 0, agentStart: 0 }),
   ])
 
-  it('prints who is heard, with the uptimes as of then', async () => {
+  it('prints the status of each agent, with uptimes as of its last heartbeat', async () => {
     expect(await text(reader, { question: 'agents' })).toBe(
       [
         'Matching agents records:',
@@ -338,7 +345,7 @@ describe('show agents', () => {
     )
   })
 
-  it('fits a terminal where hosts have been up for days', async () => {
+  it('fits 80 columns with uptimes of many days', async () => {
     const since = NOW - 210 * 24 * HOUR - 62 * 60 * SECOND - 3 * SECOND
     const old = { systemStart: since, agentStart: since }
     const body = await text(new FakeReader([agent('leaf01', { initialized: since }, old)]), {
@@ -349,7 +356,7 @@ describe('show agents', () => {
     )
   })
 
-  it('can be narrowed, counted and had as JSON with the reason', async () => {
+  it('supports a host filter, count, and JSON with the status reason', async () => {
     expect(await text(reader, { question: 'agents', args: { count: true }, hostname: 'leaf0[12]' })).toBe(
       'Count of matching agents records: 2\n',
     )
@@ -358,7 +365,7 @@ describe('show agents', () => {
       {
         hostname: 'leaf02',
         status: 'Rotten',
-        reason: 'not heard for 1h:0m:0s',
+        reason: 'no heartbeat for 1h:0m:0s',
         ntpSync: 'no',
         version: '0.1.0',
         sysUptime: (NOW - 3 * HOUR) / 1000,
@@ -377,21 +384,21 @@ describe('show agents', () => {
     ])
   })
 
-  it('says which agents ask for names of others, and how many hosts are new', async () => {
-    const asking = new FakeReader([agent('leaf01'), agent('constructor')])
+  it('reports hostname conflicts and the number of new hosts pending approval', async () => {
+    const pendingReader = new FakeReader([agent('leaf01'), agent('constructor')])
     const since = NOW - 3 * 60 * SECOND
     const asked = NOW - 4 * SECOND
     const digest = '3f0a915cd27708ee0011223344556677889900aa'
-    asking.pendingAgents = [
+    pendingReader.pendingAgents = [
       { hostname: 'leaf01', since, asked, digest, address: '10.0.1.1' },
       { hostname: 'new1', since, asked },
       { hostname: 'new2', since, asked },
-      // They ask no more.
+      // These requests have expired.
       { hostname: 'gone1', since, asked: NOW - 61 * SECOND },
       { hostname: 'constructor', since, asked: NOW - 601 * SECOND },
     ]
-    const { agents, notes: told } = await json(asking, { question: 'agents' })
-    expect(told.map((note: { sentence: string }) => note.sentence)).toEqual([
+    const { agents, notes: warnings } = await json(pendingReader, { question: 'agents' })
+    expect(warnings.map((warning: { sentence: string }) => warning.sentence)).toEqual([
       'ASKING: another agent calls itself leaf01, at 10.0.1.1 as it says, with the fingerprint 3F0A-915C-D277-08EE, for 3m:0s; nothing of it is taken. If that node was reinstalled: netq config ts accept agent leaf01',
       'ASKING: 2 new hosts wait to be let in: netq config ts show enrolment',
     ])
@@ -409,7 +416,7 @@ describe('show agents', () => {
     ])
   })
 
-  it('calls nobody rotten after an outage of the servers, and says why', async () => {
+  it('reports agents as Waiting, not Rotten, after a cluster outage', async () => {
     const after = { ...healthy, writableSince: NOW - 20 * SECOND }
     const waiting = new FakeReader([agent('leaf01', { seen: NOW - 600 * SECOND })], {}, after)
     expect(await text(waiting, { question: 'agents' })).toMatch(
@@ -417,7 +424,7 @@ describe('show agents', () => {
     )
   })
 
-  it('says unknown where the kernel cannot tell whether the clock is synchronised', async () => {
+  it('shows NTP sync as unknown if the kernel does not report it', async () => {
     const { ntpSync: _, ...info } = agent('leaf01').info
     expect(await text(new FakeReader([agent('leaf01', { info })]), { question: 'agents' })).toMatch(
       /Fresh +unknown/,

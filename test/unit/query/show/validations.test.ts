@@ -26,41 +26,46 @@ reader.scheduled = [
   of('mtu', 'mtu'),
 ]
 
-it('the scheduled checks are shown with their last verdicts, and one that was not made has not passed', async () => {
+it('shows the latest result of each scheduled check, and unknown for one that has not run', async () => {
   const { body } = await show({ question: 'validation', args: {} }, reader, NOW)
   expect(body.split('\n')).toEqual([
     'Matching validation records:',
     expect.stringMatching(/^Name +Type +Verdict +When +Judged +Failed +Unknown +Failing For +First$/),
     expect.stringMatching(/^[- ]+$/),
-    expect.stringMatching(/^mtu +mtu +unknown +- +0 +0 +0 +- +it was not made yet$/),
+    expect.stringMatching(/^mtu +mtu +unknown +- +0 +0 +0 +- +not run yet$/),
     expect.stringMatching(/^peering +bgp +failed +30s ago +8 +1 +2 +59m:30s +leaf01 swp51: not established$/),
     '',
   ])
 })
 
-it('one is shown by its name, and a name that there is not is said', async () => {
-  const asked = async (name: string) =>
+it('selects a check by name, and warns about an unknown name', async () => {
+  const runQuery = async (name: string) =>
     show({ question: 'validation', args: { name, json: true } }, reader, NOW)
-  expect(JSON.parse((await asked('mtu')).body).validation).toMatchObject([
+  expect(JSON.parse((await runQuery('mtu')).body).validation).toMatchObject([
     { name: 'mtu', verdict: 'unknown', time: null, judged: 0 },
   ])
-  expect((await asked('nothing')).warnings).toEqual([
+  expect((await runQuery('nothing')).warnings).toEqual([
     { code: 'no-validation', facts: { name: 'nothing', instead: ['mtu', 'peering'] } },
   ])
 })
 
-it('what came of them is known of the past, and is an event where it changed', async () => {
-  const past = new HistoryFixture(NOW - 3 * HOUR)
-  onTestFinished(() => past.close())
-  const made = (at: number, more: object) => {
+it('shows past results, and reports a changed result as an event', async () => {
+  const history = new HistoryFixture(NOW - 3 * HOUR)
+  onTestFinished(() => history.close())
+  const recordRun = (at: number, overrides: object) => {
     const result = { check: 'bgp', every: HOUR, at, judged: 8, failed: 0, unknown: 0, verdict: 'passed' }
-    past.observe(at, 'cluster', 'cluster', 'validation peering', { ...result, ...more } as never)
+    history.observe(at, 'cluster', 'cluster', 'validation peering', { ...result, ...overrides } as never)
   }
-  made(NOW - 2 * HOUR, {})
-  made(NOW - HOUR, { verdict: 'failed', failed: 1, since: NOW - HOUR, what: 'leaf01 swp51: not established' })
-  made(NOW - 60 * SECOND, {})
+  recordRun(NOW - 2 * HOUR, {})
+  recordRun(NOW - HOUR, {
+    verdict: 'failed',
+    failed: 1,
+    since: NOW - HOUR,
+    what: 'leaf01 swp51: not established',
+  })
+  recordRun(NOW - 60 * SECOND, {})
   const at = async (time: number) => {
-    const { body } = await show({ question: 'validation', args: {} }, past.history.openAt(time, NOW), time)
+    const { body } = await show({ question: 'validation', args: {} }, history.history.openAt(time, NOW), time)
     return body.split('\n').filter((line) => line.startsWith('peering'))
   }
   expect(await at(NOW - 90 * 60 * SECOND)).toEqual([expect.stringMatching(/ passed +30m:0s ago +8 /)])
@@ -69,7 +74,7 @@ it('what came of them is known of the past, and is an event where it changed', a
   ])
   expect(await at(NOW - 150 * 60 * SECOND)).toEqual([])
 
-  const { body } = await past.query({
+  const { body } = await history.query({
     question: 'events',
     args: { validation: true, json: true, 'text-time': '3h', 'text-endtime': 'now' },
   })
@@ -89,7 +94,7 @@ it('what came of them is known of the past, and is an event where it changed', a
   ])
 })
 
-it('those of a name or a pattern are shown and counted, and no others', async () => {
+it('filters and counts by name or glob', async () => {
   const reader = new FakeReader([agent('leaf01')])
   reader.scheduled = ['bfd', 'bgp', 'mtu'].map((name) => ({ name, check: name, every: HOUR }))
   const body = async (name: string, count = {}) =>
@@ -99,30 +104,36 @@ it('those of a name or a pattern are shown and counted, and no others', async ()
   expect(await body('nosuch')).toBe('No matching validation records found\n')
 })
 
-it('what is checked without being asked for can be asked', async () => {
-  const known = new FakeReader([agent('leaf01')])
+it('every built-in scheduled check is a valid query', async () => {
+  const agentReader = new FakeReader([agent('leaf01')])
   for (const { name, check, args } of withBuiltinValidations([])) {
-    const { body } = await show({ question: `check-${check}`, args: { ...args, json: true } }, known, NOW)
+    const { body } = await show(
+      { question: `check-${check}`, args: { ...args, json: true } },
+      agentReader,
+      NOW,
+    )
     const { tests } = JSON.parse(body) as { tests: { name: string; verdict: string }[] }
-    const made = tests.filter(({ verdict }) => verdict !== 'skipped')
-    // Of these no event tells as they happen.
-    if (name === 'upkeep') expect(made.map((one) => one.name)).toEqual(['Certificate', 'Backups', 'Clock'])
+    const recordRun = tests.filter(({ verdict }) => verdict !== 'skipped')
+    // No event reports these conditions, so the schedule must cover them.
+    if (name === 'upkeep')
+      expect(recordRun.map((item) => item.name)).toEqual(['Certificate', 'Backups', 'Clock'])
   }
 })
 
-it('what came of a check each time is told, the newest first', async () => {
-  const past = new HistoryFixture(NOW - 48 * HOUR)
-  onTestFinished(() => past.close())
+it('validation-history lists every run, newest first', async () => {
+  const history = new HistoryFixture(NOW - 48 * HOUR)
+  onTestFinished(() => history.close())
   const results = ['passed', 'failed', 'failed', 'passed'] as const
   for (const [i, verdict] of results.entries()) {
     const at = NOW - (4 - i) * HOUR
     const counts = { judged: 8, failed: verdict === 'failed' ? 1 : 0, unknown: 0 }
     const row = { check: 'bgp', every: HOUR, verdict, at, ...counts }
-    past.observe(at, 'cluster', 'cluster', 'validation bgp', row)
-    past.observe(at, 'cluster', 'cluster', 'validation mtu', { ...row, check: 'mtu', verdict: 'passed' })
+    history.observe(at, 'cluster', 'cluster', 'validation bgp', row)
+    history.observe(at, 'cluster', 'cluster', 'validation mtu', { ...row, check: 'mtu', verdict: 'passed' })
   }
-  const asked = async (args: ShowRequest['args']) => past.query({ question: 'validation-history', args })
-  const all = JSON.parse((await asked({ name: 'bgp', json: true })).body)['validation-history'] as Row[]
+  const runQuery = async (args: ShowRequest['args']) =>
+    history.query({ question: 'validation-history', args })
+  const all = JSON.parse((await runQuery({ name: 'bgp', json: true })).body)['validation-history'] as Row[]
   expect(all.map(({ verdict, time }) => [verdict, (NOW / 1000 - Number(time)) / 3600])).toEqual([
     ...[
       ['passed', 1],
@@ -131,11 +142,11 @@ it('what came of a check each time is told, the newest first', async () => {
       ['passed', 4],
     ],
   ])
-  expect((await asked({ count: true })).body).toBe('Count of matching validation-history records: 8\n')
-  const lately = await asked({ between: true, 'text-time': '90m', 'text-endtime': 'now' })
-  expect(lately.body.split('\n').slice(3, -1)).toEqual([
+  expect((await runQuery({ count: true })).body).toBe('Count of matching validation-history records: 8\n')
+  const recent = await runQuery({ between: true, 'text-time': '90m', 'text-endtime': 'now' })
+  expect(recent.body.split('\n').slice(3, -1)).toEqual([
     expect.stringMatching(/^mtu .* 1h:0m:0s ago /),
     expect.stringMatching(/^bgp .* 1h:0m:0s ago /),
   ])
-  expect((await asked({ name: 'nothing' })).warnings.map(({ code }) => code)).toContain('no-validation')
+  expect((await runQuery({ name: 'nothing' })).warnings.map(({ code }) => code)).toContain('no-validation')
 })

@@ -26,41 +26,41 @@ const reader = new FakeReader([agent('leaf01'), agent('leaf02')], {
   link: [stored('leaf01', port('swp51', 'up')), stored('leaf02', port('swp52', 'down'))],
 })
 
-/** The link of leaf01 goes down and up ten times in the last hour, and its session with it, once. */
-const past = new HistoryFixture(NOW - 5 * HOUR)
-past.add(NOW - 4 * HOUR, 'leaf01', { link: port('swp51', 'up'), bgp: session('swp51', 'established') })
+/** The link of leaf01 flaps ten times in the last hour, and its BGP session fails once. */
+const history = new HistoryFixture(NOW - 5 * HOUR)
+history.add(NOW - 4 * HOUR, 'leaf01', { link: port('swp51', 'up'), bgp: session('swp51', 'established') })
 for (let n = 0; n < 20; n++)
-  past.add(NOW - HOUR / 2 + 1000 * n, 'leaf01', { link: port('swp51', n % 2 === 0 ? 'down' : 'up') })
-past.add(NOW - HOUR / 2 + 3500, 'leaf01', { bgp: session('swp51', 'failed') })
-afterAll(() => past.close())
+  history.add(NOW - HOUR / 2 + 1000 * n, 'leaf01', { link: port('swp51', n % 2 === 0 ? 'down' : 'up') })
+history.add(NOW - HOUR / 2 + 3500, 'leaf01', { bgp: session('swp51', 'failed') })
+afterAll(() => history.close())
 
-const ask = (sql: string, args: Readonly<Record<string, string | true>> = {}, hostname?: string) =>
+const runQuery = (sql: string, args: Readonly<Record<string, string | true>> = {}, hostname?: string) =>
   show(
     { question: 'query', args: { sql, ...args }, ...(hostname ? { hostname } : {}) },
     reader,
     NOW,
-    past.history,
+    history.history,
   )
-const rows = async (...asked: Parameters<typeof ask>) => {
-  const [sql, args, hostname] = asked
-  return JSON.parse((await ask(sql, { ...args, json: true }, hostname)).body).query
+const rows = async (...inputs: Parameters<typeof runQuery>) => {
+  const [sql, args, hostname] = inputs
+  return JSON.parse((await runQuery(sql, { ...args, json: true }, hostname)).body).query
 }
 
-/** What the engine says, in this process: its own takes a second on a busy machine. */
-function said(sql: string, loaded: readonly string[] = []): object[] {
-  const told: object[] = []
+/** Runs the engine in-process and returns its messages. A child process takes a second on a busy machine. */
+function runEngine(sql: string, loaded: readonly string[] = []): object[] {
+  const messages: object[] = []
   const lines = [JSON.stringify({ sql, views: sqlFieldsByView }), ...loaded, '']
   serveSqlRequest(
     () => lines.shift(),
-    (line) => void told.push(JSON.parse(line)),
+    (line) => void messages.push(JSON.parse(line)),
   )
-  return told
+  return messages
 }
 
-it('answers from the rows of all tables, as text, JSON and CSV', async () => {
+it('queries across tables and renders text, JSON and CSV', async () => {
   const sql = `select b.hostname, peerName, l.state as link, b.reason from bgp b
     join link l on l.hostname = b.hostname and l.interface = b.peerName where b.state = 'failed'`
-  expect((await ask(sql)).body).toBe(
+  expect((await runQuery(sql)).body).toBe(
     [
       'Matching query records:',
       'hostname    peerName    link    reason',
@@ -72,7 +72,7 @@ it('answers from the rows of all tables, as text, JSON and CSV', async () => {
   expect(await rows(sql)).toEqual([
     { hostname: 'leaf02', peerName: 'swp52', link: 'down', reason: 'Interface down' },
   ])
-  expect((await ask('select hostname, members, mtu + 1 as more from link', { csv: true })).body).toBe(
+  expect((await runQuery('select hostname, members, mtu + 1 as more from link', { csv: true })).body).toBe(
     'hostname,members,more\nleaf01,"[""a"",""b""]",9217\nleaf02,"[""a"",""b""]",9217\n',
   )
   expect(await rows('select count(*) as n from link')).toEqual([{ n: 2 }])
@@ -97,57 +97,57 @@ it.each([
   'select state, rank() over (partition by vrf order by mtu) from link',
   'select mtu from link where interface in (select peerInterface from lldp union select peerName from bgp)',
   'select type from link where exists (select 1 from bgp where bgp.vrf = link.vrf)',
-])('is the same from the fields that are loaded as from all: %s', (sql) => {
+])('loading only the referenced fields gives the same result: %s', (sql) => {
   const rowsWith = (fields: readonly string[]) => [1, 2, 2].map((n) => fields.map(() => `v${n}`))
-  const whole = new DatabaseSync(':memory:', { returnArrays: true })
+  const fullDatabase = new DatabaseSync(':memory:', { returnArrays: true })
   for (const { name, fields: typed } of sqlViews) {
     const fields = Object.keys(typed)
-    whole.exec(`create table ${name} (${fields})`)
-    const insert = whole.prepare(`insert into ${name} values (${fields.map(() => '?')})`)
+    fullDatabase.exec(`create table ${name} (${fields})`)
+    const insert = fullDatabase.prepare(`insert into ${name} values (${fields.map(() => '?')})`)
     for (const row of rowsWith(fields)) insert.run(...row)
   }
-  const { reads = {} }: SqlEngineMessage = said(sql)[0]!
+  const { reads = {} }: SqlEngineMessage = runEngine(sql)[0]!
   const loaded = Object.entries(reads).map(([name, fields]) => JSON.stringify([name, rowsWith(fields)]))
-  const expected = whole.prepare(sql).all()
+  const expected = fullDatabase.prepare(sql).all()
   expect(expected).not.toEqual([])
-  expect(said(sql, loaded)[2]).toEqual({ rows: expected })
+  expect(runEngine(sql, loaded)[2]).toEqual({ rows: expected })
 })
 
-it('knows the types of the tables: a number may be typed in quotes, and JSON has lists and truth', async () => {
+it('uses column types: quoted numbers compare as numbers, and JSON has lists and booleans', async () => {
   expect(await rows("select count(*) as n from link where mtu = '9216' and mtu > '999'")).toEqual([{ n: 2 }])
   const sql =
     "select members, learning, mtu, mtu / 2.5 as part, vni, lastChanged from link where state = 'up'"
-  const { columns, query } = JSON.parse((await ask(sql, { json: true })).body)
+  const { columns, query } = JSON.parse((await runQuery(sql, { json: true })).body)
   expect(columns.map(({ type }: { type: string }) => type).join(' ')).toBe(
     'list boolean integer real integer time',
   )
   expect(query).toMatchObject([{ members: ['a', 'b'], learning: true, mtu: 9216, vni: null }])
 })
 
-it('calls a column a text that has values of several types', async () => {
+it('reports a column with mixed types as text', async () => {
   const sql = "select members from link where state = 'up' union all select 7"
-  expect(JSON.parse((await ask(sql, { json: true })).body)).toMatchObject({
+  expect(JSON.parse((await runQuery(sql, { json: true })).body)).toMatchObject({
     columns: [{ name: 'members', type: 'text' }],
     query: [{ members: '["a","b"]' }, { members: 7 }],
   })
 })
 
-it('takes no text for a list that is none of texts: any host can send one', async () => {
+it('does not parse a hostile string as a list', async () => {
   const deep = `${'['.repeat(50_000)}${']'.repeat(50_000)}`
   const hostile = new FakeReader([agent('leaf01')], { link: [stored('leaf01', { members: deep })] })
   const request = { question: 'query', args: { sql: 'select members from link', json: true } } as const
   expect(JSON.parse((await show(request, hostile, NOW)).body).query).toEqual([{ members: deep }])
 })
 
-it('answers from what changed, and says of which time', async () => {
+it('queries the change views and reports their time range', async () => {
   const flaps = `select hostname, interface, substr(lastChanged, 1, 13) as hour, count(*) as flaps
     from link_changes where stateBefore = 'up' and stateAfter = 'down' group by 1, 2, 3`
   expect(await rows(flaps)).toEqual([
     { hostname: 'leaf01', interface: 'swp51', hour: '2026-11-23T14', flaps: 10 },
   ])
-  expect((await ask(flaps)).warnings.map(({ code }) => code)).toContain('changes-lately')
+  expect((await runQuery(flaps)).warnings.map(({ code }) => code)).toContain('changes-lately')
   const earlier = { around: true, 'text-time': '1h' } as const
-  expect((await ask(flaps, earlier)).warnings.map(({ code }) => code)).not.toContain('changes-lately')
+  expect((await runQuery(flaps, earlier)).warnings.map(({ code }) => code)).not.toContain('changes-lately')
   const all = { between: true, 'text-time': '5h', 'text-endtime': 'now' } as const
   expect(await rows('select dbState, reasonAfter from bgp_changes order by lastChanged', all)).toEqual([
     { dbState: 'Add', reasonAfter: null },
@@ -155,24 +155,26 @@ it('answers from what changed, and says of which time', async () => {
   ])
 })
 
-it('reads what is no SQL as NetQL, and says how', async () => {
+it('falls back to NetQL and reports the translation', async () => {
   const netql =
     'SELECT hostname, peer_name FROM BgpSession WHERE peer_name="swp5[12]" AND state!="Established"'
   expect(await rows(netql)).toEqual([{ hostname: 'leaf02', peerName: 'swp52' }])
-  const { warnings } = await ask(`select ifname, 'ifname' from Link where oper_state="it's"`)
+  const { warnings } = await runQuery(`select ifname, 'ifname' from Link where oper_state="it's"`)
   const sql = "select interface, 'ifname' from link where lower(ifnull(state, '')) glob 'it''s'"
   expect(warnings).toEqual([{ code: 'read-as-netql', facts: { sql } }])
-  // In SQL that is a field.
+  // In SQL, a double-quoted name is a column.
   expect(await rows('select count(*) as n from link where state="state"')).toEqual([{ n: 2 }])
-  await expect(ask('SELECT upd8_rx FROM BgpSession')).rejects.toThrow('no such column: upd8_rx')
+  await expect(runQuery('SELECT upd8_rx FROM BgpSession')).rejects.toThrow('no such column: upd8_rx')
 })
 
-it('says in a text and beside CSV, too, that an answer is cut', async () => {
-  const { warnings } = await ask("select 1 union all select printf('%.*c', 34000000, 'x')", { csv: true })
+it('warns about truncation in CSV output too', async () => {
+  const { warnings } = await runQuery("select 1 union all select printf('%.*c', 34000000, 'x')", {
+    csv: true,
+  })
   expect(warnings).toEqual([{ code: 'query-cut', facts: { rows: 1 } }])
 })
 
-it('names what there is to ask of', async () => {
+it('lists the tables and their fields', async () => {
   const { body } = await show({ question: 'query-tables', args: {} }, reader, NOW)
   expect(body).toMatch(/^bgp +hostname, vrf, peerName +BGP sessions/m)
   const fields = await show({ question: 'query-fields', args: { table: 'link_changes' } }, reader, NOW)
@@ -182,9 +184,9 @@ it('names what there is to ask of', async () => {
   await expect(none).rejects.toThrow('There is no table lnk. To see them: netq query show tables')
 })
 
-it('every field can be named without quotes, and each table answers', async () => {
+it('every table can be queried, with all field names unquoted', async () => {
   for (const [name, fields] of sqlViews.map((view) => [view.name, Object.keys(view.fields)] as const))
-    expect(said(`select ${fields.join(', ')} from ${name}`)).toMatchObject([
+    expect(runEngine(`select ${fields.join(', ')} from ${name}`)).toMatchObject([
       { reads: { [name]: fields } },
       { columns: fields },
       { rows: [] },
@@ -192,17 +194,17 @@ it('every field can be named without quotes, and each table answers', async () =
     ])
 })
 
-it('answers what operations.md asks', async () => {
+it('runs the example queries in operations.md', async () => {
   const page = readFileSync(join(import.meta.dirname, '../../../../docs/operations.md'), 'utf8')
-  const asked = [...page.matchAll(/netq query "([^"]+)"/g)].map(([, sql = '']) => rows(sql))
-  const [failed, flaps, before] = await Promise.all(asked)
+  const inputs = [...page.matchAll(/netq query "([^"]+)"/g)].map(([, sql = '']) => rows(sql))
+  const [failed, flaps, before] = await Promise.all(inputs)
   expect(failed).toEqual([{ hostname: 'leaf02', peerName: 'swp52', link: 'down', reason: 'Interface down' }])
   expect(flaps).toMatchObject([{ interface: 'swp51', flaps: 10 }])
-  // It failed 3.5 s after the link went down first.
+  // The session failed 3.5 s after the first link-down.
   expect(before).toHaveLength(4)
 })
 
-const WRONG = [
+const INVALID_QUERIES = [
   ['selec hostname from bgp', 'The query is not understood: near "selec": syntax error'],
   ['select nope from bgp', 'no such column: nope. To see what there is: netq query show tables'],
   ['select * from bpg', 'no such table: bpg. To see what there is: netq query show tables'],
@@ -210,12 +212,12 @@ const WRONG = [
     'select hostname from bgp where state = "failed"',
     'no such column: "failed" - should this be a string literal in single-quotes?',
   ],
-  ['select 1; select 2', 'more than one statement'],
+  ['select 1; select 2', 'only one statement is allowed'],
   ['select 1 from ', 'incomplete input'],
 ] as const
-it.each(WRONG)('%s: %s', (sql, why) => {
-  const [{ problem }] = said(sql) as [{ problem: string }]
-  expect(apiErrors.format(apiErrors.create('bad-query', { problem }))).toContain(why)
+it.each(INVALID_QUERIES)('reports the error in %s: %s', (sql, expected) => {
+  const [{ problem }] = runEngine(sql) as [{ problem: string }]
+  expect(apiErrors.format(apiErrors.create('bad-query', { problem }))).toContain(expected)
 })
 
 const FORBIDDEN = [
@@ -231,16 +233,16 @@ const FORBIDDEN = [
   'begin immediate',
   'create virtual table mine using fts5(a)',
 ]
-it.each(FORBIDDEN)('%s: is not allowed', (sql) => {
-  expect(said(sql).at(-1)).toEqual({
+it.each(FORBIDDEN)('forbids %s', (sql) => {
+  expect(runEngine(sql).at(-1)).toEqual({
     problem: expect.stringMatching(/^(not authorized|authorization denied)/),
     lacks: 'rights',
   })
 })
 
-it('what is no query is refused, and changes nothing', async () => {
-  await expect(ask('delete from bgp')).rejects.toThrow('Only SELECT is allowed')
-  await expect(ask('select nope from bgp')).rejects.toThrow(
+it('rejects writes and invalid SQL with an API error', async () => {
+  await expect(runQuery('delete from bgp')).rejects.toThrow('Only SELECT is allowed')
+  await expect(runQuery('select nope from bgp')).rejects.toThrow(
     'The query is not understood: no such column: nope',
   )
 })
@@ -250,8 +252,10 @@ it.each([
   "select readfile('/etc/passwd')",
   "select writefile('/tmp/x', 'y')",
   "select edit('x')",
-])('%s: there is none', (sql) => {
-  expect(said(sql).at(-1)).toEqual({ problem: expect.stringMatching(/^(no such function|not authorized)/) })
+])('does not provide the function in %s', (sql) => {
+  expect(runEngine(sql).at(-1)).toEqual({
+    problem: expect.stringMatching(/^(no such function|not authorized)/),
+  })
 })
 
 const endless = 'with recursive n(i) as (select 1 union all select i + 1 from n)'
@@ -261,8 +265,8 @@ it.each([
   ["select length(replace(hex(zeroblob(30000000)), '0', 'xxxxxxxxxxxxxxxxxxxxxxxxx'))", '/'],
   [`${endless} select length(group_concat(zeroblob(1000000))) from n`, '/'],
   ['select count(*) from link a, link b, link c, link d, link e, link f', 'no limit'],
-])('%s: is given up, and nothing is left of it', async (sql, limit) => {
-  const put = async (_: unknown, send: (view: string, rows: unknown[][]) => Promise<void>) => {
+])('aborts %s at its resource limit', async (sql, limit) => {
+  const load = async (_: unknown, send: (view: string, rows: unknown[][]) => Promise<void>) => {
     if (limit === 'no limit')
       await send(
         'link',
@@ -270,12 +274,12 @@ it.each([
       )
   }
   const query = { sql, views: { link: { hostname: 'text' } } } as const
-  const answered = runSqlInSandbox(query, put, { seconds: 1, memory: 100 })
-  await expect(answered).rejects.toThrow(ApiError)
-  if (limit === '1 s') await expect(answered).rejects.toThrow('more than 1 s')
+  const pending = runSqlInSandbox(query, load, { seconds: 1, memory: 100 })
+  await expect(pending).rejects.toThrow(ApiError)
+  if (limit === '1 s') await expect(pending).rejects.toThrow('more than 1 s')
 })
 
-it('cuts an answer that is too long, and says so', async () => {
+it('truncates an oversized result and flags it', async () => {
   const sql = `${endless} select printf('%100000d', i) as text from n`
   const { rows, isTruncated } = await runSqlInSandbox({ sql, views: {} }, async () => {})
   expect(isTruncated).toBe(true)

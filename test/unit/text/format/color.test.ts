@@ -7,11 +7,11 @@ it.each([
   ['10.0.0.6  unreachable: no route', '10.0.0.6  \x1b[31munreachable\x1b[0m: no route'],
   ['10.0.0.7  syncing 42%', '10.0.0.7  \x1b[33msyncing 42%\x1b[0m'],
   ['STALE: this is old', '\x1b[1mSTALE\x1b[0m: this is old'],
-])('%j is seen at a glance', (line, shown) => expect(colorize(`${line}\n`)).toBe(`${shown}\n`))
+])('highlights the state in %j', (line, expected) => expect(colorize(`${line}\n`)).toBe(`${expected}\n`))
 
 it.each([
   'Total Nodes: 3, Failed Nodes: 1',
   '    "state": "down",',
   'countdown  up  shutdown',
   'the link went down',
-])('%j stays as it is', (line) => expect(colorize(line)).toBe(line))
+])('leaves %j uncolored', (line) => expect(colorize(line)).toBe(line))

@@ -4,7 +4,7 @@ import { formatIsoMillis, parseDuration, parseIsoTime, parseTime } from '../../.
 
 const NOW = Date.UTC(2026, 10, 23, 15)
 
-describe('a time', () => {
+describe('parseTime', () => {
   it.each([
     ['now', 0],
     ['0s', 0],
@@ -15,8 +15,8 @@ describe('a time', () => {
     ['1d', 86_400],
     ['1d12h', 129_600],
     ['1w', 604_800],
-  ])('%s is so many seconds ago: %i', (word, seconds) => {
-    expect(parseTime(word, NOW)).toBe(NOW - seconds * 1000)
+  ])('parses the relative time %s as %i seconds ago', (input, seconds) => {
+    expect(parseTime(input, NOW)).toBe(NOW - seconds * 1000)
   })
 
   it.each([
@@ -29,18 +29,18 @@ describe('a time', () => {
     [String(NOW / 1000 - 60), 60],
     [String(NOW / 1000 - 0.25), 0.25],
     [String(NOW - 500), 0.5],
-  ])('%s is so many seconds ago: %d', (word, seconds) => {
-    expect(parseTime(word, NOW)).toBe(NOW - seconds * 1000)
+  ])('parses the absolute time %s as %d seconds ago', (input, seconds) => {
+    expect(parseTime(input, NOW)).toBe(NOW - seconds * 1000)
   })
 
   it.each([
     ...['', '5', 'm', '5 m', '-5m', '5y', '1.5h', 'Now', '1d:12h', '12h1', 'yesterday'],
     ...['2026-13-01', '2026-02-30', '2026-11-23T25:00Z', '999999999w', '2026-11-23T15', '20261123'],
-  ])('%j is none', (word) => {
-    expect(parseTime(word, NOW)).toBeUndefined()
+  ])('rejects %j', (input) => {
+    expect(parseTime(input, NOW)).toBeUndefined()
   })
 
-  it('of ISO 8601 is read as it is written', () => {
+  it('round-trips ISO 8601 timestamps', () => {
     const date = fc.date({
       min: new Date('1970-01-01T00:00:00Z'),
       max: new Date('9999-12-31T23:59:59Z'),
@@ -50,21 +50,21 @@ describe('a time', () => {
   })
 })
 
-describe('a length of time', () => {
+describe('parseDuration', () => {
   it.each([
     ['1d12h', 129_600_000],
     ['90m', 5_400_000],
     ['1h30m', 5_400_000],
-  ])('%s', (text, ms) => {
+  ])('parses %s', (text, ms) => {
     expect(parseDuration(text)).toBe(ms)
   })
 
-  it.each(['0s', '1h 30m', 'P1D', '1H', '999999999w', '5300w'])('%j is none', (text) => {
+  it.each(['0s', '1h 30m', 'P1D', '1H', '999999999w', '5300w'])('rejects %j', (text) => {
     expect(parseDuration(text)).toBeUndefined()
   })
 })
 
-it('writes a millisecond as Date does, whatever was written before', () => {
+it('formatIsoMillis matches toISOString, regardless of the cached day', () => {
   const times = fc.oneof(fc.integer({ min: 0, max: 8e15 }), fc.integer({ min: NOW, max: NOW + 2e8 }))
   fc.assert(fc.property(times, (ms) => formatIsoMillis(ms) === new Date(ms).toISOString()))
 })

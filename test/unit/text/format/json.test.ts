@@ -1,16 +1,16 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { toSafeJson } from '../../../../src/text/format/safe-json.ts'
+import { toSafeJson } from '../../../../src/text/format/json.ts'
 
 const hostile = { 'ev\u202eil': '\u009b2J a\u200bb \u{e0041} \u061c \u00ad \ud800 é 東' }
 
-it('what could drive a terminal, turn the text around or hide in it is escaped; what can be printed stays', () => {
+it('escapes control, bidirectional and invisible characters, and keeps printable ones', () => {
   expect(toSafeJson(hostile)).toBe(
     '{"ev\\u202eil":"\\u009b2J a\\u200bb \\udb40\\udc41 \\u061c \\u00ad \\ud800 é 東"}',
   )
 })
 
-it('a program reads the same value, with and without indentation', () => {
+it('round-trips through JSON.parse, with and without indentation', () => {
   fc.assert(
     fc.property(fc.jsonValue({ stringUnit: 'binary' }), fc.constantFrom(undefined, 2, 4), (value, indent) => {
       const text = toSafeJson(value, indent)

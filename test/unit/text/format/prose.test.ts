@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
-import { ensurePeriod, stripPeriod } from '../../../../src/text/format/punctuate.ts'
+import { ensurePeriod, stripPeriod } from '../../../../src/text/format/prose.ts'
 
 it.each([
   ['The end of that silence is past. Nothing was changed', '.'],
@@ -11,21 +11,21 @@ it.each([
   ['To see them all: netq config ts show server', ''],
   ['Type: sudo netq config ts add server 10.0.0.5 10.0.0.6 10.0.0.7', ''],
   ['Look with: netq config ts show server; nothing was changed', '.'],
-])('"%s" is ended by "%s"', (text, end) => {
+])('ensurePeriod ends "%s" with "%s"', (text, end) => {
   expect(ensurePeriod(text)).toBe(text + end)
 })
 
-it('what another program says is a part of a sentence, whatever it ends with', () => {
+it('embeds a message from another program without doubling its period', () => {
   expect(['Connection is closed.', 'no room', ''].map(stripPeriod)).toEqual([
     'Connection is closed',
     'no room',
     '',
   ])
-  const why = controllerReasons.create('aside-failed', {
+  const reason = controllerReasons.create('aside-failed', {
     server: '10.0.0.7',
     problem: 'Connection is closed.',
   })
-  expect(controllerReasons.format(why)).toBe(
+  expect(controllerReasons.format(reason)).toBe(
     '10.0.0.7 could not put aside what it holds: Connection is closed. Nothing was changed: run the command again',
   )
 })
