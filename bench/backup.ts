@@ -35,7 +35,10 @@ export const backup: Bench = {
       const startMs = Date.now() - (trials + 1) * INTERVAL_MS
       writeMonth(paths.history, hosts, CHANGES_PER_HOST, startMs)
       using file = open(paths)
-      file.setCheckpoint({ ...file.readCheckpoint()!, store: computeStoreDigest(buildStoreKeys(PREFIX)) })
+      file.metadata.setCheckpoint({
+        ...file.metadata.readCheckpoint()!,
+        store: computeStoreDigest(buildStoreKeys(PREFIX)),
+      })
       report.add('history database', 'MB', file.bytes() / 1e6)
       let previous = await measureBackup('full backup', paths, undefined, report)
       for (let trial = 1; trial <= trials; trial++) {
@@ -64,7 +67,7 @@ function recordInterval(file: HistoryDb, hosts: number, interval: number, nowMs:
     if ((n + interval) % COMPACTION_INTERVALS === 0)
       compactHost(file, `leaf${n}`, nowMs - COMPACTION_INTERVALS * INTERVAL_MS)
   }
-  file.setCheckpoint({ ...file.readCheckpoint()!, until: nowMs })
+  file.metadata.setCheckpoint({ ...file.metadata.readCheckpoint()!, until: nowMs })
 }
 
 async function measureBackup(
@@ -94,9 +97,13 @@ async function measureRestore(
   report: BenchReport,
 ): Promise<void> {
   using file = open(to)
-  const untilMs = original.readCheckpoint()!.until
-  file.setStartTime(Date.now())
-  file.setCheckpoint({ ...original.readCheckpoint()!, until: Date.now(), restored: 'bench' })
+  const untilMs = original.metadata.readCheckpoint()!.until
+  file.metadata.setStartTime(Date.now())
+  file.metadata.setCheckpoint({
+    ...original.metadata.readCheckpoint()!,
+    until: Date.now(),
+    restored: 'bench',
+  })
   const startMs = performance.now()
   await stageHistory(to, findHistoryBackups(to, join(from.backup, 'store.gz'), PREFIX).backups, 'bench')
   report.add('restore: copy and verify', 's', (performance.now() - startMs) / 1000)

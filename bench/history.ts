@@ -72,7 +72,7 @@ async function measureIngest(trials: number, report: BenchReport): Promise<void>
       report.add(PEAK_RSS, 'MB', peakResidentBytes / 1e6)
       report.add(IDLE_RSS, 'MB', residentBytes / 1e6)
       const database = new HistoryDb(server.paths.history, true)
-      for (const { why } of database.readGaps())
+      for (const { why } of database.metadata.readGaps())
         report.fail(`the history of ${server.name} has a gap: ${why}`)
       database.close()
     }
@@ -96,7 +96,7 @@ async function waitForHistory(cluster: LabCluster): Promise<void> {
   const databases = cluster.servers.map(({ paths }) => new HistoryDb(paths.history, true))
   await until(
     'history has consumed the log',
-    () => databases.every((database) => !isEntryBefore(database.readCheckpoint()!.cursor, last!)),
+    () => databases.every((database) => !isEntryBefore(database.metadata.readCheckpoint()!.cursor, last!)),
     300_000,
   )
   for (const database of databases) database.close()

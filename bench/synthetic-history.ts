@@ -40,22 +40,22 @@ export function writeMonth(path: string, hosts: number, changes: number, now: nu
   mkdirSync(dirname(path), { recursive: true })
   const file = new HistoryDb(path)
   const begin = now - DAYS * DAY_MS
-  file.setStartTime(begin)
+  file.metadata.setStartTime(begin)
   let bytes = 0
   for (let n = 1; n <= hosts; n++) {
     const host = `leaf${n}`
-    file.addAgent(host, begin, JSON.stringify(agent(begin)))
+    file.agents.add(host, begin, JSON.stringify(agent(begin)))
     if (n <= DISTINCT_HOSTS) {
       writeHost(file, host, changes, begin)
       // Measure before copying: copies pack more tightly than data that grows day by day.
       bytes = file.bytes() / n
     } else
-      file.run(
+      file.sql.run(
         'insert into piece (host, tbl, ms, bytes) select ?, tbl, ms, bytes from piece where host = ?',
         ...[host, `leaf${((n - 1) % DISTINCT_HOSTS) + 1}`],
       )
   }
-  file.setCheckpoint({
+  file.metadata.setCheckpoint({
     cursor: `${now}-0`,
     replid: '',
     restored: '',
@@ -81,7 +81,7 @@ function writeHost(file: HistoryDb, host: string, changes: number, begin: number
   )
   for (let day = 0; day < DAYS; day++) {
     const entries = changes / DAYS / CHANGES_PER_ENTRY
-    file.writeTransaction(() => {
+    file.sql.writeTransaction(() => {
       for (let i = 1; i <= entries; i++)
         append(
           begin + (day + i / (entries + 1)) * DAY_MS,

@@ -86,11 +86,11 @@ export function expectScenarioHistory(path: string): void {
   try {
     for (const { host, at } of CHANGES.filter((_, index) => index % 13 === 0))
       expect(readStateAt(file, host, 'link', at)).toEqual(replayLinks(host, at))
-    expect(file.readStartTime()).toBe(BEGIN_MS)
-    expect(file.readCheckpoint()).toMatchObject({ cursor: `${CHANGES.at(-1)!.at}-0`, until: END_MS })
-    expect(file.readGaps()).toEqual([GAP])
-    expect(file.readLimits()).toEqual({ 'past-days': '7' })
-    expect([...file.readAgentsAt(END_MS).keys()]).toEqual(['leaf01', 'leaf02'])
+    expect(file.metadata.readStartTime()).toBe(BEGIN_MS)
+    expect(file.metadata.readCheckpoint()).toMatchObject({ cursor: `${CHANGES.at(-1)!.at}-0`, until: END_MS })
+    expect(file.metadata.readGaps()).toEqual([GAP])
+    expect(file.metadata.readLimits()).toEqual({ 'past-days': '7' })
+    expect([...file.agents.readAllAt(END_MS).keys()]).toEqual(['leaf01', 'leaf02'])
   } finally {
     file.close()
   }

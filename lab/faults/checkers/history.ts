@@ -92,7 +92,7 @@ function readCursor(path: string): string {
   let file: HistoryDb | undefined
   try {
     file = new HistoryDb(path, true)
-    return file.readCheckpoint()?.cursor ?? '0-0'
+    return file.metadata.readCheckpoint()?.cursor ?? '0-0'
   } catch {
     return '0-0'
   } finally {
@@ -131,9 +131,11 @@ function readRows({ file }: ServerHistory, host: string, at: number): string {
 
 /** True if the server claims complete history for the time range. */
 function covers({ file }: ServerHistory, { from, to }: HistoryRange): boolean {
-  const begin = file.readStartTime()
+  const begin = file.metadata.readStartTime()
   return (
-    begin !== undefined && begin <= from && !file.readGaps().some((gap) => gap.from < to && gap.until > from)
+    begin !== undefined &&
+    begin <= from &&
+    !file.metadata.readGaps().some((gap) => gap.from < to && gap.until > from)
   )
 }
 
@@ -154,7 +156,7 @@ function compareServers(
 
 /** Checks that each change of the round is recorded exactly once. */
 function checkChanges(history: ServerHistory, applied: AppliedBatches, { from, to }: HistoryRange): string[] {
-  const span = { from: Math.max(from, history.file.readStartTime() ?? to), to }
+  const span = { from: Math.max(from, history.file.metadata.readStartTime() ?? to), to }
   if (!covers(history, span)) return []
   const found: string[] = []
   forEachTransition(history.file, applied.host, [TABLE], span, ({ at, key, before, after }) =>

@@ -94,12 +94,12 @@ export async function backUpHistory(options: HistoryBackupOptions): Promise<Hist
 }
 
 function describeSource(db: HistoryDb): Source | undefined {
-  const store = db.readCheckpoint()?.store
+  const store = db.metadata.readCheckpoint()?.store
   if (store === undefined) return undefined
-  const databaseId = db.readId()
+  const databaseId = db.metadata.readId()
   if (databaseId === undefined) throw new Error('netq-history has not been restarted since the upgrade')
   const estimateIncrement: Source['estimateIncrement'] = (seq) => {
-    const [row] = db.all(
+    const [row] = db.sql.all(
       `select (select total(octet_length(text) + 100) from entry) as tail,
          (select 300 * count(*) from journal where seq > ?)
          + (select total(length(bytes)) from piece where id in (select piece from journal where seq > ?)) as delta`,

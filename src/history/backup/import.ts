@@ -50,14 +50,14 @@ export class HistoryImporter {
   /** @returns the milliseconds until the next step, or undefined if there is nothing to import */
   async step(db: HistoryDb): Promise<number | undefined> {
     const job = this.findAcceptedJob() ?? this.acceptStagedJobs(db)
-    if (job === undefined || db.readStartTime() === undefined) return undefined
+    if (job === undefined || db.metadata.readStartTime() === undefined) return undefined
     try {
       return await this.advance(job, db)
     } catch (cause) {
       this.close()
       if (++this.failures >= MAX_FAILURES) {
         this.remove(job)
-        db.setTransfer(undefined)
+        db.metadata.setTransfer(undefined)
         this.log.error(
           `the history was not restored: ${errorMessage(cause)}. The backup is unchanged; fix the cause and restore again`,
         )
@@ -84,7 +84,7 @@ export class HistoryImporter {
       await this.migrate(path)
       this.current = this.open(path)
       // A transfer from a peer, or this one before a restart, starts over.
-      db.setTransfer(undefined)
+      db.metadata.setTransfer(undefined)
     }
     const { backup, backfill, scrub } = this.current
     if (scrub) {
@@ -95,7 +95,7 @@ export class HistoryImporter {
     const oldestMs = Math.min(readRetentionCutoff(db, Date.now()), readRetentionCutoff(backup, Date.now()))
     const waitMs = await backfill.step(db, oldestMs)
     if (waitMs !== BACKFILL_IDLE_MS) return waitMs
-    db.setRestoredUntil(backup.readCheckpoint()?.until ?? 0)
+    db.metadata.setRestoredUntil(backup.metadata.readCheckpoint()?.until ?? 0)
     this.remove(job)
     this.log.info('the history backup is imported')
     return 0
@@ -103,7 +103,7 @@ export class HistoryImporter {
 
   private open(path: string): Import {
     const backup = new HistoryDb(path)
-    const untilMs = backup.readCheckpoint()?.until ?? 0
+    const untilMs = backup.metadata.readCheckpoint()?.until ?? 0
     const backfill = new HistoryBackfill(
       {
         listServers: async () => ['the backup'],
@@ -128,7 +128,7 @@ export class HistoryImporter {
 
   private acceptStagedJobs(db: HistoryDb): string | undefined {
     // The history's own time, not the clock: after a long stop it has yet to learn of the restore.
-    const { restored = '', until = 0 } = db.readCheckpoint() ?? {}
+    const { restored = '', until = 0 } = db.metadata.readCheckpoint() ?? {}
     const [completedRestoreId] = restored.split(' ')
     for (const { path, job, restoreId } of listStagedFiles(this.directory)) {
       if (existsSync(this.toDatabasePath(job))) continue

@@ -45,8 +45,8 @@ export function recordHostMembership(db: HistoryDb, entries: readonly StoredLogE
     const isDecommission = text.startsWith('X')
     // Entries with sequence number 0 are written by servers, not by agents.
     if (seq === 0 && !isDecommission) continue
-    if ((hasAgentByHost.get(host) ?? db.hasAgent(host)) === isDecommission)
-      db.addAgent(host, parseEntryTime(id), isDecommission ? '' : JSON.stringify(PLACEHOLDER_AGENT))
+    if ((hasAgentByHost.get(host) ?? db.agents.has(host)) === isDecommission)
+      db.agents.add(host, parseEntryTime(id), isDecommission ? '' : JSON.stringify(PLACEHOLDER_AGENT))
     hasAgentByHost.set(host, !isDecommission)
   }
 }
@@ -56,13 +56,13 @@ export async function recordAgents(store: StoreReader, db: HistoryDb, now: numbe
   const [agents, health] = await Promise.all([store.agents(), store.health()])
   const records = new Map(agents.map((agent) => [agent.hostname, JSON.stringify(toStoredAgent(agent, now))]))
   records.set(CLUSTER_HOST, JSON.stringify({ writableSince: health.writableSince } satisfies StoredCluster))
-  const previous = db.readAgentsAt(Number.MAX_SAFE_INTEGER)
+  const previous = db.agents.readAllAt(Number.MAX_SAFE_INTEGER)
   const changed = [...records].filter(([host, record]) => previous.get(host) !== record)
   const removed = [...previous.keys()].filter((host) => !records.has(host))
   if (changed.length + removed.length === 0) return
-  db.writeTransaction(() => {
-    for (const [host, record] of changed) db.addAgent(host, now, record)
-    for (const host of removed) db.addAgent(host, now, '')
+  db.sql.writeTransaction(() => {
+    for (const [host, record] of changed) db.agents.add(host, now, record)
+    for (const host of removed) db.agents.add(host, now, '')
   })
 }
 

@@ -32,7 +32,7 @@ export function compactBatch(db: HistoryDb, host: string, until: number): boolea
   const entries = db.readHostEntries(host, until, COMPACTION_BATCH_BYTES)
   const last = entries.at(-1)
   if (!last) return false
-  db.writeTransaction(() => {
+  db.sql.writeTransaction(() => {
     for (const [table, changes] of groupChangesByTable(db, host, entries)) {
       const latest = db.readChunkAt(host, table, Number.MAX_SAFE_INTEGER)
       appendChanges(db, { host, table }, latest, changes)

@@ -8,8 +8,7 @@ import { AdaptivePageSize } from '../../store/client/paging.ts'
 import { type RedisStreamPage, readStreamPage } from '../../store/client/stream.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { formatAge } from '../../text/format/duration.ts'
-import { ClusterMismatchError } from '../maintenance/recover.ts'
-import type { HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
+import { ClusterMismatchError, type HistoryDb, type StoredLogEntry } from '../storage/history-db.ts'
 import { type HistoryCheckpoint, OPEN_END } from '../storage/metadata.ts'
 import { recordAgents, recordHostMembership } from './agent-snapshots.ts'
 import { readBaseline } from './baseline.ts'
@@ -58,7 +57,7 @@ export class LogConsumer {
     // Read the master's time first: the log read afterwards then includes every entry up to that time.
     const [time, restored, format] = await redis.hmget(keys.cluster, 'marker-time', 'restored', 'format')
     requireSupportedStore(format)
-    const checkpoint = this.db.readCheckpoint()
+    const checkpoint = this.db.metadata.readCheckpoint()
     const now = Number(time ?? 0)
     // A new server has no master heartbeat yet, and so no time to record anything at.
     if (now === 0) return IDLE_WAIT_MS
@@ -72,7 +71,7 @@ export class LogConsumer {
       return this.rebaseline(handle, checkpoint.restored, 'netq was upgraded')
     const clockGap = this.clockSteps.observe(now, parseEntryTime(checkpoint.cursor))
     if (clockGap) {
-      this.db.addGap(clockGap)
+      this.db.metadata.addGap(clockGap)
       this.log.warning(
         `history has a gap of ${formatAge(clockGap.until - clockGap.from)} without valid timestamps: ${clockGap.why}`,
       )
@@ -93,7 +92,7 @@ export class LogConsumer {
     })
     if (!isAll) return 0
     // Rebaseline only after catching up, or the intact tables would lose the rest of the log.
-    if (this.db.readCorruptRanges().some(({ until }) => until === OPEN_END))
+    if (this.db.metadata.readCorruptRanges().some(({ until }) => until === OPEN_END))
       return this.rebaseline(handle, checkpoint.restored, 'part of the history was corrupt')
     if (performance.now() - this.lastAgentPollMs > AGENT_POLL_INTERVAL_MS) {
       // Keep the records in order even if the master's clock is set back.
@@ -121,10 +120,10 @@ export class LogConsumer {
 
   private storeEntries(entries: readonly LogEntry[], checkpoint: HistoryCheckpoint): void {
     const last = entries.at(-1)
-    this.db.writeTransaction(() => {
+    this.db.sql.writeTransaction(() => {
       for (const entry of entries) this.db.appendEntry(entry)
       recordHostMembership(this.db, entries)
-      this.db.setCheckpoint(
+      this.db.metadata.setCheckpoint(
         last
           ? { ...checkpoint, cursor: last.id, until: Math.max(checkpoint.until, parseEntryTime(last.id)) }
           : checkpoint,
@@ -150,17 +149,17 @@ export class LogConsumer {
       const commonIndex = stored.findIndex((entry) => isSameEntry(entry, byId.get(entry.id)))
       if (commonIndex === -1) continue
       const { id } = stored[commonIndex]!
-      if (parseEntryTime(id) < this.db.readCompactedUntil()) {
-        this.db.setCheckpoint({ ...checkpoint, until: parseEntryTime(id) })
+      if (parseEntryTime(id) < this.db.metadata.readCompactedUntil()) {
+        this.db.metadata.setCheckpoint({ ...checkpoint, until: parseEntryTime(id) })
         return this.rebaseline(
           await this.connection.get(),
           checkpoint.restored,
           'the change log diverged from the recorded history',
         )
       }
-      this.db.writeTransaction(() => {
+      this.db.sql.writeTransaction(() => {
         this.db.deleteEntriesAfter(id)
-        this.db.setCheckpoint({ ...checkpoint, cursor: id })
+        this.db.metadata.setCheckpoint({ ...checkpoint, cursor: id })
       })
       this.log.info(
         `the change log diverged after a failover; discarded the last ${offset + commonIndex} entries`,
@@ -172,22 +171,22 @@ export class LogConsumer {
   /** Takes a new baseline. `gapReason` explains the gap since the last checkpoint, if there is one. */
   private async rebaseline(handle: StoreHandle, restored: string, gapReason?: string): Promise<number> {
     const { chunks, startMs, newest, replid } = await readBaseline(handle, this.db)
-    const previous = this.db.readCheckpoint()
+    const previous = this.db.metadata.readCheckpoint()
     await recordAgents(new LocalStoreReader(this.connection), this.db, startMs)
     // Compact first, so that older entries are not replayed on top of the baseline.
     for (const { host } of this.db.listUncompactedHosts(Number.MAX_SAFE_INTEGER))
       compactHost(this.db, host, Number.MAX_SAFE_INTEGER)
-    this.db.writeTransaction(() => {
+    this.db.sql.writeTransaction(() => {
       for (const chunk of chunks) this.db.addChunk(chunk)
       if (newest) this.db.appendEntry(newest)
-      if (previous) this.db.addGap({ from: previous.until, until: startMs, why: gapReason ?? '' })
-      else this.db.setStartTime(startMs)
-      this.db.setCorruptRanges(
-        this.db
+      if (previous) this.db.metadata.addGap({ from: previous.until, until: startMs, why: gapReason ?? '' })
+      else this.db.metadata.setStartTime(startMs)
+      this.db.metadata.setCorruptRanges(
+        this.db.metadata
           .readCorruptRanges()
           .map((range) => (range.until === OPEN_END ? { ...range, until: startMs } : range)),
       )
-      this.db.setCheckpoint({
+      this.db.metadata.setCheckpoint({
         ...{ cursor: newest?.id ?? '0-0', replid, restored, tables: RECORDED_TABLE_LIST, until: startMs },
         store: computeStoreDigest(handle.keys),
       })

@@ -1,7 +1,6 @@
 import { renameSync, rmSync } from 'node:fs'
 import { errorMessage, type Log } from '../../platform/log.ts'
-import { HistoryDb } from '../storage/history-db.ts'
-import { CorruptFileError } from './scrub.ts'
+import { ClusterMismatchError, CorruptFileError, HistoryDb } from '../storage/history-db.ts'
 
 /** SQLITE_CORRUPT, SQLITE_NOTADB and SQLITE_CANTOPEN. */
 const SQLITE_CORRUPTION_CODES = new Set([11, 26, 14])
@@ -42,9 +41,6 @@ export function isUnusableFileError(error: unknown): boolean {
     SQLITE_CORRUPTION_CODES.has(errcode & 255)
   )
 }
-
-/** The database holds the history of a different cluster. */
-export class ClusterMismatchError extends Error {}
 
 function quarantine(path: string): void {
   rmSync(toQuarantinePath(path), { force: true, recursive: true })

@@ -1,7 +1,7 @@
 import type { Log } from '../../platform/log.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { CorruptChunkError, isChunkIntact } from '../storage/chunk.ts'
-import type { HistoryDb } from '../storage/history-db.ts'
+import { CorruptFileError, type HistoryDb } from '../storage/history-db.ts'
 import { MAX_CORRUPT_RANGES, OPEN_END } from '../storage/metadata.ts'
 
 /** At one step per second, this is 3.8 GB per hour. */
@@ -36,15 +36,18 @@ export class Scrubber {
 export function removeCorruptChunk(db: HistoryDb, id: number, log: Log): void {
   const [chunk] = db.readChunksAfterId(id - 1, 1)
   if (chunk?.id !== id || isChunkIntact(chunk.bytes)) return
-  const corruptRanges = db.readCorruptRanges()
+  const corruptRanges = db.metadata.readCorruptRanges()
   if (corruptRanges.length >= MAX_CORRUPT_RANGES)
     throw new CorruptFileError(`more than ${MAX_CORRUPT_RANGES} chunks are corrupt`)
   const { host, table, ms } = chunk
   // Start 1 ms early: the chunk also holds the changes of its first millisecond.
-  const [from, until] = [Math.max(ms - 1, db.readStartTime() ?? 0), db.readChunkEnd(chunk) ?? OPEN_END]
-  db.writeTransaction(() => {
+  const [from, until] = [
+    Math.max(ms - 1, db.metadata.readStartTime() ?? 0),
+    db.readChunkEnd(chunk) ?? OPEN_END,
+  ]
+  db.sql.writeTransaction(() => {
     db.deleteChunk(id)
-    if (from < until) db.setCorruptRanges([...corruptRanges, { host, table, from, until }])
+    if (from < until) db.metadata.setCorruptRanges([...corruptRanges, { host, table, from, until }])
   })
   log.error(
     `the history of table ${table} of ${host} is corrupt from ${formatIsoSeconds(ms)} on; that range is unavailable ` +
@@ -66,5 +69,3 @@ export async function runRemovingCorruptChunks(
     return 0
   }
 }
-
-export class CorruptFileError extends Error {}

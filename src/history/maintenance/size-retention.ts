@@ -20,7 +20,10 @@ const VACUUM_BATCH_BYTES = 100 * 2 ** 20
 
 /** Returns the smaller of the configured limit and the disk budget, in bytes. */
 export function readSizeLimit(db: HistoryDb, path: string): number {
-  return Math.min(resolveLimits(db.readLimits())['past-gigabytes'] * BYTES_PER_GB, readDiskBudget(db, path))
+  return Math.min(
+    resolveLimits(db.metadata.readLimits())['past-gigabytes'] * BYTES_PER_GB,
+    readDiskBudget(db, path),
+  )
 }
 
 function readDiskBudget(db: HistoryDb, path: string): number {
@@ -43,8 +46,8 @@ export function enforceSizeLimit(db: HistoryDb, path: string, log: Log): void {
       log,
     )
   }
-  if (db.pragma('freelist_count') > 0 && db.bytes() > limitBytes)
-    db.releaseFreePages(Math.ceil(VACUUM_BATCH_BYTES / db.pragma('page_size')))
+  if (db.sql.pragma('freelist_count') > 0 && db.bytes() > limitBytes)
+    db.sql.releaseFreePages(Math.ceil(VACUUM_BATCH_BYTES / db.sql.pragma('page_size')))
 }
 
 /**
@@ -58,7 +61,7 @@ export function pruneLargestHosts(db: HistoryDb, bytes: number, log: Log): void 
   const overheadBytes = [...sizes.values()].reduce((remaining, size) => remaining - size, readUsedBytes(db))
   const quota = computeFairQuota([...sizes.values()], bytes - overheadBytes)
   const pruned: string[] = []
-  db.writeTransaction(() => {
+  db.sql.writeTransaction(() => {
     for (const [host, size] of sizes)
       if (size > quota && pruneHostBytes(db, host, size - quota) > 0) pruned.push(host)
   })
@@ -70,7 +73,7 @@ export function pruneLargestHosts(db: HistoryDb, bytes: number, log: Log): void 
 
 /** Returns the bytes of history per host, including CLUSTER_HOST. */
 export function readHostSizes(db: HistoryDb): Map<string, number> {
-  const rows = db.all(
+  const rows = db.sql.all(
     `select host, sum(size) as size from (select host, length(bytes) as size from piece
        union all select host, length(record) from agent) group by host`,
   )
@@ -96,7 +99,7 @@ export function computeFairQuota(sizes: readonly number[], budget: number): numb
  */
 function pruneHostBytes(db: HistoryDb, host: string, bytes: number): number {
   let [freed, cutoff] = [0, 0]
-  for (const { until, size } of db.iterate(
+  for (const { until, size } of db.sql.iterate(
     `select * from (
        select lead(ms) over (partition by tbl order by ms, id) as until, size
          from (select id, tbl, ms, length(bytes) as size from piece where host = ?)
@@ -116,17 +119,17 @@ function pruneHostBytes(db: HistoryDb, host: string, bytes: number): number {
  * @returns the number of chunks deleted
  */
 export function pruneHostBefore(db: HistoryDb, host: string, cutoff: number): number {
-  const [first] = db.all('select min(ms) as ms from agent where host = ?', host)
+  const [first] = db.sql.all('select min(ms) as ms from agent where host = ?', host)
   const chunks = pruneBefore(db, cutoff, host)
-  db.setHostCutoff(host, cutoff)
-  const [oldestRecord] = db.all('select ms, record from agent where host = ? order by ms limit 1', host)
+  db.metadata.setHostCutoff(host, cutoff)
+  const [oldestRecord] = db.sql.all('select ms, record from agent where host = ? order by ms limit 1', host)
   if (!oldestRecord || Number(first?.ms) >= cutoff) return chunks
-  db.run('delete from agent where host = ? and ms = ?', host, Number(oldestRecord.ms))
-  db.addAgent(host, Number(first?.ms), JSON.stringify(PLACEHOLDER_AGENT))
-  db.addAgent(host, Math.max(cutoff, Number(oldestRecord.ms)), String(oldestRecord.record))
+  db.sql.run('delete from agent where host = ? and ms = ?', host, Number(oldestRecord.ms))
+  db.agents.add(host, Number(first?.ms), JSON.stringify(PLACEHOLDER_AGENT))
+  db.agents.add(host, Math.max(cutoff, Number(oldestRecord.ms)), String(oldestRecord.record))
   return chunks
 }
 
 /** The file size minus free pages. */
 export const readUsedBytes = (db: HistoryDb) =>
-  db.bytes() - db.pragma('freelist_count') * db.pragma('page_size')
+  db.bytes() - db.sql.pragma('freelist_count') * db.sql.pragma('page_size')

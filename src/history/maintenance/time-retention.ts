@@ -15,16 +15,16 @@ const TABLES_BY_DISPLAY_NAME = Map.groupBy(
  * @param now ms since the epoch
  */
 export function enforceRetention(db: HistoryDb, limits: LimitOverrides, now: number): void {
-  db.setLimits(limits)
-  const begin = db.readStartTime() ?? now
-  db.writeTransaction(() => {
+  db.metadata.setLimits(limits)
+  const begin = db.metadata.readStartTime() ?? now
+  db.sql.writeTransaction(() => {
     const oldest = readRetentionCutoff(db, now)
     const cutoff = Math.min(oldest, begin + HOUR_MS)
     if (cutoff > begin) {
       pruneBefore(db, cutoff)
-      db.setStartTime(cutoff)
+      db.metadata.setStartTime(cutoff)
     }
-    const tableCutoffs = new Map(db.readTableCutoffs().map(({ table, since }) => [table, since]))
+    const tableCutoffs = new Map(db.metadata.readTableCutoffs().map(({ table, since }) => [table, since]))
     for (const [displayName, names] of TABLES_BY_DISPLAY_NAME) {
       const wanted = Math.max(
         toAgeCutoff(limits, displayName, now),
@@ -34,14 +34,14 @@ export function enforceRetention(db: HistoryDb, limits: LimitOverrides, now: num
       if (wanted <= oldest || wanted <= since) continue
       const until = Math.min(wanted, since + HOUR_MS)
       pruneTablesBefore(db, names, until)
-      for (const name of names) db.setTableCutoff(name, until)
+      for (const name of names) db.metadata.setTableCutoff(name, until)
     }
   })
 }
 
 /** Returns the time before which no table is retained, in ms since the epoch. */
 export function readRetentionCutoff(db: HistoryDb, now: number): number {
-  const limits = db.readLimits()
+  const limits = db.metadata.readLimits()
   return Math.min(
     ...[...TABLES_BY_DISPLAY_NAME.keys()].map((displayName) => toAgeCutoff(limits, displayName, now)),
   )
@@ -75,13 +75,13 @@ function readSizeCutoff(
 export function pruneBefore(db: HistoryDb, cutoff: number, host?: string): number {
   const [hostFilter, values] =
     host === undefined ? ['true', [cutoff, cutoff]] : ['host = ?', [host, cutoff, cutoff]]
-  let chunks = db.run(
+  let chunks = db.sql.run(
     `delete from piece where ${hostFilter} and ms < ? and exists (select 1 from piece as next
        where next.host = piece.host and next.tbl = piece.tbl and next.ms <= ?
          and (next.ms, next.id) > (piece.ms, piece.id))`,
     ...values,
   )
-  db.run(
+  db.sql.run(
     `delete from agent where ${hostFilter} and ms < ? and exists (select 1 from agent as next
        where next.host = agent.host and next.ms <= ? and next.ms > agent.ms)`,
     ...values,
@@ -90,11 +90,11 @@ export function pruneBefore(db: HistoryDb, cutoff: number, host?: string): numbe
   // Remove decommissioned hosts entirely, so that fake hostnames do not accumulate.
   const removedHostsSql =
     "select host from agent where record = '' and ms < ? and not exists (select 1 from agent as next where next.host = agent.host and next.ms > agent.ms)"
-  chunks += db.run(`delete from piece where host in (${removedHostsSql})`, cutoff)
-  db.run(`delete from agent where host in (${removedHostsSql})`, cutoff)
-  db.run('delete from gap where until < ?', cutoff)
-  db.setCorruptRanges(db.readCorruptRanges().filter(({ until }) => until >= cutoff))
-  db.run(
+  chunks += db.sql.run(`delete from piece where host in (${removedHostsSql})`, cutoff)
+  db.sql.run(`delete from agent where host in (${removedHostsSql})`, cutoff)
+  db.sql.run('delete from gap where until < ?', cutoff)
+  db.metadata.setCorruptRanges(db.metadata.readCorruptRanges().filter(({ until }) => until >= cutoff))
+  db.sql.run(
     "delete from mark where (name glob 'since:*' or name glob 'table:*') and cast(value as integer) < ?",
     cutoff,
   )
@@ -102,7 +102,7 @@ export function pruneBefore(db: HistoryDb, cutoff: number, host?: string): numbe
 }
 
 function pruneTablesBefore(db: HistoryDb, names: readonly string[], cutoff: number): void {
-  db.run(
+  db.sql.run(
     `delete from piece where tbl in (select value from json_each(?)) and ms < ? and exists (
        select 1 from piece as next where next.host = piece.host and next.tbl = piece.tbl and next.ms <= ?
          and (next.ms, next.id) > (piece.ms, piece.id))`,

@@ -37,8 +37,8 @@ export function forEachTransition(
   range: HistoryRange,
   emit: (transition: Transition) => void,
 ): void {
-  db.readTransaction(() => {
-    const retentionStart = db.readRetentionStart(hostname)
+  db.sql.readTransaction(() => {
+    const retentionStart = db.metadata.readRetentionStart(hostname)
     const uncompacted = indexChangesByTable(db.readHostEntries(hostname, range.to))
     for (const table of selectTablesWithRows(db, hostname, tables, uncompacted)) {
       const retained = { from: Math.max(range.from, retentionStart(table)), to: range.to }
@@ -60,8 +60,8 @@ export function forEachDifference(
   { from, to }: HistoryRange,
   emit: (difference: Transition) => void,
 ): void {
-  db.readTransaction(() => {
-    const retentionStart = db.readRetentionStart(hostname)
+  db.sql.readTransaction(() => {
+    const retentionStart = db.metadata.readRetentionStart(hostname)
     const corruptRanges = [from, to]
       .flatMap((at) => readCorruptRangesAt(db, at))
       .filter(({ host }) => host === hostname)

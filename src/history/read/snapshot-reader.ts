@@ -48,7 +48,7 @@ export class SnapshotReader implements StoreReader {
     const pruned = readPrunedAt(this.db, this.at)
     const corruptByHost = Map.groupBy(readCorruptRangesAt(this.db, this.at), ({ host }) => host)
     const isRequested = (hostname: string) => hostname !== CLUSTER_HOST && matches(hostname)
-    for (const [hostname, record] of this.db.readAgentsAt(this.at, isRequested)) {
+    for (const [hostname, record] of this.db.agents.readAllAt(this.at, isRequested)) {
       const { info, ...agent } = JSON.parse(record) as StoredAgent
       const unreadable = {
         ...info.unreadable,
@@ -88,11 +88,11 @@ export class SnapshotReader implements StoreReader {
   }
 
   async health(): Promise<StoreHealth> {
-    const cluster = this.db.readAgentAt(CLUSTER_HOST, this.at)
+    const cluster = this.db.agents.readAt(CLUSTER_HOST, this.at)
     const { writableSince } = cluster ? (JSON.parse(cluster) as StoredCluster) : { writableSince: 0 }
-    const gap = this.db.readGaps().find(({ from, until }) => from < this.at && this.at < until)
+    const gap = this.db.metadata.readGaps().find(({ from, until }) => from < this.at && this.at < until)
     return {
-      markerTime: Math.min(this.at, this.db.readCheckpoint()?.until ?? 0),
+      markerTime: Math.min(this.at, this.db.metadata.readCheckpoint()?.until ?? 0),
       writableSince,
       past: { at: this.at, server: this.server, ...(gap ? { gap } : {}) },
     }
@@ -132,7 +132,7 @@ export function readPrunedAt(db: HistoryDb, at: number): PrunedHistory {
   const isLater = ({ since }: { readonly since: number }) => since > at
   return {
     tables: new Map(
-      db
+      db.metadata
         .readTableCutoffs()
         .filter(isLater)
         .map(({ table, since }) => [
@@ -141,7 +141,7 @@ export function readPrunedAt(db: HistoryDb, at: number): PrunedHistory {
         ]),
     ),
     hosts: new Map(
-      db
+      db.metadata
         .readHostCutoffs()
         .filter(isLater)
         .map(({ host, since }) => [
@@ -165,7 +165,7 @@ function toUnreadableTables(
 }
 
 export const readCorruptRangesAt = (db: HistoryDb, at: number) =>
-  db.readCorruptRanges().filter(({ from, until }) => from <= at && at < until)
+  db.metadata.readCorruptRanges().filter(({ from, until }) => from <= at && at < until)
 
 /** Reports a corrupt table as unreadable, because its rows are stale. Times are on the agent's clock. */
 const toUnreadableEntry = ({ table, from }: CorruptRange, skew: number) =>
@@ -176,7 +176,7 @@ const toUnreadableEntry = ({ table, from }: CorruptRange, skew: number) =>
 
 /** Returns the rows of one table of one host at a point in time. */
 export function readStateAt(db: HistoryDb, host: string, table: string, at: number): TableState {
-  const [chunk, entries] = db.readTransaction(() => [
+  const [chunk, entries] = db.sql.readTransaction(() => [
     db.readChunkAt(host, table, at),
     db.hasChunkAfter(host, table, at) ? [] : db.readTableEntries(host, table, at),
   ])

@@ -3,6 +3,8 @@ import type { HistoryGap } from '../../model/queries/store-reader.ts'
 import { installJournal } from '../backup/journal.ts'
 import { AgentRecords } from './agent-records.ts'
 import { type Chunk, decodeChunk } from './chunk.ts'
+import { HistoryMetadata } from './metadata.ts'
+import { SqliteDatabase } from './sqlite.ts'
 
 /**
  * `entry` holds the newest log entries verbatim. `piece` holds everything older as chunks (chunk.ts). `agent`
@@ -38,30 +40,40 @@ export interface StoredChunk extends EncodedChunk {
 }
 
 /**
- * A server's history database, with one writer process and many readers. It provides the SQL operations;
- * compactor.ts and snapshot-reader.ts combine them.
+ * A server's history database, with one writer process and many readers. Its own methods access log entries
+ * and chunks. All its parts share one connection, so a transaction on `sql` covers them all.
  */
-export class HistoryDb extends AgentRecords {
+export class HistoryDb {
+  readonly sql: SqliteDatabase
+  readonly metadata: HistoryMetadata
+  readonly agents: AgentRecords
+
   /** Throws if the file cannot be opened or is not a history database. */
   constructor(path: string, readOnly = false) {
-    super(path, { readOnly, schema: SCHEMA })
+    this.sql = new SqliteDatabase(path, { readOnly, schema: SCHEMA })
+    this.metadata = new HistoryMetadata(this.sql)
+    this.agents = new AgentRecords(this.sql)
     if (readOnly) return
     try {
-      installJournal(this)
+      installJournal(this.sql)
     } catch (error) {
       this.close()
       throw error
     }
   }
 
+  close(): void {
+    this.sql.close()
+  }
+
   /** The file size. */
   bytes(): number {
-    return this.pragma('page_count') * this.pragma('page_size')
+    return this.sql.pragma('page_count') * this.sql.pragma('page_size')
   }
 
   appendEntry({ id, host, seq, changed, text }: StoredLogEntry): void {
     const [ms = 0, n = 0] = id.split('-').map(Number)
-    this.run(
+    this.sql.run(
       'insert into entry (ms, n, host, seq, changed, text) values (?, ?, ?, ?, ?, ?)',
       ...[ms, n, host, seq, changed, text],
     )
@@ -69,18 +81,20 @@ export class HistoryDb extends AgentRecords {
 
   /** Newest first. */
   readNewestEntries(count: number, offset = 0): StoredLogEntry[] {
-    return this.all('select * from entry order by id desc limit ? offset ?', count, offset).map(toLogEntry)
+    return this.sql
+      .all('select * from entry order by id desc limit ? offset ?', count, offset)
+      .map(toLogEntry)
   }
 
   /** Deletes all entries if `id` is undefined. */
   deleteEntriesAfter(id: string | undefined): void {
     const [ms = -1, n = -1] = id?.split('-').map(Number) ?? []
-    this.run('delete from entry where (ms, n) > (?, ?)', ms, n)
+    this.sql.run('delete from entry where (ms, n) > (?, ?)', ms, n)
   }
 
   /** Returns a host's entries up to `until` that affect a table, in log order. */
   readTableEntries(host: string, table: string, until: number): StoredLogEntry[] {
-    const rows = this.all(
+    const rows = this.sql.all(
       "select * from entry where host = ? and ms <= ? and (instr(text, ?) > 0 or text glob 'X*') order by id",
       ...[host, until, `\t${table}\t`],
     )
@@ -89,22 +103,22 @@ export class HistoryDb extends AgentRecords {
 
   /** Returns a host's oldest entries up to `until`, stopping once they reach `bytes`. */
   readHostEntries(host: string, until: number, bytes = Number.POSITIVE_INFINITY): StoredLogEntry[] {
-    const rows = this.iterate('select * from entry where host = ? and ms <= ? order by id', host, until)
+    const rows = this.sql.iterate('select * from entry where host = ? and ms <= ? order by id', host, until)
     return takeUpToBytes(rows, toLogEntry, ({ text }) => text.length, bytes)
   }
 
   /** Deletes a host's entries up to and including this ID, and advances the compaction time. */
   deleteCompactedEntries(host: string, upTo: string): void {
     const [ms = 0, n = 0] = upTo.split('-').map(Number)
-    this.run('delete from entry where host = ? and (ms, n) <= (?, ?)', host, ms, n)
-    this.setCompactedUntil(Math.max(ms, this.readCompactedUntil()))
+    this.sql.run('delete from entry where host = ? and (ms, n) <= (?, ?)', host, ms, n)
+    this.metadata.setCompactedUntil(Math.max(ms, this.metadata.readCompactedUntil()))
   }
 
   /** Returns the hosts with entries before `ms`, with the size and first timestamp of those entries. */
   listUncompactedHosts(
     ms: number,
   ): { readonly host: string; readonly bytes: number; readonly first: number }[] {
-    const rows = this.all(
+    const rows = this.sql.all(
       `select host, sum(octet_length(text)) as bytes, min(ms) as first from entry where ms < ?
          group by host`,
       ms,
@@ -118,7 +132,7 @@ export class HistoryDb extends AgentRecords {
 
   /** Returns the chunk that covers `at`; undefined if the table had no rows yet. */
   readChunkAt(host: string, table: string, at: number): Chunk | undefined {
-    const [row] = this.all(
+    const [row] = this.sql.all(
       'select id, bytes from piece where host = ? and tbl = ? and ms <= ? order by ms desc, id desc limit 1',
       ...[host, table, at],
     )
@@ -138,7 +152,7 @@ export class HistoryDb extends AgentRecords {
 
   /** Like `readChunksBetween`, without decoding. */
   *readStoredChunksBetween(host: string, table: string, from: number, to: number): Generator<StoredChunk> {
-    const rows = this.iterate(
+    const rows = this.sql.iterate(
       'select * from piece where host = ? and tbl = ? and ms > ? and ms <= ? order by ms, id',
       ...[host, table, from, to],
     )
@@ -147,28 +161,28 @@ export class HistoryDb extends AgentRecords {
 
   /** Returns the chunks of all hosts in ID order, stopping once they reach `bytes`. */
   readChunksAfterId(id: number, bytes: number): StoredChunk[] {
-    const rows = this.iterate('select * from piece where id > ? order by id', id)
+    const rows = this.sql.iterate('select * from piece where id > ? order by id', id)
     return takeUpToBytes(rows, toStoredChunk, (chunk) => chunk.bytes.length, bytes)
   }
 
   /** Returns the start of the table's next chunk; undefined for the newest. */
   readChunkEnd({ id, host, table, ms }: StoredChunk): number | undefined {
-    const sql = 'select min(ms) as ms from piece where host = ? and tbl = ? and (ms, id) > (?, ?)'
-    const [{ ms: end } = {}] = this.all(sql, host, table, ms, id)
+    const query = 'select min(ms) as ms from piece where host = ? and tbl = ? and (ms, id) > (?, ?)'
+    const [{ ms: end } = {}] = this.sql.all(query, host, table, ms, id)
     return typeof end === 'number' ? end : undefined
   }
 
   deleteChunk(id: number): void {
-    this.run('delete from piece where id = ?', id)
+    this.sql.run('delete from piece where id = ?', id)
   }
 
   addChunk({ host, table, ms, bytes }: EncodedChunk): void {
-    this.run('insert into piece (host, tbl, ms, bytes) values (?, ?, ?, ?)', host, table, ms, bytes)
+    this.sql.run('insert into piece (host, tbl, ms, bytes) values (?, ?, ?, ?)', host, table, ms, bytes)
   }
 
   /** Replaces the contents of the chunk that covers `ms`. Its start time is unchanged. */
   replaceChunk({ host, table, ms, bytes }: EncodedChunk): void {
-    this.run(
+    this.sql.run(
       `update piece set bytes = ? where id = (select id from piece where host = ? and tbl = ? and ms <= ?
          order by ms desc, id desc limit 1)`,
       ...[bytes, host, table, ms],
@@ -177,51 +191,57 @@ export class HistoryDb extends AgentRecords {
 
   /** Deletes the chunks of a table that start in the range. */
   deleteChunks(host: string, table: string, { from, until }: Pick<HistoryGap, 'from' | 'until'>): void {
-    this.run('delete from piece where host = ? and tbl = ? and ms >= ? and ms < ?', host, table, from, until)
+    this.sql.run(
+      'delete from piece where host = ? and tbl = ? and ms >= ? and ms < ?',
+      host,
+      table,
+      from,
+      until,
+    )
   }
 
   /** True if a chunk of the table starts in (at, to]. */
   hasChunkAfter(host: string, table: string, at: number, to = Number.MAX_SAFE_INTEGER): boolean {
-    const sql = 'select 1 from piece where host = ? and tbl = ? and ms > ? and ms <= ? limit 1'
-    return this.all(sql, host, table, at, to).length > 0
+    const query = 'select 1 from piece where host = ? and tbl = ? and ms > ? and ms <= ? limit 1'
+    return this.sql.all(query, host, table, at, to).length > 0
   }
 
   /** Newest first. */
   *readChunkSizes(tables: readonly string[]): Generator<{ readonly ms: number; readonly bytes: number }> {
-    const sql = `select ms, length(bytes) as size from piece where tbl in (select value from json_each(?))
+    const query = `select ms, length(bytes) as size from piece where tbl in (select value from json_each(?))
       order by ms desc`
-    for (const { ms, size } of this.iterate(sql, JSON.stringify(tables)))
+    for (const { ms, size } of this.sql.iterate(query, JSON.stringify(tables)))
       yield { ms: Number(ms), bytes: Number(size) }
   }
 
   readTableSizes(): { readonly table: string; readonly bytes: number }[] {
-    const rows = this.all('select tbl, sum(length(bytes)) as size from piece group by tbl')
+    const rows = this.sql.all('select tbl, sum(length(bytes)) as size from piece group by tbl')
     return rows.map(({ tbl, size }) => ({ table: String(tbl), bytes: Number(size) }))
   }
 
   /** Returns the tables for which a host has chunks. */
   listTables(host: string): string[] {
-    return this.all('select distinct tbl from piece where host = ?', host).map(({ tbl }) => String(tbl))
+    return this.sql.all('select distinct tbl from piece where host = ?', host).map(({ tbl }) => String(tbl))
   }
 
   /** Returns every host and table pair that has chunks. */
   listSeries(): { readonly host: string; readonly table: string }[] {
-    const rows = this.all('select distinct host, tbl from piece')
+    const rows = this.sql.all('select distinct host, tbl from piece')
     return rows.map(({ host, tbl }) => ({ host: String(host), table: String(tbl) }))
   }
 
   /** Returns the next hostname, in sort order, that has any data. */
   findNextHost(after: string): string | undefined {
     const first = (table: string) => `select min(host) as host from ${table} where host > ?`
-    const sql = `select min(host) as host from (${['agent', 'piece', 'entry'].map(first).join(' union all ')})`
-    const [{ host } = {}] = this.all(sql, after, after, after)
+    const query = `select min(host) as host from (${['agent', 'piece', 'entry'].map(first).join(' union all ')})`
+    const [{ host } = {}] = this.sql.all(query, after, after, after)
     return typeof host === 'string' ? host : undefined
   }
 
   /** Returns the names under which servers, rather than agents, have recorded data. */
   listServerNames(): string[] {
     // Skip-scan the index: there may be millions of entries.
-    const rows = this.all(
+    const rows = this.sql.all(
       `with recursive known(host) as (select min(host) from entry union all
          select (select min(host) from entry where host > known.host) from known where known.host is not null)
        select host from known where host is not null
@@ -231,6 +251,12 @@ export class HistoryDb extends AgentRecords {
     return rows.map(({ host }) => String(host))
   }
 }
+
+/** The database holds the history of a different cluster. */
+export class ClusterMismatchError extends Error {}
+
+/** So many chunks are corrupt that the file cannot be trusted. */
+export class CorruptFileError extends Error {}
 
 /** Converts rows until their total size reaches `bytes`. */
 function takeUpToBytes<T>(

@@ -1,6 +1,6 @@
 import type { HistoryGap } from '../../model/queries/store-reader.ts'
 import type { LimitOverrides } from '../../model/settings/limits.ts'
-import { SqliteDatabase } from './sqlite.ts'
+import type { SqliteDatabase } from './sqlite.ts'
 
 /** How far the log has been consumed. The property names are stored as keys of the `mark` table. */
 export interface HistoryCheckpoint {
@@ -28,7 +28,13 @@ export const OPEN_END = Number.MAX_SAFE_INTEGER
 export const MAX_CORRUPT_RANGES = 1000
 
 /** The `mark` and `gap` tables: which time ranges the history covers. Times are in ms since the epoch. */
-export class HistoryMetadata extends SqliteDatabase {
+export class HistoryMetadata {
+  private readonly sql: SqliteDatabase
+
+  constructor(sql: SqliteDatabase) {
+    this.sql = sql
+  }
+
   readCheckpoint(): HistoryCheckpoint | undefined {
     const cursor = this.readValue('cursor')
     if (cursor === undefined) return undefined
@@ -66,7 +72,7 @@ export class HistoryMetadata extends SqliteDatabase {
 
   /** Returns the tables with a shorter retention than the rest, and where their history starts. */
   readTableCutoffs(): { readonly table: string; readonly since: number }[] {
-    const rows = this.all("select substr(name, 7) as tbl, value from mark where name glob 'table:*'")
+    const rows = this.sql.all("select substr(name, 7) as tbl, value from mark where name glob 'table:*'")
     return rows.map(({ tbl, value }) => ({ table: String(tbl), since: Number(value) }))
   }
 
@@ -86,7 +92,7 @@ export class HistoryMetadata extends SqliteDatabase {
     return this.readNumber('sealed') ?? 0
   }
 
-  protected setCompactedUntil(ms: number): void {
+  setCompactedUntil(ms: number): void {
     this.setValue('sealed', String(ms))
   }
 
@@ -110,21 +116,21 @@ export class HistoryMetadata extends SqliteDatabase {
   }
 
   setTransfer(text: string | undefined): void {
-    if (text === undefined) this.run("delete from mark where name = 'fetching'")
+    if (text === undefined) this.sql.run("delete from mark where name = 'fetching'")
     else this.setValue('fetching', text)
   }
 
   readGaps(): HistoryGap[] {
-    const rows = this.all('select ms, until, why from gap order by ms')
+    const rows = this.sql.all('select ms, until, why from gap order by ms')
     return rows.map(({ ms, until, why }) => ({ from: Number(ms), until: Number(until), why: String(why) }))
   }
 
   addGap({ from, until, why }: HistoryGap): void {
-    this.run('insert or replace into gap values (?, ?, ?)', from, until, why)
+    this.sql.run('insert or replace into gap values (?, ?, ?)', from, until, why)
   }
 
   deleteGap({ from }: Pick<HistoryGap, 'from'>): void {
-    this.run('delete from gap where ms = ?', from)
+    this.sql.run('delete from gap where ms = ?', from)
   }
 
   readCorruptRanges(): CorruptRange[] {
@@ -156,7 +162,7 @@ export class HistoryMetadata extends SqliteDatabase {
 
   /** Returns the hosts pruned by the size limit, and where their history starts. */
   readHostCutoffs(): { readonly host: string; readonly since: number }[] {
-    const rows = this.all("select substr(name, 7) as host, value from mark where name glob 'since:*'")
+    const rows = this.sql.all("select substr(name, 7) as host, value from mark where name glob 'since:*'")
     return rows.map(({ host, value }) => ({ host: String(host), since: Number(value) }))
   }
 
@@ -167,7 +173,7 @@ export class HistoryMetadata extends SqliteDatabase {
   }
 
   private readValue(name: string): string | undefined {
-    const [row] = this.all('select value from mark where name = ?', name)
+    const [row] = this.sql.all('select value from mark where name = ?', name)
     return row && String(row.value)
   }
 
@@ -177,6 +183,6 @@ export class HistoryMetadata extends SqliteDatabase {
   }
 
   private setValue(name: string, value: string): void {
-    this.run('insert or replace into mark values (?, ?)', name, value)
+    this.sql.run('insert or replace into mark values (?, ?)', name, value)
   }
 }

@@ -87,15 +87,15 @@ export class HistoryBackfill {
       const { parts, damages, next } = await this.peers.fetchPage(server, request)
       if (only && (damages.length > 0 || parts.some(({ bytes }) => bytes.length === 0)))
         throw new Error('its copy of the chunk is also corrupt, or too large to transfer')
-      db.writeTransaction(() => {
-        const local = db.readCorruptRanges()
-        db.setCorruptRanges([
+      db.sql.writeTransaction(() => {
+        const local = db.metadata.readCorruptRanges()
+        db.metadata.setCorruptRanges([
           ...local,
           ...damages.filter((range) => !local.some((other) => isDeepStrictEqual(range, other))),
         ])
         for (const part of parts.filter((range) => matchesSeries(only, range)))
           importChunk(db, part, { from, until: transfer.gap.until })
-        db.setTransfer(next && JSON.stringify({ ...transfer, after: next }))
+        db.metadata.setTransfer(next && JSON.stringify({ ...transfer, after: next }))
         if (next) return
         clearUnreceived(db, { from, until: transfer.gap.until }, only)
         markFilled(db, transfer)
@@ -111,7 +111,7 @@ export class HistoryBackfill {
       if (error instanceof CorruptChunkError && error.id !== undefined) throw error
       if (++this.failures >= MAX_FAILURES) {
         this.backoffUntil.set(server, performance.now() + PEER_BACKOFF_MS)
-        db.setTransfer(undefined)
+        db.metadata.setTransfer(undefined)
         this.failures = 0
       }
       throw new Error(`backfill from ${server} failed: ${errorMessage(error)}`)
@@ -144,8 +144,8 @@ export class HistoryBackfill {
     const [best] = offers.sort((a, b) => b.until - b.from - (a.until - a.from))
     if (!best) return undefined
     const { availability, ...transfer } = best
-    db.writeTransaction(() => {
-      db.setTransfer(JSON.stringify(transfer))
+    db.sql.writeTransaction(() => {
+      db.metadata.setTransfer(JSON.stringify(transfer))
       if (!transfer.gap.only) adoptCutoffs(db, availability, transfer)
     })
     return transfer
@@ -155,11 +155,11 @@ export class HistoryBackfill {
 /** Copies the peer's per-host and per-table cutoffs: what it pruned will be missing here too. */
 function adoptCutoffs(db: HistoryDb, availability: HistoryAvailability, { from, gap }: Transfer): void {
   for (const { host, since } of availability.shortened)
-    if (since > from) db.setHostCutoff(host, Math.min(since, gap.until))
-  const tableCutoffs = new Map(db.readTableCutoffs().map(({ table, since }) => [table, since]))
+    if (since > from) db.metadata.setHostCutoff(host, Math.min(since, gap.until))
+  const tableCutoffs = new Map(db.metadata.readTableCutoffs().map(({ table, since }) => [table, since]))
   for (const { table, since } of availability.tables)
     if (since > Math.max(from, tableCutoffs.get(table) ?? 0))
-      db.setTableCutoff(table, Math.min(since, gap.until))
+      db.metadata.setTableCutoff(table, Math.min(since, gap.until))
 }
 
 /** Narrows a peer's availability to one table of one host. */
@@ -181,7 +181,7 @@ function narrowToSeries(
 }
 
 function readPendingTransfer(db: HistoryDb): Transfer | undefined {
-  const text = db.readTransfer()
+  const text = db.metadata.readTransfer()
   if (text === undefined) return undefined
   const transfer = JSON.parse(text) as Transfer
   // Retention may have pruned the gap in the meantime.
@@ -195,14 +195,14 @@ function readPendingTransfer(db: HistoryDb): Transfer | undefined {
 
 /** The time before the history starts counts as a gap from 0. */
 function readMissingRanges(db: HistoryDb, oldest: number): MissingRange[] {
-  const begin = db.readStartTime()
+  const begin = db.metadata.readStartTime()
   if (begin === undefined) return []
-  const corrupt = db
+  const corrupt = db.metadata
     .readCorruptRanges()
     .flatMap(({ from, until, ...only }) => (until === OPEN_END ? [] : { from, until, why: '', only }))
   return [
     { from: 0, until: begin, why: 'this server was not recording yet' },
-    ...db.readGaps(),
+    ...db.metadata.readGaps(),
     ...corrupt,
   ].filter(({ until }) => until > oldest)
 }
@@ -238,22 +238,22 @@ export function findBackfillRange(
 function markFilled(db: HistoryDb, { gap, from, until }: Transfer): void {
   const { only } = gap
   if (only) {
-    const unaffected = db
+    const unaffected = db.metadata
       .readCorruptRanges()
       .filter((range) => !matchesSeries(only, range) || range.from !== gap.from || range.until !== gap.until)
     const remainders = [
       { ...only, from: gap.from, until: from },
       { ...only, from: until, until: gap.until },
     ]
-    db.setCorruptRanges([...unaffected, ...remainders.filter((range) => range.from < range.until)])
+    db.metadata.setCorruptRanges([...unaffected, ...remainders.filter((range) => range.from < range.until)])
     return
   }
-  if (gap.from === 0) db.setStartTime(from)
+  if (gap.from === 0) db.metadata.setStartTime(from)
   else {
-    db.deleteGap(gap)
-    if (gap.from < from) db.addGap({ ...gap, until: from })
+    db.metadata.deleteGap(gap)
+    if (gap.from < from) db.metadata.addGap({ ...gap, until: from })
   }
-  if (until < gap.until) db.addGap({ ...gap, from: until })
+  if (until < gap.until) db.metadata.addGap({ ...gap, from: until })
 }
 
 /** @param within from the start of the transfer to the end of the gap, where local history resumes */
@@ -297,7 +297,7 @@ function clearUnreceived(db: HistoryDb, within: Range, only: MissingRange['only'
   for (const series of only ? [only] : db.listSeries())
     if ([...db.readStoredChunksBetween(series.host, series.table, from - 1, from)].length === 0)
       clearSeries(db, series, within)
-  for (const host of only ? [] : db.listAgentsFirstSeen(within))
+  for (const host of only ? [] : db.agents.listFirstSeen(within))
     importAgentRecords(db, { host, ms: from }, { base: new Map(), changes: [] }, within)
 }
 
@@ -309,10 +309,10 @@ function importAgentRecords(
   { from, until }: Range,
 ): void {
   if (ms === from) {
-    const [after] = db.readAgentBetween(host, until, until, 1)
-    db.deleteAgent(host, { from, until })
-    db.addAgent(host, from, base.get('')?.row ?? '')
-    db.addAgent(host, until, after?.record ?? '')
+    const [after] = db.agents.readBetween(host, until, until, 1)
+    db.agents.deleteBetween(host, { from, until })
+    db.agents.add(host, from, base.get('')?.row ?? '')
+    db.agents.add(host, until, after?.record ?? '')
   }
-  for (const { at, row } of changes) if (at > from && at < until) db.addAgent(host, at, row ?? '')
+  for (const { at, row } of changes) if (at > from && at < until) db.agents.add(host, at, row ?? '')
 }

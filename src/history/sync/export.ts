@@ -34,13 +34,17 @@ export interface HistoryAvailability {
 }
 
 export function readAvailability(db: HistoryDb): HistoryAvailability {
-  const [gaps, begin, checkpoint] = [db.readGaps(), db.readStartTime(), db.readCheckpoint()]
+  const [gaps, begin, checkpoint] = [
+    db.metadata.readGaps(),
+    db.metadata.readStartTime(),
+    db.metadata.readCheckpoint(),
+  ]
   if (begin === undefined || !checkpoint)
     return { begin: 0, settled: 0, gaps: [], shortened: [], tables: [], damages: [] }
   const damages = readCorruptRangesWithin(db, { from: 0, until: checkpoint.until }).sort(
     (a, b) => a.until - b.until,
   )
-  const restoredUntil = db.readRestoredUntil()
+  const restoredUntil = db.metadata.readRestoredUntil()
   return {
     begin: Math.max(
       begin,
@@ -55,8 +59,8 @@ export function readAvailability(db: HistoryDb): HistoryAvailability {
     ),
     ...(restoredUntil === undefined ? {} : { restoredUntil }),
     gaps: gaps.slice(-MAX_GAPS).map(({ from, until }) => ({ from, until })),
-    shortened: db.readHostCutoffs(),
-    tables: db.readTableCutoffs(),
+    shortened: db.metadata.readHostCutoffs(),
+    tables: db.metadata.readTableCutoffs(),
     damages: damages.slice(-MAX_CORRUPT_RANGES),
   }
 }
@@ -72,7 +76,7 @@ function readCorruptRangesWithin(
   db: HistoryDb,
   { from, until, only }: Pick<ExportRequest, 'from' | 'until' | 'only'>,
 ): CorruptRange[] {
-  return db
+  return db.metadata
     .readCorruptRanges()
     .map((range) => ({ ...range, from: Math.max(range.from, from), until: Math.min(range.until, until) }))
     .filter((range) => range.from < range.until && matchesSeries(only, range))
@@ -94,7 +98,7 @@ export interface ExportPage {
 }
 
 export function readExportPage(db: HistoryDb, request: ExportRequest, maxBytes = MAX_PAGE_BYTES): ExportPage {
-  return db.readTransaction(() => {
+  return db.sql.readTransaction(() => {
     const deadline = performance.now() + 5 * TIME_SLICE_MS
     const parts: EncodedChunk[] = []
     const damages = readCorruptRangesWithin(db, request)
@@ -183,7 +187,7 @@ function* exportAgentRecords(
 ): Generator<EncodedChunk> {
   let ms: number | undefined = next ?? from
   while (ms !== undefined) {
-    const records = db.readAgentBetween(host, ms, until, MAX_RECORDS_PER_CHUNK)
+    const records = db.agents.readBetween(host, ms, until, MAX_RECORDS_PER_CHUNK)
     if (records.length === 0) return
     const changes = records.map(({ ms: at, record }): RowChange => {
       return { at, changed: at, key: '', ...(record === '' ? {} : { row: record }) }

@@ -48,18 +48,18 @@ export function createHistoryRpcServer(
 }
 
 function readHistoryStats(db: HistoryDb, path: string): HistoryStats {
-  const [begin, checkpoint] = [db.readStartTime(), db.readCheckpoint()]
+  const [begin, checkpoint] = [db.metadata.readStartTime(), db.metadata.readCheckpoint()]
   if (begin === undefined || !checkpoint) throw new Error('no history has been recorded yet')
   let [unknownMs, countedUntil] = [0, begin]
-  for (const { from, until } of db.readUnknownRanges().sort((a, b) => a.from - b.from)) {
+  for (const { from, until } of db.metadata.readUnknownRanges().sort((a, b) => a.from - b.from)) {
     unknownMs += Math.max(0, until - Math.max(from, countedUntil))
     countedUntil = Math.max(countedUntil, until)
   }
   return {
-    id: db.readId(),
+    id: db.metadata.readId(),
     retainedFrom: readRetentionCutoff(db, Date.now()),
-    hasCorruption: db.readCorruptRanges().length > 0,
-    restoredUntil: db.readRestoredUntil(),
+    hasCorruption: db.metadata.readCorruptRanges().length > 0,
+    restoredUntil: db.metadata.readRestoredUntil(),
     begin,
     until: checkpoint.until,
     unknownMs,

@@ -171,7 +171,7 @@ function readIntactStart(
 ) {
   let latest = from
   for (const host of hosts) {
-    const intactStart = file.readIntactStart(host, to)
+    const intactStart = file.metadata.readIntactStart(host, to)
     for (const table of tables) latest = Math.max(latest, intactStart(table))
   }
   return latest

@@ -76,7 +76,7 @@ export class LocalHistory implements HistoryAccess {
   readUsage(now: number): HistoryUsage {
     const begin = this.requireCovered(now, now)
     const file = this.openFile()
-    const days = resolveLimits(file.readLimits())['past-days']
+    const days = resolveLimits(file.metadata.readLimits())['past-days']
     return {
       file,
       begin,
@@ -90,14 +90,14 @@ export class LocalHistory implements HistoryAccess {
     const begin = this.requireCovered(to, now)
     const file = this.openFile()
     const since = Math.max(from, begin)
-    const gaps = file.readUnknownRanges().filter((gap) => gap.from < to && gap.until > since)
+    const gaps = file.metadata.readUnknownRanges().filter((gap) => gap.from < to && gap.until > since)
     return {
       from: since,
       to,
       file,
       server: this.server,
       store: new SnapshotReader(file, to, this.server),
-      hosts: file.listHostsBetween(since, to),
+      hosts: file.agents.listHostsBetween(since, to),
       warnings: [
         ...(from < begin ? [queryWarnings.create('past-begins', { time: toIsoString(begin) })] : []),
         ...gaps.map((gap) =>
@@ -114,7 +114,7 @@ export class LocalHistory implements HistoryAccess {
   /** Returns the start of the history. Throws an API error if the history does not cover `at`. */
   private requireCovered(at: number, now: number): number {
     if (at > now) throw new ApiError(apiErrors.create('time-to-come', { time: toIsoString(at) }))
-    const begin = this.openFile().readStartTime()
+    const begin = this.openFile().metadata.readStartTime()
     if (begin !== undefined && at >= begin) return begin
     const since = begin === undefined ? {} : { since: toIsoString(begin) }
     throw new ApiError(apiErrors.create('before-the-past', { time: toIsoString(at), ...since }))
@@ -125,7 +125,7 @@ export class LocalHistory implements HistoryAccess {
    * opened.
    */
   getCorruptionSignature(): string {
-    return JSON.stringify(this.file?.readCorruptRanges() ?? [])
+    return JSON.stringify(this.file?.metadata.readCorruptRanges() ?? [])
   }
 
   close(): void {
@@ -139,7 +139,7 @@ export class LocalHistory implements HistoryAccess {
     if (inode === undefined) throw new ApiError(apiErrors.create('no-past'))
     try {
       // A newer netq-history may migrate the file in place while this connection is open.
-      this.file?.requireCurrentFormat()
+      this.file?.sql.requireCurrentFormat()
       this.file ??= new HistoryDb(this.path, true)
     } catch (error) {
       this.close()

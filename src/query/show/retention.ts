@@ -41,8 +41,8 @@ export const retentionHandler: QueryHandler = {
   },
   async execute(params, { history }, now) {
     const { begin, file } = history.readUsage(now)
-    const limits = file.readLimits()
-    const sinceByTable = new Map(file.readTableCutoffs().map(({ table, since }) => [table, since]))
+    const limits = file.metadata.readLimits()
+    const sinceByTable = new Map(file.metadata.readTableCutoffs().map(({ table, since }) => [table, since]))
     const sizes = Map.groupBy(file.readTableSizes(), ({ table }) => getTableTitle(table))
     const tables = visibleTableTitles.map((table) => {
       const tableSizes = sizes.get(table) ?? []
@@ -89,7 +89,7 @@ export const storageHandler: QueryHandler = {
   },
   async execute(params, { history }, now) {
     const { begin, retentionDays, bytes, maxBytes, file } = history.readUsage(now)
-    const since = new Map(file.readHostCutoffs().map((entry) => [entry.host, entry.since]))
+    const since = new Map(file.metadata.readHostCutoffs().map((entry) => [entry.host, entry.since]))
     const matchesHost = createHostFilter(params.hostname)
     const hosts = [...readHostSizes(file)]
       .filter(([host]) => host !== '' && matchesHost(host))
@@ -107,7 +107,7 @@ export const storageHandler: QueryHandler = {
         growth: now - begin < MIN_GROWTH_SAMPLE_MS ? '' : formatBytes((bytes * DAY_MS) / (now - begin)),
         most: formatBytes(maxBytes),
       }),
-      ...file.readUnknownRanges().map(({ from, until, why }) =>
+      ...file.metadata.readUnknownRanges().map(({ from, until, why }) =>
         queryWarnings.create('changes-unknown', {
           from: formatIsoSeconds(from),
           until: formatIsoSeconds(until),

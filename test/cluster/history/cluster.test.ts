@@ -26,7 +26,7 @@ beforeAll(async () => {
     const stores = cluster.servers.map(({ paths }) => {
       const db = new HistoryDb(paths.history, true)
       try {
-        return db.readCheckpoint()?.store
+        return db.metadata.readCheckpoint()?.store
       } finally {
         db.close()
       }
@@ -47,9 +47,9 @@ function seedOldHost(path: string): void {
   const stored = { taken: OLD_HOST_MS, changed: OLD_HOST_MS, row: '{"interface":"swp1","mtu":9216}' }
   const chunk = { base: new Map([['swp1', stored]]), changes: [] }
   db.addChunk({ host: 'leaf99', table: 'link', ms: OLD_HOST_MS, bytes: encodeChunk(chunk) })
-  db.addAgent('leaf99', OLD_HOST_MS, JSON.stringify(PLACEHOLDER_AGENT))
-  db.setStartTime(OLD_HOST_MS)
-  db.setCheckpoint({
+  db.agents.add('leaf99', OLD_HOST_MS, JSON.stringify(PLACEHOLDER_AGENT))
+  db.metadata.setStartTime(OLD_HOST_MS)
+  db.metadata.setCheckpoint({
     cursor: '0-0',
     replid: '',
     restored: '',

@@ -113,7 +113,7 @@ test('a corrupt chunk of version 1 is reported and becomes a gap; the rest is mi
   const db = new HistoryDb(history)
   onTestFinished(() => db.close())
   new Scrubber(log).step(db)
-  expect(db.readCorruptRanges()).toMatchObject([{ host: 'leaf02', table: 'link' }])
+  expect(db.metadata.readCorruptRanges()).toMatchObject([{ host: 'leaf02', table: 'link' }])
   expect(readStateAt(db, 'leaf01', 'link', END_MS)).toEqual(replayLinks('leaf01', END_MS))
 })
 

@@ -53,5 +53,5 @@ export function readChanges(db: HistoryDb, to: number) {
 /** Flips one bit of a stored chunk. */
 export function corruptChunk(db: HistoryDb, id: number): void {
   const { bytes } = db.readChunksAfterId(id - 1, 1)[0]!
-  db.run('update piece set bytes = ? where id = ?', bytes.with(-5, bytes.at(-5)! ^ 1), id)
+  db.sql.run('update piece set bytes = ? where id = ?', bytes.with(-5, bytes.at(-5)! ^ 1), id)
 }

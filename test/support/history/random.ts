@@ -40,7 +40,7 @@ export function recordSteps(
   steps: readonly Step[],
   away: readonly [number, number] = [0, 0],
 ): [ms: number, rows: Rows][] {
-  db.setStartTime(0)
+  db.metadata.setStartTime(0)
   let lastKnownMs = 0
   const expected = new Map<string, string>()
   const states: [ms: number, rows: Rows][] = [[0, new Map()]]
@@ -70,8 +70,9 @@ export function recordSteps(
       if (ms > lastKnownMs) db.appendEntry(lost)
       if (i < away[1] - 1) continue
       takeBaseline(db, expected, ms)
-      if (away[0] === 0) db.setStartTime(ms)
-      else if (ms > lastKnownMs) db.addGap({ from: lastKnownMs, until: ms, why: 'the server was down' })
+      if (away[0] === 0) db.metadata.setStartTime(ms)
+      else if (ms > lastKnownMs)
+        db.metadata.addGap({ from: lastKnownMs, until: ms, why: 'the server was down' })
     } else if (isMissed) takeBaseline(db, expected, ms)
     else db.appendEntry({ id: `${ms}-${n}`, host, seq: n, changed: ms, text: text.join('\n') })
     if (states.at(-1)![0] === ms) states.pop()

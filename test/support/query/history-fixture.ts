@@ -24,8 +24,8 @@ export class HistoryFixture {
     this.directory = mkdtempSync(join(tmpdir(), 'past-'))
     this.file = new HistoryDb(join(this.directory, 'history.db'))
     this.history = new LocalHistory(join(this.directory, 'history.db'), 'ts01')
-    this.file.setStartTime(begin)
-    this.file.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: NOW })
+    this.file.metadata.setStartTime(begin)
+    this.file.metadata.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: NOW })
   }
 
   close(): void {

@@ -153,7 +153,7 @@ export class MadeUpFabric {
   constructor(past: HistoryFixture, sizes: FabricSizes) {
     this.past = past
     this.topology = buildLeafSpine(sizes)
-    past.file.addAgent(CLUSTER_HOST, BEGIN, JSON.stringify({ writableSince: BEGIN }))
+    past.file.agents.add(CLUSTER_HOST, BEGIN, JSON.stringify({ writableSince: BEGIN }))
     for (const node of this.topology.nodes) this.begin(node)
   }
 
@@ -188,7 +188,7 @@ export class MadeUpFabric {
         .filter(({ peer }) => isSwitch && peer.role !== 'server')
         .map(({ port, peer }) => sessionRow(port, node, peer, 'established')),
     })
-    this.past.file.addAgent(node.name, BEGIN, JSON.stringify({ skew: 0, initialized: BEGIN, info }))
+    this.past.file.agents.add(node.name, BEGIN, JSON.stringify({ skew: 0, initialized: BEGIN, info }))
   }
 
   /** A cable breaks: both ends see it, LLDP forgets who was there, and BGP fails. */
@@ -210,8 +210,8 @@ export class MadeUpFabric {
 
   /** An agent is not heard any more. */
   silence(at: number, hostname: string): void {
-    const before = JSON.parse(this.past.file.readAgentsAt(at).get(hostname)!)
-    this.past.file.addAgent(hostname, at, JSON.stringify({ ...before, seen: at }))
+    const before = JSON.parse(this.past.file.agents.readAllAt(at).get(hostname)!)
+    this.past.file.agents.add(hostname, at, JSON.stringify({ ...before, seen: at }))
   }
 }
 

@@ -89,14 +89,14 @@ function explainIncomplete(
   from: number,
   { file, to, ...range }: AvailableRange,
 ): string | undefined {
-  const end = file.readCheckpoint()?.until ?? 0
+  const end = file.metadata.readCheckpoint()?.until ?? 0
   if (end < to - HISTORY_LAG_MS) return `history ends ${formatAge(to - end)} ago`
-  const gaps = file.readGaps().filter((gap) => gap.from < to)
+  const gaps = file.metadata.readGaps().filter((gap) => gap.from < to)
   const ongoing = gaps.find(({ until }) => until > to)
   if (ongoing) return ongoing.why
   const begins = [
     range.from,
-    file.readIntactStart(hostname, to)(linkTable.name),
+    file.metadata.readIntactStart(hostname, to)(linkTable.name),
     ...gaps.map(({ until }) => until),
   ]
   const begin = Math.max(...begins.filter((ms) => ms <= to))

@@ -33,7 +33,7 @@ async function showInterfaces(cluster, name, at = undefined) {
 function readHistoryEnd({ paths }) {
   const file = new HistoryDb(paths.history, true)
   try {
-    return file.readCheckpoint().until
+    return file.metadata.readCheckpoint().until
   } finally {
     file.close()
   }

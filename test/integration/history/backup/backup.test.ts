@@ -56,13 +56,20 @@ class Server {
 
   create() {
     this.file = new HistoryDb(this.paths.history)
-    this.file.setBegin(this.now)
+    this.file.metadata.setStartTime(this.now)
     this.mark()
   }
 
   mark(restored = '') {
     const store = computeStoreDigest(buildStoreKeys(PREFIX))
-    this.file.setMarks({ cursor: '0-0', replid: '', restored, tables: '', until: this.now, store })
+    this.file.metadata.setCheckpoint({
+      cursor: '0-0',
+      replid: '',
+      restored,
+      tables: '',
+      until: this.now,
+      store,
+    })
   }
 
   /** Records one change, a second after the previous one. */
@@ -72,8 +79,8 @@ class Server {
       value === undefined
         ? batchLines.delete('link', key)
         : batchLines.put('link', key, JSON.stringify({ value }))
-    this.file.append({ id: `${this.now}-0`, host, seq: 1, changed: this.now, text })
-    this.file.addAgent(host, this.now, JSON.stringify({ value }))
+    this.file.appendEntry({ id: `${this.now}-0`, host, seq: 1, changed: this.now, text })
+    this.file.agents.add(host, this.now, JSON.stringify({ value }))
     this.mark()
   }
 
@@ -130,7 +137,9 @@ async function restore(lost, crashAfterSteps = 0) {
 function expectSameHistory(restored, lost, from = START, until = lost.now) {
   for (let at = from; at <= until; at += 1000) {
     expect(readRowsAt(restored.file, at), `rows at +${at - START}`).toEqual(readRowsAt(lost.file, at))
-    expect(restored.file.agentsAt(at), `agents at +${at - START}`).toEqual(lost.file.agentsAt(at))
+    expect(restored.file.agents.readAllAt(at), `agents at +${at - START}`).toEqual(
+      lost.file.agents.readAllAt(at),
+    )
   }
 }
 
@@ -167,13 +176,13 @@ test('a restore recovers every point in time, whenever backups, compaction, prun
           else if (action === 'backup') await lost.backUp()
           else if (action === 'prune') {
             pruneBefore(lost.file, lost.now)
-            lost.file.setBegin(lost.now)
+            lost.file.metadata.setStartTime(lost.now)
           } else lost.change(...action)
         }
         const restored = await restore(lost, crashAfterSteps)
-        expect(restored.file.begin()).toBe(lost.file.begin())
-        expectSameHistory(restored, lost, lost.file.begin())
-        expect(restored.file.gaps()).toMatchObject([{ from: lost.now, until: restored.now }])
+        expect(restored.file.metadata.readStartTime()).toBe(lost.file.metadata.readStartTime())
+        expectSameHistory(restored, lost, lost.file.metadata.readStartTime())
+        expect(restored.file.metadata.readGaps()).toMatchObject([{ from: lost.now, until: restored.now }])
         expect(restored.listStaged()).toEqual([])
       },
     ),
@@ -185,7 +194,7 @@ describe('a history backup', () => {
   test('after the first one writes only what changed, and leaves earlier files alone', async () => {
     const server = new Server()
     for (let i = 0; i < 500; i++)
-      server.file.addPiece({ host: 'old', table: 'link', ms: i, bytes: Buffer.alloc(4000) })
+      server.file.addChunk({ host: 'old', table: 'link', ms: i, bytes: Buffer.alloc(4000) })
     const { manifest, directory } = await server.backUp()
     const { mtimeMs } = statSync(join(directory, manifest.files[0].name))
     server.change('leaf01', 'swp1', 1)
@@ -207,17 +216,17 @@ describe('a history backup', () => {
   test.each([
     [
       'a power loss rolled back rows that it had seen',
-      ({ server }) => server.file.run('update journal set nonce = nonce + 1'),
+      ({ server }) => server.file.sql.run('update journal set nonce = nonce + 1'),
     ],
     ['one of its files is missing', ({ directory }) => rmSync(join(directory, '000001.delta'))],
     [
       'its deltas have grown large',
       async ({ server }) => {
         for (const ms of [0, 1]) {
-          server.file.addPiece({ host: 'old', table: 'link', ms, bytes: Buffer.alloc(9 << 20) })
+          server.file.addChunk({ host: 'old', table: 'link', ms, bytes: Buffer.alloc(9 << 20) })
           await server.backUp()
         }
-        server.file.run("delete from piece where host = 'old'")
+        server.file.sql.run("delete from piece where host = 'old'")
       },
     ],
   ])('is replaced by a full one if %s', async (_, cause) => {
@@ -239,10 +248,10 @@ describe('a history backup', () => {
 
   test('is not deleted for lack of space if the database has a corrupt page', async () => {
     const { server, directory } = await createChain()
-    server.file.run('update journal set nonce = nonce + 1')
-    const [{ rootpage }] = server.file.all("select rootpage from sqlite_schema where name = 'piece_of'")
-    server.file.all('pragma wal_checkpoint(truncate)')
-    const pageBytes = server.file.pragma('page_size')
+    server.file.sql.run('update journal set nonce = nonce + 1')
+    const [{ rootpage }] = server.file.sql.all("select rootpage from sqlite_schema where name = 'piece_of'")
+    server.file.sql.all('pragma wal_checkpoint(truncate)')
+    const pageBytes = server.file.sql.pragma('page_size')
     const bytes = readFileSync(server.paths.history)
     writeFileSync(server.paths.history, bytes.fill(7, (rootpage - 1) * pageBytes, rootpage * pageBytes))
     await expect(server.backUp({ spareBytes: 5000 })).rejects.toThrow(/failed verification|malformed/)
@@ -277,7 +286,7 @@ describe('a history backup', () => {
     await server.backUp({ expireBeforeMs: START })
     const restored = await restore(server)
     expect(readRowsAt(restored.file, oldUntil)).toEqual(oldRows)
-    expectSameHistory(restored, server, server.file.begin())
+    expectSameHistory(restored, server, server.file.metadata.readStartTime())
     utimesSync(directory, 0, 0)
     await server.backUp({ expireBeforeMs: START })
     expect(listBackupChains(server.paths.historyBackups)).toHaveLength(1)
@@ -322,7 +331,7 @@ describe('a restore of the history', () => {
     rmSync(join(directory, '000002.tail'))
     const restored = await restore(server)
     expectSameHistory(restored, server, START, START + 1000)
-    expect(restored.file.gaps()).toMatchObject([{ from: START + 1000 }])
+    expect(restored.file.metadata.readGaps()).toMatchObject([{ from: START + 1000 }])
   })
 
   test.each([
@@ -346,7 +355,7 @@ describe('a restore of the history', () => {
     corruptChunk(server.file, 1)
     await server.backUp()
     const { file: db } = await restore(server)
-    expect(db.damages()).toMatchObject([{ host: 'leaf01', table: 'link' }])
+    expect(db.metadata.readCorruptRanges()).toMatchObject([{ host: 'leaf01', table: 'link' }])
     expect(readStateAt(db, 'leaf02', 'link', server.now).size).toBe(1)
   })
 
@@ -354,7 +363,7 @@ describe('a restore of the history', () => {
     const server = new Server(Date.now())
     await server.stage((await createChain()).server)
     await server.import()
-    expect(server.file.begin()).toBe(server.now)
+    expect(server.file.metadata.readStartTime()).toBe(server.now)
     expect(server.listStaged()).not.toEqual([])
     server.now += 2 * 3_600_000
     server.mark()

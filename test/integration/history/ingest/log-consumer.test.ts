@@ -82,7 +82,7 @@ test('records the initial rows and every later change', async () => {
   await push(put(1500), put(1500, 'swp2'))
   const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   await catchUp(consumer)
-  const startMs = db.readStartTime()!
+  const startMs = db.metadata.readStartTime()!
   await waitForNextMs()
   const first = await push(put(9000))
   await waitForNextMs()
@@ -107,21 +107,21 @@ test('records observations of servers without listing them as hosts', async () =
   await observe('down')
   await catchUp(consumer)
   const changes: Transition[] = []
-  const span = { from: db.readStartTime()!, to: Date.now() }
+  const span = { from: db.metadata.readStartTime()!, to: Date.now() }
   for (const host of db.listServerNames())
     forEachTransition(db, host, ['cluster'], span, (change) => changes.push(change))
   expect(changes).toMatchObject([{ before: '{"status":"ok"}', after: '{"status":"down"}' }])
-  expect(db.listHostsBetween(0, Date.now())).toEqual([])
+  expect(db.agents.listHostsBetween(0, Date.now())).toEqual([])
 })
 
 test('a new server has no history from before its first heartbeat', async () => {
   await store.admin.hdel(keys.cluster, 'marker-time')
   const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   await consumer.step()
-  expect(db.readStartTime()).toBeUndefined()
+  expect(db.metadata.readStartTime()).toBeUndefined()
   const before = Date.now()
   await catchUp(consumer)
-  expect(db.readStartTime()).toBeGreaterThanOrEqual(before)
+  expect(db.metadata.readStartTime()).toBeGreaterThanOrEqual(before)
 })
 
 test('discards entries lost in a failover, and records their replacements once', async () => {
@@ -142,7 +142,7 @@ test('discards entries lost in a failover, and records their replacements once',
   expect(logged.at(-1)).toMatch(/^the change log diverged after a failover; discarded the last 1 entr/)
   expect(await readMtusAt(kept)).toEqual(['leaf01 swp1 1600'])
   expect(await readMtusAt(instead)).toEqual(['leaf01 swp1 1600', 'leaf02 swp1 1400'])
-  expect(db.readGaps()).toEqual([])
+  expect(db.metadata.readGaps()).toEqual([])
 })
 
 test('records a gap when the master clock was ahead and is set back', async () => {
@@ -155,15 +155,17 @@ test('records a gap when the master clock was ahead and is set back', async () =
   await store.admin.call('XSETID', keys.log, `${correctMs + hour}-0`)
   const ahead = await push(put(9000))
   await catchUp(consumer, hour)
-  expect(db.readGaps()).toEqual([])
+  expect(db.metadata.readGaps()).toEqual([])
   await waitForNextMs()
   // Stream IDs never decrease, so the next entry gets the same timestamp.
   expect(await push(put(1600))).toBe(ahead)
   await catchUp(consumer)
   await waitForNextMs()
   await catchUp(consumer)
-  expect(db.readGaps()).toMatchObject([{ until: ahead + 1, why: expect.stringContaining('set back') }])
-  expect(db.readGaps()[0]!.from).toBeLessThanOrEqual(correctMs)
+  expect(db.metadata.readGaps()).toMatchObject([
+    { until: ahead + 1, why: expect.stringContaining('set back') },
+  ])
+  expect(db.metadata.readGaps()[0]!.from).toBeLessThanOrEqual(correctMs)
   expect((await new SnapshotReader(db, Date.now()).health()).past?.gap).toBeDefined()
   expect(await readMtusAt(ahead)).toEqual(['leaf01 swp1 1600'])
 })
@@ -184,12 +186,12 @@ test('records a gap and continues when the log was trimmed', async () => {
   await push(put(1500))
   const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   await catchUp(consumer)
-  const before = db.readCheckpoint()!.until
+  const before = db.metadata.readCheckpoint()!.until
   await waitForNextMs()
   for (const mtu of [1600, 1700, 1800]) await push(put(mtu))
   await store.admin.xtrim(keys.log, 'MAXLEN', 1)
   await catchUp(consumer)
-  const [gap] = db.readGaps()
+  const [gap] = db.metadata.readGaps()
   expect(gap).toMatchObject({ why: 'the change log was trimmed before it could be read' })
   expect(gap!.from).toBeGreaterThanOrEqual(before)
   expect(await readMtusAt(gap!.from)).toEqual(['leaf01 swp1 1500'])
@@ -201,7 +203,7 @@ test('retains the history from before a restore', async () => {
   const before = await push(put(1500))
   const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   await catchUp(consumer)
-  const startMs = Math.max(db.readStartTime()!, before)
+  const startMs = Math.max(db.metadata.readStartTime()!, before)
   await waitForNextMs()
   await store.admin.hset(
     keys.state('link', 'leaf01'),
@@ -212,8 +214,8 @@ test('retains the history from before a restore', async () => {
   await store.admin.hset(keys.cluster, 'restored', 'id 1 a.gz')
   await catchUp(consumer)
   expect(await readMtusAt(startMs)).toEqual(['leaf01 swp1 1500'])
-  expect(await readMtusAt(db.readCheckpoint()!.until)).toEqual(['leaf01 swp1 1234'])
-  expect(db.readGaps().map(({ why }) => why)).toEqual(['a backup was restored'])
+  expect(await readMtusAt(db.metadata.readCheckpoint()!.until)).toEqual(['leaf01 swp1 1234'])
+  expect(db.metadata.readGaps().map(({ why }) => why)).toEqual(['a backup was restored'])
 })
 
 test('takes a new baseline when the newest chunk of a table is corrupt, and retains the rest', async () => {
@@ -222,7 +224,7 @@ test('takes a new baseline when the newest chunk of a table is corrupt, and reta
   await other(put(1400))
   const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   await catchUp(consumer)
-  const startMs = db.readStartTime()!
+  const startMs = db.metadata.readStartTime()!
   await waitForNextMs()
   await push(put(9000))
   const unread = await other(put(1300))
@@ -232,7 +234,7 @@ test('takes a new baseline when the newest chunk of a table is corrupt, and reta
   corruptChunk(db, id)
   removeCorruptChunk(db, id, log)
   await catchUp(consumer)
-  const now = db.readCheckpoint()!.until
+  const now = db.metadata.readCheckpoint()!.until
   expect((await readMtusAt(now)).sort()).toEqual(['leaf01 swp1 9000', 'leaf01 swp2 1500', 'leaf02 swp1 1400'])
   expect(await readMtusAt(startMs)).toEqual(['leaf02 swp1 1400'])
   expect(await readMtusAt(unread)).toContain('leaf02 swp1 1300')
@@ -271,7 +273,7 @@ test('on a full disk, fails without corrupting the history and catches up once t
   await push(put(1500))
   let consumer = reopen()
   await catchUp(consumer)
-  const startMs = db.readStartTime()!
+  const startMs = db.metadata.readStartTime()!
   const ballast = join(disk, 'ballast')
   expect(() => writeFileSync(ballast, Buffer.alloc(4 * 2 ** 20))).toThrow('ENOSPC')
   await waitForNextMs()

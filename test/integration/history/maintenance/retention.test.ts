@@ -43,10 +43,10 @@ function append(ms: number, host: string, text: string): void {
   recordHostMembership(db, [entry])
 }
 const put = (value: string, table = 'link') => `P\t${table}\tswp1\t{"interface":"${value}"}`
-const countChunks = () => Number(db.all('select count(*) as n from piece')[0]!.n)
+const countChunks = () => Number(db.sql.all('select count(*) as n from piece')[0]!.n)
 
 test('prunes only the noisy host, and reports it', async () => {
-  db.setStartTime(1)
+  db.metadata.setStartTime(1)
   for (const host of ['leaf01', 'leaf02'])
     for (let ms = 1; ms <= 20; ms++) append(ms * 100, host, put(`${ms}`))
   for (let ms = 1; ms <= 2000; ms++) append(ms, 'noisy', put(randomBytes(500).toString('hex')))
@@ -77,7 +77,7 @@ test('prunes all but the current state when other files fill the disk, and logs 
   const path = join(disk, 'history.db')
   db.close()
   db = new HistoryDb(path)
-  db.setStartTime(1)
+  db.metadata.setStartTime(1)
   for (let ms = 1; ms <= 2000; ms++) append(ms, 'leaf01', put(randomBytes(500).toString('hex')))
   compactHost(db, 'leaf01', 5000)
   const now = readStateAt(db, 'leaf01', 'link', 2000)
@@ -90,7 +90,7 @@ test('prunes all but the current state when other files fill the disk, and logs 
   expect(countChunks()).toBe(1)
   expect(logged).toHaveLength(1)
   expect(readStateAt(db, 'leaf01', 'link', 2000)).toEqual(now)
-  db.setHostCutoff('leaf01', 1)
+  db.metadata.setHostCutoff('leaf01', 1)
   expect([...readPrunedAt(db, 100).hosts.keys()]).toEqual(['leaf01'])
 })
 
@@ -105,22 +105,22 @@ test('stores no unknown tables, and removes decommissioned hosts entirely', () =
   expect(countChunks()).toBe(50)
   pruneBefore(db, 1000)
   expect(countChunks()).toBe(0)
-  expect([...db.readAgentsAt(2000).keys()]).toEqual(['leaf01'])
+  expect([...db.agents.readAllAt(2000).keys()]).toEqual(['leaf01'])
 })
 
 test('a clock glitch prunes at most one hour', () => {
-  db.setStartTime(DAY_MS)
+  db.metadata.setStartTime(DAY_MS)
   enforceRetention(db, {}, 1000 * DAY_MS)
   const begin = DAY_MS + 3_600_000
-  expect(db.readStartTime()).toBe(begin)
+  expect(db.metadata.readStartTime()).toBe(begin)
   enforceRetention(db, {}, 3 * DAY_MS)
-  expect(db.readStartTime()).toBe(begin)
+  expect(db.metadata.readStartTime()).toBe(begin)
 })
 
 /** Stores one chunk per table for each of 20 days. */
 function storeDays(tables: readonly string[], row: (day: number) => string): void {
-  db.setStartTime(0)
-  db.addAgent('leaf01', 0, JSON.stringify(PLACEHOLDER_AGENT))
+  db.metadata.setStartTime(0)
+  db.agents.add('leaf01', 0, JSON.stringify(PLACEHOLDER_AGENT))
   for (const table of tables)
     for (let day = 1; day <= 20; day++) {
       const changes = [{ at: day * DAY_MS, changed: 0, key: 'swp1', row: row(day) }]
@@ -144,7 +144,7 @@ const readDay = (table: string, day: number) =>
 test('applies per-table retention, and reports pruned tables as unreadable', async () => {
   storeDays(['link', 'route', 'bgp'], String)
   runRetention({ 'past-days': '10', 'past-days:route': '2', 'past-days:bgp': '15' })
-  expect(db.readStartTime()).toBe(5 * DAY_MS)
+  expect(db.metadata.readStartTime()).toBe(5 * DAY_MS)
   expect([readDay('bgp', 6), readDay('link', 11), readDay('route', 19)]).toEqual(['6', '11', '19'])
   expect([readDay('bgp', 4), readDay('link', 9), readDay('route', 17)]).toEqual([
     undefined,
@@ -183,7 +183,7 @@ test.each([
     'truncated',
     (path: string) => {
       const other = new HistoryDb(path)
-      other.writeTransaction(() => {
+      other.sql.writeTransaction(() => {
         for (let ms = 1; ms < 2000; ms++)
           other.appendEntry({
             id: `${ms}-1`,
@@ -201,7 +201,7 @@ test.each([
   const path = join(directory, 'other.db')
   make(path)
   const opened = openHistory(path, log)
-  expect(opened.readCheckpoint()).toBeUndefined()
+  expect(opened.metadata.readCheckpoint()).toBeUndefined()
   opened.close()
   expect(existsSync(toQuarantinePath(path))).toBe(true)
   expect(logged[0]).toContain(`moved it to ${toQuarantinePath(path)} and started a new history`)
@@ -226,7 +226,7 @@ test('prunes gradually toward a mistyped size limit', () => {
   for (let ms = 2; ms <= 5000; ms++) append(ms, 'leaf01', put(randomBytes(100).toString('hex')))
   compactHost(db, 'leaf01', 5000)
   const before = countChunks()
-  db.setLimits({ 'past-gigabytes': '0.0001' })
+  db.metadata.setLimits({ 'past-gigabytes': '0.0001' })
   enforceSizeLimit(db, join(directory, 'history.db'), log)
   expect(countChunks()).toBe(before - 1)
 })

@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { compactHost } from '../../../../src/history/ingest/compactor.ts'
-import { CorruptFileError, Scrubber } from '../../../../src/history/maintenance/scrub.ts'
+import { Scrubber } from '../../../../src/history/maintenance/scrub.ts'
 import { readCorruptRangesAt, SnapshotReader } from '../../../../src/history/read/snapshot-reader.ts'
 import { encodeChunk } from '../../../../src/history/storage/chunk.ts'
-import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
+import { CorruptFileError, HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { MAX_CORRUPT_RANGES, OPEN_END } from '../../../../src/history/storage/metadata.ts'
 import { formatWarnings } from '../../../../src/model/messages/warnings.ts'
 import { backfillFrom, corruptChunk, readChanges, readRowsAt } from '../../../support/history/backfill.ts'
@@ -38,12 +38,12 @@ test('a corrupt chunk affects only its table and time range, and backfill restor
       const end = states.at(-1)![0]
       recordSteps(corrupt, steps)
       for (const db of [complete, corrupt])
-        db.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: end })
+        db.metadata.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: end })
       const older = listClosedChunks(corrupt)
       for (const { id } of new Set(indexes.flatMap((n) => older[n % older.length] ?? [])))
         corruptChunk(corrupt, id)
       runScrub(corrupt)
-      found += corrupt.readCorruptRanges().length
+      found += corrupt.metadata.readCorruptRanges().length
       // A server that backfills from this one also learns of its corrupt ranges.
       recordSteps(third, steps, [0, steps.length])
       await backfillFrom(third, corrupt, end)
@@ -55,7 +55,7 @@ test('a corrupt chunk affects only its table and time range, and backfill restor
           expect(known(Object.entries(readRowsAt(db, at))), `at ${at}`).toEqual(known(state))
         }
       await backfillFrom(corrupt, complete, end)
-      expect(corrupt.readCorruptRanges()).toEqual([])
+      expect(corrupt.metadata.readCorruptRanges()).toEqual([])
       for (const [at, state] of states)
         expect(readRowsAt(corrupt, at), `at ${at}`).toEqual(Object.fromEntries(state))
       // In the first millisecond of a chunk only the resulting state is restored, not each change.
@@ -73,8 +73,8 @@ test('a corrupt chunk affects only its table and time range, and backfill restor
 function createCountingDb(first = 1): HistoryDb {
   const db = new HistoryDb(':memory:')
   onTestFinished(() => db.close())
-  db.setStartTime(0)
-  db.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: 2000 })
+  db.metadata.setStartTime(0)
+  db.metadata.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: 2000 })
   for (let ms = first; ms <= 1500; ms++)
     db.appendEntry({
       id: `${ms}-0`,
@@ -93,22 +93,24 @@ test('backfill duplicates no change when the chunk boundaries of the peer differ
   corruptChunk(corrupt, listClosedChunks(corrupt)[1]!.id)
   runScrub(corrupt)
   await backfillFrom(corrupt, other, 2000)
-  expect([corrupt.readCorruptRanges(), readChanges(corrupt, 2000)]).toEqual([[], changes])
+  expect([corrupt.metadata.readCorruptRanges(), readChanges(corrupt, 2000)]).toEqual([[], changes])
 })
 
 test('backfill records a range that the peer finds corrupt during the transfer', async () => {
   const [other, empty] = [createCountingDb(), createCountingDb(2000)]
-  empty.setStartTime(2000)
+  empty.metadata.setStartTime(2000)
   await backfillFrom(empty, other, 2000, 1, () => {
-    if (other.readCorruptRanges().length === 0) corruptChunk(other, listClosedChunks(other)[1]!.id)
+    if (other.metadata.readCorruptRanges().length === 0) corruptChunk(other, listClosedChunks(other)[1]!.id)
     runScrub(other)
   })
-  expect(empty.readCorruptRanges()).toEqual([{ host: 'leaf01', table: 'link', from: 500, until: 1001 }])
+  expect(empty.metadata.readCorruptRanges()).toEqual([
+    { host: 'leaf01', table: 'link', from: 500, until: 1001 },
+  ])
 })
 
 test('rejects a query for check results in a corrupt range instead of returning older ones', async () => {
   const db = createCountingDb()
-  db.setCorruptRanges([{ host: 'cluster', table: 'cluster', from: 500, until: 1000 }])
+  db.metadata.setCorruptRanges([{ host: 'cluster', table: 'cluster', from: 500, until: 1000 }])
   await expect(new SnapshotReader(db, 700).validations()).rejects.toThrow('is corrupt on this server')
   expect(await new SnapshotReader(db, 1000).validations()).toEqual([])
 })
@@ -153,7 +155,7 @@ test('queries over a corrupt range warn about it and still return the other host
 test('gives up on a file with too many corrupt chunks', () => {
   const db = new HistoryDb(':memory:')
   onTestFinished(() => db.close())
-  db.setCorruptRanges(
+  db.metadata.setCorruptRanges(
     Array(MAX_CORRUPT_RANGES).fill({ host: 'leaf02', table: 'link', from: 0, until: OPEN_END }),
   )
   db.addChunk({

@@ -16,14 +16,14 @@ test('restores every missed state and change from a peer', async () => {
       const [complete, incomplete] = [new HistoryDb(':memory:'), new HistoryDb(':memory:')]
       const states = recordSteps(complete, steps)
       const end = states.at(-1)![0]
-      complete.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: end })
+      complete.metadata.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: end })
       recordSteps(incomplete, steps, [left, back])
       // In the milliseconds at the edges of the gap only the resulting state is restored, not each change.
       const edges = [left, back].map((n) => steps.slice(0, n).reduce((ms, { after }) => ms + after, 1))
       const changes = (db: HistoryDb) => readChanges(db, end).filter(({ at }) => !edges.includes(at))
       const expected = changes(complete)
       await backfillFrom(incomplete, complete, end, maxBytes)
-      expect([incomplete.readStartTime(), incomplete.readGaps()]).toEqual([0, []])
+      expect([incomplete.metadata.readStartTime(), incomplete.metadata.readGaps()]).toEqual([0, []])
       for (const [at, state] of states)
         expect(readRowsAt(incomplete, at), `at ${at}`).toEqual(Object.fromEntries(state))
       expect(changes(incomplete)).toEqual(expected)
@@ -35,24 +35,30 @@ test('restores every missed state and change from a peer', async () => {
 
 test('restores agent records without overwriting local ones', async () => {
   const [complete, incomplete] = [new HistoryDb(':memory:'), new HistoryDb(':memory:')]
-  complete.setStartTime(0)
-  complete.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: 3000 })
-  for (let ms = 1; ms <= 1200; ms++) complete.addAgent('leaf01', ms, `{"n":${ms}}`)
-  complete.addAgent('leaf02', 700, '{}')
-  complete.addAgent('leaf02', 800, '')
-  incomplete.setStartTime(2000)
-  incomplete.addAgent('leaf01', 2000, '{"n":"here"}')
+  complete.metadata.setStartTime(0)
+  complete.metadata.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: 3000 })
+  for (let ms = 1; ms <= 1200; ms++) complete.agents.add('leaf01', ms, `{"n":${ms}}`)
+  complete.agents.add('leaf02', 700, '{}')
+  complete.agents.add('leaf02', 800, '')
+  incomplete.metadata.setStartTime(2000)
+  incomplete.agents.add('leaf01', 2000, '{"n":"here"}')
   await backfillFrom(incomplete, complete, 3000)
   for (const ms of [0, 1, 500, 501, 750, 900, 1200, 1999])
-    expect(incomplete.readAgentsAt(ms)).toEqual(complete.readAgentsAt(ms))
-  expect(incomplete.readAgentsAt(2000)).toEqual(new Map([['leaf01', '{"n":"here"}']]))
+    expect(incomplete.agents.readAllAt(ms)).toEqual(complete.agents.readAllAt(ms))
+  expect(incomplete.agents.readAllAt(2000)).toEqual(new Map([['leaf01', '{"n":"here"}']]))
 })
 
 test('a returning master does not export its last, possibly unreplicated writes', () => {
   const db = new HistoryDb(':memory:')
-  db.setStartTime(0)
+  db.metadata.setStartTime(0)
   // The current time is irrelevant: the server may have been down for a day.
-  db.setCheckpoint({ cursor: '9-0', replid: '', restored: '', tables: '', until: FINALITY_DELAY_MS + 1000 })
+  db.metadata.setCheckpoint({
+    cursor: '9-0',
+    replid: '',
+    restored: '',
+    tables: '',
+    until: FINALITY_DELAY_MS + 1000,
+  })
   expect(readAvailability(db)).toMatchObject({ begin: 0, settled: 1000 })
 })
 

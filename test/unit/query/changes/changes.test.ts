@@ -127,7 +127,7 @@ describe('warnings about incomplete history', () => {
     expect(await readWarnings(history, between('1d', 'now'))).toContain(
       'PAST: it is kept on this server since 2026-11-23T10:00:00.000Z; what changed before is not known.',
     )
-    history.file.addGap({ from: NOW - 2 * HOUR, until: NOW - HOUR, why: 'a backup was restored' })
+    history.file.metadata.addGap({ from: NOW - 2 * HOUR, until: NOW - HOUR, why: 'a backup was restored' })
     expect(await readWarnings(history, between('90m', 'now'))).toContain(
       'is not known on this server, as a backup was restored',
     )
@@ -139,8 +139,8 @@ describe('warnings about incomplete history', () => {
     const history = createFixture()
     for (const host of ['leaf01', 'leaf02']) compactHost(history.file, host, NOW)
     const since = NOW - 20 * MINUTE
-    history.file.setTableCutoff('bgp', since)
-    history.file.setHostCutoff('leaf02', NOW - 15 * MINUTE)
+    history.file.metadata.setTableCutoff('bgp', since)
+    history.file.metadata.setHostCutoff('leaf02', NOW - 15 * MINUTE)
     const tableWarning =
       'FORGOTTEN: nothing from before 2026-11-23T14:40:00Z is kept of the table bgp, as its limit says.'
     const hostWarning =
@@ -171,7 +171,7 @@ describe('warnings about incomplete history', () => {
 
   it('report that netq-history is lagging, and an unknown host', async () => {
     const history = createFixture()
-    history.file.setCheckpoint({
+    history.file.metadata.setCheckpoint({
       cursor: '0-0',
       replid: '',
       restored: '',
@@ -280,7 +280,11 @@ bgp      leaf02      swp51(spine01)  removed: spine01, 65011, 65020, established
     const history = createFixture()
     const quietRange = diff('2h', '90m', { link: true })
     expect(await history.query(quietRange)).toMatchObject({ exit: 0 })
-    history.file.addGap({ from: NOW - 3 * HOUR, until: NOW - 100 * MINUTE, why: 'a backup was restored' })
+    history.file.metadata.addGap({
+      from: NOW - 3 * HOUR,
+      until: NOW - 100 * MINUTE,
+      why: 'a backup was restored',
+    })
     expect(await history.query(quietRange)).toMatchObject({
       body: 'No differences in the available data.\n',
       exit: 2,
@@ -382,8 +386,8 @@ more, or the neighbor was taken out of its configuration
 it('show retention reports the start, limit and growth of each table', async () => {
   const history = createFixture()
   compactHost(history.file, 'leaf01', NOW)
-  history.file.setLimits({ 'past-days': '60', 'past-days:link': '7', 'past-gigabytes:link': '2' })
-  history.file.setTableCutoff('link', NOW - 2 * HOUR)
+  history.file.metadata.setLimits({ 'past-days': '60', 'past-days:link': '7', 'past-gigabytes:link': '2' })
+  history.file.metadata.setTableCutoff('link', NOW - 2 * HOUR)
   const { body } = await history.query({ question: 'retention', args: {} })
   expect(body).toMatch(/^link +7d, 2 GB +2026-11-23T13:00:00Z +0\.0 MiB +0\.0 MiB$/m)
   expect(body).toMatch(/^route +60d +2026-11-23T10:00:00Z +0\.0 MiB +0\.0 MiB$/m)
@@ -400,7 +404,7 @@ it.each(['past', 'retention', 'validation-history', 'changes'])(
   'show %s reports a stalled history rather than a stale store',
   async (question) => {
     const history = createFixture()
-    history.file.setCheckpoint({ ...history.file.readCheckpoint()!, until: NOW - HOUR })
+    history.file.metadata.setCheckpoint({ ...history.file.metadata.readCheckpoint()!, until: NOW - HOUR })
     const { warnings } = await history.query({ question, args: {} })
     expect(formatWarnings(warnings)).toMatch(
       /^STALE: this is as of 1h:0m:0s earlier, .* netq-history does not run/m,

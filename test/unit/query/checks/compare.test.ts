@@ -59,7 +59,7 @@ it('netq check all compares every check, and includes the comparison in JSON', a
 it('does not report a node that has become unknown as healed', async () => {
   const history = createHistory()
   const silent = { ...PLACEHOLDER_AGENT, seen: NOW - HOUR / 2 }
-  history.file.addAgent('leaf01', NOW - HOUR / 2, JSON.stringify(silent))
+  history.file.agents.add('leaf01', NOW - HOUR / 2, JSON.stringify(silent))
   const { body, exit } = await compare(history, 'bgp', onlySessions)
   expect(body).toContain('0 new, 1 not judged any more, 0 still failing, 0 healed')
   expect(exit).toBe(2)
@@ -67,7 +67,7 @@ it('does not report a node that has become unknown as healed', async () => {
 
 it('does not report a failure as new if the earlier state was pruned', async () => {
   const history = createHistory()
-  history.file.setTableCutoff('bgp', NOW - HOUR / 2)
+  history.file.metadata.setTableCutoff('bgp', NOW - HOUR / 2)
   const { body, exit } = await compare(history, 'bgp', onlySessions)
   expect(body).toContain('0 new, 2 not judged then, 0 not judged any more, 0 still failing, 0 healed')
   expect(exit).toBe(2)
@@ -80,12 +80,12 @@ it('a test that is unknown at both times does not hide the result of another', a
   history.add(NOW - 2 * HOUR, 'leaf01', { link: [{ interface: 'swp1', type: 'swp', mtu: 1500 }, vlan(9000)] })
   history.add(NOW - HOUR / 2, 'leaf01', { link: vlan(1500) })
   const info = { ...PLACEHOLDER_AGENT.info, unreadable: { lldp: { since: 1, why: 'lldpd does not run' } } }
-  history.file.addAgent('leaf01', NOW - 2 * HOUR, JSON.stringify({ ...PLACEHOLDER_AGENT, info }))
+  history.file.agents.add('leaf01', NOW - 2 * HOUR, JSON.stringify({ ...PLACEHOLDER_AGENT, info }))
   const healed = await compare(history, 'mtu')
   expect(healed.body).toContain('0 new, 0 not judged any more, 0 still failing, 1 healed')
   expect(healed.exit).toBe(0)
   const silent = { ...PLACEHOLDER_AGENT, info, seen: NOW - HOUR / 2 }
-  history.file.addAgent('leaf01', NOW - HOUR / 2, JSON.stringify(silent))
+  history.file.agents.add('leaf01', NOW - HOUR / 2, JSON.stringify(silent))
   expect((await compare(history, 'mtu')).body).toContain(
     '0 new, 1 not judged any more, 0 still failing, 0 healed',
   )

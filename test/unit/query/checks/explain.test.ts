@@ -68,11 +68,21 @@ When    Hostname    Table    What            Change
     [
       'a gap ends in it',
       NOW - 60 * MINUTE,
-      ({ file }) => file.addGap({ from: since - MINUTE, until: since, why: 'the server was down' }),
+      ({ file }) => file.metadata.addGap({ from: since - MINUTE, until: since, why: 'the server was down' }),
       ['changes-unknown'],
     ],
-    ['the peer was pruned', NOW - 60 * MINUTE, (p) => p.file.setHostCutoff('spine01', since), ['forgotten']],
-    ['a table was pruned', NOW - 60 * MINUTE, (p) => p.file.setTableCutoff('route', since), ['forgotten']],
+    [
+      'the peer was pruned',
+      NOW - 60 * MINUTE,
+      (p) => p.file.metadata.setHostCutoff('spine01', since),
+      ['forgotten'],
+    ],
+    [
+      'a table was pruned',
+      NOW - 60 * MINUTE,
+      (p) => p.file.metadata.setTableCutoff('route', since),
+      ['forgotten'],
+    ],
   ])('warns if the minute before the failure is incomplete: %s', async (_, begin, lose, codes) => {
     const history = createBrokenSession(begin)
     lose(history)

@@ -29,7 +29,7 @@ function createFixture(): HistoryFixture {
 it('a check at a time inside a history gap is unknown, not based on earlier rows', async () => {
   const history = createFixture()
   history.add(NOW - 4 * HOUR, 'leaf01', { bgp: session })
-  history.file.addGap({ from: NOW - 3 * HOUR, until: NOW - HOUR, why: 'it was away' })
+  history.file.metadata.addGap({ from: NOW - 3 * HOUR, until: NOW - HOUR, why: 'it was away' })
   for (const question of ['check-bgp', 'check-agents']) {
     const around = (at: number) =>
       show({ question, args: {} }, history.history.openAt(at, NOW), at, history.history)
@@ -102,8 +102,8 @@ it('a diff is incomplete if a table was unreadable at the earlier time', async (
   const unreadable = { bgp: { since: NOW - 3 * HOUR, why: 'bgpd does not answer' } }
   const record = (extra: object) =>
     JSON.stringify({ skew: 0, initialized: 0, info: { ...both[0]!.info, ...extra } })
-  history.file.addAgent('leaf01', NOW - 3 * HOUR, record({ unreadable }))
-  history.file.addAgent('leaf01', NOW - HOUR, record({}))
+  history.file.agents.add('leaf01', NOW - 3 * HOUR, record({ unreadable }))
+  history.file.agents.add('leaf01', NOW - HOUR, record({}))
   const since = (time: string) =>
     history.query({ question: 'diff', args: { 'text-time': time, 'text-endtime': 'now' } })
   expect((await since('30m')).exit).toBe(0)

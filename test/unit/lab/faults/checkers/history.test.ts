@@ -20,10 +20,10 @@ const payloadAt = (ms: number) => batchLines.put('link', `swp${ms % 3}`, `{"mtu"
 function server(name: string, known: readonly number[]): LabServer {
   const history = join(folder, name)
   const file = new HistoryDb(history)
-  file.setStartTime(0)
+  file.metadata.setStartTime(0)
   for (const ms of known)
     file.appendEntry({ id: `${ms}-0`, host: 'agent1', seq: ms, changed: ms, text: payloadAt(ms) })
-  file.setCheckpoint({ cursor: '20-0', replid: '', restored: '', tables: '', until: 20 })
+  file.metadata.setCheckpoint({ cursor: '20-0', replid: '', restored: '', tables: '', until: 20 })
   file.close()
   return { name, paths: { history } } as LabServer
 }

@@ -75,7 +75,11 @@ it('is unknown for a port that changed just before the history started', async (
 
 it('is unknown during a gap caused by a clock step', async () => {
   const history = createHistory(NOW - 120 * MINUTE, times([50]))
-  history.file.addGap({ from: NOW - 20 * MINUTE, until: NOW + 20 * MINUTE, why: 'the clock was set back' })
+  history.file.metadata.addGap({
+    from: NOW - 20 * MINUTE,
+    until: NOW + 20 * MINUTE,
+    why: 'the clock was set back',
+  })
   const now = new FakeReader([agent('leaf01')], { link: [stored('leaf01', swp1('up'), NOW - MINUTE)] })
   const { body, exit } = await history.query(
     { question: 'check-interfaces', args: { include: true, tests: '4' } },

@@ -157,7 +157,7 @@ it('a query over the changes of the last hour passes only if that history is com
   expect((await request(NOW, { against: true, 'text-endtime': '1h' })).body).toMatch(/^new .*leaf01 +swp1/m)
   expect((await request(NOW, { explain: true })).body).toContain('When that began is not known')
 
-  history.file.setCheckpoint({ ...history.file.readCheckpoint()!, until: NOW - HOUR / 4 })
+  history.file.metadata.setCheckpoint({ ...history.file.metadata.readCheckpoint()!, until: NOW - HOUR / 4 })
   const query = { question: 'query', args: { sql: 'select count(*) from link_changes' } }
   expect((await history.query(query)).warnings.map(({ code }) => code)).toContain('stale')
 })
