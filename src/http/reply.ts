@@ -6,8 +6,8 @@ import { ApiError } from '../model/messages/errors.ts'
 import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../model/messages/problem.ts'
 import { EXIT_HEADER, WARNING_HEADER } from '../model/protocol/local-api.ts'
 import { errorMessage, type Log } from '../platform/log.ts'
-import { ensurePeriod } from '../text/format/punctuate.ts'
-import { toSafeJson } from '../text/format/safe-json.ts'
+import { toSafeJson } from '../text/format/json.ts'
+import { ensurePeriod } from '../text/format/prose.ts'
 import { OverloadedError } from './request-queue.ts'
 
 /** A response of netqd, before it is sent. */

@@ -1,4 +1,4 @@
-import { escapeUnprintable } from './safe-json.ts'
+import { escapeUnprintable } from './json.ts'
 import { countCharacters, UNPRINTABLE_PATTERN } from './table.ts'
 
 /** Narrower terminals are left to wrap the text themselves. */

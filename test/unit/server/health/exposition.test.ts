@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it, test } from 'vitest'
 import { formatExposition } from '../../../../src/server/health/exposition.ts'
-import { escapeUnprintable } from '../../../../src/text/format/safe-json.ts'
+import { escapeUnprintable } from '../../../../src/text/format/json.ts'
 import { parseExposition } from '../../../support/server/health/exposition-parser.ts'
 
 describe('the text format', () => {
