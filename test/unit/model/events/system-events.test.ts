@@ -11,7 +11,7 @@ const createChange = (key: string, before: Row | undefined, after: Row | undefin
   ...(before && { before }),
   ...(after && { after }),
 })
-type Case = [what: string, before: Row | undefined, after: Row | undefined, told: string | undefined]
+type Case = [title: string, before: Row | undefined, after: Row | undefined, expected: string | undefined]
 
 describe('agent status events', () => {
   const fresh = { status: 'Fresh', reason: 'heard 2s ago' }
@@ -339,11 +339,13 @@ it('classifies a status by its code, or by its text in a row from an older versi
     role: 'replica',
     ...(code === undefined ? {} : { code }),
   })
-  const expected = (before: Row, after: Row) =>
+  const describeChange = (before: Row, after: Row) =>
     formatEvent(toClusterEvent(createChange('server 10.0.0.7', before, after)))
-  expect(expected(row('ok'), row('ok', 'ok'))).toBe(undefined)
-  expect(expected(row('ok', 'ok'), row('loads its data', 'loading'))).toBe(
+  expect(describeChange(row('ok'), row('ok', 'ok'))).toBe(undefined)
+  expect(describeChange(row('ok', 'ok'), row('loads its data', 'loading'))).toBe(
     'WARNING CLUSTER: replica 10.0.0.7: status changed from ok to loads its data',
   )
-  expect(expected(row('loading'), row('on fire', 'on-fire'))).toMatch(/^ERROR .* from loading to on fire;/)
+  expect(describeChange(row('loading'), row('on fire', 'on-fire'))).toMatch(
+    /^ERROR .* from loading to on fire;/,
+  )
 })
