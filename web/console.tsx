@@ -24,7 +24,7 @@ import { TopologyPage } from './pages/topology/topology.tsx'
 import { TracePage } from './pages/trace/trace.tsx'
 import { ValidationPage } from './pages/validation/validation.tsx'
 
-/** A page that is made of the questions that the server answers; or why the server does not say them. */
+/** Renders a page once the query catalog has loaded, or shows why it could not be loaded. */
 const withQueryCatalog = (Page: FunctionComponent) =>
   function CatalogLoader() {
     const { isLoaded, error } = useQueryCatalog()
@@ -32,7 +32,7 @@ const withQueryCatalog = (Page: FunctionComponent) =>
   }
 
 const PAGES = [
-  // These two ask again by themselves.
+  // Live pages poll for updates.
   { path: '/cluster', title: 'Cluster', Page: ClusterPage, isLive: true },
   { path: '/topology', title: 'Topology', Page: TopologyPage, isLive: true },
   { path: '/network', title: 'Network', Page: withQueryCatalog(NetworkPage) },
@@ -41,12 +41,12 @@ const PAGES = [
   { path: '/trace', title: 'Trace', Page: TracePage },
   { path: '/compare', title: 'Compare', Page: withQueryCatalog(ComparePage) },
   { path: '/terminal', title: 'Terminal', Page: TerminalPage },
-  // To which the names of hosts lead.
+  // Reached through hostname links.
   { path: '/node', title: 'Node', Page: withQueryCatalog(NodePage), isHidden: true },
 ]
 
 function Console() {
-  // Undefined: not known yet; null: nobody.
+  // Undefined while loading; null if logged out.
   const [session, setSession] = useState<ConsoleSession | null>()
   const [errorMessage, setErrorMessage] = useState<string>()
   useEffect(() => {
@@ -95,10 +95,10 @@ function Shell({ session }: { readonly session: ConsoleSession }) {
   )
 }
 
-/** From this age on it is told, in milliseconds: nobody is to take it for how it is now. */
+/** Older data is marked with its age, so that it is not mistaken for the current state. */
 const STALE_AFTER_MS = 15_000
 
-/** How old is what the page shows, where that is so; press it, and all is asked for again. */
+/** Shows the age of stale data, and reloads it on click. */
 function RefreshButton() {
   const { around } = useLocation()
   const [ageMs, setAgeMs] = useState(0)
@@ -106,7 +106,7 @@ function RefreshButton() {
     const timer = setInterval(() => setAgeMs(getOldestDataAgeMs() ?? 0), 1000)
     return () => clearInterval(timer)
   }, [])
-  // What was does not change.
+  // Historical data does not go stale.
   if (around !== undefined || ageMs < STALE_AFTER_MS) return null
   const refresh = () => {
     setAgeMs(0)
@@ -119,7 +119,7 @@ function RefreshButton() {
   )
 }
 
-/** A page, or that it has a fault: it would say for ever that it waits. */
+/** An error boundary. Without it, a page that throws would appear to load forever. */
 function PageBoundary({ page }: { readonly page: (typeof PAGES)[number] }) {
   const [renderError] = useErrorBoundary((error) => reportError(error))
   if (renderError === undefined) return <page.Page />

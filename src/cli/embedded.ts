@@ -13,7 +13,7 @@ import { completeCommandLine } from './parse/completion.ts'
 import { printContextHelp } from './parse/help.ts'
 import { detectJsonFlag, parseCommandOrReport, parseGlobalOptions } from './parse/parse.ts'
 
-/** Somebody who types without a shell: in the console of the server of this root. */
+/** Identifies a console user: the server's root directory and the session token. */
 export interface ConsoleCaller {
   readonly root: string
   readonly session: string
@@ -22,8 +22,8 @@ export interface ConsoleCaller {
 const commands = buildEmbeddedCommands(tables)
 
 /**
- * Does what was typed after `netq`, with the rights of the visitor's session. Resolves to the exit status.
- * Whatever goes wrong is told on `io.err` in words; rejects only where `io` does.
+ * Runs a command line (without `netq`) for a console user, with the permissions of the session. Resolves to
+ * the exit status. Errors are printed; the promise rejects only if `io` does.
  */
 export async function runEmbeddedCli(
   words: readonly string[],
@@ -59,7 +59,7 @@ export async function runEmbeddedCli(
   }
 }
 
-/** What the last of the words may become, as at a prompt. */
+/** Returns completions for the last word. */
 export async function completeEmbeddedCli(
   words: readonly string[],
   caller: ConsoleCaller,

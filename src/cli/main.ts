@@ -16,10 +16,7 @@ import { COMPLETE_SUBCOMMAND, completeCommandLine } from './parse/completion.ts'
 import { printContextHelp } from './parse/help.ts'
 import { detectJsonFlag, parseCommandOrReport, parseGlobalOptions } from './parse/parse.ts'
 
-/**
- * Does what the operator typed after `netq`. Resolves to the exit status. Whatever goes wrong is told on
- * `io.err` in words.
- */
+/** Runs a command line (without `netq`), prints any error, and resolves to the exit status. */
 export async function runCommandLine(
   words: readonly string[],
   env: NodeJS.ProcessEnv,
@@ -83,7 +80,7 @@ export async function runCommandLine(
   }
 }
 
-/** Whether a command only shows something, and may be repeated. */
+/** Only read-only commands are paged or accept `--watch`. */
 function isReadOnly(command: CliCommand): boolean {
   if (command.handledBy === 'netqd') return true
   return command.handledBy === 'cts-auth'

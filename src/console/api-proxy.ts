@@ -3,15 +3,15 @@ import { pipeline } from 'node:stream/promises'
 import { EXIT_HEADER } from '../model/protocol/local-api.ts'
 import type { Paths } from '../platform/paths.ts'
 
-/** As long as netqd may work on an answer about the past, in milliseconds. */
+/** Matches the time that netqd allows for a history query. */
 const QUERY_TIMEOUT_MS = 60_000
-/** What a browser is told of an answer; the rest is between netqd and this process. */
+/** Only these response headers are passed on to the browser. */
 const FORWARDED_HEADERS = ['content-type', 'cache-control', 'retry-after', EXIT_HEADER]
 
 /**
- * Has this server's netqd answer a question of the REST API, on its socket, and hands the answer on as it
- * comes. Rejects with a sentence if it does not answer, or not to the end.
- * @param user whose turn it is; netqd takes the word of who asks there
+ * Forwards a REST request to the local netqd over its unix socket, and streams the response back. Rejects if
+ * netqd does not respond or the response is interrupted.
+ * @param user identifies the client for fair queuing; netqd trusts the identity given on this socket
  */
 export async function proxyToNetqd(
   paths: Paths,
@@ -32,7 +32,7 @@ export async function proxyToNetqd(
     outgoing.on('error', () =>
       reject(new Error('netqd is not responding on this server; try another server')),
     )
-    // Who asked has hung up: nobody works on it for nothing.
+    // Cancel the query if the client disconnects.
     response.once('close', () => outgoing.destroy())
     outgoing.end()
   })

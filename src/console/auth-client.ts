@@ -1,10 +1,7 @@
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { Paths } from '../platform/paths.ts'
 
-/**
- * What this server's cts-auth answers, by its socket for everybody. Rejects with a sentence.
- * @param timeoutMs how long it may take
- */
+/** Calls the local cts-auth on its public socket. Errors have messages suitable for the browser. */
 export async function callCtsAuth<T>(
   paths: Paths,
   path: string,
@@ -14,7 +11,7 @@ export async function callCtsAuth<T>(
   try {
     return await callDaemon<T>(paths.ctsAuthSocket, path, body, timeoutMs)
   } catch (error) {
-    // The system's own words name a file, which helps nobody in a browser.
+    // The system error names a socket path, which is of no use to a browser user.
     const { syscall } = ((error as Error).cause ?? error) as NodeJS.ErrnoException
     throw syscall === undefined
       ? error

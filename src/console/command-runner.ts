@@ -6,23 +6,24 @@ import { readBodyText } from '../platform/net/body.ts'
 import { toSafeJson } from '../text/format/json.ts'
 
 const MAX_BODY_BYTES = 16_384
-/** The most words of a line. */
 const MAX_WORDS = 200
-/** Lines that are carried out at once: of everybody, and of one account, which may only look. */
+/** The per-user limit keeps one account, even a read-only one, from using every slot. */
 const MAX_CONCURRENT = { total: 16, perUser: 4 }
 
-/** The command's own code, which is loaded when somebody types: it takes more memory than all of the door. */
+/** The CLI is loaded on first use, because it needs more memory than the rest of the console. */
 const loadCli = () => import('../cli/embedded.ts')
 
-/** `netq` for those who are logged in: no shell, no process, and the rights of their session. */
+/**
+ * Runs `netq` commands in-process for logged-in users, without a shell and with the permissions of their
+ * session.
+ */
 export class ConsoleCommandRunner {
-  /** By whose lines are carried out, an entry each. */
+  /** One entry per running command. */
   private readonly runningUsers: string[] = []
 
   /**
-   * Carries out what a call asks for, and answers as that goes on.
-   * @param user whose session it is
-   * @returns why it is not carried out, in a sentence
+   * Runs the requested command and streams its output.
+   * @returns an error message if the request was rejected
    */
   async run(
     caller: ConsoleCaller,
@@ -47,7 +48,7 @@ export class ConsoleCommandRunner {
         out: (text, isPartial = false) =>
           send({ out: typeof text === 'string' ? text : decoder.decode(text, { stream: isPartial }) }),
         err: (text) => send({ err: text }),
-        // The page asks itself, with what was said in sight.
+        // The page asks for confirmation itself, after it has shown the plan.
         confirm: async () => undefined,
       })
       await send({ exit })
@@ -79,7 +80,7 @@ function parseWords(text = ''): readonly string[] | undefined {
   }
 }
 
-/** Resolves once there is room for more. Rejects if who asked has hung up: nobody works on it for nothing. */
+/** Writes with backpressure. Rejects if the client has disconnected, which cancels the command. */
 function writeChunk(response: ServerResponse, text: string): Promise<void> {
   return new Promise((resolve, reject) => {
     response.write(text, (error) => (error ? reject(error) : resolve()))

@@ -15,16 +15,16 @@ import { ConsoleCommandRunner } from './command-runner.ts'
 import type { ConsoleAccount, ConsoleSessionCache } from './sessions.ts'
 import type { StaticFiles } from './static-files.ts'
 
-/** Log-ins that an address may try at once, and then a second. */
+/** Rate limit on login attempts per client address. */
 const LOGIN_RATE = { burst: 10, perSecond: 0.1 }
 const MAX_LOGIN_BYTES = 4096
-/** Of a browser, which shows it to this server alone, and to no script. */
+/** The `__Host-` prefix restricts the cookie to this server, and HttpOnly hides it from scripts. */
 const SESSION_COOKIE = '__Host-netq'
 const COOKIE_ATTRIBUTES = 'Path=/; Secure; HttpOnly; SameSite=Strict'
 
 /**
- * Of every answer. Scripts and styles are the server's own files, and nothing else is loaded. There is no
- * HSTS: a browser that has it lets nobody past a self-made certificate.
+ * Sent with every response. Only same-origin scripts and styles may load. HSTS is omitted, because it would
+ * prevent users from accepting a self-signed certificate.
  */
 const SECURITY_HEADERS = {
   'content-security-policy':
@@ -44,16 +44,16 @@ export interface ConsoleHandlerDeps {
 }
 
 /**
- * The console: its pages, who is logged in, how the servers are, and below /api/ the REST API of netqd, for
- * which the session is the token. It can do nothing that netqd and cts-auth do not let everybody do; what an
- * administrator asks for cts-auth does by the session, which it has made.
+ * Creates the console's HTTP handler: static files, sessions, cluster status, commands, and netqd's REST API
+ * under /api/, authenticated by the session. The console has no privileges of its own; cts-auth authorizes
+ * each administrative action by the session that it issued.
  */
 export function createConsoleListener(deps: ConsoleHandlerDeps): RequestListener {
   const handler = new ConsoleHandler(deps)
   return (request, response) => {
     for (const [name, value] of Object.entries(SECURITY_HEADERS)) response.setHeader(name, value)
     handler.handle(request, response).catch((error: unknown) => {
-      // A browser that has hung up is no trouble.
+      // A client disconnect is not an error.
       if (response.destroyed) return
       if (!response.headersSent)
         return void sendReply(response, toErrorReply(error, deps.log)).catch(() => {})
@@ -63,7 +63,7 @@ export function createConsoleListener(deps: ConsoleHandlerDeps): RequestListener
   }
 }
 
-/** So long an answer is good for everybody who looks, in milliseconds: one question serves them all. */
+/** Status responses are cached this long, so that one cts-auth request serves all polling browsers. */
 const STATUS_CACHE_TTL_MS = 900
 
 type RouteHandler = (
@@ -126,7 +126,6 @@ class ConsoleHandler {
     }
   }
 
-  /** What is more than to look. */
   private readonly mutatingRoutes: Readonly<Record<string, RouteHandler>> = {
     'POST /console/session': (request, response) => this.logIn(request, response),
     'DELETE /console/session': (request, response, session) => this.logOut(request, response, session),
@@ -145,7 +144,7 @@ class ConsoleHandler {
     },
   }
 
-  /** What cts-auth says to everybody. Rejects with a sentence if it does not answer. */
+  /** Fetches a public status document from cts-auth, through the cache. */
   private fetchStatus(path: string): Promise<object> {
     const now = performance.now()
     const cached = this.statusCache.get(path)
@@ -171,7 +170,7 @@ class ConsoleHandler {
     const { user, password } = parseCredentials(await readBodyText(request, MAX_LOGIN_BYTES))
     const result = await sessions.logIn(user, password)
     if (!result.ok) {
-      // Without the name: people type their passwords there.
+      // The username is not logged, because users sometimes type their password into that field.
       log.warning(`login failed from ${address}: ${result.why}`)
       return sendError(response, 403, 'wrong', ensurePeriod(result.why))
     }
@@ -185,7 +184,7 @@ class ConsoleHandler {
     response: ServerResponse,
     session: string | undefined,
   ): Promise<void> {
-    // The browser forgets it in any case.
+    // Clear the cookie even if ending the session fails.
     response.setHeader('set-cookie', `${SESSION_COOKIE}=; Max-Age=0; ${COOKIE_ATTRIBUTES}`)
     if (session !== undefined) await this.deps.sessions.logOut(session, getClientAddress(request))
     sendJson(response, {})
@@ -202,7 +201,7 @@ const toSessionInfo = (
 
 const getClientAddress = ({ socket }: IncomingMessage): string => socket.remoteAddress ?? ''
 
-/** Whether a page of this server sent it: browsers say so of themselves, and no page can say otherwise. */
+/** CSRF check. Browsers set these headers themselves, and pages cannot forge them. */
 function isSameOrigin({ headers }: IncomingMessage): boolean {
   return headers['sec-fetch-site'] === 'same-origin' || headers.origin === `https://${headers.host}`
 }
@@ -212,13 +211,13 @@ function getSessionCookie({ headers }: IncomingMessage): string | undefined {
   return pairs.find(([name]) => name === SESSION_COOKIE)?.[1] || undefined
 }
 
-/** Empty where they are missing: cts-auth says so. */
+/** Returns empty credentials if the body is invalid; cts-auth then rejects the login. */
 function parseCredentials(text = ''): { user: string; password: string } {
   try {
     const { user, password } = JSON.parse(text) as Record<string, unknown>
     if (typeof user === 'string' && typeof password === 'string') return { user, password }
   } catch {
-    // The parser's own message would quote the password.
+    // Discard the parser's error message, which could quote the password.
   }
   return { user: '', password: '' }
 }

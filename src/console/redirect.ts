@@ -11,10 +11,13 @@ const CONNECTION_LIMITS = {
   requestsPerSecond: 50,
 }
 const REQUEST_TIMEOUT_MS = 5000
-/** A name, an IPv4 or an IPv6 address, without its port. */
+/** Captures the hostname or IP address of a Host header, without the port. */
 const HOST_HEADER = /^([\w.-]+|\[[\da-fA-F:.]+\])(?::\d+)?$/
 
-/** The page's port, on which nothing is said but where the console is. Rejects if the port is taken. */
+/**
+ * Listens on NetQ's plain HTTP port and redirects every request to the HTTPS console. Rejects if the port is
+ * in use.
+ */
 export async function startConsoleRedirect(address: string | undefined): Promise<Server> {
   const limits = {
     requestTimeout: REQUEST_TIMEOUT_MS,
@@ -22,7 +25,7 @@ export async function startConsoleRedirect(address: string | undefined): Promise
   }
   const server = createServer(limits, (request, response) => {
     const [, host = request.socket.localAddress ?? ''] = HOST_HEADER.exec(request.headers.host ?? '') ?? []
-    // A path alone: what looks like another address is none.
+    // Keep only a path, so that the request cannot redirect to another host.
     const path = (request.url ?? '').replace(/^[^/].*|^\/{2,}/, '/')
     response.writeHead(308, {
       location: `https://${host}:${CONSOLE_PORT}${path}`,

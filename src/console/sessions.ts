@@ -4,24 +4,24 @@ import type { LoginSessionResponse, SessionLookupResponse } from '../model/proto
 import type { Paths } from '../platform/paths.ts'
 import { callCtsAuth } from './auth-client.ts'
 
-/** PAM and a directory may take their time with a password; milliseconds. */
+/** PAM and directory services can be slow to verify a password. */
 const LOGIN_TIMEOUT_MS = 25_000
-/** For how long it is believed whose a session is without asking again, in milliseconds. */
+/** A cached session is trusted this long before cts-auth is asked again. */
 const CACHE_TTL_MS = 5000
-/** Sessions that are remembered: of people, and so few. */
+/** Sessions belong to human users, so there are few. */
 const MAX_CACHED_SESSIONS = 1000
 /**
- * Of sessions that nobody is known to have, cts-auth is asked about so many at once, and then a second:
- * anybody can make them up, and it has the servers to look after. One address cannot use up what all have:
- * after a restart of the console, nobody is known to it.
+ * Rate limits on cts-auth lookups of unknown session tokens, which any client can invent. The per-address
+ * limit keeps one client from exhausting the total, which matters after a console restart, when every session
+ * is unknown.
  */
 const LOOKUP_RATE = { burst: 100, perSecond: 20 }
 const LOOKUP_RATE_PER_ADDRESS = { burst: 20, perSecond: 4 }
 
-/** Who is logged in, and may change something or not. */
+/** The user of a session, and whether that user is an administrator. */
 export type ConsoleAccount = Extract<SessionLookupResponse, { user: string }>
 
-/** Who is who in the console. cts-auth knows: the console has no right to. */
+/** Caches the sessions issued by cts-auth. The console itself lacks the privileges to verify credentials. */
 export class ConsoleSessionCache {
   private readonly paths: Paths
   private readonly cache = new Map<string, { readonly account: ConsoleAccount; readonly expiresAt: number }>()
@@ -35,7 +35,7 @@ export class ConsoleSessionCache {
     this.paths = paths
   }
 
-  /** Rejects with a sentence if cts-auth cannot find out. */
+  /** Rejects if cts-auth cannot verify the credentials either way. */
   async logIn(user: string, password: string): Promise<LoginSessionResponse> {
     const credentials = { user, password }
     const result = await callCtsAuth<LoginSessionResponse>(
@@ -49,8 +49,9 @@ export class ConsoleSessionCache {
   }
 
   /**
-   * Who has this session; undefined: nobody, or not any more. Rejects as `logIn` does, and with TooMany.
-   * @param address the address that shows it
+   * Returns the account of a session, or undefined if the session is unknown or has expired. Rejects if
+   * cts-auth is unavailable or the lookup is rate-limited.
+   * @param address the client's IP address
    */
   async fetchAccount(session: string, address: string): Promise<ConsoleAccount | undefined> {
     const now = performance.now()
@@ -72,7 +73,7 @@ export class ConsoleSessionCache {
     this.cache.set(session, { account: { user, administers }, expiresAt: performance.now() + CACHE_TTL_MS })
   }
 
-  /** Nobody has this session any more: at once here, and in a few seconds on the other servers. */
+  /** Ends a session: immediately on this server, and within a few seconds on the others. */
   async logOut(session: string, address: string): Promise<void> {
     if (!(await this.fetchAccount(session, address))) return
     await callCtsAuth(this.paths, '/v1/log-in/end', { session })

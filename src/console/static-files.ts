@@ -11,25 +11,25 @@ const CONTENT_TYPES: Readonly<Record<string, string>> = {
   '.svg': 'image/svg+xml',
 }
 
-/** A file of the pages, ready to be sent. */
 interface StaticFile {
   readonly headers: Readonly<Record<string, string>>
   readonly plain: Buffer
   readonly gzipped: Buffer
 }
 
-/** The bundled pages: a few files, which are read once. */
+/** Serves the bundled front end from memory. */
 export class StaticFiles {
   private readonly files: ReadonlyMap<string, StaticFile>
 
-  /** Throws what the system says if they are not there. */
+  /** Throws if the directory cannot be read. */
   constructor(directory: string) {
     this.files = new Map(readdirSync(directory).map((name) => [name, loadFile(join(directory, name))]))
   }
 
   /**
-   * What to send for a path: each page is the same document, which looks at its address itself.
-   * @returns undefined: there is nothing of this name
+   * Builds the response for a path. Paths without an extension get index.html, which does client-side
+   * routing.
+   * @returns undefined if there is no such file
    */
   respondTo(path: string, headers: IncomingHttpHeaders) {
     const name = path.slice(1)
@@ -49,7 +49,7 @@ function loadFile(path: string): StaticFile {
   const headers = {
     'content-type': CONTENT_TYPES[extname(path)] ?? 'application/octet-stream',
     etag: `"${createHash('sha256').update(plain).digest('base64url')}"`,
-    // Asked for each time, and sent only when it is another: an upgrade is seen at once.
+    // Revalidate on every load, so that an upgrade takes effect immediately.
     'cache-control': 'no-cache',
     vary: 'accept-encoding',
   }

@@ -1,15 +1,15 @@
 import { findValueType } from './values.ts'
 
 /**
- * A usage line, parsed. The line itself is the parser of its command, its help and its completion:
+ * A parsed usage line. One usage line defines the parser, help and completion of a command:
  *
  * | notation | meaning |
  * |---|---|
- * | `show` | this word |
- * | `<name>` | a value; what it must look like follows from its name (values.ts) |
- * | `<name>...` | one value or more, given as one text with spaces between them |
- * | `[ ... ]` | may be left out; groups that follow one another may come in any order, each once |
- * | `(a\|b c\|d)` | one of these; also inside `[ ]`, and without brackets between single words: `ip\|ipv6` |
+ * | `show` | a keyword |
+ * | `<name>` | a value, whose name determines its type (values.ts) |
+ * | `<name>...` | one or more values, joined with spaces into one argument |
+ * | `[ ... ]` | optional; adjacent optional groups may appear in any order, each at most once |
+ * | `(a\|b c\|d)` | alternatives; also inside `[ ]`, or bare between single keywords: `ip\|ipv6` |
  */
 export type GrammarNode =
   | { readonly kind: 'word'; readonly word: string; readonly setsFlag: boolean }
@@ -19,24 +19,21 @@ export type GrammarNode =
   | { readonly kind: 'any'; readonly nodes: readonly GrammarNode[] }
 
 export interface UsageGrammar {
-  /** The line without `netq`. */
+  /** The usage line without `netq`. */
   readonly usage: string
   readonly root: GrammarNode
   readonly takesHostname: boolean
-  /** Words that a value of this line may not be, because they are its keywords after the fixed beginning. */
+  /** Keywords after the fixed prefix. They are reserved, so no value of this command may equal one. */
   readonly keywords: ReadonlySet<string>
-  /** Names of all its values, in their order. */
+  /** Names of all values, in order. */
   readonly values: readonly string[]
-  /** Names of its values that have a form of their own, such as `ip`. */
+  /** Names of the values with a recognizable format, such as `ip`. */
   readonly typedValues: readonly string[]
-  /** The beginnings of fixed words: `show`, `show interfaces`, `show interfaces type`, ... */
+  /** Every prefix of the leading keywords: `show`, `show interfaces`, `show interfaces type`. */
   readonly prefixes: readonly string[]
 }
 
-/**
- * Throws an Error that quotes the line if the line is not well formed: a fault of the program, not of its
- * user.
- */
+/** Throws if the usage line is malformed, which is a programming error. */
 export function compileUsage(usage: string): UsageGrammar {
   const root = parseUsage(usage)
   const nodes = root.kind === 'all' ? root.nodes : [root]
@@ -78,7 +75,7 @@ function parseUsage(usage: string): GrammarNode {
     return { kind: 'value', name, variadic: token.endsWith('...') }
   }
 
-  /** Inside brackets, where `|` separates whole sequences. */
+  /** Parses the inside of brackets, where `|` separates entire sequences. */
   function parseAlternatives(): GrammarNode {
     const found: GrammarNode[] = []
     do {
@@ -103,12 +100,12 @@ function parseUsage(usage: string): GrammarNode {
   return toSequence(nodes)
 }
 
-/** Joins optional groups that follow one another: their order is free. */
+/** Merges adjacent optional groups, so that they can appear in any order. */
 function toSequence(nodes: readonly GrammarNode[]): GrammarNode {
   const joined: GrammarNode[] = []
   nodes.forEach((node, index) => {
     const previous = joined.at(-1)
-    // The host name stays in front: it is not one of the command's own options.
+    // The leading hostname is not merged, because it must come first.
     if (node.kind === 'any' && previous?.kind === 'any' && !(index === 1 && isHostname(previous)))
       joined[joined.length - 1] = { kind: 'any', nodes: [...previous.nodes, ...node.nodes] }
     else joined.push(node)

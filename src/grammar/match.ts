@@ -2,23 +2,23 @@ import type { QueryArguments } from '../tables/core/table.ts'
 import type { GrammarNode, UsageGrammar } from './grammar.ts'
 import { findValueType, isPlainWord } from './values.ts'
 
-/** One way to read the words as this line. */
+/** One valid interpretation of the words. */
 export interface UsageParse {
   readonly args: QueryArguments
-  /** The words with abbreviations written out. */
+  /** The words with abbreviations expanded. */
   readonly words: readonly string[]
   readonly abbreviated: number
 }
 
 export interface UsageMatch {
   readonly parses: readonly UsageParse[]
-  /** How many words were understood before one was not, or before there were no more. */
+  /** The largest number of words that any interpretation consumed. */
   readonly consumed: number
-  /** Keywords that would have been right there. */
+  /** Keywords that would be valid at that position. */
   readonly expectedKeywords: readonly string[]
-  /** Values that would have been right there, as `<name>`. */
+  /** Values that would be valid at that position, as `<name>`. */
   readonly expectedValues: readonly string[]
-  /** Why the word there is none of the values with a form of their own. */
+  /** The value types that the word at that position failed to match. */
   readonly typeErrors: readonly string[]
 }
 
@@ -32,10 +32,9 @@ interface MatchState {
 type Continuation = (state: MatchState) => void
 
 /**
- * Reads words (without `netq`) as a usage line, in every way that is possible.
- * @param isCommandPrefix whether words are the beginning of some command: no value is read where another command's
- * word stands
- * @param abbreviate whether keywords may be cut short
+ * Matches words (without `netq`) against a usage line, and returns every valid interpretation.
+ * @param isCommandPrefix prevents another command's keyword from being parsed as a value
+ * @param abbreviate whether keywords may be abbreviated
  */
 export function matchUsage(
   grammar: UsageGrammar,
@@ -128,7 +127,8 @@ export function matchUsage(
   }
 
   /**
-   * Undefined if the word can be this value; else why not, or '' where there is nothing to say but the usage.
+   * Returns undefined if the word is a valid value. Otherwise returns the expected type, or '' if the usage
+   * line is the only explanation.
    */
   function validateValue(name: string, typed: string, state: MatchState): string | undefined {
     const commandWords = state.words.slice(grammar.takesHostname && state.args.hostname !== undefined ? 1 : 0)

@@ -3,43 +3,39 @@ import { matchUsage } from './match.ts'
 import { findValueHelp, findValueType, isPlainWord, parseRangeName } from './values.ts'
 
 /**
- * What a usage line takes, as parameters with names: `asn <number-asn>` is `asn=65020`,
- * `[<remote-interface>]` is `remote-interface=swp1`, `type (bond|bridge)` is `type=bond`, and a word by
- * itself, `[origin]`, is `origin=true`.
+ * A named REST parameter derived from a usage line: `asn <number-asn>` becomes `asn=65020`,
+ * `[<remote-interface>]` becomes `remote-interface=swp1`, `type (bond|bridge)` becomes `type=bond`, and the
+ * bare keyword `[origin]` becomes `origin=true`.
  */
 export interface UsageParameter {
   readonly name: string
   readonly required: boolean
   /**
-   * The values that it can be, by their names in the line: `ip` is `<ip>` or `<ip/prefixlen>`. Empty: it is
-   * words.
+   * Names of the values that it accepts: `ip` accepts `<ip>` or `<ip/prefixlen>`. Empty if it takes only
+   * keywords.
    */
   readonly values: readonly string[]
-  /**
-   * The words of the line that it can be, besides its values; none and no values: it is a word that is there
-   * or not.
-   */
+  /** Keywords that it accepts. A parameter with neither choices nor values is a boolean flag. */
   readonly choices: readonly string[]
-  /** In one line, without a full stop. */
+  /** One line, without a trailing period. */
   readonly description: string
 }
 
 export interface UsageParameters {
-  /** In the order of the line. */
+  /** In usage-line order. */
   readonly list: readonly UsageParameter[]
   /**
-   * The arguments that the command would have. Throws BadParameters if the line cannot be read so.
-   * @param input texts by the names of parameters
+   * Converts parameter values to the arguments of the equivalent command line.
+   * @throws InvalidParametersError if they do not match the usage line
    */
   toArguments(input: ReadonlyMap<string, string>): Record<string, string | true>
 }
 
-/** What was asked makes no sense; the message is one sentence. */
 export class InvalidParametersError extends Error {}
 
-/** One place of a line, with what is said there. */
+/** One position in a usage line: its keywords, and the value or choices that follow them. */
 interface Slot {
-  /** Absent: the words are there in any case. */
+  /** Absent for fixed keywords. */
   readonly parameter?: string
   readonly required: boolean
   readonly words: readonly { readonly word: string; readonly setsFlag: boolean }[]
@@ -47,7 +43,7 @@ interface Slot {
   readonly choices?: readonly string[]
 }
 
-/** @param fixedWords words at the end of the line that are said in any case, and are no parameters */
+/** @param fixedWords trailing keywords, such as `json`, that are always supplied and are not parameters */
 export function deriveParameters(usage: string, fixedWords: readonly string[] = []): UsageParameters {
   const grammar = compileUsage(usage)
   const slots = collectSlots(withFixedWords(grammar.root, fixedWords), true).filter(
@@ -70,7 +66,7 @@ export function deriveParameters(usage: string, fixedWords: readonly string[] = 
   }
 }
 
-/** The line without what can only be said in the place of these words. */
+/** Removes the alternatives that the fixed words exclude. */
 function withFixedWords(node: GrammarNode, fixedWords: readonly string[]): GrammarNode {
   if (!('nodes' in node)) return node
   const isFixed = (item: GrammarNode) => item.kind === 'word' && fixedWords.includes(item.word)
@@ -97,7 +93,7 @@ function collectSlots(node: GrammarNode, required: boolean): Slot[] {
       slots.push({ parameter: inner.word, required, words: [inner], value: next.name })
       i++
     } else if (choice) {
-      // Of `show sensors all|temp` the second word is what is shown.
+      // In `show sensors all|temp`, the second word names the command, so the parameter is called `kind`.
       slots.push({
         parameter: words === 2 && required ? 'kind' : inner.word,
         required,
@@ -111,8 +107,9 @@ function collectSlots(node: GrammarNode, required: boolean): Slot[] {
 }
 
 /**
- * Whether only words stand up to this one, and the host. They say what `diff <text-time>` does, and not what
- * the value is; but `<1-4096>` in `show vlan <1-4096>` has no other name.
+ * Checks that only keywords and the optional hostname precede this position. Such keywords name the command,
+ * as in `diff <text-time>`, not the value. Ranges such as `show vlan <1-4096>` are the exception, because
+ * they have no other name.
  */
 const isCommandPrefix = (nodes: readonly GrammarNode[], last: number) =>
   nodes.slice(0, last + 1).every(({ kind }, n) => kind === 'word' || (n === 0 && kind === 'any'))
@@ -120,7 +117,7 @@ const isCommandPrefix = (nodes: readonly GrammarNode[], last: number) =>
 const toFlag = (node: Extract<GrammarNode, { kind: 'word' }>) => ({ parameter: node.word, words: [node] })
 const toParameterName = (value: string) => value.replace(/\/.*/, '')
 
-/** What can be said in one place: some words, or also a value that is none of them. */
+/** Recognizes a choice among keywords and at most one value. */
 function toChoice(node: GrammarNode | undefined): Pick<Slot, 'choices' | 'value'> | undefined {
   if (node?.kind !== 'one') return undefined
   const choices = node.nodes.flatMap((choice) => (choice.kind === 'word' ? [choice.word] : []))
@@ -139,7 +136,7 @@ function toParameter(name: string, slots: readonly Slot[]): UsageParameter {
   return { name, required: slots.some(({ required }) => required), values, choices, description: description }
 }
 
-/** Throws unless each parameter that is given is one, and has what it can be; and if one is missing. */
+/** Throws if a parameter is unknown, has an invalid value, or is required and missing. */
 function validateParameters(parameters: readonly UsageParameter[], input: ReadonlyMap<string, string>): void {
   for (const [name, text] of input) {
     const parameter = parameters.find((item) => item.name === name)
@@ -157,7 +154,7 @@ function validateParameters(parameters: readonly UsageParameter[], input: Readon
     throw new InvalidParametersError(`Missing required parameter ${missing.name}: ${missing.description}.`)
 }
 
-/** What completes `The parameter x is ...`; undefined if nothing is wrong. */
+/** Returns the text that follows `Parameter x must`, or undefined if the value is valid. */
 function findValueError({ values, choices }: UsageParameter, text: string): string | undefined {
   if (choices.includes(text)) return undefined
   if (choices.length > 0 && values.length === 0) return `be one of: ${choices.join(', ')}`
@@ -167,7 +164,7 @@ function findValueError({ values, choices }: UsageParameter, text: string): stri
   return expected.length > 0 ? `be ${expected.join(' or ')}` : 'not be empty or start with a dash'
 }
 
-/** The words that the parameters are in the line, and the arguments that they are to be read as. */
+/** Builds the command-line words for the parameters, and the arguments that those words must parse to. */
 function toCommandLine(slots: readonly Slot[], input: ReadonlyMap<string, string>) {
   const words: string[] = []
   const args: Record<string, string | true> = {}
@@ -177,7 +174,7 @@ function toCommandLine(slots: readonly Slot[], input: ReadonlyMap<string, string
     if (parameter !== undefined) {
       if (text === undefined || used.has(parameter)) continue
       if (value === undefined && !choices && text === 'false') continue
-      // `<ip>` and `<ip/prefixlen>` have the same name: it is the one that it can be.
+      // `<ip>` and `<ip/prefixlen>` share a parameter name; use the slot whose type fits.
       if (value !== undefined && !choices?.includes(text) && !(findValueType(value)?.accepts(text) ?? true))
         continue
       used.add(parameter)

@@ -12,11 +12,11 @@ import {
   TIME_OR_SNAPSHOT_EXAMPLES,
 } from '../text/parse/time.ts'
 
-/** What help and completion know of a value. */
+/** Help text and completion source for a `<value>` in a usage line. */
 export interface ValueHelp {
-  /** What it is and its limits, for the help: one line, without a full stop. */
+  /** One line of help, including any limits, without a trailing period. */
   readonly description: string
-  /** Of what the names are that it may be; `chosen`: of the kind of thing whose word stands before it. */
+  /** The list of names to complete from. With `chosen`, the preceding keyword selects the list. */
   readonly completeFrom?:
     | 'hosts'
     | 'servers'
@@ -30,20 +30,20 @@ export interface ValueHelp {
     | 'integrations'
     | 'filter'
     | 'chosen'
-  /** Whether it is several of these, with commas between them. */
+  /** The value is a comma-separated list. */
   readonly isList?: true
-  /** All that it can be, where these are few. */
+  /** All valid values, if there are only a few. */
   readonly choices?: readonly string[]
 }
 
-/** What a value must look like: known by its name in the usage line. */
+/** The format of a `<value>`, which its name in the usage line determines. */
 export interface ValueType {
   accepts(word: string): boolean
-  /** Completes `x is not ...`. */
+  /** A noun phrase that follows `x is not`. */
   readonly expected: string
   /**
-   * Words that look like such a value, mistyped ones too. A plain value of the same line leaves them alone:
-   * it would be taken for an interface's name, and the answer would be that nothing was found.
+   * Matches words that look like this type, even if malformed. Untyped values of the same command reject
+   * them; otherwise a mistyped address would be parsed as an interface name and silently match nothing.
    */
   readonly resembles?: RegExp
 }
@@ -123,10 +123,7 @@ const VALUE_TYPES: Readonly<Record<string, ValueType>> = {
 const timeHelp: ValueHelp = { description: timeOrSnapshotType.expected, completeFrom: 'moments' }
 const interfaceHelp: ValueHelp = { description: "interface name or pattern: swp1, 'swp*', 'swp[1-4]'" }
 
-/**
- * The values of the usage lines by their names; those of one command alone are in its declaration
- * (command.ts).
- */
+/** Help for value names shared by several commands. A command's own `values` take precedence. */
 const VALUE_HELP: Readonly<Record<string, ValueHelp>> = {
   hostname: { description: "hostname or pattern: leaf01, 'leaf*', 'leaf0[1-3]'", completeFrom: 'hosts' },
   hostnames: {
@@ -168,22 +165,21 @@ const VALUE_HELP: Readonly<Record<string, ValueHelp>> = {
   'memory-type': { description: 'memory type: DDR4' },
 }
 
-/** What is known of a value by its name alone; undefined where its command has to say it. */
+/** Returns the default help for a value name, if there is any. */
 export function findValueHelp(name: string): ValueHelp | undefined {
   const known = Object.hasOwn(VALUE_HELP, name) ? VALUE_HELP[name] : undefined
   const type = known ? undefined : findValueType(name)
   return type ? { description: type.expected } : known
 }
 
-/** The range that a value's name is: `1-4096`; undefined: it is none. */
+/** Parses a value name such as `1-4096`. Returns undefined if the name is not a range. */
 export function parseRangeName(name: string): { readonly low: number; readonly high: number } | undefined {
   const [, low, high] = /^(\d+)-(\d+)$/.exec(name) ?? []
   return low === undefined ? undefined : { low: Number(low), high: Number(high) }
 }
 
 /**
- * The kind of a value by its name, or undefined where any word will do. `<1-4096>` is a whole number in that
- * range.
+ * Returns the type for a value name, or undefined if any word is accepted. `<1-4096>` is an integer range.
  */
 export function findValueType(name: string): ValueType | undefined {
   const known = VALUE_TYPES[name]
@@ -196,7 +192,7 @@ export function findValueType(name: string): ValueType | undefined {
   }
 }
 
-/** A word that is not empty and does not look like an option: netq has no options inside its commands. */
+/** Rejects empty words and words that look like options, which no command takes as a value. */
 export function isPlainWord(word: string): boolean {
   return word !== '' && !word.startsWith('-')
 }

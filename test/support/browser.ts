@@ -11,21 +11,25 @@ export function needsBrowser(): void {
   if (!hasBrowser) skip('needs chromium (Debian: apt-get install chromium-headless-shell)')
 }
 
-/** Whether a page hangs in our code, or the browser draws it no more: a click waits in vain for both. */
-export async function lifeOf(page: Page): Promise<string> {
-  const ends = (script: string) =>
+/**
+ * Diagnoses a click that timed out: either the page's script hangs, or the browser has stopped rendering it.
+ */
+export async function diagnosePage(page: Page): Promise<string> {
+  const completes = (script: string) =>
     Promise.race([page.evaluate(script).then(Boolean, Boolean), delay(5000, false)])
-  if (!(await ends('true'))) return 'its script hangs'
-  return (await ends('new Promise(requestAnimationFrame)')) ? 'it is drawn' : 'the browser draws it no more'
+  if (!(await completes('true'))) return 'its script hangs'
+  return (await completes('new Promise(requestAnimationFrame)'))
+    ? 'it is rendering'
+    : 'the browser has stopped rendering it'
 }
 
-/** What keeps somebody from using the page: contrast, names of fields, order of headings ... (axe). */
-export async function obstaclesOn(page: Page): Promise<string[]> {
-  // What appears has less contrast for a moment.
+/** Lists the serious and critical accessibility violations that axe finds on the page. */
+export async function findA11yViolations(page: Page): Promise<string[]> {
+  // The loading indicator has low contrast while it fades in.
   await page.locator('.waiting').waitFor({ state: 'detached' })
   await page.evaluate(axe.source)
-  const found = (await page.evaluate('axe.run({ resultTypes: ["violations"] })')) as AxeResults
-  return found.violations
+  const results = (await page.evaluate('axe.run({ resultTypes: ["violations"] })')) as AxeResults
+  return results.violations
     .filter(({ impact }) => impact === 'serious' || impact === 'critical')
     .map(({ id, nodes }) => `${id}: ${nodes.map(({ html, failureSummary }) => `${html} ${failureSummary}`)}`)
 }

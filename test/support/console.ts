@@ -7,20 +7,20 @@ import { createLabAgent } from '../../lab/cluster/synthetic-agent.ts'
 import { logIn, openBrowser, openPage } from '../../lab/util/browser.ts'
 import { CONSOLE_PORT } from '../../src/model/protocol/console.ts'
 import type { Row, Table } from '../../src/tables/core/table.ts'
-import { hasBrowser, lifeOf } from './browser.ts'
+import { diagnosePage, hasBrowser } from './browser.ts'
 import { TestCluster } from './cluster.ts'
 
-/** Three servers with their consoles, where every account has PASSWORD, and a browser. */
-export class Consoles {
-  private made: TestCluster | undefined
+/** A three-server cluster with consoles, and a browser. Every account's password is PASSWORD. */
+export class TestConsoles {
+  private testCluster: TestCluster | undefined
   private browser: Browser | undefined
 
   get cluster(): TestCluster {
-    this.made ??= new TestCluster()
-    return this.made
+    this.testCluster ??= new TestCluster()
+    return this.testCluster
   }
 
-  /** Does nothing where there is no browser. */
+  /** Does nothing if no browser is installed. */
   async start(): Promise<void> {
     if (!hasBrowser) return
     for (const server of this.cluster.servers) {
@@ -35,13 +35,13 @@ export class Consoles {
 
   async end(): Promise<void> {
     await this.browser?.close()
-    await this.made?.end()
+    await this.testCluster?.end()
   }
 
-  /** An agent that has found these rows, and nothing else, until the test ends. */
-  agent(host: string, table: Table, rows: readonly Row[]): void {
+  /** Runs an agent that reports only these rows, until the test ends. */
+  startAgent(host: string, table: Table, rows: readonly Row[]): void {
     const { cluster } = this
-    const whole = rows.map((row) =>
+    const fullRows = rows.map((row) =>
       Object.fromEntries(table.fields.map((field) => [field, row[field] ?? null])),
     )
     const agent = createLabAgent({
@@ -50,7 +50,7 @@ export class Consoles {
       servers: cluster.addresses,
       heartbeatMs: 1000,
       createSource: (onRows) => {
-        const readAll = () => onRows(table, whole)
+        const readAll = () => onRows(table, fullRows)
         return { start: readAll, readAll, stop: async () => {} }
       },
       observer: cluster.history.watch(host),
@@ -59,33 +59,33 @@ export class Consoles {
     onTestFinished(() => agent.stop())
   }
 
-  /** A page of this server until the test ends, and what goes wrong in it. */
-  async visit(server: LabServer): Promise<{ page: Page; errors: string[] }> {
-    const visited = await openPage(this.browser!, consoleOf(server))
-    // Each asks once a second.
+  /** Opens the server's console until the test ends, and collects the page's errors. */
+  async open(server: LabServer): Promise<{ page: Page; errors: string[] }> {
+    const opened = await openPage(this.browser!, toConsoleUrl(server))
+    // Close the page, because it polls every second.
     onTestFinished(async ({ task }) => {
       const [error] = task.result?.errors ?? []
-      if (error) error.message += `\nThe page of ${server.name}: ${await lifeOf(visited.page)}.`
-      await visited.page.context().close()
+      if (error) error.message += `\nThe page of ${server.name}: ${await diagnosePage(opened.page)}.`
+      await opened.page.context().close()
     })
-    return visited
+    return opened
   }
 
-  /** The same for somebody who is logged in. */
-  async visitor(server: LabServer, user = 'root'): Promise<{ page: Page; errors: string[] }> {
-    const visited = await this.visit(server)
-    await logIn(visited.page, user, PASSWORD)
-    await visited.page.getByRole('button', { name: 'Log out' }).waitFor()
-    return visited
+  /** Opens the server's console and logs in. */
+  async openLoggedIn(server: LabServer, user = 'root'): Promise<{ page: Page; errors: string[] }> {
+    const opened = await this.open(server)
+    await logIn(opened.page, user, PASSWORD)
+    await opened.page.getByRole('button', { name: 'Log out' }).waitFor()
+    return opened
   }
 }
 
-export const consoleOf = ({ address }: LabServer) => `https://${address}:${CONSOLE_PORT}`
+export const toConsoleUrl = ({ address }: LabServer) => `https://${address}:${CONSOLE_PORT}`
 
-/** What the page says of each server: its address, its role and how it is. */
-export async function serversOn(page: Page): Promise<string[]> {
+/** Reads the address, role and status from each server card. */
+export async function readServerCards(page: Page): Promise<string[]> {
   const cards = await page.getByRole('list', { name: 'Servers' }).getByRole('listitem').all()
-  const said = (card: Locator) =>
-    Promise.all(['h2', '.role', '.state'].map((part) => card.locator(part).first().textContent()))
-  return Promise.all(cards.map(async (card) => (await said(card)).map((text) => text?.trim()).join(' ')))
+  const readCard = (card: Locator) =>
+    Promise.all(['h2', '.role', '.state'].map((selector) => card.locator(selector).first().textContent()))
+  return Promise.all(cards.map(async (card) => (await readCard(card)).map((text) => text?.trim()).join(' ')))
 }

@@ -6,35 +6,33 @@ import { StatusBadge, type StatusLevel } from './common.tsx'
 
 interface ActionField {
   readonly label: string
-  /** Until the reader types another. */
+  /** Initial value. */
   readonly value?: string
   readonly hint?: string
-  /** What it may be; or after which words of `netq` that is to be asked for. */
+  /** Suggested values; alternatively, `completeAfter` fetches the completions that follow these CLI words. */
   readonly suggestions?: readonly string[]
   readonly completeAfter?: readonly string[]
-  /** It may stay empty. */
   readonly optional?: true
 }
 
 type FieldValues = Readonly<Record<string, string>>
 
-/** Something that an administrator can do: a command of `netq`, with its fields. */
+/** An administrative action: a `netq` command, and the form fields that supply its arguments. */
 export interface AdminAction {
-  /** An order: `Make 10.0.0.6 the master`. */
+  /** In the imperative: `Switch over to 10.0.0.6`. */
   readonly title: string
-  /** What is to be known before; one sentence or two. */
+  /** One or two sentences on the effect of the action. */
   readonly description?: string
   readonly fields?: Readonly<Record<string, ActionField>>
-  /** What is typed after `netq`. */
+  /** Builds the command line, without `netq`. */
   toWords(values: FieldValues): readonly string[]
   /**
-   * How the command says what it would do before it does it: it is told so by this word (`dry-run`), or does
-   * no more without this one (`yes`). Absent: it cannot.
+   * How to get a preview: by adding `dry-run`, or by omitting `yes`. Absent if the command has no preview.
    */
   readonly preview?: 'dry-run' | 'yes'
 }
 
-/** What a command says, as its `json` has it (model/messages/progress.ts). */
+/** A progress step (model/messages/progress.ts). */
 interface Step {
   readonly code: string
   readonly facts?: { readonly seconds?: number; readonly server?: string }
@@ -42,17 +40,16 @@ interface Step {
 }
 
 interface ActionRun {
-  /** Whether nothing is changed by it. */
   readonly isPreview: boolean
   readonly steps: readonly Step[]
-  /** Undefined: it goes on. */
+  /** Undefined while the command is running. */
   readonly exit?: number
 }
 
-/** By these a plan says that nothing was done; the button below it says what does it. */
+/** These steps only report that a preview changed nothing, so they are not displayed. */
 const [DRY_RUN, NOT_CONFIRMED] = ['dry-run', 'not-confirmed']
 
-/** Whether a plan has ended with a way to carry it out. */
+/** Checks that a preview succeeded, so that the action can be applied. */
 const isConfirmable = ({ steps, exit }: ActionRun) =>
   exit === EXIT.success
     ? steps.some(({ code }) => code === DRY_RUN)
@@ -68,11 +65,11 @@ const OUTCOME_LABELS: Readonly<Record<number, readonly [StatusLevel, string]>> =
 interface ActionFormProps {
   readonly action: AdminAction
   readonly onClose: () => void
-  /** Is called when it is done. */
+  /** Called after the action has succeeded. */
   readonly onDone?: () => void
 }
 
-/** One action, from its fields over its plan to how it ended: the steps are those of the command. */
+/** The form for one action: its fields, an optional preview, the progress steps and the outcome. */
 export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
   const { title, description, fields = {}, preview } = action
   const heading = useRef<HTMLHeadingElement>(null)
@@ -97,7 +94,7 @@ export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
   }
   useEffect(() => {
     heading.current?.focus()
-    // Nothing is to be filled in: what it would do is the first thing to know.
+    // With no fields to fill in, start the preview immediately.
     if (preview && Object.keys(fields).length === 0) start(true)
   }, [])
   const isBusy = run !== undefined && run.exit === undefined
@@ -192,14 +189,14 @@ function FieldInput({ field, value, disabled, onChange }: FieldInputProps) {
   )
 }
 
-/** A step that says once more what is waited for takes the place of the one before. */
+/** Appends a step. A repeated "still waiting" step replaces the previous one. */
 function appendStep(steps: readonly Step[], step: Step): readonly Step[] {
   const last = steps.at(-1)
   const isSame = last?.code === step.code && last.facts?.server === step.facts?.server
   return isSame && step.facts?.seconds !== undefined ? [...steps.slice(0, -1), step] : [...steps, step]
 }
 
-/** Takes what a command says with `json`, a step a line; the last line has its exit status. */
+/** Parses the JSON lines that a command prints into steps. */
 function stepsInto(addStep: (step: Step) => void) {
   let rest = ''
   return (said: { readonly out: string } | { readonly err: string }) => {

@@ -3,12 +3,12 @@ import { buildUrl, navigate } from '../lib/router.ts'
 
 const PEERS_STORAGE_KEY = 'netq-other-servers'
 
-/** Keeps in the browser who the other servers are: when that is needed, this one cannot say it. */
+/** Stores the peer addresses in the browser, because they are needed when this server is unreachable. */
 export function rememberPeerServers(servers: readonly string[]): void {
   localStorage.setItem(PEERS_STORAGE_KEY, servers.join(' '))
 }
 
-/** Why this server cannot show a page, and where else it is. */
+/** Shows why this server is unavailable, with links to the same page on its peers. */
 export function OfflineBanner({ reason }: { readonly reason: string }) {
   const peers = localStorage.getItem(PEERS_STORAGE_KEY)?.split(' ').filter(Boolean) ?? []
   const { port, pathname, search } = location
@@ -24,7 +24,7 @@ export function OfflineBanner({ reason }: { readonly reason: string }) {
   )
 }
 
-/** How something is: each has a shape and a word besides its colour. */
+/** Each level has its own icon and label, so that color is never the only cue. */
 export type StatusLevel = 'good' | 'coming' | 'bad' | 'unknown'
 
 const ICON_PATHS: Readonly<Record<StatusLevel, string>> = {
@@ -43,7 +43,7 @@ export function StatusIcon({ level }: { readonly level: StatusLevel }) {
   )
 }
 
-/** A mark with its word. */
+/** A status icon with a label. */
 export function StatusBadge({
   level,
   children,
@@ -59,7 +59,7 @@ export function StatusBadge({
   )
 }
 
-/** What to know before believing what is below. */
+/** Shows warnings or errors above the data that they affect. */
 export function WarningBanner({
   messages,
   level,
@@ -77,7 +77,7 @@ export function WarningBanner({
   )
 }
 
-/** An answer takes its time: it is said, after a moment. */
+/** Fades in after a short delay, so that fast responses do not cause flicker. */
 export function LoadingIndicator() {
   return (
     <p class="quiet waiting" role="status">
@@ -94,7 +94,7 @@ interface LinkProps {
   readonly title?: string
 }
 
-/** To another page for the same moment, without loading anything again. */
+/** A link that navigates without a page load and keeps the selected time. */
 export function PageLink({ to, children, current = false, class: name, title }: LinkProps) {
   const url = to.includes('?') ? to : buildUrl(to)
   return (
@@ -104,7 +104,7 @@ export function PageLink({ to, children, current = false, class: name, title }: 
       title={title}
       aria-current={current ? 'page' : undefined}
       onClick={(event) => {
-        // In another tab the browser opens it itself.
+        // Let the browser handle clicks that open a new tab or window.
         if (event.ctrlKey || event.metaKey || event.shiftKey || event.button !== 0) return
         event.preventDefault()
         navigate(url)
@@ -116,7 +116,7 @@ export function PageLink({ to, children, current = false, class: name, title }: 
   )
 }
 
-/** A host's name, which leads to its page. */
+/** Links a hostname to its node page. */
 export function HostLink({ name }: { readonly name: string }) {
   return <PageLink to={buildUrl('/node', { hostname: name })}>{name}</PageLink>
 }

@@ -2,21 +2,19 @@ import { Component } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { HostLink, StatusBadge, type StatusLevel } from './common.tsx'
 
-/** A cell as it is shown, and as it is sorted. */
 export interface TableCell {
   readonly text: string
   readonly sortKey: string | number
-  /** What is shown when one points at it, if that is more. */
+  /** Tooltip text. */
   readonly title?: string
   readonly level?: StatusLevel
-  /** Its text is the name of a host, which has a page. */
+  /** The text is a hostname, and links to its node page. */
   readonly isHost?: boolean
 }
 
-/** A row, by its columns: a cell is made when it is looked at, as few of 50,000 rows ever are. */
+/** Builds the cells of a row on demand, because few of 50,000 rows are ever displayed. */
 export type LazyRow = (column: number) => TableCell
 
-/** A row whose cells are there. */
 export const toLazyRow =
   (cells: readonly TableCell[]): LazyRow =>
   (column) =>
@@ -26,23 +24,23 @@ export interface DataTableProps {
   readonly name: string
   readonly headers: readonly string[]
   readonly rows: readonly LazyRow[]
-  /** The head that rows are sorted by, after a minus where the largest comes first; empty: as they came. */
+  /** The sort column, prefixed with `-` for descending order. Empty keeps the original order. */
   readonly sort: string
   readonly onSort: (sort: string) => void
 }
 
-/** In pixels, as in style.css: only the rows that can be seen are made, of 50,000 as of five. */
+/** Must match style.css. The table is virtualized: only visible rows are rendered. */
 const ROW_HEIGHT_PX = 34
-/** Rows that are made above and below of those, and how many come at a time. */
+/** Rows rendered beyond each edge of the viewport, which advances in steps of SCROLL_STEP_ROWS. */
 const OVERSCAN_ROWS = 16
 const SCROLL_STEP_ROWS = 8
-/** The width of a column is that of its longest cell, in letters, up to this. */
+/** A column is as wide as its longest cell, up to this limit. */
 const MAX_COLUMN_CHARS = 44
-/** Of so many rows, spread over all, the longest cells are looked for. */
+/** Column widths are estimated from this many evenly spaced rows. */
 const WIDTH_SAMPLE_ROWS = 500
-/** What stands beside the text of a cell: its space, and of a judged one its mark; of a head, the arrow. */
+/** Extra width for a plain cell, a cell with a status icon, and a header with its sort arrow. */
 const PADDING_CHARS = { plain: 3, badge: 5, header: 5 }
-/** In this order a column of what is judged is sorted: what is wrong is looked for. */
+/** Status columns sort problems first. */
 const LEVEL_SORT_ORDER: readonly (StatusLevel | undefined)[] = ['bad', 'coming', 'unknown', undefined, 'good']
 
 const collator = new Intl.Collator('en', { numeric: true })
@@ -52,11 +50,11 @@ const compareCells = (a: TableCell, b: TableCell) =>
     ? a.sortKey - b.sortKey
     : collator.compare(String(a.sortKey), String(b.sortKey)))
 
-/** The name of a field as people say it: `peer hostname`. */
+/** Turns `peerHostname` into `peer hostname`. */
 export const humanizeField = (field: string) =>
   field.replace(/(?<=[a-z\d])[A-Z](?![A-Z])/g, (letter) => ` ${letter.toLowerCase()}`)
 
-/** How wide a cell has to be for all of it to be seen, in letters. */
+/** Returns the width of a cell in characters. */
 const measureCell = ({ text, level }: TableCell) =>
   text.length + (level ? PADDING_CHARS.badge : PADDING_CHARS.plain)
 
@@ -123,7 +121,7 @@ export function DataTable({ name, headers, rows, sort, onSort }: DataTableProps)
         <tbody>
           {first > 0 && <tr key="above" style={{ height: `${first * ROW_HEIGHT_PX}px` }} />}
           {visible.map((row, i) => (
-            // By its place: what stays in view while one scrolls is not made again.
+            // Keyed by index, so that rows that stay visible during scrolling are not rendered again.
             <TableRow key={first + i} row={row} index={first + i} headers={headers} widths={widths} />
           ))}
           {rowsBelow > 0 && <tr key="below" style={{ height: `${rowsBelow * ROW_HEIGHT_PX}px` }} />}
@@ -137,13 +135,13 @@ interface TableRowProps {
   readonly row: LazyRow
   readonly index: number
   readonly headers: readonly string[]
-  /** In letters. */
+  /** Column widths in characters. */
   readonly widths: readonly number[]
 }
 
 class TableRow extends Component<TableRowProps> {
   override shouldComponentUpdate(next: TableRowProps): boolean {
-    // The widths are made anew whenever the heads or the rows are others.
+    // `widths` is recomputed whenever the headers or rows change.
     return next.row !== this.props.row || next.widths !== this.props.widths
   }
 

@@ -2,11 +2,11 @@ import { useEffect, useState } from 'preact/hooks'
 import { parseDuration, parseTime } from '../../src/text/parse/time.ts'
 import { buildUrl, navigate, toAbsoluteTime, useLocation } from '../lib/router.ts'
 
-/** How long ago, from the left end of the slider to the right one: the nearer, the finer. */
+/** Offsets into the past, from left to right. Recent times have finer steps. */
 const SLIDER_STOPS = ['1w', '3d', '1d', '12h', '6h', '3h', '2h', '1h', '30m', '15m', '5m', 'now']
 const NOW_STOP = SLIDER_STOPS.length - 1
 
-/** The moment that every page is about: the same words as after `around` in a command, or by a slider. */
+/** Selects the time that all pages show, with a slider or any value that `around` accepts in the CLI. */
 export function TimePicker() {
   const { path, around, search } = useLocation()
   const [text, setText] = useState(around ?? '')
@@ -55,7 +55,7 @@ export function TimePicker() {
   )
 }
 
-/** The stop of the slider that is next to a moment; that of now for one whose time is not known here. */
+/** Returns the slider position closest to a time, or that of `now` if only the server can resolve it. */
 function findNearestStop(time: string): number {
   const now = Date.now()
   const offsetMs = now - (parseTime(time || 'now', now) ?? now)

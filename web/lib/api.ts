@@ -5,17 +5,17 @@ import { useLocation } from './router.ts'
 
 const NO_SESSION: ConsoleSession = { user: '', administers: false, server: '', version: '' }
 
-/** Who is logged in: pages show what that person may do. The server decides it. */
+/** The logged-in user. Pages use it to hide actions; the server enforces the permissions. */
 export const SessionContext = createContext(NO_SESSION)
 
 export const useSession = () => useContext(SessionContext)
 
-/** Who has not answered by then is silent, in milliseconds: an answer about the past takes its time. */
+/** Long enough for history queries. */
 const DEFAULT_TIMEOUT_MS = 60_000
 
-/** Why there is no answer, in a sentence. */
+/** A failed request, with a message suitable for display. */
 export class FetchError extends Error {
-  /** Of HTTP; 0: nobody answered. */
+  /** HTTP status, or 0 if the server did not respond. */
   readonly status: number
 
   constructor(status: number, message: string) {
@@ -25,12 +25,12 @@ export class FetchError extends Error {
 }
 
 let onLoggedOut = () => {}
-/** Is called when the server does not know the session any more. */
+/** Sets the function to call when the server rejects the session. */
 export const setLogoutHandler = (handler: () => void) => {
   onLoggedOut = handler
 }
 
-/** The JSON that this server answers. Throws a Refusal. */
+/** Fetches JSON from this server. Throws FetchError. */
 export async function fetchConsoleJson<T>(
   path: string,
   init: RequestInit = {},
@@ -43,7 +43,7 @@ export async function fetchConsoleJson<T>(
   return data as T
 }
 
-/** The answer of this server, which may still be coming. Throws a Refusal. */
+/** Returns a successful response, whose body may still be streaming. Throws FetchError. */
 export async function fetchOrThrow(path: string, init: RequestInit): Promise<Response> {
   const response = await fetch(path, init).catch(() => undefined)
   if (!response) throw new FetchError(0, `${location.host} is not responding.`)
@@ -59,26 +59,26 @@ export async function fetchOrThrow(path: string, init: RequestInit): Promise<Res
 export interface FetchState<T> {
   readonly data?: T
   readonly error?: FetchError
-  /** Whether another answer is on its way. */
+  /** A request is in flight; `data` may hold the previous response. */
   readonly loading: boolean
 }
 
-/** When what is on the page was asked for: an entry for each answer that is not asked for again by itself. */
+/** The request time of each non-polling fetch on the current page. */
 const activeFetches = new Set<{ readonly at: number }>()
 
-/** How old the oldest of them is, in milliseconds; undefined: there is none. */
+/** Returns undefined if the page has no such fetch. */
 export const getOldestDataAgeMs = () =>
   activeFetches.size === 0
     ? undefined
     : performance.now() - Math.min(...[...activeFetches].map(({ at }) => at))
 
 /**
- * The answer to a question, which is asked when it is another than before, and when the reader goes to this
- * page once more. Undefined: nothing is asked.
- * @param refreshKey another one asks once more
+ * Fetches a URL whenever it changes or the user navigates to the page again. Does nothing if `path` is
+ * undefined.
+ * @param refreshKey change it to force a new fetch
  */
 export function useFetch<T>(path: string | undefined, refreshKey = 0): FetchState<T> {
-  const [state, setState] = useState<FetchState<T> & Partial<Record<'to' | 'path', string | undefined>>>({
+  const [state, setState] = useState<FetchState<T> & Partial<Record<'key' | 'path', string | undefined>>>({
     loading: true,
   })
   const { visit } = useLocation()
@@ -90,28 +90,28 @@ export function useFetch<T>(path: string | undefined, refreshKey = 0): FetchStat
     const update = (result: FetchState<T>) =>
       activeFetches.has(entry) && setState({ ...result, key: requestKey, path })
     fetchConsoleJson<T>(path).then(
-      (data) => update({ data: data, loading: false }),
-      (error: FetchError) => update({ error: error, loading: false }),
+      (data) => update({ data, loading: false }),
+      (error: FetchError) => update({ error, loading: false }),
     )
     return () => {
       activeFetches.delete(entry)
     }
   }, [requestKey, refreshKey])
   if (state.key === requestKey) return state
-  // What was answered before stays until the next answer is there, but never for another node or moment.
+  // Keep showing the previous data while reloading, but never data for another node or time.
   return { ...(state.path === path ? state : {}), loading: path !== undefined }
 }
 
 export interface PollState<T> {
   readonly data?: T
   readonly error?: FetchError
-  /** How old the answer is, in milliseconds. */
+  /** Time since the last successful response. */
   readonly ageMs: number
 }
 
 /**
- * The answer to a question that is asked again and again.
- * @param load how, where it is more than one: it is given the answer before
+ * Polls a URL. The last good data is kept when a request fails.
+ * @param load replaces the single fetch; it receives the previous result
  */
 export function usePolling<T>(
   path: string,
@@ -129,12 +129,12 @@ export function usePolling<T>(
     let latest: T | undefined
     const poll = async () => {
       const state = await load(latest).then(
-        (data) => ({ answer: data, at: performance.now() }),
-        (error: FetchError) => ({ refusal: error }),
+        (data) => ({ data, at: performance.now() }),
+        (error: FetchError) => ({ error }),
       )
       if (!isActive) return
-      if ('answer' in state) latest = state.answer
-      setPolled((previous) => ('answer' in state ? state : { ...previous, ...state }))
+      if ('data' in state) latest = state.data
+      setPolled((previous) => ('data' in state ? state : { ...previous, ...state }))
       timer = window.setTimeout(poll, intervalMs)
     }
     poll()
@@ -145,7 +145,7 @@ export function usePolling<T>(
       clearInterval(ticker)
     }
   }, [path, intervalMs, timeoutMs])
-  // What was asked before is no answer to another question.
+  // Discard the data of the previous URL.
   useEffect(() => () => setPolled({ at: performance.now() }), [path])
   const { at, ...rest } = polled
   return { ...rest, ageMs: Math.max(0, now - at) }

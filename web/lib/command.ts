@@ -5,8 +5,8 @@ import { FetchError, fetchConsoleJson, fetchOrThrow } from './api.ts'
 const INTERRUPTED_MESSAGE = 'The connection was interrupted. The command may or may not have completed.'
 
 /**
- * Carries out what is typed after `netq`. Resolves to its exit status. Throws a Refusal.
- * @param onOutput is given what the command says, as it comes
+ * Runs a command line (without `netq`) on the server, and resolves to its exit status. Throws FetchError.
+ * @param onOutput receives the output as it arrives
  */
 export async function runConsoleCommand(
   words: readonly string[],
@@ -30,14 +30,14 @@ export async function runConsoleCommand(
   }
 }
 
-/** What the last of the words may become; nothing where nobody answers. */
+/** Fetches completions for the last word. Returns none if the request fails. */
 export async function fetchCompletions(words: readonly string[]): Promise<readonly string[]> {
   const query = new URLSearchParams(words.map((word) => ['word', word]))
   const response = fetchConsoleJson<ConsoleCompletion>(`/console/completion?${query}`)
   return response.then(({ candidates }) => candidates).catch(() => [])
 }
 
-/** The names that may follow these words; undefined: they are not known yet. */
+/** Returns the completions that may follow the words, or undefined while they are loading. */
 export function useCompletions(words: readonly string[] | undefined): readonly string[] | undefined {
   const [names, setNames] = useState<readonly string[]>()
   const prefix = words?.join(' ')

@@ -3,7 +3,7 @@ import { formatIsoSeconds } from '../../src/text/parse/time.ts'
 import { type FetchError, useFetch } from './api.ts'
 import { resolvePageTime, type UrlParams } from './router.ts'
 
-/** What a field or a parameter can be, as the OpenAPI document of the REST API has it. */
+/** The subset of an OpenAPI schema that the console uses. */
 interface Schema {
   readonly type?: string | readonly string[]
   readonly enum?: readonly string[]
@@ -19,13 +19,13 @@ export interface ApiParameter {
   readonly schema: Schema
 }
 
-/** A question that can be asked of the network: all that the pages know of it, they have from the server. */
+/** A query of the REST API. The console learns everything about it from the server's OpenAPI document. */
 export interface ApiQuery {
   readonly name: string
   readonly title: string
   readonly summary: string
   readonly parameters: readonly ApiParameter[]
-  /** The lists in the answer, and the fields of each of them; what was asked for is the first. */
+  /** The arrays in the response, with their fields. The first one is the main result. */
   readonly lists: ReadonlyMap<string, FieldSchemas>
 }
 
@@ -49,20 +49,20 @@ interface OpenApi {
   >
 }
 
-/** They are others after an upgrade only, and so are the pages then. */
+/** Cached for the life of the page: the queries change only with an upgrade, which replaces the pages too. */
 let catalog: readonly ApiQuery[] | undefined
 
-/** Asks the server which questions it answers, unless it has said so. */
+/** Loads the query catalog on first use. */
 export function useQueryCatalog(): { readonly isLoaded: boolean; readonly error: FetchError | undefined } {
   const { data, error } = useFetch<OpenApi>(catalog ? undefined : '/api/v1/openapi.json')
   catalog ??= data && Object.values(data.paths).flatMap(({ get }) => toApiQuery(get) ?? [])
   return { isLoaded: catalog !== undefined, error }
 }
 
-/** The questions that the server answers, for pages that are shown once it has said them (console.tsx). */
+/** Available only in pages wrapped by `withQueryCatalog` (console.tsx). */
 export const getQueryCatalog = () => catalog!
 
-/** Undefined: it is no question, such as the stream of what changes in answers. */
+/** Returns undefined for endpoints that are not JSON queries, such as the event stream. */
 function toApiQuery(get: OpenApi['paths'][string]['get']): ApiQuery | undefined {
   const { operationId: name, summary, parameters, responses } = get
   const json = responses[200].content['application/json']
@@ -81,12 +81,13 @@ function toApiQuery(get: OpenApi['paths'][string]['get']): ApiQuery | undefined 
 export const isTimestampField = ({ description = '' }: Schema) =>
   description.includes(EPOCH_SECONDS_DESCRIPTION)
 
-/** An hour, as where no time is given in a command. */
+/** Matches the default range of the CLI. */
 const DEFAULT_RANGE_MS = 3_600_000
 
 /**
- * The parameters by which a question is asked for the moment of the page, or why it cannot be.
- * @param rangeMs how long before that changes and events are asked for, in milliseconds
+ * Returns the parameters that run a query at the selected time, and a warning if the query does not support
+ * that.
+ * @param rangeMs length of the range before that time, for queries of changes and events
  */
 export function toTimeParams(
   query: ApiQuery,

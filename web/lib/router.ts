@@ -1,23 +1,25 @@
 import { useEffect, useState } from 'preact/hooks'
 import { formatIsoSeconds, parseTime } from '../../src/text/parse/time.ts'
 
-/** Of every address: the moment that the page is about, as `netq ... around <text-time>` takes it. */
+/** URL parameter for the selected time, in the format of `netq ... around <text-time>`. */
 const TIME_PARAM = 'around'
 const NAVIGATE_EVENT = 'netq-moved'
 
 export type UrlParams = Readonly<Record<string, string>>
 
-/** How often somebody has gone somewhere, be it to where they were: what is shown there is asked for anew. */
+/** Counts navigations, including those to the current page, so that each one triggers a new fetch. */
 let visitCount = 0
 let visitedAt = Date.now()
 
-/** A moment of an address, ms since the epoch. `2h` stays the same until the next visit. */
+/**
+ * Resolves a time to epoch milliseconds. A relative time such as `2h` stays fixed until the next navigation.
+ */
 export const resolvePageTime = (around: string) => parseTime(around, visitedAt)
 
 export interface PageLocation {
   readonly visit: number
   readonly path: string
-  /** Undefined: now. */
+  /** The selected time, or undefined for live data. */
   readonly around: string | undefined
   readonly search: URLSearchParams
 }
@@ -32,7 +34,7 @@ const readLocation = (): PageLocation => {
   }
 }
 
-/** The address of a page, for the same moment; empty words are left out. */
+/** Builds a URL that keeps the selected time. Empty parameters are omitted. */
 export function buildUrl(path: string, params: UrlParams = {}, around = readLocation().around): string {
   const entries = Object.entries({ ...params, [TIME_PARAM]: around ?? '' }).filter(
     ([, value]) => value !== '',
@@ -41,7 +43,10 @@ export function buildUrl(path: string, params: UrlParams = {}, around = readLoca
   return query === '' ? path : `${path}?${query}`
 }
 
-/** Shows another page, or the same one otherwise. @param addToHistory whether the way back leads here */
+/**
+ * Navigates without a page load.
+ * @param addToHistory false replaces the current history entry and triggers no refetch
+ */
 export function navigate(url: string, addToHistory = true): void {
   if (addToHistory) [visitCount, visitedAt] = [visitCount + 1, Date.now()]
   if (addToHistory && url !== location.pathname + location.search) history.pushState(null, '', url)
@@ -49,7 +54,6 @@ export function navigate(url: string, addToHistory = true): void {
   dispatchEvent(new Event(NAVIGATE_EVENT))
 }
 
-/** Where the reader is. */
 export function useLocation(): PageLocation {
   const [url, setUrl] = useState(readLocation)
   useEffect(() => {
@@ -62,7 +66,9 @@ export function useLocation(): PageLocation {
   return url
 }
 
-/** `2h` is another time for whoever opens the address later; the name of a moment is not. */
+/**
+ * Converts a relative time such as `2h` to a timestamp, so that URLs can be shared. Snapshot names are kept.
+ */
 export function toAbsoluteTime(value: string): string {
   const text = value.trim()
   const time = parseTime(text, Date.now())

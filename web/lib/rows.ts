@@ -6,32 +6,34 @@ import { type FieldSchemas, isTimestampField } from './openapi.ts'
 
 export type ApiRow = Readonly<Record<string, unknown>>
 
-/** What an answer of the REST API has besides its list. */
+/** A REST API response: result arrays plus optional warnings. */
 export interface ApiResponse extends ApiRow {
   readonly notes?: readonly { readonly code: string; readonly facts?: ApiRow; readonly sentence: string }[]
 }
 
-/** A list of an answer; empty where there is none. */
 export const getResponseRows = (response: ApiResponse, list: string) =>
   (response[list] ?? []) as readonly ApiRow[]
 
-/** What a check explains is of a moment ago, and who asks for a while of the past sees it in the page. */
+/** These warnings only say that data is historical. They are noise unless the user has selected a time. */
 const HISTORY_WARNING_CODES = ['as-of', 'changes']
 
-/** What to know before believing an answer. @param around the moment of the page: none is now */
+/** @param around the selected time, or undefined for live data */
 export function getResponseWarnings({ notes = [] }: ApiResponse, around: string | undefined): string[] {
   return notes
     .filter(({ code }) => around !== undefined || !HISTORY_WARNING_CODES.includes(code))
     .map(({ sentence }) => sentence)
 }
 
-/** The moment that an answer of the past is of, ms since the epoch: only the server knows a named one. */
+/**
+ * Returns the time of a historical response in epoch milliseconds. Only the server can resolve snapshot
+ * names.
+ */
 export function getResponseTime({ notes = [] }: ApiResponse): number | undefined {
   const time = notes.find(({ code }) => code === 'as-of')?.facts?.time
   return typeof time === 'string' ? Date.parse(time) : undefined
 }
 
-/** The words by which an agent, a check and a session are judged. */
+/** Status values of agents, checks and sessions. */
 const STATUS_LEVELS: Readonly<Record<string, StatusLevel>> = {
   Fresh: 'good',
   Waiting: 'coming',
@@ -41,9 +43,8 @@ const STATUS_LEVELS: Readonly<Record<string, StatusLevel>> = {
   unknown: 'unknown',
 }
 const STATUS_FIELDS = ['status', 'verdict', 'state']
-/** Fields that name a host, of which there is a page. */
 const HOST_FIELDS = ['hostname', 'peerHostname']
-/** What stands first, if it is there: on a phone three columns are seen. */
+/** Shown first, because only three columns fit on a phone. */
 const LEADING_FIELDS = ['hostname', 'state']
 
 const EMPTY_CELL = '-'
@@ -58,25 +59,24 @@ const formatValue = (value: unknown): string => {
 }
 
 /**
- * The list of an answer as a table, with the fields that any of its rows has.
- * @param now ms since the epoch
+ * Builds the headers and rows of a table, omitting fields that are empty in every row.
+ * @param now epoch milliseconds
  */
 export function toTableData(fields: FieldSchemas, rows: readonly ApiRow[], now: number) {
   const headers = chooseColumns(fields, rows)
   return { headers: headers, rows: toLazyRows(fields, headers, rows, now) }
 }
 
-/** The fields that any of the rows has. */
 export const listNonEmptyFields = (fields: FieldSchemas, rows: readonly ApiRow[]) =>
   Object.keys(fields).filter((field) => rows.some((row) => !isEmpty(row[field])))
 
-/** The same in the order of a table. A query declares none: its own order counts. */
+/** Chooses and orders the columns. A SQL result has no declared fields, and keeps its own column order. */
 export function chooseColumns(fields: FieldSchemas, rows: readonly ApiRow[]): string[] {
   if (Object.keys(fields).length === 0) return Object.keys(rows[0] ?? {})
   return sortColumns(listNonEmptyFields(fields, rows), rows)
 }
 
-/** The same with those last that are the same in all rows, as they tell least. */
+/** Moves columns that have the same value in every row to the end, because they are the least informative. */
 function sortColumns(headers: readonly string[], rows: readonly ApiRow[]): string[] {
   const rank = (field: string) => {
     if (LEADING_FIELDS.includes(field)) return LEADING_FIELDS.indexOf(field)
@@ -87,7 +87,6 @@ function sortColumns(headers: readonly string[], rows: readonly ApiRow[]): strin
   return headers.toSorted((a, b) => ranks.get(a)! - ranks.get(b)!)
 }
 
-/** The rows with these columns. */
 export function toLazyRows(
   fields: FieldSchemas,
   headers: readonly string[],
@@ -118,10 +117,10 @@ export function toLazyRows(
   )
 }
 
-/** One that a spreadsheet takes for a formula would be carried out there: names come from the network. */
+/** Guards against CSV injection: names come from the network, and spreadsheets evaluate formulas. */
 const isFormula = (text: string) => /^[=+@\t\r-]/.test(text) && Number.isNaN(Number(text))
 
-/** The same rows as RFC 4180 has them; times are ISO 8601. */
+/** Formats rows as RFC 4180 CSV, with ISO 8601 timestamps. */
 export function formatTableCsv(headers: readonly string[], rows: readonly LazyRow[]): string {
   const quote = (text: string) => `"${(isFormula(text) ? `'${text}` : text).replaceAll('"', '""')}"`
   const cells = rows.map((row) => headers.map((_, i) => row(i)))
@@ -132,7 +131,6 @@ export function formatTableCsv(headers: readonly string[], rows: readonly LazyRo
   return lines.map((line) => `${line.join()}\r\n`).join('')
 }
 
-/** Gives the reader a file. */
 export function downloadFile(name: string, type: string, text: string): void {
   const link = document.createElement('a')
   link.href = URL.createObjectURL(new Blob([text], { type }))

@@ -1,10 +1,8 @@
-/** What is said of a line whose quotes are not closed. */
 export const UNCLOSED_QUOTE_MESSAGE = 'Unterminated quote.'
 
 /**
- * The words of a line, as a shell would part them: spaces count within quotes, and after a backslash. All
- * else is taken as it is: there is no shell.
- * @returns undefined: a quote is not closed
+ * Splits a line into words, honoring quotes and backslashes as a shell does. Nothing is expanded.
+ * @returns undefined if a quote is unterminated
  */
 export function splitShellWords(line: string): string[] | undefined {
   const words: string[] = []
@@ -24,6 +22,6 @@ export function splitShellWords(line: string): string[] | undefined {
   return word === undefined ? words : [...words, word]
 }
 
-/** The line that has these words, for this page as for a shell. */
+/** Joins words into a line that is valid both in the console and in a shell. */
 export const joinShellWords = (words: readonly string[]) =>
   words.map((word) => (/^[\w.:,/@%+=-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`)).join(' ')

@@ -11,7 +11,7 @@ import {
   toLazyRows,
 } from '../lib/rows.ts'
 
-/** What became of a row, as REST calls it, with a sign that says it without a colour. */
+/** Labels for the `dbState` values of the REST API. The sign conveys the change without color. */
 const CHANGE_LABELS: Readonly<Record<string, string>> = {
   Add: '+ added',
   Del: '− removed',
@@ -22,11 +22,10 @@ const SIGNS = [
   ['removed', '−'],
   ['changed', '~'],
 ] as const
-/** What is told of a difference, in this order. */
 const COLUMNS = ['difference', 'table', 'hostname', 'what', 'change', 'lastChanged']
 const DEFAULT_FROM = '1h'
 
-/** How the network differs between two moments. Its address has both, and can be sent. */
+/** Shows the differences between two points in time. The URL holds both, so it can be shared. */
 export function ComparePage() {
   const { path, search, around } = useLocation()
   const {

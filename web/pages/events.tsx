@@ -16,18 +16,17 @@ import { type ApiResponse, type ApiRow, getResponseRows, getResponseWarnings } f
 const RANGE_LABELS: UrlParams = { '1h': '1 hour', '6h': '6 hours', '1d': '1 day', '1w': '1 week' }
 const SEVERITY_LABELS: UrlParams = { '': 'all', warning: 'warning and above', error: 'error and above' }
 const DEFAULT_RANGE = '6h'
-/** The lines of the picture: by their place one is known without its colour. */
+/** One timeline row per level, so that position conveys the level without color. */
 const TIMELINE_ROWS = { Errors: 'bad', Warnings: 'coming', Other: 'good' } as const
-/** Steps of time in it. */
 const BUCKET_COUNT = 96
 
-/** How an event is to be taken. What recovers is good news, however bad it was. */
+/** A recovery is shown as good, whatever its severity. */
 function toStatusLevel({ severity, recovers }: ApiRow): StatusLevel {
   if (recovers === true || severity === 'INFO') return 'good'
   return severity === 'WARNING' ? 'coming' : 'bad'
 }
 
-/** What happened, in the words of the notifier: until now, or until the moment of the page. */
+/** Lists the events up to now or the selected time, worded as in notifications. */
 export function EventsPage() {
   const { path, search, around } = useLocation()
   const { span = DEFAULT_RANGE, level = '', find = '' } = Object.fromEntries(search)
@@ -93,7 +92,7 @@ export function EventsPage() {
   )
 }
 
-/** A time, which leads to the network as it was then. @param time ms since the epoch */
+/** Links a time (epoch milliseconds) to the topology at that time. */
 function TimeLink({ time }: { readonly time: number }) {
   const iso = formatIsoSeconds(time)
   return (
@@ -129,12 +128,12 @@ function Select({ label, value, options, onChoose }: SelectProps) {
 
 interface TimelineProps {
   readonly events: readonly ApiRow[]
-  /** Ms since the epoch. */
+  /** Epoch milliseconds. */
   readonly from: number
   readonly until: number
 }
 
-/** When how much happened. The list has all of it: nobody has to see this. */
+/** A histogram of events over time. Hidden from screen readers, because the list has the same information. */
 function Timeline({ events, from, until }: TimelineProps) {
   const toBucket = ({ time }: ApiRow) =>
     Math.min(
@@ -157,7 +156,7 @@ function Timeline({ events, from, until }: TimelineProps) {
           <span>{name}</span>
           <svg viewBox={`0 0 ${BUCKET_COUNT} 1`} preserveAspectRatio="none" aria-hidden="true">
             {buckets.map(([bucket, count]) => {
-              // One among many is seen, too.
+              // The minimum height keeps a single event visible.
               const height = 0.2 + (0.8 * count!) / maxCount
               return <rect key={bucket} x={bucket! + 0.1} y={1 - height} width="0.8" height={height} />
             })}

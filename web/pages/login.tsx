@@ -3,7 +3,7 @@ import type { ConsoleSession } from '../../src/model/protocol/console.ts'
 import { WarningBanner } from '../components/common.tsx'
 import { type FetchError, fetchConsoleJson } from '../lib/api.ts'
 
-/** With an account of the server. */
+/** Logs in with a system account of the server. */
 export function LoginPage({ onLogin }: { readonly onLogin: (session: ConsoleSession) => void }) {
   const [errorMessage, setErrorMessage] = useState<string>()
   const [busy, setBusy] = useState(false)

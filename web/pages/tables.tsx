@@ -15,19 +15,18 @@ import {
   toLazyRows,
 } from '../lib/rows.ts'
 
-/** What is shown where no question is named. */
 const DEFAULT_QUERY = 'agents'
-/** Of the page, and no parameter of a question. */
+/** URL parameters that belong to the page and are not passed to the query. */
 const PAGE_PARAMS = ['find', 'sort', 'columns', 'around']
-/** Those that the page asks for itself, or has another way for. */
+/** Query parameters that need no form field: the page has a time picker and a row count. */
 const HIDDEN_PARAMS = ['around', 'count']
 
 const toPagePath = (name: string) => `/network/${name}`
 
-/** A table for every question that the server answers about the network. */
+/** Offers a parameter form and a result table for every query in the catalog. */
 export function NetworkPage() {
   const { path } = useLocation()
-  // A check has a page of its own.
+  // Checks have their own page.
   const queries = getQueryCatalog().filter(({ name }) => !name.startsWith('check-'))
   const name = path.split('/')[2] || DEFAULT_QUERY
   const query = queries.find((candidate) => candidate.name === name)
@@ -164,10 +163,10 @@ function ParameterInput({ parameter, value }: { readonly parameter: ApiParameter
 interface ResultTableProps {
   readonly query: ApiQuery
   readonly response: ApiResponse
-  /** What a row has to have in it. */
+  /** Filter text. */
   readonly find: string
   readonly sort: string
-  /** The fields that are shown; none: all. */
+  /** The visible fields; empty shows all. */
   readonly columns: readonly string[]
   readonly onChange: (pageParams: UrlParams) => void
 }
@@ -183,7 +182,7 @@ function ResultTable({ query, response, find, sort, columns, onChange }: ResultT
     return { heads: headers, rows: toLazyRows(fields, headers, records, Date.now()) }
   }, [fields, records, allHeaders, selectedColumns])
   const isFiltering = find !== ''
-  // All texts are made once, when somebody begins to look for one.
+  // Build the searchable text of all rows once, when filtering starts.
   const texts = useMemo(
     () => isFiltering && rows.map((row) => headers.map((_, i) => row(i).text.toLowerCase()).join('\n')),
     [headers, rows, isFiltering],
@@ -240,11 +239,11 @@ function ResultTable({ query, response, find, sort, columns, onChange }: ResultT
 interface ColumnPickerProps {
   readonly all: readonly string[]
   readonly shown: readonly string[]
-  /** Is told the fields that are to be shown; none: all. */
+  /** Receives the fields to show, or an empty list for all. */
   readonly onChange: (shown: readonly string[]) => void
 }
 
-/** Which columns there are, on the page and in the CSV; one is always left. */
+/** Selects the columns of the table and the CSV export. At least one stays selected. */
 function ColumnPicker({ all: allHeaders, shown, onChange }: ColumnPickerProps) {
   const toggle = (header: string, isShown: boolean) => {
     const selected = allHeaders.filter((candidate) =>

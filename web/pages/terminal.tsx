@@ -7,34 +7,34 @@ import { fetchCompletions, runConsoleCommand } from '../lib/command.ts'
 import { useLocation } from '../lib/router.ts'
 import { joinShellWords, splitShellWords, UNCLOSED_QUOTE_MESSAGE } from '../lib/shell-words.ts'
 
-/** What was typed, and what came of it. */
+/** One command line and its output. */
 interface Entry {
   readonly line: string
   readonly output: readonly OutputChunk[]
-  /** Undefined: it goes on. */
+  /** Undefined while the command is running. */
   readonly exit?: number
 }
 
-/** A piece of the standard output, or of the standard error. */
+/** A run of text from standard output or standard error. */
 interface OutputChunk {
   readonly isError: boolean
   readonly text: string
 }
 
-/** More of an answer is not shown, in letters: the tables of the page Network are for that. */
+/** Longer output is truncated; the Network page handles large results. */
 const MAX_OUTPUT_CHARS = 500_000
 const TRUNCATION_NOTICE = '... output truncated. Use the Network page to view and search the full result.\n'
 
-/** It stays while other pages are looked at, and is gone with the tab: lines may hold secrets. */
+/** Survives navigation but is never persisted, because command lines may contain secrets. */
 const scrollback: { entries: readonly Entry[]; lines: string[] } = { entries: [], lines: [] }
 
-/** `netq` and nothing else, with the rights of who is logged in. */
+/** A terminal that runs only `netq` commands, with the permissions of the logged-in user. */
 export function TerminalPage() {
   const { around } = useLocation()
   const [entries, setEntries] = useState(() => scrollback.entries.map(markInterrupted))
   const [line, setLine] = useState('')
   const [candidates, setCandidates] = useState<readonly string[]>([])
-  /** Which of the lines before is shown: one behind the last is the line that is being typed. */
+  /** Position in the command history. One past the end is the line being typed. */
   const historyIndex = useRef(scrollback.lines.length)
   const input = useRef<HTMLInputElement>(null)
   const screen = useRef<HTMLDivElement>(null)
@@ -100,7 +100,7 @@ export function TerminalPage() {
   const handleKey = (event: KeyboardEvent) => {
     const isCopying = String(getSelection()) !== ''
     const keys: Readonly<Record<string, (() => void) | false>> = {
-      // Without a line the key leads on, as everywhere: nobody is kept here.
+      // On an empty line, Tab moves the focus as usual, so that the terminal is not a keyboard trap.
       Tab: line !== '' && !event.shiftKey && complete,
       ArrowUp: () => recallHistory(-1),
       ArrowDown: () => recallHistory(1),
@@ -123,7 +123,7 @@ export function TerminalPage() {
           messages={[`Commands show current data. To query the selected time, append: around ${around}`]}
         />
       )}
-      {/* biome-ignore lint/a11y/noStaticElementInteractions lint/a11y/useKeyWithClickEvents: a click beside the line leads to it */}
+      {/* biome-ignore lint/a11y/noStaticElementInteractions lint/a11y/useKeyWithClickEvents: a click only focuses the input */}
       <div
         class="terminal"
         ref={screen}
@@ -212,11 +212,10 @@ function EntryView({
   )
 }
 
-/** One that went on when the page was left was given up then. */
+/** Leaving the page aborts a running command. */
 const markInterrupted = (entry: Entry): Entry =>
   entry.exit === undefined ? { ...appendOutput(entry, '^C'), exit: EXIT.indeterminate } : entry
 
-/** The same with what was said after it. */
 function appendOutput(entry: Entry, text: string, isError = true): Entry {
   const last = entry.output.at(-1)
   if (!last || last.isError !== isError) return { ...entry, output: [...entry.output, { isError, text }] }
@@ -237,7 +236,7 @@ function commonPrefix(a: string, b: string): string {
   return a.slice(0, end)
 }
 
-/** How many letters stand in a line. */
+/** Returns the number of characters that fit on a line. */
 function measureColumns(screen: HTMLElement): number {
   const probe = document.createElement('pre')
   probe.textContent = 'm'.repeat(100)

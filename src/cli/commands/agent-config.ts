@@ -1,3 +1,5 @@
+/** Commands that read or change the agent configuration (netq.yml) and services of the local node. */
+
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { listConfigFiles, type NetqConfig, readNetqConfig, VRF_NAME_PATTERN } from '../../config/netq-yml.ts'
@@ -30,14 +32,14 @@ import {
   toAgentStateJson,
 } from './agent-status.ts'
 
-/** The files of the node that a command is for. */
+/** Returns the file paths of the node that the command targets. */
 const getNodePaths = ({ targets, on }: CommandContext) =>
   resolvePaths((on === undefined ? targets.node : getTargetByName(targets, on)).root)
 
 /**
- * Throws a sentence if this user may not change this node. Where the node is the machine (its root folder is
- * `/`) only root may; elsewhere the file system decides.
- * @param command what was typed, without `netq`
+ * Throws unless the user may modify this node. If the node's root directory is `/`, only root may; otherwise
+ * file permissions decide.
+ * @param command the command line without `netq`, for the sudo hint
  */
 function requireRoot(paths: Paths, command: string): void {
   if (paths.root !== '/' || process.getuid?.() === 0) return
@@ -45,9 +47,9 @@ function requireRoot(paths: Paths, command: string): void {
 }
 
 /**
- * What the agent is configured to. On a telemetry server the file may hold keys of receivers, and is then not
- * for everybody.
- * @param command what was typed, without `netq`
+ * Reads the agent configuration. On a telemetry server the file may hold receiver credentials, and is then
+ * not world-readable.
+ * @param command the command line without `netq`, for the sudo hint
  */
 async function readAgentConfig(paths: Paths, command: string): Promise<NetqConfig['agent']> {
   try {
@@ -58,7 +60,6 @@ async function readAgentConfig(paths: Paths, command: string): Promise<NetqConfi
   }
 }
 
-/** Why netq.yml was not written, in a sentence. */
 function formatWriteError(error: unknown, paths: Paths): string {
   if (error instanceof ConfigError)
     return `${error.message}\nNothing was changed. Fix the file and try again.`
@@ -67,18 +68,20 @@ function formatWriteError(error: unknown, paths: Paths): string {
   return `netq: cannot write ${paths.netqConfig} (${errorMessage(error)}). Nothing was changed.${advice}`
 }
 
-/** What is wrong with a configuration; one line a mistake. */
+/** Formats a configuration error, with one line per validation error. */
 const formatConfigError = (error: unknown) =>
   error instanceof ConfigError ? error.message : errorMessage(error)
 
-/** Says why nothing is shown of an agent that cannot use its configuration. @returns the exit status */
+/** Reports an invalid agent configuration, and returns the exit status. */
 async function reportBadConfig(error: unknown, args: QueryArguments, io: CommandIo): Promise<number> {
   if (error instanceof RootRequiredError) throw error
   const sentence = `The netq-agent configuration is invalid:\n${formatConfigError(error)}`
   return printCommandError(io, args, { code: 'bad-configuration', facts: {}, sentence }, EXIT.negative)
 }
 
-/** `netq config show agent [json]`: by the keys of netq.yml, with what holds where it has none. */
+/**
+ * `netq config show agent [json]`: lists the effective settings, defaults included, by their netq.yml keys.
+ */
 export async function showAgentSettings(args: QueryArguments, context: CommandContext): Promise<number> {
   const { io } = context
   let agent: NetqConfig['agent']
@@ -137,7 +140,7 @@ export async function showAgentLogLevel(args: QueryArguments, context: CommandCo
 const LOG_LEVELS = ['debug', 'info', 'warning', 'error'] as const
 const DEFAULT_LOG_LEVEL = 'info'
 
-/** Changes netq.yml; false, and said why, where that fails or is not what the agent reads then. */
+/** Updates netq.yml. Prints an error and returns false if the write fails or the change is not effective. */
 async function applySetting(
   context: CommandContext,
   write: () => Promise<boolean>,
@@ -193,7 +196,6 @@ function describeStats(configured: boolean, collecting: boolean): string {
     : 'disabled. To enable them, run: netq config add stats'
 }
 
-/** The mode of a file that holds a secret. */
 const SECRET_FILE_MODE = 0o600
 
 /** `netq config add server ...` */
@@ -243,7 +245,7 @@ async function updateServers(
   const paths = getNodePaths(context)
   requireRoot(paths, command)
   let changed: boolean
-  // All that a full disk prevents comes first: the token takes its place once the servers are written.
+  // Stage the token first and publish it last, so that a full disk cannot leave a partial change.
   const stagedToken = `${paths.agentToken}.new`
   try {
     if (token !== undefined) replaceFile(stagedToken, `${token}\n`, SECRET_FILE_MODE)
@@ -259,7 +261,7 @@ async function updateServers(
     if (!changed) await io.out(`${paths.netqConfig} has no server configured. Nothing was changed.\n`)
   }
   const services = createSupervisor(paths)
-  // On a node it is netqd that asks the servers for `netq show`, and it reads at its start which.
+  // On a node, netqd relays `netq show` to the servers, and reads their addresses only at startup.
   const hasNetqd = (await services.running('netqd')) !== undefined
   const status = hasNetqd
     ? await runWithProgress(io, 'Restarting netqd', () => services.restart('netqd'))
@@ -268,14 +270,15 @@ async function updateServers(
 }
 
 /**
- * What the agent will read, which is not what was written where another file has the last word.
- * @param said `brief`: nothing is said if it is: the restart of netqd is then all that there is to say, as on
- * the page; `changed`: whether anything was written
+ * Prints the servers that the agent will use. They differ from the desired ones if a drop-in file overrides
+ * netq.yml.
+ * @param options `quiet`: print nothing if they match, because the NetQ 1.2 HA guide shows only the netqd
+ *   restart; `changed`: whether netq.yml was modified
  */
 async function reportEffectiveServers(
   paths: Paths,
   desired: AgentServers,
-  { quiet, changed }: Readonly<Record<'brief' | 'changed', boolean>>,
+  { quiet, changed }: Readonly<Record<'quiet' | 'changed', boolean>>,
   { io }: CommandContext,
 ): Promise<number> {
   let agent: NetqConfig['agent']
@@ -382,8 +385,8 @@ export async function controlAgent(args: QueryArguments, context: CommandContext
 }
 
 /**
- * Starts the agent, and believes it only once the agent has spoken or has lived for a while. With a
- * configuration that the agent would refuse nothing is done, so that a running one goes on.
+ * Starts or restarts the agent, and reports success once it has written its status or has survived
+ * STARTUP_WAIT_MS. An invalid configuration is rejected first, so that a running agent keeps running.
  */
 async function launchAgent(
   paths: Paths,
@@ -413,12 +416,12 @@ async function launchAgent(
 }
 
 /**
- * An agent speaks as soon as it has got over all that it checks at its start. One that lives for so long and
- * is silent is believed, too: with 1 s, one that was about to end was a success on a busy machine.
+ * The agent writes its status as soon as its startup checks pass. An agent that is still alive after this
+ * long also counts as started; 1 s reported false successes on busy machines.
  */
 const STARTUP_WAIT_MS = 10_000
 
-/** Says what it does before it does it, and how it went on the same line. */
+/** Prints the label, runs the action, and appends the outcome to the same line. */
 async function runWithProgress(
   io: CommandContext['io'],
   label: string,

@@ -8,24 +8,24 @@ import { formatAge } from '../../text/format/duration.ts'
 import { convertTimesToSeconds } from '../../text/format/json.ts'
 import { pluralize } from '../../text/format/prose.ts'
 
-/** How the agent of a node is, as far as can be known from outside. */
+/** The state of the local agent, as seen from its process and its status file. */
 export interface LocalAgentState {
-  /** Undefined: it does not run. */
+  /** Undefined if the agent is not running. */
   readonly pid?: number
-  /** What the running agent said of itself; undefined if it has said nothing yet. */
+  /** Undefined until the running agent has written its status file. */
   readonly status?: AgentStatus
-  /** The format version of a status file that a later release wrote. */
+  /** Format version of a status file written by a newer release. */
   readonly newerFormat?: number
 }
 
-/** An agent says something whenever it asks the other servers; two missed are too old to be believed. */
+/** The agent updates its status each time it polls the other servers. Two missed updates suggest a hang. */
 const MAX_STATUS_AGE_MS = 2 * HEALTHY_PROBE_INTERVAL_MS
 
-/** @param pid of the running agent; what an earlier one left behind does not count */
+/** @param pid PID of the running agent; a status file left by an earlier process is ignored */
 export function readLocalAgentState(paths: Paths, pid: number | undefined): LocalAgentState {
   if (pid === undefined) return {}
   try {
-    // A damaged file says nothing; the agent rewrites it.
+    // A corrupt status file is ignored; the agent will rewrite it.
     const status = parseJsonObject(readVersionedFile('agent-status', paths.agentStatus, readFileIfExists))
     return status?.pid === pid ? { pid, status: status as unknown as AgentStatus } : { pid }
   } catch (error) {
@@ -34,13 +34,13 @@ export function readLocalAgentState(paths: Paths, pid: number | undefined): Loca
   }
 }
 
-/** How the agent gets on with one server, and when it last tried, ms since the epoch. */
+/** The status of the agent's connection to one server. `lastTried` is in epoch milliseconds. */
 export interface AgentConnectionStatus {
   readonly status: string
   readonly lastTried?: number
 }
 
-/** One server as a line of `netq config show server`. */
+/** Builds one row of `netq config show server`. */
 export function getConnectionStatus(
   { pid, status, newerFormat }: LocalAgentState,
   server: string,
@@ -66,7 +66,6 @@ export function getConnectionStatus(
   }
 }
 
-/** The agent itself in JSON. */
 export function toAgentStateJson({ pid, status }: LocalAgentState): object {
   const timestampKeys = ['updated', 'since', 'heard', 'at']
   return {
@@ -75,7 +74,7 @@ export function toAgentStateJson({ pid, status }: LocalAgentState): object {
   }
 }
 
-/** What there is to say of the agent besides its servers; each without a line end. */
+/** Returns the lines printed below the server table, without line terminators. */
 export function listAgentWarnings(
   { status }: LocalAgentState,
   servers: readonly string[],
@@ -117,7 +116,7 @@ export function listAgentWarnings(
   return lines
 }
 
-/** What is in the spool: what no master has yet, and what is kept although the master has it. */
+/** Describes the spooled batches: those awaiting acknowledgment, or else those retained after it. */
 function describeSpool({ spooledBatches, spooledBytes, waitingBatches, inCluster }: AgentStatus): string[] {
   if (spooledBatches === 0) return []
   if (waitingBatches > 0)

@@ -18,21 +18,18 @@ import type { QueryArguments } from '../../tables/core/table.ts'
 import { isGlobPattern } from '../../text/parse/glob.ts'
 import type { AdminCommandSpec } from '../core/command.ts'
 
-/** The words of a value that may be given several times. */
+/** Splits a variadic argument into its values. */
 const splitValues = (value: string | true | undefined) => (typeof value === 'string' ? value.split(' ') : [])
 
 const toConfirmation = (args: QueryArguments): ConfirmRequest => (args.yes ? { yes: true } : {})
 
-/**
- * cts-auth asks nobody for a check; one that has not answered by then is not known to be in order.
- * Milliseconds.
- */
+/** cts-auth serves the health check from local state, so a slower response means that health is unknown. */
 const CHECK_TIMEOUT_MS = 2000
 
-/** What `netq config ts ...`, and what else changes the store, ask of cts-auth. */
+/** Cluster administration commands, handled by cts-auth. */
 export const clusterCommands: readonly AdminCommandSpec[] = [
   {
-    // cts-auth judges the addresses, so that the command line and the console refuse them in the same words.
+    // cts-auth validates the addresses, so that the CLI and the console report the same errors.
     usage: 'config ts add server <address>... [dry-run]',
     displayUsage: ['config ts add server <ip-master> <ip-replica> <ip-replica> [dry-run]'],
     summary: 'Form a three-server cluster, change its master (listed first) or replace a server',
@@ -251,7 +248,8 @@ export const clusterCommands: readonly AdminCommandSpec[] = [
     needsConfirmation: true,
     request(args) {
       const hostname = String(args.hostname)
-      // As NetQ has it, which does not ask for a host. What a pattern is of, the operator sees before.
+      // As in NetQ, `purge` skips the confirmation for one host. A pattern still requires it, so that the
+      // operator sees the matching hosts first.
       const confirmed = args.purge && !isGlobPattern(hostname) ? { ...args, yes: true as const } : args
       const body: DecommissionRequest = { hostname, ...toConfirmation(confirmed) }
       return { path: '/v1/decommission', body }

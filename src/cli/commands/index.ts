@@ -11,12 +11,12 @@ import { clusterCommands } from './cluster.ts'
 import { notifierCommands } from './notifier.ts'
 import { settingCommands } from './settings.ts'
 
-/** Every command, in the order of the help. */
+/** Builds the list of all commands, in help order. */
 export function buildCommands(tables: readonly Table[]): CliCommand[] {
   return [...buildDaemonCommands(tables), ...nodeCommands, ...shellCommands, ...helpCommands]
 }
 
-/** Those that can be typed far from a shell: nothing is read or changed but what the daemons answer. */
+/** Builds the commands available in the web console: help, and daemon requests that read no local files. */
 export function buildEmbeddedCommands(tables: readonly Table[]): CliCommand[] {
   const daemonCommands = buildDaemonCommands(tables).filter((command) => !('readsFile' in command))
   return [...daemonCommands, ...helpCommands]
@@ -24,12 +24,12 @@ export function buildEmbeddedCommands(tables: readonly Table[]): CliCommand[] {
 
 const buildDaemonCommands = (tables: readonly Table[]) => [
   ...listQuerySpecs(tables).flatMap(withSynonym).map(toQueryCommand),
-  // Where it is set is where operators look for it.
+  // Operators look for the retention setting next to the command that sets it.
   { ...toQueryCommand(builtinQueries.retention), usage: `config ts ${builtinQueries.retention.usage}` },
   ...[...clusterCommands, ...settingCommands, ...notifierCommands].map(toAdminCommand),
 ]
 
-/** What NetQ calls these checks since 2.4. */
+/** Names that NetQ 2.4 and later use for these checks. */
 const CHECK_SYNONYMS = new Map([
   [checkSpecs.clag, 'mlag'],
   [checkSpecs.os, 'cl-version'],
@@ -54,7 +54,7 @@ function toQueryCommand({ name: question, usage, summary }: QuerySpec): CliComma
   }
 }
 
-/** The commands of the node are loaded when one is typed: they need the YAML library. */
+/** The agent commands are loaded on demand, because they need the YAML library. */
 const lazyAgentCommand = (name: keyof typeof import('./agent-config.ts')) =>
   async function run(args: QueryArguments, context: CommandContext): Promise<number> {
     const commands = await import('./agent-config.ts')

@@ -13,13 +13,13 @@ import type { AdminCommandSpec } from '../core/command.ts'
 const requiredArg = (args: QueryArguments, name: string): string => String(args[name] ?? '')
 const optionalArg = (args: QueryArguments, name: string): string | undefined =>
   typeof args[name] === 'string' ? args[name] : undefined
-/** Which of the words was chosen. */
+/** Returns the keyword that was typed out of a choice. */
 const chosenKeyword = <Word extends string>(args: QueryArguments, words: readonly Word[]): Word | undefined =>
   words.find((word) => args[word] === true)
 
 type HelpDetails = Pick<AdminCommandSpec, 'values' | 'examples'>
 
-/** A command that changes the settings of the notifier on all servers. */
+/** Defines a command that edits the notifier settings on all servers. */
 function defineEditCommand(
   usage: string,
   summary: string,
@@ -35,7 +35,7 @@ function defineEditCommand(
   }
 }
 
-/** The keys of an integration that were given: netq.yml's name -> the value. */
+/** Collects the arguments that were given. `names` maps each output key to its argument name. */
 function pickArgs(args: QueryArguments, names: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(
     Object.entries(names).flatMap(([key, argument]) => {
@@ -60,17 +60,17 @@ const nameValue: ValueHelp = {
 }
 const urlValue: ValueHelp = { description: 'https:// or http:// URL without credentials' }
 
-/** The values that several kinds of integrations have. */
+/** Help for the values shared by several integration types. */
 const commonValues = { name: nameValue, url: urlValue, severity: severityValue }
 
-/** `mail.example.net`, `mail.example.net:587` or `[2001:db8::25]:587`, as netq.yml has it. */
+/** Parses `mail.example.net`, `mail.example.net:587` or `[2001:db8::25]:587` into netq.yml keys. */
 function parseMailServer(word: string): { server: string; port?: number } {
   const [, bracketed, host, port] = /^(?:\[(.+)\]|([^:]+))(?::(\d{1,5}))?$/.exec(word) ?? []
   const server = bracketed ?? host ?? word
   return port === undefined ? { server } : { server, port: Number(port) }
 }
 
-/** `udp://10.0.0.9:514`, as netq.yml has it. */
+/** Formats the arguments as netq.yml expects them: `udp://10.0.0.9:514`. */
 function formatSyslogUrl(args: QueryArguments): string {
   const ip = requiredArg(args, 'ip')
   return `${chosenKeyword(args, ['udp', 'tcp']) ?? 'udp'}://${ip.includes(':') ? `[${ip}]` : ip}:${optionalArg(args, '1-65535') ?? 514}`

@@ -15,10 +15,10 @@ interface SqlResponse {
   readonly truncatedResult: boolean
 }
 
-/** With what every file of Parquet begins (parquet.apache.org/docs/file-format). */
+/** The first bytes of every Parquet file (parquet.apache.org/docs/file-format). */
 const PARQUET_MAGIC = 'PAR1'
 
-/** What each type is in Parquet, and how a value of JSON becomes one of it. */
+/** The Parquet type and JSON value converter for each column type. */
 const PARQUET_TYPES = {
   text: { type: 'STRING', convert: String },
   integer: { type: 'INT64', convert: (value) => BigInt(value as number) },
@@ -29,9 +29,9 @@ const PARQUET_TYPES = {
 } as const satisfies Record<SqlColumnType, { type: string; convert(value: unknown): unknown }>
 
 /**
- * `netq query <sql> parquet <file>`: writes the answer as one file, whole or not at all, with its notes under
- * the key `netq.notes`. Rejects with a sentence where the answer is cut, as no reader of the file would know,
- * and where something else than a file of Parquet has that name.
+ * `netq query <sql> parquet <file>`: writes the result atomically, with its warnings under the metadata key
+ * `netq.notes`. Fails if the result is truncated, which readers of the file could not detect, or if the path
+ * holds something other than a Parquet file.
  */
 export async function runParquetExport(
   { file, parquet: _, ...args }: QueryArguments,
@@ -59,7 +59,7 @@ export async function runParquetExport(
     columnData: columns.map(({ name, type }) => ({
       name,
       type: PARQUET_TYPES[type].type,
-      data: rows.map((row) => (row[name] === null ? null : PARQUET_TYPES[type].of(row[name]))),
+      data: rows.map((row) => (row[name] === null ? null : PARQUET_TYPES[type].convert(row[name]))),
     })),
     kvMetadata: [{ key: 'netq.notes', value: notes.map(({ sentence }) => sentence).join('\n') }],
   })
@@ -68,7 +68,7 @@ export async function runParquetExport(
   return EXIT.success
 }
 
-/** Whether nothing is lost but an earlier answer. Throws where its folder is not there. */
+/** Checks that the path is unused, empty or a Parquet file. Throws if its directory does not exist. */
 function isSafeToOverwrite(path: string): boolean {
   lstatSync(dirname(path))
   const stats = lstatSync(path, { throwIfNoEntry: false })

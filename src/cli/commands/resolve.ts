@@ -6,9 +6,9 @@ import type { CommandContext } from '../core/command.ts'
 import { writeToStream } from '../core/io.ts'
 import { fetchQueryJson } from '../core/request.ts'
 
-/** Addresses in one question: netqd takes one of 64 KB. */
+/** Keeps a request below netqd's body limit of 64 KB. */
 const ADDRESSES_PER_QUERY = 1000
-/** Who has an address is asked again after this, in milliseconds: the text may be a log that goes on. */
+/** Owners are looked up again after this long, because the input may be a live log. */
 const CACHE_TTL_MS = 60_000
 
 interface AddressOwner {
@@ -18,8 +18,8 @@ interface AddressOwner {
 }
 
 /**
- * `... | netq resolve`: what comes in goes out, with the names that the network has for its addresses. Bytes
- * that are no address stay as they are, whatever they mean; and all do where no server answers.
+ * `... | netq resolve`: copies standard input to standard output, annotating each address with its owner. All
+ * other bytes pass through unchanged, as does the entire input if no server responds.
  */
 export async function runResolveFilter(args: QueryArguments, context: CommandContext): Promise<number> {
   if (process.stdin.isTTY)
@@ -37,11 +37,11 @@ export async function runResolveFilter(args: QueryArguments, context: CommandCon
 }
 
 class AddressAnnotator {
-  /** How the questions ended. */
+  /** Exit status of the lookups. No further lookups are made after a failure. */
   status: number = EXIT.success
   private readonly args: QueryArguments
   private readonly context: CommandContext
-  /** By address; '' where nobody has it. */
+  /** Maps an address to its owner, or to '' if it has none. */
   private readonly cache = new Map<string, string>()
   private readonly printedWarnings = new Set<string>()
   private cacheClearedAt = performance.now()
@@ -51,7 +51,7 @@ class AddressAnnotator {
     this.context = context
   }
 
-  /** @param text a letter a byte, as the result has them */
+  /** @param text input decoded as Latin-1, so that each character is one byte */
   async annotate(text: string): Promise<Buffer> {
     if (performance.now() - this.cacheClearedAt > CACHE_TTL_MS) {
       this.cache.clear()
@@ -70,7 +70,7 @@ class AddressAnnotator {
 
   private async fetchOwners(addresses: readonly string[]): Promise<void> {
     const { io } = this.context
-    // What is to be known of all answers is said once, though its ages go on.
+    // Print each warning only once, ignoring the durations in it, which change between responses.
     const err = async (text: string) => {
       const withoutAges = text.replace(/\b\d+[dhms]\b:?/g, '')
       if (this.printedWarnings.has(withoutAges)) return
@@ -91,7 +91,7 @@ class AddressAnnotator {
   }
 }
 
-/** `leaf01:vlan10`, or `leaf01:vlan10 and 3 more`, in bytes as the text has them. */
+/** Returns `leaf01:vlan10` or `leaf01:vlan10 and 3 more`, as UTF-8 bytes in a Latin-1 string. */
 function formatOwners([first, ...others]: readonly AddressOwner[]): string {
   if (!first) return ''
   const name = toPrintable(`${first.hostname}:${first.interface}`)

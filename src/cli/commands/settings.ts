@@ -7,7 +7,9 @@ import type { AdminCommandSpec } from '../core/command.ts'
 
 const toCanonicalCheck = (word: unknown) => (word === 'mlag' ? 'clag' : word)
 
-/** What the servers keep under a name that an operator gave it. */
+/**
+ * Commands for the replicated settings: API tokens, snapshots, suppressions, validations and the blueprint.
+ */
 export const settingCommands: readonly AdminCommandSpec[] = [
   {
     usage: 'config ts add api-token <name>',
@@ -45,7 +47,7 @@ export const settingCommands: readonly AdminCommandSpec[] = [
     },
   },
   {
-    // As the past is kept, only the moment has to be.
+    // History already holds the state, so a snapshot only records the time.
     usage: 'check all save <name>',
     summary: 'Save a snapshot as a baseline for later comparison: netq check all against <name>',
     values: {
@@ -177,7 +179,6 @@ export const settingCommands: readonly AdminCommandSpec[] = [
   },
 ]
 
-/** Throws a sentence if it cannot be read. */
 function readUserFile(path: string): string {
   try {
     return readFileSync(path, 'utf8')

@@ -4,77 +4,69 @@ import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CommandIo } from './io.ts'
 import type { CliTargets } from './targets.ts'
 
-/** What a daemon is asked: the path and the JSON body of a POST. */
+/** The path and JSON body of a POST request to a daemon. */
 interface DaemonRequest {
   readonly path: string
   readonly body?: object
 }
 
-/** What a command that runs in the CLI itself is given. */
+/** The environment in which a command runs. */
 export interface CommandContext {
   readonly io: CommandIo
   readonly targets: CliTargets
-  /** The place that `--on` named. */
+  /** The target selected with `--on`. */
   readonly on?: string
-  /** Of the console: by it cts-auth knows who asks. */
+  /** Console session token, by which cts-auth identifies the user. */
   readonly session?: string
   readonly commands: readonly CliCommand[]
 }
 
 interface CommandHelp {
-  /** Usage without `netq`; see grammar.ts. */
+  /** Usage line without `netq`; see grammar/grammar.ts for the notation. */
   readonly usage: string
-  /**
-   * What the help shows instead of `usage`, where values are read loosely so as to be refused with a better
-   * sentence.
-   */
+  /** Shown in help instead of `usage`, for commands that parse loosely in order to give better errors. */
   readonly displayUsage?: readonly string[]
   readonly summary: string
-  /** What its values are, where that does not follow from their names (values.ts). */
+  /** Help for values whose names are not described in grammar/values.ts. */
   readonly values?: Readonly<Record<string, ValueHelp>>
-  /** Lines as an operator would type them, with `netq`. */
+  /** Complete example command lines, including `netq`. */
   readonly examples?: readonly string[]
 }
 
-/** One command: a line of grammar, and who answers it. */
+/** A CLI command: its usage line and help, and either a daemon request or a local handler. */
 export type CliCommand = CommandHelp &
   (
     | {
         readonly handledBy: 'netqd' | 'cts-auth'
-        /**
-         * A command that changes something is never asked of a second server when the first does not answer.
-         */
+        /** A mutating command is never retried on another server. */
         readonly mutates?: true
         /**
-         * Without `yes` the daemon only says what it would do; the operator is asked, and it is asked again
-         * with it.
+         * Without `yes`, the daemon only prints its plan. The CLI then prompts, and repeats the request with
+         * `yes`.
          */
         readonly needsConfirmation?: true
-        /** It reads a file of who types it: in the console that would be one of the server's. */
+        /** Reads a file of the user. Not offered in the console, where it would read the server's files. */
         readonly readsFile?: true
-        /** How long a daemon may take to begin its answer, in milliseconds; else as long as any. */
+        /** Overrides the default timeout for the first byte of the response. */
         readonly timeoutMs?: number
-        /**
-         * What it prints, and its exit status, where no daemon answers; else that is an error of the command
-         * (1).
-         */
+        /** Returns the output and exit status to use instead of an error if no daemon responds. */
         onUnreachable?(
           reason: string,
           args: QueryArguments,
         ): { readonly text: string; readonly status: number }
         request(args: QueryArguments): DaemonRequest
-        /** The question that it asks: which names its arguments may be is asked by it. */
+        /** Name of the netqd query, used to look up completions for its arguments. */
         readonly queryName?: string
       }
     | {
-        /** `node`: it changes or reads the files of this node; `here`: it needs nothing but the grammar. */
+        /** `node` commands access the files of this node; `here` commands run within the CLI process. */
         readonly handledBy: 'node' | 'here'
-        /** Resolves to the exit status. Rejects with a sentence. */
+        /** Resolves to the exit status. */
         run(args: QueryArguments, context: CommandContext): Promise<number>
       }
   )
 
-/** A question or a command for cts-auth, without what each of them takes: `json`. */
+/** Declares a cts-auth command, without the `json` option that they all share. */
 export type AdminCommandSpec = Omit<Extract<CliCommand, { request: unknown }>, 'handledBy' | 'queryName'>
 
 export function toAdminCommand(spec: AdminCommandSpec): CliCommand {
@@ -99,12 +91,11 @@ export function getGrammar(command: CliCommand): UsageGrammar {
   return grammar
 }
 
-/** The lines that the help shows for a command, with `netq`. */
+/** Returns the usage lines shown in help, including `netq`. */
 export function formatUsageLines(command: CliCommand): string[] {
   return (command.displayUsage ?? [command.usage]).map((line) => `netq ${line}`)
 }
 
-/** What is known of a value of a command's line, for help and completion. */
 export function getValueHelp(command: CliCommand, name: string): ValueHelp | undefined {
   return command.values?.[name] ?? findValueHelp(name)
 }
@@ -112,9 +103,8 @@ export function getValueHelp(command: CliCommand, name: string): ValueHelp | und
 const HOSTNAME_PREFIX = '[<hostname>] '
 
 /**
- * Whether the words (typed in full) may be this command or the beginning of it, by the plain words that its
- * line begins with. Parsing every line would take longer than all else that the command line does at its
- * start.
+ * Cheap prefilter: checks unabbreviated words against the leading keywords of the usage line. Compiling every
+ * usage line would dominate the startup time of the CLI.
  */
 export function mayMatchCommand(command: CliCommand, words: readonly string[]): boolean {
   return (
@@ -123,7 +113,6 @@ export function mayMatchCommand(command: CliCommand, words: readonly string[]): 
   )
 }
 
-/** The same of words that do not begin with the name of a host. */
 function matchesLeadingKeywords({ usage }: CliCommand, words: readonly string[]): boolean {
   const tokens = (usage.startsWith(HOSTNAME_PREFIX) ? usage.slice(HOSTNAME_PREFIX.length) : usage).split(' ')
   const firstSpecial = tokens.findIndex((token) => /[[(<|]/.test(token))
@@ -132,7 +121,7 @@ function matchesLeadingKeywords({ usage }: CliCommand, words: readonly string[])
 }
 
 /**
- * Whether these words are a command's own, or its beginning: no value is read where the last of them stands.
+ * Tests whether the words are the leading keywords of some command. If so, the last word cannot be a value.
  */
 export type CommandPrefixTest = (words: readonly string[]) => boolean
 

@@ -3,25 +3,28 @@ import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
 import { EXIT_HEADER, WARNING_HEADER } from '../../model/protocol/local-api.ts'
 import { errorMessage } from '../../platform/log.ts'
 
-/** An answer of a daemon as it comes in. */
+/** A streamed HTTP response from a local daemon. */
 export interface DaemonResponse {
   readonly status: number
   readonly contentType: string
-  /** What the operator should know besides. */
+  /** A warning to print along with the response. */
   readonly warning?: string
-  /** The exit status of the command, if not 0. */
+  /** The exit status of the command, if nonzero. */
   readonly exit?: number
-  /** Whether the answer itself tells where it ends; else only its last line can. */
+  /**
+   * Whether HTTP framing marks the end of the body. Otherwise only the exit trailer shows that it is
+   * complete.
+   */
   readonly delimited: boolean
-  /** Throws BrokenOff if the answer ends before its end. */
+  /** Throws TruncatedResponseError if the body ends early. */
   readonly body: AsyncIterable<Buffer>
 }
 
-/** No answer at all; the message completes `ts01: ...`. */
+/** The daemon sent no response. The message is a fragment that follows `ts01: `. */
 export class DaemonConnectError extends Error {
-  /** Whether the socket is not there, or not for this user. */
+  /** The socket does not exist, or this user may not open it. */
   readonly inaccessible: boolean
-  /** Whether there is nobody who could have been asked. */
+  /** No process is listening, so the request cannot have been received. */
   readonly notRunning: boolean
 
   constructor(message: string, { closed: inaccessible = false, idle: notRunning = false } = {}) {
@@ -31,21 +34,18 @@ export class DaemonConnectError extends Error {
   }
 }
 
-/** The answer began, and did not end. */
+/** The response started but did not complete. */
 export class TruncatedResponseError extends Error {}
 
-/**
- * How long a daemon may work on an answer, in milliseconds: 100,000 routes take netqd 5 s on a busy machine.
- */
+/** Timeout after a `102 Processing` response. 100,000 routes take netqd 5 s on a busy machine. */
 const PROCESSING_TIMEOUT_MS = 60_000
 
 /**
- * POSTs JSON to a daemon's unix socket. The few lines of HTTP that this takes are written here because
- * loading node:http would double the start-up time of the command.
- * @param firstByteTimeoutMs how long the daemon may take to begin its answer, or to say that it is at work on it, in
- * milliseconds
- * @param session of the console, if it asks for somebody
- * @throws NoAnswer before the answer has begun
+ * POSTs JSON to a daemon's unix socket. HTTP is implemented by hand, because loading node:http would double
+ * the startup time of the CLI.
+ * @param firstByteTimeoutMs time allowed for the response header or a `102 Processing`
+ * @param session console session token, if the request is made for a console user
+ * @throws DaemonConnectError if no response header arrives
  */
 export async function postToDaemon(
   socketPath: string,
@@ -120,7 +120,7 @@ function describeSocketError(error: unknown, socketPath: string): string {
   return message
 }
 
-/** The same parts, after which the connection is closed; whatever ends them early is a BrokenOff. */
+/** Yields the body, then closes the socket. Any failure becomes a TruncatedResponseError. */
 async function* readBodyAndClose(socket: Socket, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   try {
     yield* chunks
@@ -133,7 +133,7 @@ async function* readBodyAndClose(socket: Socket, chunks: AsyncIterable<Buffer>):
   }
 }
 
-/** The bytes of a connection, in the portions in which they are asked for. */
+/** A buffered, pull-based reader for a socket. */
 class SocketReader {
   private readonly socket: Socket
   private buffered: Buffer = Buffer.alloc(0)
@@ -149,7 +149,7 @@ class SocketReader {
     socket.on('close', () => this.end())
   }
 
-  /** The text before a mark, which is left out. */
+  /** Reads up to a delimiter, which is consumed but not returned. */
   async readUntil(delimiter: string): Promise<string> {
     for (;;) {
       const end = this.buffered.indexOf(delimiter)
@@ -162,7 +162,7 @@ class SocketReader {
     }
   }
 
-  /** This many bytes as they come; undefined: all until the end of the connection. */
+  /** Yields `length` bytes as they arrive, or everything until the socket closes if it is undefined. */
   async *readBytes(length: number | undefined): AsyncGenerator<Buffer> {
     let remaining = length ?? Number.POSITIVE_INFINITY
     while (remaining > 0) {
@@ -177,7 +177,7 @@ class SocketReader {
     }
   }
 
-  /** The content of a chunked body. */
+  /** Decodes a body with chunked transfer encoding. */
   async *readChunks(): AsyncGenerator<Buffer> {
     for (;;) {
       const size = Number.parseInt(await this.readUntil('\r\n'), 16)
@@ -189,7 +189,8 @@ class SocketReader {
   }
 
   /**
-   * Whether there was more. The socket's own iterator would do, but it costs a tenth of the start-up time.
+   * Buffers more data; returns false at the end of the stream. The socket's async iterator would add a tenth
+   * to the startup time.
    */
   private async fill(): Promise<boolean> {
     for (;;) {

@@ -4,7 +4,7 @@ import { toSafeJson } from '../../text/format/json.ts'
 import { TextWrapper } from '../../text/format/wrap.ts'
 import type { ParsedProblem } from '../../text/parse/problem.ts'
 
-/** Of a plan that was not confirmed. */
+/** Reported when a command requires confirmation and the user cannot be prompted. */
 export const NOT_CONFIRMED_ERROR: ParsedProblem = {
   code: 'not-confirmed',
   facts: {},
@@ -12,9 +12,9 @@ export const NOT_CONFIRMED_ERROR: ParsedProblem = {
 }
 
 /**
- * Says why a command is not carried out: the sentence on the standard error; with `json` a line like that of
- * a step, with the exit status in it, on the standard output.
- * @param prefix who says it, before the sentence
+ * Prints a command error on standard error. With `json`, prints it on standard output instead, as one JSON
+ * line that includes the exit status.
+ * @param prefix printed before the message in text mode
  * @returns the exit status
  */
 export async function printCommandError(
@@ -25,25 +25,24 @@ export async function printCommandError(
   prefix = '',
 ): Promise<number> {
   const printText = () => io.err(`${prefix}${failure.sentence}\n`)
-  // Where the standard output cannot be written, that is why, or the reason is lost with it.
+  // Fall back to standard error if standard output cannot be written, so that the message is not lost.
   if (args.json) await io.out(`${toSafeJson({ ...failure, exit })}\n`).catch(printText)
   else await printText()
   return exit
 }
 
 /**
- * Where a command writes. Text is written as it is, but for a terminal, which it is made to fit: a line ends
- * with its own `\n`.
+ * The output streams and confirmation prompt of a command. Text is written verbatim, except that it is
+ * wrapped on a terminal. Callers supply their own newlines.
  */
 export interface CommandIo {
-  /** @param isPartial the text is a part, wherever it ends, and more of it comes */
+  /** @param isPartial more text follows, and this chunk may end mid-line or mid-character */
   out(text: string | Uint8Array, isPartial?: boolean): Promise<void>
   err(text: string): Promise<void>
-  /** Asks whoever sits at the terminal; undefined where nobody does. */
+  /** Prompts the user. Resolves to undefined if standard input is not a terminal. */
   confirm(prompt: string): Promise<boolean | undefined>
 }
 
-/** This process's own outputs. */
 export function createProcessIo(): CommandIo {
   const { stdout, stderr } = process
   return {
@@ -67,8 +66,8 @@ export function createProcessIo(): CommandIo {
 }
 
 /**
- * Resolves once it is written. Whoever reads it may go away (`netq ... | head`): then there is nothing more
- * to do and nothing to say, and the process ends as other programs do, with the status of a broken pipe.
+ * Resolves once the text is written. If the reader has closed the pipe (`netq ... | head`), exits silently
+ * with the SIGPIPE status, as other tools do.
  */
 export function writeToStream(stream: NodeJS.WriteStream, text: string | Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -81,12 +80,15 @@ export function writeToStream(stream: NodeJS.WriteStream, text: string | Uint8Ar
   })
 }
 
-/** Text made to fit this terminal, in colours where it has some and NO_COLOR does not refuse them. */
+/**
+ * Returns a writer that wraps text to the terminal width, and colors it unless NO_COLOR or the terminal
+ * forbids it.
+ */
 export function createTerminalWriter(
   stream: NodeJS.WriteStream,
   write: (text: string) => Promise<void>,
 ): CommandIo['out'] {
-  // 0 where the terminal does not tell how wide it is.
+  // `columns` is 0 if the terminal does not report its width.
   const wrapper = new TextWrapper(stream.columns)
   const decoder = new TextDecoder()
   return async (text, isPartial = false) => {

@@ -3,8 +3,8 @@ import { once } from 'node:events'
 import { type CommandIo, createTerminalWriter, writeToStream } from './io.ts'
 
 /**
- * Runs what shows something. What is too long for the terminal is shown by the pager, as git does it: less,
- * or what PAGER names; `PAGER=cat` is none. Notes of the answer come with it, or they would be scrolled away.
+ * Runs a read-only command and pages output that exceeds the terminal height, as git does. The pager is
+ * $PAGER or less; `PAGER=cat` disables it. Warnings are paged too, so that they do not scroll away.
  */
 export async function runWithPager(
   run: (io: CommandIo) => Promise<number>,
@@ -24,15 +24,15 @@ export async function runWithPager(
 }
 
 /**
- * Undefined: none is wanted. Root gets less whatever PAGER says, and less starts nothing for anybody: who may
- * do no more than `sudo netq` would have a shell otherwise.
+ * Returns undefined if paging is disabled. Root always gets less, which runs with LESSSECURE: otherwise
+ * permission to run `sudo netq` would grant a root shell.
  */
 function choosePager({ PAGER: configured = 'less' }: NodeJS.ProcessEnv): string | undefined {
   if (['', 'cat'].includes(configured)) return undefined
   return process.getuid?.() === 0 ? 'less' : configured
 }
 
-/** Holds text back until it is more than a screen, and starts the program only then. */
+/** Buffers output, and starts the pager only once the output exceeds one screen. */
 class Pager {
   private readonly command: string
   private readonly rows: number
@@ -49,7 +49,7 @@ class Pager {
   async write(text: string): Promise<void> {
     if (this.buffered === undefined) return this.forward(text)
     this.buffered += text
-    // The prompt needs a line.
+    // Leave one line for the shell prompt.
     if (this.buffered.split('\n').length <= this.rows) return
     await this.start()
     await this.flush()
@@ -79,10 +79,10 @@ class Pager {
     try {
       await once(child, 'spawn')
     } catch {
-      // There is no such program here: the terminal has it all.
+      // The pager is not installed; write directly to the terminal.
       return
     }
-    // Whoever has seen enough ends the pager, and the rest is read by nobody.
+    // Ignore EPIPE: the user may quit the pager before the output ends.
     child.stdin.on('error', () => {})
     this.child = { process: child, ended: once(child, 'close') }
     process.on('SIGINT', ignoreSignal)
@@ -95,5 +95,5 @@ class Pager {
   }
 }
 
-/** Ctrl-C is the pager's: without netq the shell would read the keys of the pager, too. */
+/** The pager handles Ctrl-C. If netq exited, the shell would compete with the pager for keystrokes. */
 const ignoreSignal = () => {}

@@ -1,3 +1,5 @@
+/** Sends a command to netqd or cts-auth, with fallback to other servers, and prints the response. */
+
 import { EXIT } from '../../model/messages/exit.ts'
 import { HTTP_RETRY_STATUS } from '../../model/messages/problem.ts'
 import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../model/protocol/local-api.ts'
@@ -18,9 +20,8 @@ import { NOT_CONFIRMED_ERROR, printCommandError } from './io.ts'
 import { type CliTarget, formatTarget, getTargetByName } from './targets.ts'
 
 /**
- * What was said before a question is not said again after the answer: the daemon, asked a second time with
- * the operator's consent, begins with its plan once more. What has changed meanwhile is another line, and is
- * said.
+ * Avoids printing a plan twice. After confirmation the daemon is called again and repeats its plan; only
+ * lines that are new or have changed are printed.
  */
 export class OutputDeduper {
   private readonly io: CommandIo
@@ -32,13 +33,13 @@ export class OutputDeduper {
     this.io = io
   }
 
-  /** For the first answer, which is kept. */
+  /** Prints and records the first response. */
   readonly record: CommandIo['out'] = async (text, isPartial) => {
     this.lines.push(...this.takeLines(text, isPartial))
     await this.io.out(text, isPartial)
   }
 
-  /** For the second: lines of the first are left out, each as often as it was said. */
+  /** Prints the second response, skipping each recorded line once. */
   readonly printUnseen: CommandIo['out'] = async (text, isPartial = false) => {
     const unseen = this.takeLines(text, isPartial).filter((line) => {
       const index = this.lines.indexOf(line)
@@ -48,7 +49,7 @@ export class OutputDeduper {
     await this.io.out(unseen.join(''), isPartial)
   }
 
-  /** The lines that are whole now, with their ends; at the end of a text, what is left of it too. */
+  /** Returns the complete lines so far, with their terminators, plus the remainder at the end of the text. */
   private takeLines(text: string | Uint8Array, isPartial = false): string[] {
     this.partialLine += typeof text === 'string' ? text : this.decoder.decode(text, { stream: isPartial })
     const lines = this.partialLine.split(/(?<=\n)/)
@@ -57,15 +58,14 @@ export class OutputDeduper {
   }
 }
 
-/** What every answer in JSON may have besides. */
 interface WithWarnings {
   readonly notes?: readonly { readonly sentence: string }[]
 }
 
 /**
- * Asks a question for this program itself. What is to be known of the answer, or why there is none, is for
- * people: it goes to `io.err`, a line at a time.
- * @returns the answer; or, where the question ends with another exit status than 0, that
+ * Runs a query and parses its JSON response, for commands that process the result themselves. Warnings and
+ * errors go to `io.err`.
+ * @returns the response, or the exit status if it is nonzero
  */
 export async function fetchQueryJson<T>(
   queryName: string,
@@ -85,7 +85,7 @@ export async function fetchQueryJson<T>(
     },
   }
   const status = await runRemoteCommand(jsonCommand, args, { ...context, io: { ...io, out } })
-  // An answer that has the status 1 says in its notes what is not known.
+  // With exit status 1 there may still be a response, whose warnings explain what is missing.
   if (status !== EXIT.success && (status !== EXIT.negative || chunks.length === 0)) return status
   const response = JSON.parse(Buffer.concat(chunks).toString()) as T & WithWarnings
   for (const { sentence } of response.notes ?? []) await io.err(`${sentence}\n`)
@@ -94,26 +94,23 @@ export async function fetchQueryJson<T>(
 
 type RemoteCommand = Extract<CliCommand, { handledBy: 'netqd' | 'cts-auth' }>
 
-/** How long a daemon may take to begin its answer. */
 const FIRST_BYTE_TIMEOUT_MS = 5000
 const NEWLINE = 10
 
-/** How long a daemon may take to be there again when it says that it restarts. */
+/** Time to keep retrying after a daemon reports that it is restarting. */
 const RESTART_WAIT_MS = 15_000
 
-/** Why a server gave no answer. */
 interface RequestFailure {
   readonly target: CliTarget
-  /** In one sentence without a full stop. */
+  /** A message without a trailing period. */
   readonly reason: string
-  /** Whether there was nobody who could have been asked. */
+  /** The daemon is not running, so it cannot have received the request. */
   readonly notRunning: boolean
 }
 
 /**
- * Asks the servers in order until one answers, and shows its answer as it comes. Resolves to the exit status.
- * A server that cannot be reached, or that says that it cannot answer (5xx), is passed over, and that is
- * said; a command that changes something goes to the first server only.
+ * Tries the servers in order, streams the first response, and resolves to the exit status. A server that is
+ * unreachable or returns 5xx is skipped with a warning. A mutating command goes only to the first server.
  */
 export async function runRemoteCommand(
   command: RemoteCommand,
@@ -123,7 +120,7 @@ export async function runRemoteCommand(
   if (!command.needsConfirmation || args.yes) return sendCommand(command, args, context)
   const { io } = context
   if (args.json) {
-    // A program is not asked: it says `yes`, or learns what would be done.
+    // JSON callers are never prompted: they either pass `yes` or receive the plan.
     const status = await sendCommand(command, args, context)
     return status === EXIT_NEEDS_CONFIRMATION
       ? printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT.negative)
@@ -158,7 +155,7 @@ async function sendCommand(
   for (const target of servers) {
     const paths = resolvePaths(target.root)
     const publicSocket = command.handledBy === 'netqd' ? paths.netqdSocket : paths.ctsAuthSocket
-    // Who asks by the console has the rights of the session, and not those of this process.
+    // A console user has the permissions of the session, not those of this process.
     const sockets =
       command.mutates && context.session === undefined ? [paths.ctsAdminSocket, publicSocket] : [publicSocket]
     let response: DaemonResponse
@@ -198,10 +195,10 @@ async function sendCommand(
   return printCommandError(io, args, { code: 'unanswered', facts: { problem }, sentence }, exit, 'netq: ')
 }
 
-/** Asks the daemon that listens there. Throws NoAnswer. */
+/** Sends the request to one socket. Throws DaemonConnectError. */
 type Send = (socket: string) => Promise<DaemonResponse>
 
-/** A daemon that restarts with what it was told is asked again; nobody else has to know. */
+/** Retries transparently while the daemon restarts to apply a change. */
 async function postWithRetry(sockets: readonly string[], send: Send): Promise<DaemonResponse> {
   let response = await postToFirstAccessible(sockets, send)
   for (
@@ -214,12 +211,11 @@ async function postWithRetry(sockets: readonly string[], send: Send): Promise<Da
   return response
 }
 
-/** The status of an answer to who may not change anything. */
 const HTTP_FORBIDDEN = 403
 
 /**
- * On the first socket that is for this user. Who may not use the one for administrators is refused on the
- * other, in cts-auth's words and with a line in its log; a cts-auth of build f0105f5 has only the other.
+ * Posts to the first socket that this user can open. A user without access to the admin socket falls back to
+ * the public one, where cts-auth rejects and logs the request. Build f0105f5 has only the public socket.
  */
 async function postToFirstAccessible(
   [socket = '', ...fallbacks]: readonly string[],
@@ -231,7 +227,7 @@ async function postToFirstAccessible(
     if (!(error instanceof DaemonConnectError) || !error.inaccessible || fallbacks.length === 0) throw error
     const response = await postToFirstAccessible(fallbacks, send)
     if (response.status !== HTTP_FORBIDDEN || !error.notRunning) return response
-    // A cts-auth that starts opens one after the other: root was refused where it asked in between.
+    // A starting cts-auth opens its sockets one after the other, so root may have been rejected in between.
     const retried = await send(socket).catch(() => undefined)
     if (!retried) return response
     for await (const _ of response.body);
@@ -240,8 +236,7 @@ async function postToFirstAccessible(
 }
 
 /**
- * The first answer that there is until `end`, the time in milliseconds; then it throws what the last attempt
- * threw.
+ * Retries until an attempt succeeds, and rethrows the last error after the deadline (`performance.now()`).
  */
 async function retryUntil(deadline: number, attempt: () => Promise<DaemonResponse>): Promise<DaemonResponse> {
   for (;;) {
@@ -258,7 +253,7 @@ function formatFallbackWarning(failure: RequestFailure, responder: CliTarget): s
   return `${failure.target.name} is not responding (${failure.reason}); showing the response from ${responder.name}.\n`
 }
 
-/** Why there is no answer, in one sentence without a full stop. */
+/** Summarizes the failures in one message without a trailing period. */
 function formatFailures(command: RemoteCommand, failures: readonly RequestFailure[]): string {
   const messages = failures.map(
     ({ target, reason }) => `${command.handledBy} on ${formatTarget(target)} is not responding (${reason})`,
@@ -266,19 +261,19 @@ function formatFailures(command: RemoteCommand, failures: readonly RequestFailur
   return messages.join(', ')
 }
 
-/** Whether a change may have been made by a daemon that did not live to say so. */
+/** A daemon that received the request may have applied the change before it failed to respond. */
 function mayHaveChanged(command: RemoteCommand, failures: readonly RequestFailure[]): boolean {
   return command.mutates === true && !failures.every(({ notRunning }) => notRunning)
 }
 
-/** How what hosts several servers is started, or one of them that was killed. */
+/** Explains how to start the demo, or to restart one of its servers. */
 function formatDemoHint(target: CliTarget | undefined): string {
   const start = `To start the demo, run: ${formatDemoCommand(process.env)}`
   if (target?.address === undefined) return start
   return `To restart this demo server, run: ${formatDemoCommand(process.env, `--start ${target.name}`)}. ${start}`
 }
 
-/** What shows whether these have changed anything; of the others it has the same name (shownBy). */
+/** The command that shows whether a change was applied, where findVerifyCommand cannot derive it. */
 const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
   decommission: 'show agents',
   'check all save': 'config ts show moment',
@@ -286,11 +281,11 @@ const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
   'config ts add enrolment-token': 'config ts show enrolment',
   'config ts del enrolment-token': 'config ts show enrolment',
   'config ts restore': 'config ts show backups',
-  // (start|stop ...) notifier
+  // Matches `config ts (start|stop|status|restart) notifier`.
   'config ts': 'config ts show notifier',
 }
 
-/** `config ts show limits` for `config ts set limit`; what has no screen of its own is about the servers. */
+/** Maps `config ts set limit` to `config ts show limits`, and so on. Defaults to `config ts show server`. */
 function findVerifyCommand({ usage }: RemoteCommand, commands: readonly CliCommand[]): string {
   const leadingKeywords = (line: string) => /^[^[(<]*/.exec(line)![0].trim()
   const [, , third, fourth] = leadingKeywords(usage).split(' ')
@@ -302,7 +297,7 @@ function findVerifyCommand({ usage }: RemoteCommand, commands: readonly CliComma
   return VERIFY_COMMANDS[leadingKeywords(usage)] ?? matches[0] ?? 'config ts show server'
 }
 
-/** Why there is no answer, and what to do. */
+/** Explains why no daemon responded, and what to do next. */
 function formatUnreachableError(
   command: RemoteCommand,
   failures: readonly RequestFailure[],
@@ -324,7 +319,8 @@ function formatUnreachableError(
       `The change may or may not have been applied. To check, run: netq ${findVerifyCommand(command, commands)}`,
     )
   } else if (command.mutates) lines.push('Nothing was changed.')
-  // One that cannot start says there why: systemd keeps its socket, and starts it again and again.
+  // If a daemon fails at startup, systemd keeps its socket open and restarts it; only the log shows the
+  // cause.
   if (!noneRunning && onlyFailure)
     lines.push(`Check its log: ${resolvePaths(onlyFailure.target.root).logs[daemon]}`)
   if (noneRunning && isDemo) lines.push(formatDemoHint(onlyFailure?.target))
@@ -342,7 +338,7 @@ async function readErrorResponse(response: DaemonResponse): Promise<ParsedProble
   try {
     for await (const chunk of response.body) chunks.push(chunk)
   } catch {
-    // What has come of the sentence is better than nothing.
+    // A partial error message is better than none.
   }
   const apiError = parseProblem(Buffer.concat(chunks).toString())
   const fallbackMessage = `The request failed with HTTP status ${response.status} and no error message.`
@@ -350,7 +346,8 @@ async function readErrorResponse(response: DaemonResponse): Promise<ParsedProble
 }
 
 /**
- * Shows an answer but for the mark at its end; the exit status is the mark's, or 0 for an answer without one.
+ * Streams a response to the output, except for its exit trailer. Returns the exit status from the trailer or
+ * header, or 0.
  */
 async function printResponse(
   response: DaemonResponse,
@@ -378,7 +375,7 @@ async function printResponse(
     if (!(error instanceof TruncatedResponseError)) throw error
     interruption = error.message
   }
-  // JSON comes as fastify sends it, without the end of its line: the shell's prompt would stand behind it.
+  // Fastify sends JSON without a final newline, which would leave the shell prompt on the same line.
   await io.out(response.contentType.includes('json') && lastByte !== NEWLINE ? '\n' : '')
   const trailerText = trailer.subarray(0, exitMarker.length).equals(exitMarker)
     ? trailer.subarray(exitMarker.length).toString()

@@ -1,19 +1,16 @@
 import { existsSync } from 'node:fs'
 import { UserError } from '../../model/messages/exit.ts'
 
-/**
- * A command that only root may do was typed by another user; nothing was changed. The message says what to
- * type.
- */
+/** A non-root user ran a command that requires root. Nothing was changed, and the message suggests sudo. */
 export class RootRequiredError extends UserError {}
 
-/** The installed command, which the package's rule for sudo is about. */
+/** The path that the package's sudoers rule permits. */
 const INSTALLED_CLI_PATH = '/usr/bin/netq'
 
 /**
- * Does the command as root where sudo lets this user without asking: the members of the group netq, who
- * administer, type the same on every machine. Resolves to its exit status; undefined where sudo does not, or
- * is not there.
+ * Reruns the command as root if sudo allows it without a password, so that members of the netq group can use
+ * the same commands on every machine. Resolves to the exit status, or to undefined if sudo is missing or does
+ * not allow it.
  */
 export async function rerunWithSudo(words: readonly string[]): Promise<number | undefined> {
   if (!existsSync(INSTALLED_CLI_PATH)) return undefined
@@ -23,7 +20,7 @@ export async function rerunWithSudo(words: readonly string[]): Promise<number | 
 }
 
 async function runSudo(argv: readonly string[], stdio: 'ignore' | 'inherit'): Promise<number> {
-  // Few commands come here, and all would wait 1.5 ms for it as they start.
+  // Loaded on demand: a static import would add 1.5 ms to the startup of every command.
   const { spawn } = await import('node:child_process')
   return new Promise((resolve) => {
     const child = spawn('sudo', argv, { stdio })

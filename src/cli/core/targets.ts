@@ -3,7 +3,7 @@ import { readFileIfExists } from '../../platform/files.ts'
 import { belongsToAnotherUser, findDemoDirectory, INSTALLATION_KIND } from '../../platform/installation.ts'
 import { errorMessage } from '../../platform/log.ts'
 
-/** The root folder of a server or node; what it is called, where one machine hosts several. */
+/** The root directory of a server or node. It has a name and address only in a demo. */
 export interface CliTarget {
   readonly root: string
   readonly name?: string
@@ -11,19 +11,18 @@ export interface CliTarget {
 }
 
 export interface CliTargets {
-  /** In the order in which they are asked. */
+  /** Servers in the order in which they are tried. */
   readonly servers: readonly CliTarget[]
   readonly node: CliTarget
-  /** Whether this machine hosts several servers, so that `--on` names one. */
+  /** This machine runs a demo with several servers, which `--on` can select. */
   readonly isDemo: boolean
-  /** Whether a demo can be started here. */
   readonly canStartDemo?: boolean
 }
 
 /**
- * Where this command asks and works. NETQ_ROOT is the root of this server or node ('/' if unset). NETQ_DEMO
- * is a file that lists the servers and the node that this machine hosts; it counts where NETQ_ROOT is unset.
- * Throws one sentence if that file is damaged.
+ * Determines the servers and the node that commands act on. NETQ_ROOT is the root directory of the local
+ * server or node (default `/`). If it is unset, NETQ_DEMO may name a file that lists the servers and node of
+ * a demo. Throws if that file is invalid.
  */
 export function readCliTargets(env: NodeJS.ProcessEnv): CliTargets {
   const file = env.NETQ_ROOT ? undefined : env.NETQ_DEMO || findDefaultTargetsFile(env)
@@ -42,7 +41,7 @@ export function readCliTargets(env: NodeJS.ProcessEnv): CliTargets {
   }
 }
 
-/** The file of this user's demo, for the npm package. In a checkout, `bin/netq` sets NETQ_DEMO. */
+/** Locates the user's demo for the npm package. In a checkout, `bin/netq` sets NETQ_DEMO. */
 function findDefaultTargetsFile(env: NodeJS.ProcessEnv): string | undefined {
   if (INSTALLATION_KIND !== 'npm') return undefined
   const directory = findDemoDirectory(env)
@@ -56,12 +55,12 @@ function parseTarget(entry: unknown, file: string): CliTarget {
   return { name, root: resolve(dirname(file), root), ...(typeof address === 'string' ? { address } : {}) }
 }
 
-/** The names that `--on` takes. */
+/** Lists the names that `--on` accepts. */
 export function listTargetNames(targets: CliTargets): string[] {
   return targets.isDemo ? [...new Set([...targets.servers, targets.node].map((target) => target.name!))] : []
 }
 
-/** The place that `--on` names. Throws one sentence where there is none. */
+/** Returns the target that `--on` selects. Throws if there is none. */
 export function getTargetByName(targets: CliTargets, on: string): CliTarget {
   if (!targets.isDemo) {
     throw new Error(
@@ -75,7 +74,7 @@ export function getTargetByName(targets: CliTargets, on: string): CliTarget {
   )
 }
 
-/** `ts01 (127.0.0.5)`, or `this server` where it is the only one. */
+/** Returns `ts01 (127.0.0.5)` in a demo, and `this server` otherwise. */
 export function formatTarget(target: CliTarget): string {
   if (target.name === undefined) return 'this server'
   return target.address ? `${target.name} (${target.address})` : target.name

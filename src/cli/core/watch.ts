@@ -5,9 +5,9 @@ import { wrapText } from '../../text/format/wrap.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import type { CommandIo } from './io.ts'
 
-/** An answer that has not come within this is said to be late, in milliseconds. */
+/** A run that takes longer than this is flagged on the screen. */
 const SLOW_RESPONSE_MS = 2000
-/** Another screen than the one that the shell is on, without a cursor; and back. */
+/** ANSI sequences that enter the alternate screen and hide the cursor, and that undo this. */
 const ENTER_ALT_SCREEN = '\x1b[?1049h\x1b[?25l'
 const LEAVE_ALT_SCREEN = '\x1b[?25h\x1b[?1049l'
 const [HOME, CLEAR_LINE, CLEAR_BELOW] = ['\x1b[H', '\x1b[K', '\x1b[J']
@@ -15,16 +15,15 @@ const [HOME, CLEAR_LINE, CLEAR_BELOW] = ['\x1b[H', '\x1b[K', '\x1b[J']
 interface RunOutput {
   readonly text: string
   readonly status: number
-  /** performance.now() */
+  /** Completion time, from `performance.now()`. */
   readonly at: number
 }
 
 /**
- * Runs a command again and again until Ctrl-C, and shows its last answer: on a terminal in place, elsewhere
- * one after the other. A round that fails leaves the last answer on the screen, and says above it how old
- * that is and why.
- * @param intervalMs from the end of one round to the begin of the next
- * @returns the exit status of the last round
+ * Repeats a command until Ctrl-C. On a terminal the output is redrawn in place; otherwise it is appended. If
+ * a run fails, the last good output stays on the screen, below its age and the error.
+ * @param intervalMs pause between the end of one run and the start of the next
+ * @returns the exit status of the last run
  */
 export async function watchCommand(
   title: string,
@@ -77,7 +76,7 @@ export async function watchCommand(
     if (isTerminal) stdout.write(LEAVE_ALT_SCREEN)
     for (const signal of signals) process.off(signal, stop)
   }
-  // A round that still waits for its answer would keep the process.
+  // A request still in flight would keep the process alive.
   setImmediate(() => process.exit())
   return last.status
 }
@@ -99,11 +98,11 @@ interface WatchState {
   readonly title: string
   readonly lastGood: RunOutput | undefined
   readonly last: RunOutput
-  /** When the round began that is under way; 0: none is. */
+  /** Start time of the run in progress, or 0 if there is none. */
   readonly startedAt: number
 }
 
-/** What is drawn: never more lines than the terminal has, and how many are left out is said. */
+/** Renders one frame, clipped to the terminal height with a count of the omitted lines. */
 function renderScreen(
   { title, lastGood, last, startedAt }: WatchState,
   terminal: NodeJS.WriteStream,

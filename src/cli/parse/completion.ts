@@ -6,10 +6,10 @@ import { type CliCommand, getGrammar, getValueHelp } from '../core/command.ts'
 import { type CliTarget, type CliTargets, getTargetByName, listTargetNames } from '../core/targets.ts'
 import { findPartialMatches } from './match.ts'
 
-/** The word by which the scripts below ask the program itself, which knows the grammar. */
+/** Hidden subcommand through which the shell scripts request completions. */
 export const COMPLETE_SUBCOMMAND = '__complete'
 
-/** What `netq completion bash` and `netq completion zsh` print. */
+/** The output of `netq completion bash` and `netq completion zsh`. */
 export const COMPLETION_SCRIPTS = {
   bash: `# bash completion for netq. To enable it: source <(netq completion bash)
 _netq() {
@@ -43,14 +43,12 @@ if [ "$funcstack[1]" = _netq ]; then _netq "$@"; else compdef _netq netq; fi
 `,
 }
 
-/**
- * Nobody waits longer at a prompt, in milliseconds; without the names the keywords are offered all the same.
- */
+/** Keeps the prompt responsive. If the lookup times out, keywords are still offered. */
 const LOOKUP_TIMEOUT_MS = 1000
 
 /**
- * What the last of the words may become; it may be empty. The words are those after `netq`, as bash splits
- * them: `--on=ts02` comes as three. Keywords come from the grammar; names from the daemons, if they answer.
+ * Returns completions for the last word, which may be empty. `words` follow `netq` and are split as bash
+ * splits them, so `--on=ts02` is three words. Keywords come from the grammar, and names from the daemons.
  */
 export async function completeCommandLine(
   commands: readonly CliCommand[],
@@ -70,7 +68,7 @@ export async function completeCommandLine(
   }
   const filterByPrefix = (candidates: readonly string[], prefix: string) =>
     [...new Set(candidates)].filter(
-      // What cannot be printed cannot be typed either, and would drive the terminal.
+      // Drop names with control characters: they cannot be typed, and could inject terminal escapes.
       (candidate) => candidate.startsWith(prefix) && toPrintable(candidate) === candidate,
     )
   if (expectsTarget) return filterByPrefix(listTargetNames(targets), typed === '=' ? '' : typed)
@@ -101,7 +99,8 @@ export async function completeCommandLine(
     }
   }
   const names = (await Promise.all(lookups.values())).flat()
-  // Within quotes bash takes them as they are, and any host may name an interface so that it ends the quote.
+  // bash inserts completions verbatim inside quotes, so an interface name from any host could close the
+  // quote.
   const isSafe = (name: string) => !quote || !/['"\\$`!]/.test(name.slice(typed.length))
   return filterByPrefix([...keywords, ...names.filter(isSafe)], typed)
 }
@@ -117,7 +116,7 @@ interface ValuePosition {
   readonly typed: string
 }
 
-/** What is to be asked for the names that a value may be; undefined: nothing. */
+/** Returns the daemon request that lists the candidates for a value, or undefined if there is none. */
 function planLookup({ command, name, before, typed }: ValuePosition): NameLookup | undefined {
   const names = getValueHelp(command, name)?.completeFrom
   if (names === 'hosts') return toNetqdLookup({ prefix: typed })
@@ -130,7 +129,7 @@ function planLookup({ command, name, before, typed }: ValuePosition): NameLookup
     'enrolmentTokens',
     'asking',
   ] as const
-  // These are wherever times are asked, so also on nodes, where there is no cts-auth.
+  // Snapshot names are valid wherever a time is, including on nodes, which have no cts-auth.
   if (names === 'moments') return toNetqdLookup({ prefix: typed, argument: SNAPSHOT_ARGUMENT })
   const list = serverNameLists.find((candidate) => candidate === names)
   if (list) return { daemon: 'cts-auth', path: '/v1/names', list: list }
@@ -151,7 +150,7 @@ function toNetqdLookup(args: ShowRequest['args'], hostname?: string): NameLookup
   }
 }
 
-/** Nothing where the daemon does not answer, or knows no such names: a prompt is no place for a complaint. */
+/** Returns no names on any failure, because completion must not print errors. */
 async function fetchNames(lookup: NameLookup, target: CliTarget): Promise<readonly string[]> {
   const client = await import('../core/http-client.ts')
   const paths = resolvePaths(target.root)
@@ -170,7 +169,10 @@ async function fetchNames(lookup: NameLookup, target: CliTarget): Promise<readon
   }
 }
 
-/** Whether a host of this name has reported to the servers, as far as the one at this place answers. */
+/**
+ * Checks whether an agent with this hostname has reported to the servers. False if the target does not
+ * respond.
+ */
 export async function isReportingHost(name: string, target: CliTarget): Promise<boolean> {
   return (await fetchNames(toNetqdLookup({ prefix: name }), target)).includes(name)
 }

@@ -4,11 +4,11 @@ import type { CommandContext } from '../core/command.ts'
 
 interface Example {
   readonly title: string
-  /** What is typed, without `netq`, and what it tells. */
-  readonly steps: readonly (readonly [words: string, tells: string])[]
+  /** Each step is a command line without `netq`, and its explanation. */
+  readonly steps: readonly (readonly [words: string, explanation: string])[]
 }
 
-/** By the topics of `netq example`. */
+/** The walkthroughs of `netq example`, by topic. */
 export const EXAMPLE_TOPICS: Readonly<Record<string, Example>> = {
   startup: {
     title: 'Connect a node to the telemetry servers and verify that it reports',

@@ -35,7 +35,7 @@ Exit status: 0 success; 1 negative result (rejected, not found, check failed);
 2 result unknown or writes unavailable; 3 usage error, or no server responded.
 `
 
-/** The console has only the commands that the daemons answer: none of the node's, and no demo. */
+/** The console offers neither the node commands nor the demo. */
 const offersDemo = (commands: readonly CliCommand[]) =>
   hasDemo && commands.some(({ handledBy }) => handledBy === 'node')
 
@@ -55,7 +55,7 @@ export async function printHelp(args: QueryArguments, { io, commands }: CommandC
       return keywords.every((keyword) => text.includes(keyword))
     })
   const byUsage = search((command) => formatUsageLines(command).join(' '))
-  // Who does not know what a command is called says what it is for.
+  // Fall back to the summaries, for users who know the task but not the command name.
   const found = byUsage.length > 0 ? byUsage : search(({ summary }) => summary)
   if (found.length > 0) return printCommands(found, io)
   await io.err(
@@ -78,7 +78,7 @@ export function printVerboseHelp(_args: QueryArguments, { io, commands }: Comman
   return printCommands(listDocumented(commands), io)
 }
 
-/** `netq <words> --help`: what the words are the beginning of, and what may follow them. */
+/** `netq <words> --help`: shows the commands that start with the words, and what may follow. */
 export async function printContextHelp(
   words: readonly string[],
   { io, commands }: Pick<CommandContext, 'io' | 'commands'>,

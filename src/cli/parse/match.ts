@@ -12,33 +12,31 @@ import {
 } from '../core/command.ts'
 import { findNearestWord, measureCommandDistance, suggestOmittedWords, suggestWord } from './suggest.ts'
 
-/** What was typed, understood; or what to tell who typed it. */
+/** The matched command and its arguments, or a usage error. */
 export type CommandMatch = { readonly command: CliCommand; readonly args: QueryArguments } | UsageProblem
 
-/** A sentence, and the usage lines nearest to what was typed. */
+/** A usage error, with the usage lines closest to the input. */
 interface UsageProblem {
   readonly problem: string
   readonly usage: readonly string[]
-  /** The one word that was typed, if it is no command and might be the name of a host. */
+  /** Set if the input is a single unknown word that could be a hostname. */
   readonly host?: string
 }
 
-/** What is told on the standard error. */
 export function formatUsageProblem(found: CommandMatch): string {
   if (!('problem' in found)) return ''
   const usage = found.usage.map((line) => `  ${line}\n`).join('')
   return `netq: ${found.problem}\n${usage}To list all commands, run: netq help list\n`
 }
 
-/** How many usage lines an error shows at most. */
 const MAX_USAGE_LINES = 6
 
-/** Finds the command that the words (without `netq`) are. Words typed in full win over abbreviated ones. */
+/** Matches words (without `netq`) to a command. Exact keywords take precedence over abbreviations. */
 export function findCommand(commands: readonly CliCommand[], words: readonly string[]): CommandMatch {
   return matchCommand(commands, words) ?? diagnoseUnknown(commands, words)
 }
 
-/** Undefined: they are no command. */
+/** Returns undefined if no command matches. */
 function matchCommand(commands: readonly CliCommand[], words: readonly string[]): CommandMatch | undefined {
   const isCommandPrefix = createPrefixTest(commands)
   for (const abbreviate of [false, true]) {
@@ -62,7 +60,7 @@ function matchCommand(commands: readonly CliCommand[], words: readonly string[])
   return undefined
 }
 
-/** The keywords that may follow the words, which are complete; abbreviated words are understood. */
+/** Lists the keywords that may follow the words, which may be abbreviated. */
 export function listNextKeywords(commands: readonly CliCommand[], words: readonly string[]): string[] {
   return findPartialMatches(commands, words, ({ match }) => match.expectedKeywords.length > 0)
     .flatMap(({ match }) => match.expectedKeywords)
@@ -70,10 +68,7 @@ export function listNextKeywords(commands: readonly CliCommand[], words: readonl
     .sort()
 }
 
-/**
- * The commands that the words are a beginning of, or the whole, and the keywords and `<values>` that may
- * follow.
- */
+/** Finds the commands that the words start or complete, and the keywords and `<values>` that may follow. */
 export function findContinuations(
   commands: readonly CliCommand[],
   words: readonly string[],
@@ -90,13 +85,13 @@ export function findContinuations(
   }
 }
 
-/** A command that all of the words were understood as, and what its line expects then. */
+/** A command that consumed all the words, with what it expects next. */
 interface PartialMatch {
   readonly command: CliCommand
   readonly match: UsageMatch
 }
 
-/** @param isUseful of words typed in full none of which counts, abbreviated ones are tried */
+/** @param isUseful abbreviations are tried only if no exact match satisfies this predicate */
 export function findPartialMatches(
   commands: readonly CliCommand[],
   words: readonly string[],
@@ -108,9 +103,9 @@ export function findPartialMatches(
       .filter((command) => abbreviate || mayMatchCommand(command, words))
       .map((command) => ({
         command,
-        outcome: matchUsage(getGrammar(command), words, isCommandPrefix, abbreviate),
+        match: matchUsage(getGrammar(command), words, isCommandPrefix, abbreviate),
       }))
-      .filter(({ outcome: match }) => match.consumed === words.length)
+      .filter(({ match }) => match.consumed === words.length)
     if (matches.some(isUseful)) return matches
   }
   return []
@@ -118,7 +113,7 @@ export function findPartialMatches(
 
 const isFirst = <T>(item: T, index: number, all: readonly T[]) => all.indexOf(item) === index
 
-/** A first word that is nearly a keyword is a mistyped keyword rather than a host's name. */
+/** A first word one edit away from a keyword is treated as a typo, not as a hostname. */
 function isMistypedKeyword(commands: readonly CliCommand[], [first = '']: readonly string[]): boolean {
   const keywords = commands.map((command) => getGrammar(command).prefixes[0]!)
   return findNearestWord(first, keywords)?.distance === 1
@@ -129,7 +124,7 @@ interface Hit {
   readonly parse: UsageParse
 }
 
-/** A plain keyword is meant before one with a hyphen: `int` is `interfaces` and not `interface-stats`. */
+/** Unhyphenated keywords win: `int` means `interfaces`, not `interface-stats`. */
 function preferUnhyphenated(hits: readonly Hit[], words: readonly string[]): readonly Hit[] {
   const unhyphenated = hits.filter(
     ({ parse }) => !parse.words.some((word, index) => word !== words[index] && word.includes('-')),
@@ -138,7 +133,7 @@ function preferUnhyphenated(hits: readonly Hit[], words: readonly string[]): rea
 }
 
 /**
- * An abbreviation must leave no other keyword possible at its place, even if that one would not fit the rest.
+ * An abbreviation must be unique among the keywords at its position, even if only one of them fits the rest.
  */
 function findAmbiguity(
   commands: readonly CliCommand[],
@@ -166,7 +161,7 @@ function diagnoseUnknown(commands: readonly CliCommand[], words: readonly string
   const isCommandPrefix = createPrefixTest(commands)
   if (words.length === 1 && !isCommandPrefix(words)) {
     const [word = ''] = words
-    // One that looks like a host's name may be one; who asks the servers knows.
+    // The caller can ask the servers whether this is really a host.
     const host = findValueType('hostname')!.accepts(word) ? { host: word } : {}
     const allPrefixes = new Set(commands.flatMap((command) => getGrammar(command).prefixes))
     const closeMatches = suggestWord(word, [...allPrefixes], (text) => text.split(' ').at(-1)!)
@@ -208,18 +203,18 @@ function diagnoseUnknown(commands: readonly CliCommand[], words: readonly string
   const ranked = commands
     .map((command) => {
       const { takesHostname, prefixes } = getGrammar(command)
-      // The slip would be read as the name of a host.
+      // Otherwise the typo would be parsed as a hostname.
       const match =
         mistyped && takesHostname
           ? { ...NO_MATCH, words: prefixes.slice(0, 1) }
           : matchUsage(getGrammar(command), words, isCommandPrefix)
       const cost = measureCommandDistance(command, words, mistyped ? 3 : 0.25)
-      return { command, outcome: match, rank: cost - 1.5 * match.consumed }
+      return { command, match, rank: cost - 1.5 * match.consumed }
     })
     .sort((a, b) => a.rank - b.rank)
   const closeMatches = ranked.filter(({ rank }) => rank <= ranked[0]!.rank + 0.5)
-  const consumed = Math.max(...closeMatches.map(({ outcome: match }) => match.consumed))
-  const closest = closeMatches.filter(({ outcome: match }) => match.consumed === consumed)
+  const consumed = Math.max(...closeMatches.map(({ match }) => match.consumed))
+  const closest = closeMatches.filter(({ match }) => match.consumed === consumed)
   const usage = closeMatches.flatMap(({ command }) => formatUsageLines(command))
   const shown = usage.slice(0, MAX_USAGE_LINES)
   if (usage.length > MAX_USAGE_LINES) {
@@ -230,14 +225,14 @@ function diagnoseUnknown(commands: readonly CliCommand[], words: readonly string
     problem: describeMismatch(
       words,
       consumed,
-      closest.map(({ outcome: match }) => match),
+      closest.map(({ match }) => match),
       (count) => findContinuations(commands, words.slice(0, count)).next,
     ),
     usage: shown,
   }
 }
 
-/** The commands of which a word was left out, behind the name of a host too. */
+/** Suggests commands from which the user omitted a keyword, with or without a leading hostname. */
 function suggestFullCommands(
   commands: readonly CliCommand[],
   words: readonly string[],
@@ -259,12 +254,12 @@ const NO_MATCH: UsageMatch = {
   typeErrors: [],
 }
 
-/** @param listNextKeywords what may follow so many of the words, of any command */
+/** @param listExpected lists what any command accepts after the first `count` words */
 function describeMismatch(
   words: readonly string[],
   consumed: number,
   matches: readonly UsageMatch[],
-  listNextKeywords: (count: number) => readonly string[],
+  listExpected: (count: number) => readonly string[],
 ): string {
   const unique = (pick: (match: UsageMatch) => readonly string[]) => [...new Set(matches.flatMap(pick))]
   const next = [...unique((match) => match.expectedKeywords), ...unique((match) => match.expectedValues)]
@@ -280,29 +275,29 @@ function describeMismatch(
   if (typeErrors.length > 0)
     return `${quoteWords([typed])} is not ${joinAlternatives(typeErrors)}.${formatSuggestion(closeMatches)}`
   if (consumed < 2) return `unknown command ${quoteWords(words)}.${formatSuggestion(closeMatches)}`
-  // A slip may have been taken for a value: in `show bgp arround 1h` for the name of a peer.
+  // The typo may have been parsed as a value: in `show bgp arround 1h`, as a peer name.
   const before = words[consumed - 1]!
-  const corrected = suggestWord(before, listNextKeywords(consumed - 1))
+  const corrected = suggestWord(before, listExpected(consumed - 1))
   const intended = closeMatches ?? (corrected === before ? undefined : corrected)
-  const [firstExpected, secondExpected] = listNextKeywords(consumed)
+  const [firstExpected, secondExpected] = listExpected(consumed)
   const expectation =
     intended === undefined && firstExpected && !secondExpected ? `: expected ${firstExpected}` : ''
   return `unexpected ${quoteWords([typed])} after ${quoteWords(words.slice(0, consumed))}${expectation}.${formatSuggestion(intended)}`
 }
 
-/** ` Did you mean ...?`, or nothing where that is not known. */
+/** Returns ` Did you mean ...?`, or '' if there are no suggestions. */
 const formatSuggestion = (...intended: readonly (string | undefined)[]) => {
   const quotedWords = intended.flatMap((text) => (text === undefined ? [] : [quoteWords([text])]))
   return quotedWords.length === 0 ? '' : ` Did you mean ${joinAlternatives(quotedWords)}?`
 }
 
-/** Words as they stand in a sentence. */
+/** Quotes user input for an error message, sanitized and limited to 200 characters. */
 export function quoteWords(words: readonly string[]): string {
   const text = toPrintable(words.join(' '))
   return `\`${text.length > 200 ? `${text.slice(0, 200)}...` : text}\``
 }
 
-/** `a`, `a or b`, `a, b or c` */
+/** Returns `a`, `a or b`, or `a, b or c`. */
 export function joinAlternatives(words: readonly string[]): string {
   if (words.length < 2) return words.join('')
   return `${words.slice(0, -1).join(', ')} or ${words.at(-1)}`

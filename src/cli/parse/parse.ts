@@ -7,25 +7,24 @@ import type { CliTargets } from '../core/targets.ts'
 import { isReportingHost } from './completion.ts'
 import { type CommandMatch, findCommand, formatUsageProblem } from './match.ts'
 
-/** What stands beside a command: options, wherever they are, as no other word begins with a dash. */
+/** Options that may appear anywhere on the command line; no other word starts with a dash. */
 export interface GlobalOptions {
-  /** The words without them. */
+  /** The remaining words. */
   readonly rest: readonly string[]
-  /** The name of the place that `--on` names. */
+  /** The target selected with `--on`. */
   readonly on?: string
-  /** What follows the words is asked for. Those after the first `-h` or `--help` do not count. */
+  /** Set by `-h` or `--help`. Any words after it are ignored. */
   readonly help?: true
   readonly version?: true
-  /** The command is run again so many seconds after its answer, until Ctrl-C. */
+  /** Interval of `--watch`, in seconds. */
   readonly watch?: number
 }
 
-/** Seconds between two rounds of `--watch` if none are given. */
 const DEFAULT_WATCH_INTERVAL_S = 2
 
 /**
- * Reads `--on <name>`, `--on=<name>`, `-h`, `--help`, `--version`, `--watch [seconds]`. Throws one sentence
- * if they make no sense.
+ * Extracts `--on <name>`, `--on=<name>`, `-h`, `--help`, `--version` and `--watch [seconds]`. Throws if one
+ * is invalid.
  */
 export function parseGlobalOptions(words: readonly string[]): GlobalOptions {
   const helpIndex = words.findIndex((word) => word === '-h' || word === '--help')
@@ -59,15 +58,13 @@ export function parseGlobalOptions(words: readonly string[]): GlobalOptions {
   }
 }
 
-/**
- * Whether words that are no command were meant for a program: it waits for JSON, also of why there is none.
- */
+/** Detects `json` in words that may not parse, so that usage errors can be reported as JSON too. */
 export const detectJsonFlag = (words: readonly string[]): QueryArguments =>
   words.slice(1).includes('json') ? { json: true } : {}
 
 /**
- * The command that was typed. Where it is none, it is told why, and what may have been meant.
- * @param getTargets is asked for only where a host's name may have been typed
+ * Parses the words as a command. On failure, prints the error with suggestions and returns undefined.
+ * @param getTargets called only if the input may be a bare hostname
  */
 export async function parseCommandOrReport(
   commands: readonly CliCommand[],

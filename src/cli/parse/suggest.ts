@@ -1,20 +1,20 @@
 import { type CliCommand, getGrammar } from '../core/command.ts'
 
-/* How near what was typed is to what there is. */
+/* "Did you mean" suggestions, based on edit distance. */
 
-/** What stands beside any command (cli/parse/parse.ts) and is typed as if it were a word of it. */
+/** Suggested as well, because users type them as keywords (`netq version`). */
 const GLOBAL_OPTIONS = ['--help', '--version', '--watch']
 
 /**
- * The word that was meant; undefined where none is near to what was typed.
- * @param getKey of a word that counts
+ * Returns the word that the user probably meant, or undefined if none is close enough.
+ * @param getKey selects the part of a candidate to compare
  */
 export function suggestWord(
   typed: string,
   words: readonly string[],
   getKey = (word: string) => word,
 ): string | undefined {
-  // Elsewhere it is `--json`, and `version`.
+  // Ignore leading dashes: other tools spell these `--json` and `version`.
   const normalize = (word: string) => getKey(word).replace(/^--?/, '')
   const nearest = findNearestWord(typed.replace(/^--?/, ''), [...words, ...GLOBAL_OPTIONS], normalize)
   if (!nearest) return undefined
@@ -22,7 +22,6 @@ export function suggestWord(
   return nearest.distance <= maxDistance ? nearest.word : undefined
 }
 
-/** The word that is the fewest slips away from what was typed, by the part of it that counts. */
 export function findNearestWord(
   typed: string,
   words: readonly string[],
@@ -35,7 +34,7 @@ export function findNearestWord(
 }
 
 /**
- * How far the words are from a command's fixed words, in letters; a word that is merely missing costs little.
+ * Edit distance between the words and the leading keywords of a command. Missing trailing words cost little.
  */
 export function measureCommandDistance(
   command: CliCommand,
@@ -60,12 +59,12 @@ function measurePathDistance(path: readonly string[], words: readonly string[]):
     const typed = words[index]
     if (typed === undefined) return sum + 0.1
     if (word.startsWith(typed) && typed !== '') return sum + (word === typed ? 0 : 0.1)
-    // Beyond a slip or two one wrong word is as wrong as another.
+    // Beyond two edits, all wrong words are equally wrong.
     return sum + Math.min(2, editDistance(typed, word))
   }, 0)
 }
 
-/** Insertions, deletions, replacements and swaps of neighbours that make one word of the other. */
+/** Counts the insertions, deletions, substitutions and adjacent transpositions between two words. */
 function editDistance(from: string, to: string): number {
   const rows: number[][] = [Array.from({ length: to.length + 1 }, (_, column) => column)]
   for (let i = 1; i <= from.length; i++) {
@@ -82,12 +81,11 @@ function editDistance(from: string, to: string): number {
   return rows[from.length]![to.length]!
 }
 
-/** How many words of a command may have been left out. */
 const MAX_OMITTED_WORDS = 2
 
 /**
- * The beginnings of commands of which some words were typed, in their order, and others left out: `show ip
- * routes` of `show routes`. The fewest left out come first. A last word may be cut short.
+ * Finds command prefixes that contain the first two words with keywords omitted, such as `show ip routes` for
+ * `show routes`. The second word may be abbreviated. Fewest omissions come first.
  */
 export function suggestOmittedWords(commands: readonly CliCommand[], words: readonly string[]): string[] {
   const [first = '', second = ''] = words

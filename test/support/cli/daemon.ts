@@ -2,34 +2,36 @@ import { mkdirSync } from 'node:fs'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { dirname } from 'node:path'
 
-export interface Asked {
+export interface RecordedRequest {
   readonly path: string
   readonly body: unknown
 }
 
-/** A daemon's side of the unix socket: keeps what it was asked and answers as the test says. */
-export class Daemon {
-  readonly asked: Asked[] = []
+/** A fake daemon on a unix socket. Records each request and responds through a callback. */
+export class FakeDaemon {
+  readonly requests: RecordedRequest[] = []
   private readonly server: Server
 
-  private constructor(answer: (asked: Asked, response: ServerResponse, request: IncomingMessage) => void) {
+  private constructor(
+    respond: (recorded: RecordedRequest, response: ServerResponse, request: IncomingMessage) => void,
+  ) {
     this.server = createServer((request, response) => {
-      const parts: Buffer[] = []
-      request.on('data', (part) => parts.push(part))
+      const chunks: Buffer[] = []
+      request.on('data', (chunk) => chunks.push(chunk))
       request.on('end', () => {
-        const asked = { path: request.url ?? '', body: JSON.parse(Buffer.concat(parts).toString()) }
-        this.asked.push(asked)
-        answer(asked, response, request)
+        const recorded = { path: request.url ?? '', body: JSON.parse(Buffer.concat(chunks).toString()) }
+        this.requests.push(recorded)
+        respond(recorded, response, request)
       })
     })
   }
 
   static async listen(
     socket: string,
-    answer: (asked: Asked, response: ServerResponse, request: IncomingMessage) => void,
-  ): Promise<Daemon> {
+    respond: (recorded: RecordedRequest, response: ServerResponse, request: IncomingMessage) => void,
+  ): Promise<FakeDaemon> {
     mkdirSync(dirname(socket), { recursive: true })
-    const daemon = new Daemon(answer)
+    const daemon = new FakeDaemon(respond)
     await new Promise<void>((resolve) => daemon.server.listen(socket, resolve))
     return daemon
   }

@@ -5,50 +5,50 @@ import { dirname, join, resolve } from 'node:path'
 
 const checkout = resolve(import.meta.dirname, '../../..')
 
-export interface Ended {
+export interface CliResult {
   readonly status: number | null
   readonly out: string
   readonly err: string
 }
 
-/** A checkout in a temporary folder with the real bin/netq, and the bundle of the checkout that is tested. */
-export class Program {
-  readonly folder: string
-  /** Root folder of the server or node that the command works on. */
+/** A temporary checkout with the real bin/netq and the CLI bundle under test. */
+export class TestCheckout {
+  readonly directory: string
+  /** Root directory of the server or node that commands act on. */
   readonly root: string
 
-  private constructor(folder: string) {
-    this.folder = folder
-    this.root = join(folder, 'root')
+  private constructor(directory: string) {
+    this.directory = directory
+    this.root = join(directory, 'root')
   }
 
-  static make(): Program {
-    const program = new Program(mkdtempSync(join(tmpdir(), 'cli-')))
-    for (const folder of ['bin', 'dist']) mkdirSync(join(program.folder, folder))
+  static create(): TestCheckout {
+    const created = new TestCheckout(mkdtempSync(join(tmpdir(), 'cli-')))
+    for (const directory of ['bin', 'dist']) mkdirSync(join(created.directory, directory))
     for (const file of ['bin/netq', 'dist/netq.cjs'])
-      copyFileSync(join(checkout, file), join(program.folder, file))
-    symlinkSync(join(checkout, 'node_modules'), join(program.folder, 'node_modules'))
-    program.clear()
-    return program
+      copyFileSync(join(checkout, file), join(created.directory, file))
+    symlinkSync(join(checkout, 'node_modules'), join(created.directory, 'node_modules'))
+    created.clear()
+    return created
   }
 
-  /** Begins again with an empty root folder. What Node has compiled of the command stays. */
+  /** Empties the root directory, but keeps Node's compile cache. */
   clear(): void {
     rmSync(this.root, { recursive: true, force: true })
     mkdirSync(this.root)
   }
 
   /**
-   * Runs `netq` to its end. `env` is added to an environment that names this root and no demo.
-   * @param input what it reads on its standard input
+   * Runs `netq` to completion. `env` extends an environment that selects this root and no demo.
+   * @param input its standard input
    */
-  run(words: readonly string[], env: Record<string, string> = {}, input = ''): Promise<Ended> {
+  run(words: readonly string[], env: Record<string, string> = {}, input = ''): Promise<CliResult> {
     return new Promise((resolve, reject) => {
-      const child = spawn(join(this.folder, 'bin/netq'), words, {
+      const child = spawn(join(this.directory, 'bin/netq'), words, {
         env: { ...process.env, NETQ_ROOT: this.root, NETQ_DEMO: '', ...env },
         stdio: 'pipe',
       })
-      // A program that ends before it reads its input closes the pipe: a write then fails with EPIPE.
+      // Ignore EPIPE from a command that exits without reading its input.
       child.stdin.on('error', () => {}).end(input)
       let out = ''
       let err = ''
@@ -63,15 +63,15 @@ export class Program {
     })
   }
 
-  /** Writes a file below the folder and returns its path. */
+  /** Writes a file below the checkout and returns its path. */
   write(path: string, text: string): string {
-    const full = join(this.folder, path)
+    const full = join(this.directory, path)
     mkdirSync(dirname(full), { recursive: true })
     writeFileSync(full, text)
     return full
   }
 
   remove(): void {
-    rmSync(this.folder, { recursive: true, force: true })
+    rmSync(this.directory, { recursive: true, force: true })
   }
 }

@@ -3,9 +3,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import { COMPLETION_QUERY } from '../../../src/model/queries/specs.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { Daemon } from '../../support/cli/daemon.ts'
-import { Program } from '../../support/cli/program.ts'
-import { Terminal } from '../../support/cli/terminal.ts'
+import { FakeDaemon } from '../../support/cli/daemon.ts'
+import { TestCheckout } from '../../support/cli/program.ts'
+import { PseudoTerminal } from '../../support/cli/terminal.ts'
 import { agent, FakeReader, NOW, show, stored } from '../../support/query/fake-reader.ts'
 import { until } from '../../support/until.ts'
 
@@ -19,7 +19,7 @@ const reader = new FakeReader([agent('leaf01'), agent('leaf02'), agent('spine01'
   lldp: ["xe'; reboot '", 'xe$(reboot)', 'xe1'].map((name) => stored('leaf01', { interface: name })),
   bgp: ['fe80::22', 'fe80::2f', 'fe80::33'].map((peerName) => stored('leaf01', { peerName })),
 })
-const known = {
+const nameLists = {
   servers: ['10.0.0.5', '10.0.0.6'],
   backups: ['appendonly.aof_master_2026-11-23_194221.gz'],
   integrations: ['ops', 'pd'],
@@ -27,25 +27,25 @@ const known = {
   filter: ['leaf drop', 'default'],
 }
 
-let program: Program
-const daemons: Daemon[] = []
+let checkout: TestCheckout
+const daemons: FakeDaemon[] = []
 beforeAll(async () => {
-  program = Program.make()
-  const { netqdSocket, ctsAuthSocket } = resolvePaths(program.root)
+  checkout = TestCheckout.create()
+  const { netqdSocket, ctsAuthSocket } = resolvePaths(checkout.root)
   daemons.push(
-    await Daemon.listen(netqdSocket, async ({ body }, response) => {
+    await FakeDaemon.listen(netqdSocket, async ({ body }, response) => {
       expect(body).toMatchObject({ question: COMPLETION_QUERY })
       response.end((await show(body as ShowRequest, reader, NOW)).body)
     }),
-    await Daemon.listen(ctsAuthSocket, (_asked, response) => response.end(JSON.stringify(known))),
+    await FakeDaemon.listen(ctsAuthSocket, (_recorded, response) => response.end(JSON.stringify(nameLists))),
   )
 })
 afterAll(async () => {
   for (const daemon of daemons) await daemon.close()
-  program.remove()
+  checkout.remove()
 })
 
-describe('what a word may become', () => {
+describe('completion candidates', () => {
   it.each([
     [['sp'], ['spine01']],
     [['query', `'select ${'1, '.repeat(400)}`], []],
@@ -89,36 +89,36 @@ describe('what a word may become', () => {
     ],
     [['config', 'ts', 'del', 'notifier', 'slack', ''], ['ops']],
     [['config', 'ts', 'del', 'notifier', 'filter', 'l'], ['leaf drop']],
-    [['config', 'ts', 'restore', ''], known.backups],
+    [['config', 'ts', 'restore', ''], nameLists.backups],
     [['config', 'ts', 'add', 'notifier', 'filter', 'f', 'rule', 'h'], ['hostname']],
     [['config', 'ts', 'notifier', 'explain', 'severity', 'W'], ['WARNING']],
     [['show', 'bgp', 'around', 'b'], ['before-upgrade']],
     [['--h'], ['--help']],
   ])('%j', async (words, expected) => {
-    const { out } = await program.run(['__complete', ...words])
+    const { out } = await checkout.run(['__complete', ...words])
     expect(out.split('\n').filter((line) => line !== '')).toEqual(expected)
   })
 
-  it('a host that is typed alone is no command, and is known as a host', async () => {
-    expect((await program.run(['leaf01'])).err).toBe(
-      'netq: leaf01 is a host; what to show of it is missing: netq leaf01 show interfaces\n',
+  it('a bare hostname is recognized, and gets a specific error', async () => {
+    expect((await checkout.run(['leaf01'])).err).toBe(
+      'netq: leaf01 is a hostname and must be followed by a command, for example: netq leaf01 show interfaces\n',
     )
-    expect(await program.run(['leaf9'])).toMatchObject({
+    expect(await checkout.run(['leaf9'])).toMatchObject({
       status: 3,
-      err: 'netq: there is no command `leaf9`.\nAll commands: netq help list\n',
+      err: 'netq: unknown command `leaf9`.\nTo list all commands, run: netq help list\n',
     })
   })
 })
 
-/** With this netq first on the PATH. */
+/** Puts the netq under test first on the PATH. */
 const environment = () => ({
   ...process.env,
-  PATH: `${program.folder}/bin:${process.env.PATH}`,
-  NETQ_ROOT: program.root,
+  PATH: `${checkout.directory}/bin:${process.env.PATH}`,
+  NETQ_ROOT: checkout.root,
   NETQ_DEMO: '',
 })
 
-/** Runs a script of a shell. */
+/** Runs a shell and returns its combined output. */
 function shell(argv: readonly [string, ...string[]]): Promise<string> {
   const child = spawn(argv[0], argv.slice(1), {
     env: environment(),
@@ -130,8 +130,8 @@ function shell(argv: readonly [string, ...string[]]): Promise<string> {
   return new Promise((resolve, reject) => child.on('error', reject).on('close', () => resolve(out)))
 }
 
-describe('the shells complete with the scripts that it prints', () => {
-  it('bash, names with spaces and addresses with colons too', async () => {
+describe('the generated completion scripts', () => {
+  it('bash completes names with spaces and addresses with colons', async () => {
     const line = (words: string, ...split: readonly string[]) =>
       `source <(netq completion bash); COMP_LINE="${words}"; COMP_WORDS=(${split.length > 0 ? split.join(' ') : words}); COMP_CWORD=$((\${#COMP_WORDS[@]} - 1)); _netq; printf '%s\\n' "\${COMPREPLY[@]}"`
     const replies = (words: string, ...split: readonly string[]) =>
@@ -146,30 +146,31 @@ describe('the shells complete with the scripts that it prints', () => {
     expect(await replies('netq show ipv6 routes ::/0 js', 'netq show ipv6 routes :: /0 js')).toBe('json\n')
   })
 
-  it('bash, at its prompt', async () => {
-    const terminal = new Terminal('bash --norc --noprofile -i', environment())
-    // Where there is more than one choice, it rings.
-    const seen = (text: string) => until(text, () => terminal.shown.replaceAll('\x07', '').includes(text))
+  it('bash completes interactively', async () => {
+    const terminal = new PseudoTerminal('bash --norc --noprofile -i', environment())
+    // bash rings the bell if there are several candidates.
+    const waitForText = (text: string) =>
+      until(text, () => terminal.output.replaceAll('\x07', '').includes(text))
     terminal.type(`PS1=; source <(netq completion bash); echo rea""dy\n`)
-    await seen('ready')
+    await waitForText('ready')
     terminal.type('netq show bgp fe80::3\t')
-    await seen('fe80::33 ')
+    await waitForText('fe80::33 ')
     terminal.type('js\t')
-    await seen('fe80::33 json')
+    await waitForText('fe80::33 json')
     terminal.type("\x15netq query 'select * from bgp_ch\t")
-    await seen('from bgp_changes')
+    await waitForText('from bgp_changes')
     terminal.type(' where stateA\t =')
-    await seen('where stateAfter =')
+    await waitForText('where stateAfter =')
     terminal.type('\x15exit\n')
-    expect(await terminal.ended).toBe(0)
+    expect(await terminal.exited).toBe(0)
   })
 
-  it('zsh, at its prompt', async () => {
+  it('zsh completes interactively', async () => {
     expect(spawnSync('zsh', ['--version']).status, 'zsh is installed').toBe(0)
     const script = `
       zmodload zsh/zpty
       zpty shell zsh -f -i
-      zpty -w shell 'PS1=; autoload -U compinit; compinit -u -d ${program.folder}/dump; source <(netq completion zsh); print rea""dy'
+      zpty -w shell 'PS1=; autoload -U compinit; compinit -u -d ${checkout.directory}/dump; source <(netq completion zsh); print rea""dy'
       zpty -r shell seen '*ready*'
       zpty -w -n shell 'netq leaf01 show interfaces sw'
       zpty -w -n shell $'\\t'

@@ -9,23 +9,23 @@ import { logIn } from '../../../lab/util/browser.ts'
 import { CONSOLE_PORT } from '../../../src/model/protocol/console.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { linkTable } from '../../../src/tables/link/link.ts'
-import { needsBrowser, obstaclesOn } from '../../support/browser.ts'
-import { Consoles, consoleOf, serversOn } from '../../support/console.ts'
+import { findA11yViolations, needsBrowser } from '../../support/browser.ts'
+import { readServerCards, TestConsoles, toConsoleUrl } from '../../support/console.ts'
 import { until } from '../../support/until.ts'
 
-const consoles = new Consoles()
+const consoles = new TestConsoles()
 
 beforeEach(needsBrowser)
 beforeAll(() => consoles.start())
 afterAll(() => consoles.end())
 
-const interfaceNamed = (name: string): Row => ({
+const toInterfaceRow = (name: string): Row => ({
   ...{ interface: name, type: 'swp', state: 'up', adminState: 'up', vrf: 'default' },
 })
 
-it('lets in who has an account, tells the others why not, and shows nothing without a session', async () => {
+it('logs in valid accounts, rejects others, and serves no data without a session', async () => {
   const [ts01, ts02] = consoles.cluster.servers as [LabServer, LabServer]
-  const { page, wrong } = await consoles.visit(ts01)
+  const { page, errors } = await consoles.open(ts01)
   await logIn(page, 'root', 'guessed')
   await page.getByText('The user or the password is wrong, or the account is locked.').waitFor()
   for (const path of ['/console/session', '/console/cluster', '/console/changes', '/api/v1/agents'])
@@ -33,11 +33,12 @@ it('lets in who has an account, tells the others why not, and shows nothing with
 
   await logIn(page, 'root', PASSWORD)
   await page.getByRole('heading', { name: 'Cluster' }).waitFor()
-  expect(await obstaclesOn(page)).toEqual([])
+  expect(await findA11yViolations(page)).toEqual([])
   const [cookie] = await page.context().cookies()
   expect(cookie).toMatchObject({ name: '__Host-netq', httpOnly: true, secure: true, sameSite: 'Strict' })
   const headers = { cookie: `${cookie!.name}=${cookie!.value}` }
-  const session = (server: LabServer) => page.request.get(`${consoleOf(server)}/console/session`, { headers })
+  const session = (server: LabServer) =>
+    page.request.get(`${toConsoleUrl(server)}/console/session`, { headers })
   expect(await (await session(ts02)).json()).toMatchObject({ user: 'root', server: ts02.address })
 
   const other = { ...headers, origin: 'https://elsewhere.example' }
@@ -45,11 +46,14 @@ it('lets in who has an account, tells the others why not, and shows nothing with
   await page.getByRole('button', { name: 'Log out' }).click()
   await page.getByLabel('Password').waitFor()
   expect((await session(ts01)).status()).toBe(401)
-  await until('it is nobody on the other servers, too', async () => (await session(ts02)).status() === 401)
-  expect(wrong).toEqual([])
+  await until(
+    'the session has ended on the other servers',
+    async () => (await session(ts02)).status() === 401,
+  )
+  expect(errors).toEqual([])
 })
 
-it('tells somebody whose account is locked what may be the matter', async () => {
+it('mentions a locked account as a possible cause of a failed login', async () => {
   const [{ paths }] = consoles.cluster.servers as [LabServer]
   const lock = `pam_faillock.so dir=${join(paths.root, 'faillock')} deny=2 unlock_time=600 even_deny_root`
   onTestFinished(() => installFakePam(PASSWORD, paths))
@@ -61,11 +65,11 @@ it('tells somebody whose account is locked what may be the matter', async () => 
     'auth required pam_permit.so',
     'account required pam_permit.so',
   )
-  const { page } = await consoles.visit(consoles.cluster.servers[0]!)
+  const { page } = await consoles.open(consoles.cluster.servers[0]!)
   for (const password of ['guessed', 'guessed again', PASSWORD]) {
-    const answered = page.waitForResponse((answer) => answer.request().method() === 'POST')
+    const responded = page.waitForResponse((response) => response.request().method() === 'POST')
     await logIn(page, 'root', password)
-    expect((await answered).status(), password).toBe(403)
+    expect((await responded).status(), password).toBe(403)
     await page.getByText('The user or the password is wrong, or the account is locked.').waitFor()
   }
   installFakePam(PASSWORD, paths)
@@ -73,30 +77,30 @@ it('tells somebody whose account is locked what may be the matter', async () => 
   await page.getByRole('heading', { name: 'Cluster' }).waitFor()
 })
 
-it('is there for people while others send slowly, and hangs up on those', async () => {
+it('stays available while other clients send slowly, and disconnects them', async () => {
   const [server] = consoles.cluster.servers as [LabServer]
-  const begun = [
+  const partialRequests = [
     'GET / HTTP/1.1\r\nhost: x\r\nx: ',
     'POST /console/session HTTP/1.1\r\nhost: x\r\norigin: https://x\r\ncontent-length: 99\r\n\r\n{',
   ]
   const slow = Array.from({ length: 40 }, (_, i) => {
     const to = { host: server.address, port: CONSOLE_PORT, localAddress: '127.0.0.9' }
     const socket = connect({ ...to, rejectUnauthorized: false })
-    // Whoever is hung up on while writing is told so.
+    // Writes fail once the server has closed the connection.
     socket.on('error', () => {})
-    const letters = setInterval(() => socket.write('x'), 500)
+    const dripTimer = setInterval(() => socket.write('x'), 500)
     const closed = new Promise<void>((resolve) => socket.once('close', () => resolve()))
     const open = new Promise<void>((resolve) => socket.once('secureConnect', () => resolve()))
-    open.then(() => socket.write(begun[i % 2]!))
-    return { closed: closed.then(() => clearInterval(letters)), open: Promise.race([open, closed]) }
+    open.then(() => socket.write(partialRequests[i % 2]!))
+    return { closed: closed.then(() => clearInterval(dripTimer)), open: Promise.race([open, closed]) }
   })
   await Promise.all(slow.map(({ open }) => open))
-  const { page } = await consoles.visitor(server)
+  const { page } = await consoles.openLoggedIn(server)
   await page.getByRole('heading', { name: 'Cluster' }).waitFor()
   await Promise.all(slow.map(({ closed }) => closed))
 })
 
-it('is led to from port 9000', async () => {
+it('redirects from port 9000', async () => {
   const [{ address }] = consoles.cluster.servers as [LabServer]
   await until('the port is open', async () => {
     const { status, headers } = await fetch(`http://${address}:9000/cluster?around=2h`, {
@@ -107,30 +111,35 @@ it('is led to from port 9000', async () => {
   })
 })
 
-it('keeps no session that somebody brings, and gives away no file, whatever is asked for', async () => {
+it('does not adopt a client-chosen session, and serves no files outside its bundle', async () => {
   const [server] = consoles.cluster.servers as [LabServer]
-  const { page } = await consoles.visit(server)
-  const brought = { name: '__Host-netq', value: 'chosen-by-others', url: consoleOf(server), secure: true }
-  await page.context().addCookies([{ ...brought, httpOnly: true, sameSite: 'Strict' }])
+  const { page } = await consoles.open(server)
+  const chosenCookie = {
+    name: '__Host-netq',
+    value: 'chosen-by-others',
+    url: toConsoleUrl(server),
+    secure: true,
+  }
+  await page.context().addCookies([{ ...chosenCookie, httpOnly: true, sameSite: 'Strict' }])
   expect((await page.request.get('/console/session')).status()).toBe(401)
   await logIn(page, 'root', PASSWORD)
   await page.getByRole('heading', { name: 'Cluster' }).waitFor()
   const cookies = await page.context().cookies()
   expect(cookies.map(({ value }) => value)).toEqual([expect.not.stringContaining('chosen')])
 
-  // As they are: a browser would put the path in order first.
+  // Sends the path verbatim; a browser would normalize it first.
   const raw = (path: string, headers = {}, body = '') =>
     new Promise<string>((resolve) => {
       const method = body === '' ? 'GET' : 'POST'
       const options = { path, method, headers, rejectUnauthorized: false, agent: false }
-      const call = request(consoleOf(server), options, (answer) => {
-        text(answer).then(
-          (said) => resolve(`${answer.statusCode} ${said}`),
-          () => resolve('cut off'),
+      const call = request(toConsoleUrl(server), options, (response) => {
+        text(response).then(
+          (body) => resolve(`${response.statusCode} ${body}`),
+          () => resolve('disconnected'),
         )
       })
       call.on('upgrade', () => resolve('upgraded'))
-      call.on('error', () => resolve('cut off'))
+      call.on('error', () => resolve('disconnected'))
       call.end(body)
     })
   for (const path of [
@@ -143,36 +152,38 @@ it('keeps no session that somebody brings, and gives away no file, whatever is a
   expect(await raw('/console.js/../../package.json')).toMatch(/^404 /)
   const upgrade = { connection: 'Upgrade', upgrade: 'websocket', origin: 'https://elsewhere.example' }
   expect(await raw('/console/session', { ...upgrade, 'sec-websocket-version': '13' })).toMatch(
-    /^(401 |cut off)/,
+    /^(401 |disconnected)/,
   )
-  expect(await raw('/', { 'x-long': 'x'.repeat(100_000) })).toMatch(/^(431 |cut off)/)
-  const own = { origin: consoleOf(server) }
-  expect(await raw('/console/session', own, 'x'.repeat(1_000_000))).toMatch(/^(403 |413 |cut off)/)
+  expect(await raw('/', { 'x-long': 'x'.repeat(100_000) })).toMatch(/^(431 |disconnected)/)
+  const sameOrigin = { origin: toConsoleUrl(server) }
+  expect(await raw('/console/session', sameOrigin, 'x'.repeat(1_000_000))).toMatch(
+    /^(403 |413 |disconnected)/,
+  )
 })
 
-it('shows what the network tells as text, also by SQL, and judges it', async () => {
+it('escapes network data in tables, CSV and SQL results, and shows check results', async () => {
   const names = ['<img src=x onerror=document.title="owned">', '=1+1', 'swp1']
-  consoles.agent('leaf01', linkTable, names.map(interfaceNamed))
+  consoles.startAgent('leaf01', linkTable, names.map(toInterfaceRow))
   const [server] = consoles.cluster.servers as [LabServer]
-  // The page asks once.
+  // The page fetches only once.
   await until('the server has them', async () =>
     (await consoles.cluster.netq(server.name, 'leaf01', 'show', 'interfaces', 'count')).out.endsWith(': 3\n'),
   )
-  const { page, wrong } = await consoles.visitor(server)
+  const { page, errors } = await consoles.openLoggedIn(server)
   await page.getByRole('link', { name: 'Network' }).click()
   await page.getByRole('cell', { name: 'leaf01' }).waitFor()
-  expect(await obstaclesOn(page)).toEqual([])
+  expect(await findA11yViolations(page)).toEqual([])
 
   await page.goto('/network/interfaces?find=leaf01&sort=-interface')
   const cells = page.locator('td:nth-child(3)')
-  await until('the last is the first', async () => {
+  await until('the rows are in descending order', async () => {
     expect(await cells.allTextContents()).toEqual(['swp1', '=1+1', names[0]])
     return true
   })
   const download = page.waitForEvent('download')
   await page.getByRole('button', { name: 'CSV' }).click()
   expect(await text(await (await download).createReadStream())).toContain(`"leaf01","up","'=1+1",`)
-  await page.getByLabel('Find in these rows').fill('onerror')
+  await page.getByLabel('Filter rows').fill('onerror')
   await page.getByText('1 of 3 rows').waitFor()
   expect(page.url()).toContain('find=onerror')
   await page.goto(
@@ -185,93 +196,93 @@ it('shows what the network tells as text, also by SQL, and judges it', async () 
 
   await page.getByRole('link', { name: 'Validation', exact: true }).click()
   await page.getByRole('link', { name: /^agents .* passed/ }).waitFor()
-  await page.getByRole('link', { name: /^bgp .* unknown nothing to judge/ }).waitFor()
-  expect(await obstaclesOn(page)).toEqual([])
+  await page.getByRole('link', { name: /^bgp .* unknown nothing to check/ }).waitFor()
+  expect(await findA11yViolations(page)).toEqual([])
   await page.getByRole('link', { name: /^agents / }).click()
   await page.getByRole('heading', { name: 'check agents' }).waitFor()
-  await page.getByText('passed: 1 judged').first().waitFor()
+  await page.getByText('passed: 1 checked').first().waitFor()
 
   await page.getByLabel('Time').fill('5m')
   await page.keyboard.press('Enter')
-  // netq-history does not run here.
+  // netq-history is not running in this cluster.
   await page
     .getByText(/^This server keeps no past/)
     .first()
     .waitFor()
   await page.getByRole('link', { name: 'Cluster' }).click()
-  await page.getByText(/was the master|is not known/).waitFor()
+  await page.getByText(/was the master at|The master at .* is unknown/).waitFor()
   expect(page.url()).toMatch(/\/cluster\?around=20\d\d-/)
   expect(await page.title()).toMatch(/^Cluster/)
-  expect(wrong).toEqual([])
+  expect(errors).toEqual([])
 })
 
-it('says on each page that netqd does not answer, and where else that page is', async () => {
+it('shows on every page that netqd is down, with links to the other servers', async () => {
   const [server, other] = consoles.cluster.servers as [LabServer, LabServer]
-  const { page } = await consoles.visitor(server)
+  const { page } = await consoles.openLoggedIn(server)
   await expect.poll(() => page.evaluate('localStorage.length')).toBe(1)
   await server.services.kill('netqd')
   onTestFinished(() => server.services.start('netqd'))
   for (const path of ['/network/bgp', '/validation', '/events']) {
     await page.goto(path)
     await page.getByText(/netqd/).waitFor()
-    const link = page.getByRole('link', { name: `This page on ${other.address}` })
-    expect(await link.getAttribute('href')).toBe(consoleOf(other) + path)
+    const link = page.getByRole('link', { name: `Open this page on ${other.address}` })
+    expect(await link.getAttribute('href')).toBe(toConsoleUrl(other) + path)
   }
 })
 
-it('shows who is the master, also while it is lost, and says so where nobody answers', async () => {
+it('shows the master through a failover, and marks the status stale when the server stops responding', async () => {
   const master = await consoles.cluster.master()
   const [watched, third] = consoles.cluster.servers.filter((server) => server !== master) as [
     LabServer,
     LabServer,
   ]
-  const { page, wrong } = await consoles.visitor(watched)
-  const [{ page: ofThird }, { page: ofLost }] = [
-    await consoles.visitor(third),
-    await consoles.visitor(master),
+  const { page, errors } = await consoles.openLoggedIn(watched)
+  const [{ page: thirdPage }, { page: failedPage }] = [
+    await consoles.openLoggedIn(third),
+    await consoles.openLoggedIn(master),
   ]
-  const lines = (...of: (readonly [LabServer, string])[]) =>
-    of.map(([{ address }, said]) => `${address} ${said}`).sort()
-  for (const one of [page, ofThird, ofLost])
-    await until('all are in order', async () => {
-      expect(await serversOn(one)).toEqual(
+  const lines = (...entries: (readonly [LabServer, string])[]) =>
+    entries.map(([{ address }, body]) => `${address} ${body}`).sort()
+  for (const current of [page, thirdPage, failedPage])
+    await until('all servers are healthy', async () => {
+      expect(await readServerCards(current)).toEqual(
         lines([master, 'master ok'], [watched, 'replica ok'], [third, 'replica ok']),
       )
       return true
     })
-  await page.getByText(/^\d+\.\d batches a second$/).waitFor()
-  await page.getByText('3 of 3 agree, 2 have to').waitFor()
+  await page.getByText(/^\d+\.\d batches\/s$/).waitFor()
+  await page.getByText('3/3 (2 required)').waitFor()
 
-  // `npm run bench -- console killed` says how long it takes.
+  // `npm run bench -- console killed` measures how long this takes.
   await master.kill()
-  for (const one of [page, ofThird])
+  for (const current of [page, thirdPage])
     await until('one of the others is the master', async () => {
-      const seen = await serversOn(one)
+      const seen = await readServerCards(current)
       expect(seen.filter((line) => / master /.test(line))).toEqual([
         expect.not.stringContaining(`${master.address} `),
       ])
       expect(seen.find((line) => line.startsWith(`${master.address} `))).toMatch(/ replica unreachable/)
       return true
     })
-  await until('nobody is the master where nobody answers', async () => {
-    expect((await serversOn(ofLost)).join()).not.toMatch(/\d master/)
+  await until('the page of the failed server shows no current master', async () => {
+    expect((await readServerCards(failedPage)).join()).not.toMatch(/\d master/)
     return true
   })
-  await ofLost.getByText(`${master.address}:${CONSOLE_PORT} does not answer.`).waitFor()
+  await failedPage.getByText(`${master.address}:${CONSOLE_PORT} is not responding.`).waitFor()
   await page.locator('.changes li').first().getByText('failover: the master was lost').waitFor()
-  await page.getByText('2 of 3 agree, 2 have to').waitFor()
+  await page.getByText('2/3 (2 required)').waitFor()
 
   await watched.services.kill('cts-auth')
-  await page.getByText(/^Not known for /).waitFor()
-  await page.getByText('cts-auth does not run on this server: ask another.').waitFor()
+  await page.getByText(/^Status unknown for /).waitFor()
+  await page.getByText('cts-auth is not running on this server; try another server.').waitFor()
   await watched.services.kill('netq-gui')
-  await page.getByText(`${watched.address}:${CONSOLE_PORT} does not answer.`).waitFor()
-  expect((await serversOn(page)).join()).toMatch(/was master/)
-  expect((await serversOn(page)).join()).not.toMatch(/\d master/)
+  await page.getByText(`${watched.address}:${CONSOLE_PORT} is not responding.`).waitFor()
+  expect((await readServerCards(page)).join()).toMatch(/was master/)
+  expect((await readServerCards(page)).join()).not.toMatch(/\d master/)
   expect(await page.getByRole('link', { name: third.address }).getAttribute('href')).toBe(
-    `${consoleOf(third)}/cluster`,
+    `${toConsoleUrl(third)}/cluster`,
   )
   for (const name of ['cts-auth', 'netq-gui'] as const) await watched.services.start(name)
   await page.getByText('live', { exact: true }).waitFor()
-  expect(wrong).toEqual([])
+  expect(errors).toEqual([])
 })

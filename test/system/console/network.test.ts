@@ -5,40 +5,40 @@ import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vit
 import { openBrowser, openPage } from '../../../lab/util/browser.ts'
 import { entryToPoints } from '../../../src/stats/influx/line-protocol.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
-import { hasBrowser, needsBrowser, obstaclesOn } from '../../support/browser.ts'
+import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
 import { needsInflux, TestInflux } from '../../support/influx.ts'
 import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
-import { BEGIN, MadeUpConsole, MadeUpFabric, twoWays } from './made-up.ts'
+import { BEGIN, buildEcmpNetwork, SyntheticConsole, SyntheticFabric } from './synthetic-console.ts'
 
 const MINUTE = 60 * SECOND
 const MARKUP = '<img src=x onerror=document.title="owned">'
 
-let console_: MadeUpConsole
-let fabric: MadeUpFabric
+let synthetic: SyntheticConsole
+let fabric: SyntheticFabric
 let browser: Browser
 
 beforeEach(needsBrowser)
 beforeAll(async () => {
   if (!hasBrowser) return
-  console_ = new MadeUpConsole()
-  fabric = new MadeUpFabric(console_.past, { spines: 2, leaves: 4, servers: 4, exits: 1 })
-  console_.past.add(BEGIN + MINUTE, 'exit01', {
+  synthetic = new SyntheticConsole()
+  fabric = new SyntheticFabric(synthetic.fixture, { spines: 2, leaves: 4, servers: 4, exits: 1 })
+  synthetic.fixture.add(BEGIN + MINUTE, 'exit01', {
     lldp: { interface: 'swp1', peerHostname: MARKUP, peerInterface: MARKUP },
   })
   fabric.cut(NOW - 3 * HOUR, 'server02', 'eth1')
   fabric.cut(NOW - 20 * MINUTE, 'leaf01', 'swp51')
   fabric.silence(NOW - 10 * MINUTE, 'server04')
-  await console_.start()
-  browser = await openBrowser(join(console_.folder, 'browser'))
+  await synthetic.start()
+  browser = await openBrowser(join(synthetic.directory, 'browser'))
 })
 afterAll(async () => {
   await browser?.close()
-  console_?.close()
+  synthetic?.close()
 })
 
-/** Somebody who looks at this page at the moment that is now there; in the end nothing was wrong in it. */
-async function look(path: string): Promise<Page> {
-  const { page, errors } = await openPage(browser, console_.address)
+/** Opens a page with the clock fixed at NOW, and asserts at the end of the test that it logged no errors. */
+async function visit(path: string): Promise<Page> {
+  const { page, errors } = await openPage(browser, synthetic.address)
   onTestFinished(async () => {
     expect(errors).toEqual([])
     await page.context().close()
@@ -48,75 +48,75 @@ async function look(path: string): Promise<Page> {
   return page
 }
 
-const cellsOf = (page: Page, table: string) =>
+const readCells = (page: Page, table: string) =>
   page.getByRole('region', { name: table }).getByRole('cell').allTextContents()
 const links = (page: Page) =>
   page.getByRole('list', { name: 'Links' }).getByRole('listitem').allTextContents()
 
-it('shows who is wired to whom, what is broken between them, and of whom nothing is known', async () => {
-  const page = await look('/topology')
+it('shows the topology, its failed links and its unresponsive agents', async () => {
+  const page = await visit('/topology')
   const nodes = page.getByRole('list', { name: 'Nodes' })
-  await nodes.getByRole('link', { name: 'server04 silent' }).waitFor()
+  await nodes.getByRole('link', { name: 'server04 unresponsive' }).waitFor()
   expect(await nodes.getByRole('link').count()).toBe(12)
   expect(await nodes.getByRole('link', { name: `${MARKUP} no agent` }).count()).toBe(1)
   expect(await links(page)).toEqual(['19 up', '2 down'])
-  expect(await cellsOf(page, 'What is wrong')).toEqual([
+  expect(await readCells(page, 'Link problems')).toEqual([
     ...['down', 'spine01', 'swp1', 'leaf01', 'swp51', '20m:0s ago', 'spine01 swp1 is down'],
     ...['down', 'server02', 'eth1', 'leaf01', 'swp2', '3h:0m:0s ago', 'server02 eth1 is down'],
   ])
-  expect(await obstaclesOn(page)).toEqual([])
+  expect(await findA11yViolations(page)).toEqual([])
 
   await page.getByRole('searchbox').fill('spine')
   await expect.poll(() => nodes.getByRole('link').count()).toBe(7)
   await nodes.getByRole('link', { name: 'leaf02' }).click()
   await expect.poll(() => nodes.getByRole('link').count()).toBe(6)
   expect(page.url()).toMatch(/\/topology\?find=leaf02$/)
-  expect(await obstaclesOn(page)).toEqual([])
+  expect(await findA11yViolations(page)).toEqual([])
 })
 
-it('draws switches to which no server is wired', async () => {
-  const page = await look('/topology?find=spine')
+it('draws switches that have no servers', async () => {
+  const page = await visit('/topology?find=spine')
   await expect.poll(() => page.getByRole('list', { name: 'Nodes' }).getByRole('link').count()).toBe(7)
 })
 
-it('says so where a page has a fault, and shows the others', async () => {
-  const { page } = await openPage(browser, console_.address)
+it('contains a rendering error to the page that threw it', async () => {
+  const { page } = await openPage(browser, synthetic.address)
   onTestFinished(() => page.context().close())
   await page.addInitScript('delete window.ResizeObserver')
   await page.goto('/topology')
-  await page.getByText('This page has a fault (ReferenceError').waitFor()
+  await page.getByText('This page failed to render (ReferenceError').waitFor()
   await page.getByRole('link', { name: 'Compare' }).click()
-  await page.getByRole('heading', { name: 'Compare two moments' }).waitFor()
+  await page.getByRole('heading', { name: 'Compare two points in time' }).waitFor()
 })
 
-it('shows the topology of another moment', async () => {
-  const page = await look('/topology?around=30m')
+it('shows the topology at an earlier time', async () => {
+  const page = await visit('/topology?around=30m')
   await page.getByText('PAST: this is how it was on 2026-11-23T14:30:00Z, as ts01 has it.').waitFor()
   expect(await links(page)).toEqual(['20 up', '1 down'])
-  expect(await page.getByText('silent').count()).toBe(0)
+  expect(await page.getByText('unresponsive').count()).toBe(0)
 })
 
-it('draws where the network is not as the blueprint has it', async () => {
+it('draws links that differ from the blueprint', async () => {
   const cable = ['leaf02', 'swp51', 'spine02', 'swp7'] as const
-  console_.said = { blueprint: async () => [cable] }
-  const page = await look('/topology?find=leaf02')
-  await expect.poll(() => links(page)).toContain('1 not as planned')
-  const rows = await cellsOf(page, 'Links')
-  expect(rows.slice(0, 5)).toEqual(['not as planned', ...cable])
-  expect(rows[6]).toBe('by the blueprint; it leads to spine01 swp2')
-  console_.said = {}
+  synthetic.extraSources = { blueprint: async () => [cable] }
+  const page = await visit('/topology?find=leaf02')
+  await expect.poll(() => links(page)).toContain('1 blueprint mismatch')
+  const rows = await readCells(page, 'Links')
+  expect(rows.slice(0, 5)).toEqual(['blueprint mismatch', ...cable])
+  expect(rows[6]).toBe('expected by the blueprint; it leads to spine01 swp2')
+  synthetic.extraSources = {}
 })
 
-it('traces packets there and back, and says where they are lost', async () => {
-  console_.traced = twoWays().reader()
-  const page = await look('/trace')
-  await page.getByLabel('From').fill('server01')
-  await page.getByLabel('To an address').fill('10.1.2.101')
+it('traces the forward and return paths, and shows where packets are dropped', async () => {
+  synthetic.traceNetwork = buildEcmpNetwork().reader()
+  const page = await visit('/trace')
+  await page.getByLabel('Source').fill('server01')
+  await page.getByLabel('Destination').fill('10.1.2.101')
   await page.getByRole('button', { name: 'Trace' }).click()
-  const nodes = page.getByRole('list', { name: 'There: nodes' }).getByRole('link')
+  const nodes = page.getByRole('list', { name: 'Forward path: nodes' }).getByRole('link')
   await expect.poll(() => nodes.allTextContents()).toHaveLength(6)
-  const ways = page.getByRole('list', { name: 'There: ways' }).getByRole('listitem')
-  expect(await ways.allTextContents()).toEqual([
+  const paths = page.getByRole('list', { name: 'Forward path: hops' }).getByRole('listitem')
+  expect(await paths.allTextContents()).toEqual([
     expect.stringMatching(/^dropped.*spine02.*no route/),
     expect.stringMatching(/^delivered.*spine01.*server02/),
   ])
@@ -124,58 +124,58 @@ it('traces packets there and back, and says where they are lost', async () => {
   expect(new URL(page.url()).searchParams.get('to')).toBe('10.1.2.101')
 })
 
-it('shows the columns that are chosen, also in the CSV, and leads to another time by a slider', async () => {
-  const page = await look('/network/bgp?find=spine01')
+it('applies the column selection to the table and the CSV, and changes the time with the slider', async () => {
+  const page = await visit('/network/bgp?find=spine01')
   await page.getByText('Columns', { exact: true }).first().click()
   const columns = page.getByRole('group', { name: 'Columns' })
   for (const column of ['vrf', 'asn', 'peer asn', 'reason', 'neighbor', 'last changed'])
     await columns.getByLabel(column, { exact: true }).uncheck()
-  const heads = () => page.getByRole('columnheader').allTextContents()
-  await expect.poll(heads).toEqual(['hostname', 'state', 'peer name', 'peer hostname'])
+  const headers = () => page.getByRole('columnheader').allTextContents()
+  await expect.poll(headers).toEqual(['hostname', 'state', 'peer name', 'peer hostname'])
   expect(page.url()).toMatch(/columns=hostname%2Cstate%2CpeerName%2CpeerHostname/)
   const download = page.waitForEvent('download')
   await page.getByRole('button', { name: 'CSV' }).click()
   expect(await text(await (await download).createReadStream())).toMatch(
     /^"hostname","state","peerName","peerHostname"\r\n/,
   )
-  const slider = page.getByLabel('How long ago')
+  const slider = page.getByLabel('Time offset')
   await slider.focus()
   await slider.press('ArrowLeft')
   await page.getByText('PAST: this is how it was on 2026-11-23T14:55:00Z, as ts01 has it.').waitFor()
   expect(page.url()).toContain('around=2026-11-23T14%3A55%3A00Z')
 })
 
-it('has a page of each node, to which its name leads everywhere', async () => {
-  const page = await look('/network/bgp?find=leaf01')
+it('links each hostname to its node page', async () => {
+  const page = await visit('/network/bgp?find=leaf01')
   await page.getByRole('link', { name: 'leaf01' }).first().click()
   await page.getByRole('heading', { name: 'leaf01' }).waitFor()
   await page.getByText('SN2410').waitFor()
   await page.getByRole('link', { name: 'bgp: 1 failed' }).waitFor()
-  expect((await cellsOf(page, 'Links')).slice(0, 4)).toEqual(['down', 'swp51', 'spine01', 'swp1'])
+  expect((await readCells(page, 'Links')).slice(0, 4)).toEqual(['down', 'swp51', 'spine01', 'swp1'])
   await page.getByRole('cell', { name: 'Interface down', exact: true }).waitFor()
   await page.getByRole('cell', { name: /^LINK: leaf01 swp51: state changed from up to down/ }).waitFor()
   await page.getByRole('cell', { name: 'state: up -> down' }).first().waitFor()
-  expect(await obstaclesOn(page)).toEqual([])
+  expect(await findA11yViolations(page)).toEqual([])
 
   await page.goto(`/node?hostname=${encodeURIComponent(MARKUP)}`)
-  await page.getByText(`${MARKUP} has no agent: this is what its neighbours tell of it.`).waitFor()
+  await page.getByText(`${MARKUP} has no agent. Showing data reported by its neighbors.`).waitFor()
   await page.getByRole('link', { name: 'exit01' }).waitFor()
 })
 
-it('calls no node well of which something is not known', async () => {
-  // Its neighbour server04 is silent.
-  const page = await look('/node?hostname=leaf04')
-  await page.getByText(/^Not all is known of: .*mtu/).waitFor()
-  expect(await page.getByText('None fails here').count()).toBe(0)
+it('does not show a node as healthy while some results are unknown', async () => {
+  // Its neighbor server04 is unresponsive.
+  const page = await visit('/node?hostname=leaf04')
+  await page.getByText(/^Incomplete results: .*mtu/).waitFor()
+  expect(await page.getByText('No failed checks').count()).toBe(0)
 })
 
-it('has the events on a line of time, and each leads to the network as it was then', async () => {
-  const page = await look('/events')
+it('shows events on a timeline, and links each to the topology at that time', async () => {
+  const page = await visit('/events')
   const events = page.getByRole('list', { name: 'Events' }).getByRole('listitem')
   const first = 'BGP: spine01 swp1: session state changed from established to failed: Interface down'
   await events.filter({ hasText: first }).waitFor()
   expect(await events.count()).toBe(6)
-  expect(await obstaclesOn(page)).toEqual([])
+  expect(await findA11yViolations(page)).toEqual([])
   await page.getByRole('searchbox').fill('server02')
   await expect.poll(() => events.count()).toBe(1)
   await events.getByRole('link', { name: '11-23 12:00:00' }).click()
@@ -185,11 +185,11 @@ it('has the events on a line of time, and each leads to the network as it was th
   await page.getByText('this is what changed between 2026-11-23T06:00:00Z and 2026-11-23T12:00:00Z').waitFor()
 })
 
-it('compares two moments, at an address that means the same to whoever opens it later', async () => {
-  const page = await look('/compare')
-  const differences = () => cellsOf(page, 'Differences')
+it('compares two times, with absolute times in the URL', async () => {
+  const page = await visit('/compare')
+  const differences = () => readCells(page, 'Differences')
   await page.getByRole('link', { name: 'bgp ~ 2' }).waitFor()
-  await page.getByLabel('Earlier').fill('6h')
+  await page.getByLabel('From').fill('6h')
   await page.getByRole('button', { name: 'Compare' }).click()
   await page.getByRole('link', { name: 'lldp − 4' }).click()
   await expect.poll(async () => (await differences()).length).toBe(4 * 5)
@@ -197,17 +197,17 @@ it('compares two moments, at an address that means the same to whoever opens it 
   expect(Object.fromEntries(new URL(page.url()).searchParams)).toEqual({
     ...{ from: '2026-11-23T09:00:00Z', to: '2026-11-23T15:00:00Z', table: 'lldp' },
   })
-  expect(await obstaclesOn(page)).toEqual([])
+  expect(await findA11yViolations(page)).toEqual([])
 })
 
-it('does not call two moments the same while a host was silent', async () => {
-  const page = await look('/compare?from=5m&to=now')
-  await page.getByText('Nothing is different, as far as is known.').waitFor()
+it('qualifies "no differences" if a host was unresponsive', async () => {
+  const page = await visit('/compare?from=5m&to=now')
+  await page.getByText('No differences in the available history, which is incomplete.').waitFor()
   await page.goto('/compare?from=5m&to=now&hostname=leaf02')
-  await page.getByText('Nothing is different.').waitFor()
+  await page.getByText('No differences.').waitFor()
 })
 
-it('draws what an interface counted, where the statistics are on', async () => {
+it('charts interface traffic if statistics are enabled', async () => {
   needsInflux()
   const influx = new TestInflux()
   onTestFinished(() => influx.remove())
@@ -222,30 +222,30 @@ it('draws what an interface counted, where the statistics are on', async () => {
     lines: lines(i),
   })
   await statistics.write(Array.from({ length: 241 }, (_, i) => entryToPoints(sample(i))).flat())
-  console_.said = { statistics }
-  const page = await look('/node?hostname=leaf01')
-  await page.getByText('received, at most 8.0 Mbit/s').waitFor()
+  synthetic.extraSources = { statistics }
+  const page = await visit('/node?hostname=leaf01')
+  await page.getByText('received, peak 8.0 Mbit/s').waitFor()
   await page.getByText('rx_drop 240').waitFor()
   await page.getByLabel('Interface').selectOption('swp52')
-  await page.getByText('No errors, no drops').waitFor()
-  expect(await obstaclesOn(page)).toEqual([])
+  await page.getByText('No errors or drops').waitFor()
+  expect(await findA11yViolations(page)).toEqual([])
 })
 
-it('says how old an answer is, and asks again when it is told to, also for the same', async () => {
-  const { page } = await openPage(browser, console_.address)
+it('shows the age of the data, and refetches on Refresh or on an unchanged search', async () => {
+  const { page } = await openPage(browser, synthetic.address)
   onTestFinished(() => page.context().close())
   await page.clock.install({ time: NOW })
   await page.goto('/network/bgp?sort=state')
   const failed = page.getByRole('cell', { name: 'failed' })
   await expect.poll(() => failed.count()).toBe(2)
-  // What is wrong comes first.
-  expect((await cellsOf(page, 'bgp')).slice(1, 2)).toEqual(['failed'])
+  // Failures sort first.
+  expect((await readCells(page, 'bgp')).slice(1, 2)).toEqual(['failed'])
 
   fabric.cut(NOW - 2 * SECOND, 'leaf02', 'swp51')
   await page.clock.runFor(20_000)
-  await page.getByRole('button', { name: /^As of .* ago: ask again$/ }).click()
+  await page.getByRole('button', { name: /^Updated .* ago: Refresh$/ }).click()
   await expect.poll(() => failed.count()).toBe(4)
   fabric.cut(NOW - 2 * SECOND, 'leaf03', 'swp51')
-  await page.getByRole('button', { name: 'Ask', exact: true }).click()
+  await page.getByRole('button', { name: 'Search', exact: true }).click()
   await expect.poll(() => failed.count()).toBe(6)
 })

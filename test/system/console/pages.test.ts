@@ -3,59 +3,59 @@ import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { openBrowser, openPage } from '../../../lab/util/browser.ts'
 import { withBuiltinValidations } from '../../../src/model/settings/validation.ts'
-import { hasBrowser, needsBrowser, obstaclesOn } from '../../support/browser.ts'
+import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
 import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
-import { MadeUpConsole, MadeUpFabric, twoWays } from './made-up.ts'
+import { buildEcmpNetwork, SyntheticConsole, SyntheticFabric } from './synthetic-console.ts'
 
 const { NETQ_PICTURES } = process.env
-/** Where the pictures of the documents are to be written, such as docs/console; undefined: nowhere. */
-const PICTURES = NETQ_PICTURES && resolve(import.meta.dirname, '../../..', NETQ_PICTURES)
+/** Directory for the documentation screenshots, such as docs/console. None are taken if it is unset. */
+const SCREENSHOT_DIR = NETQ_PICTURES && resolve(import.meta.dirname, '../../..', NETQ_PICTURES)
 
 const PAGES = {
   cluster: ['/cluster', 'failover: the master was lost'],
   topology: ['/topology', 'spine01 swp1 is down'],
   node: ['/node?hostname=leaf01', 'Interface down'],
   network: ['/network/bgp?sort=state', 'leaf01'],
-  validation: ['/validation', '72 judged, 2 failed'],
-  check: ['/validation/bgp', 'What failed'],
+  validation: ['/validation', '72 checked, 2 failed'],
+  check: ['/validation/bgp', 'Failures'],
   events: ['/events', 'session state changed'],
   compare: ['/compare?from=6h&to=now', 'removed'],
   trace: ['/trace?from=server01&to=10.1.2.101', 'leaf01'],
   terminal: ['/terminal', 'netq'],
 } as const
-const LOOKS = [
+const VIEWPORTS = [
   { name: '', width: 1280, height: 900, colorScheme: 'light' },
   { name: '-phone', width: 390, height: 844, colorScheme: 'dark' },
 ] as const
 
-let console_: MadeUpConsole
+let synthetic: SyntheticConsole
 let browser: Browser
 
 beforeEach(needsBrowser)
 beforeAll(async () => {
   if (!hasBrowser) return
-  console_ = new MadeUpConsole()
-  const fabric = new MadeUpFabric(console_.past, { spines: 4, leaves: 8, servers: 16, exits: 0 })
+  synthetic = new SyntheticConsole()
+  const fabric = new SyntheticFabric(synthetic.fixture, { spines: 4, leaves: 8, servers: 16, exits: 0 })
   fabric.cut(NOW - 3 * HOUR, 'server02', 'eth1')
   fabric.cut(NOW - 20 * 60 * SECOND, 'leaf01', 'swp51')
   fabric.silence(NOW - 10 * 60 * SECOND, 'server04')
   for (let hour = 24; hour > 0; hour--)
     for (const { name } of withBuiltinValidations([]).filter(({ name }) => name !== 'upkeep'))
-      console_.past.observe(NOW - hour * HOUR, 'cluster', 'cluster', `validation ${name}`, {
+      synthetic.fixture.observe(NOW - hour * HOUR, 'cluster', 'cluster', `validation ${name}`, {
         ...{ check: name, every: HOUR, at: NOW - hour * HOUR, judged: 72, failed: 0, unknown: 0 },
         verdict: name === 'bgp' && [9, 8, 1].includes(hour) ? 'failed' : 'passed',
       })
-  console_.traced = twoWays().reader()
-  await console_.start()
-  browser = await openBrowser(join(console_.folder, 'browser'))
+  synthetic.traceNetwork = buildEcmpNetwork().reader()
+  await synthetic.start()
+  browser = await openBrowser(join(synthetic.directory, 'browser'))
 })
 afterAll(async () => {
   await browser?.close()
-  console_?.close()
+  synthetic?.close()
 })
 
-it('says on each page of the network that no agent has reported yet', async () => {
-  const empty = new MadeUpConsole()
+it('every network page warns when no agent has reported yet', async () => {
+  const empty = new SyntheticConsole()
   await empty.start()
   onTestFinished(() => empty.close())
   const { page, errors } = await openPage(browser, empty.address)
@@ -69,24 +69,25 @@ it('says on each page of the network that no agent has reported yet', async () =
 })
 
 it.for(Object.entries(PAGES).map(([name, page], i) => [name, ...page, i % 2 === 1] as const))(
-  '%s is for everybody, at a desk and on a phone',
+  'the %s page is accessible, on a desktop and on a phone',
   async ([name, path, text, isOdd]) => {
-    const { page, errors } = await openPage(browser, console_.address)
+    const { page, errors } = await openPage(browser, synthetic.address)
     await page.clock.setFixedTime(NOW)
-    for (const { name: look, width, height, colorScheme } of LOOKS) {
+    for (const { name: suffix, width, height, colorScheme } of VIEWPORTS) {
       await page.setViewportSize({ width, height })
-      // All pages have the same colours: each second one is seen in the other ones.
+      // All pages share one palette, so alternate pages cover the other color scheme.
       const other = colorScheme === 'light' ? 'dark' : 'light'
-      await page.emulateMedia({ colorScheme: isOdd && !PICTURES ? other : colorScheme })
+      await page.emulateMedia({ colorScheme: isOdd && !SCREENSHOT_DIR ? other : colorScheme })
       await page.goto(path)
       const shown = page.getByRole('main').getByText(text).locator('visible=true').first()
       await shown.waitFor()
-      expect(await obstaclesOn(page), look).toEqual([])
-      expect(await shown.isVisible(), 'it stays').toBe(true)
-      expect(await page.getByText(/^17\d{8}/).count(), 'times in seconds since 1970').toBe(0)
-      const beyond = 'document.documentElement.scrollWidth - document.documentElement.clientWidth'
-      expect(await page.evaluate(beyond), 'scrolls to the side').toBe(0)
-      if (PICTURES) await page.screenshot({ path: join(PICTURES, `${name}${look}.png`), fullPage: true })
+      expect(await findA11yViolations(page), suffix).toEqual([])
+      expect(await shown.isVisible(), 'the content stays visible').toBe(true)
+      expect(await page.getByText(/^17\d{8}/).count(), 'raw epoch timestamps').toBe(0)
+      const overflow = 'document.documentElement.scrollWidth - document.documentElement.clientWidth'
+      expect(await page.evaluate(overflow), 'horizontal overflow').toBe(0)
+      if (SCREENSHOT_DIR)
+        await page.screenshot({ path: join(SCREENSHOT_DIR, `${name}${suffix}.png`), fullPage: true })
     }
     expect(errors).toEqual([])
     await page.context().close()

@@ -92,8 +92,8 @@ beforeAll(async () => {
 }, 600_000)
 
 beforeEach(() => {
-  const why = findNetworkBlocker()
-  if (why) skip(why)
+  const blocker = findNetworkBlocker()
+  if (blocker) skip(blocker)
 })
 
 afterAll(() => removeFolder(directory))
@@ -115,7 +115,7 @@ function createUserDirectory(name: string): string {
 
 const runToEnd = (argv: readonly string[]) => spawnCommand(argv, process.env).done
 
-test('the tarball holds the programs and their licences, and depends on what they load', () => {
+test('the tarball contains the programs and their licenses, and depends on the packages that they load', () => {
   const programs = readdirSync(join(checkout, 'src/cmd')).map((file) =>
     file === 'netq.ts' ? 'dist/netq.cjs' : `dist/${file.replace(/\.ts$/, '.js')}`,
   )
@@ -132,9 +132,9 @@ test('the tarball holds the programs and their licences, and depends on what the
   expect(Object.keys(JSON.parse(read('package.json')).dependencies).sort()).toEqual([...loaded].sort())
 
   expect(packedFiles).toContain('dist/licences.txt')
-  const licences = read('dist/licences.txt')
+  const licenses = read('dist/licences.txt')
   for (const path of new Set([...bundles.flatMap(({ bundled }) => bundled), 'node_modules/preact']))
-    expect(licences).toMatch(new RegExp(`^${path.split('node_modules/').at(-1)} \\d`, 'm'))
+    expect(licenses).toMatch(new RegExp(`^${path.split('node_modules/').at(-1)} \\d`, 'm'))
 })
 
 test.each([
@@ -155,7 +155,7 @@ test.each([
 test('a second terminal finds the demo with the commands that it prints', async () => {
   const variables = { XDG_STATE_HOME: createUserDirectory('c') }
   const before = await runToEnd(asNewUser(variables, fromGit, 'show', 'agents'))
-  const [, start] = /start a demo here: (.*)/.exec(before.err)
+  const [, start] = /start a local demo: (.*)/.exec(before.err)
   const [command, ...args] = [...IN_OWN_NETWORK, ...asNewUser(variables, 'sh', '-c', `exec ${start} 2>&1`)]
   const demo = spawn(command, args, { stdio: ['ignore', 'pipe', 'ignore'] })
   const closed = once(demo, 'close')
@@ -188,7 +188,7 @@ test('a second terminal finds the demo with the commands that it prints', async 
 test('hints name the plain command if it is on the PATH', async () => {
   const variables = { XDG_STATE_HOME: createUserDirectory('d'), PATH: `${directory}/prefix/bin:/usr/bin` }
   const { err } = await runToEnd(asNewUser(variables, 'netq', 'show', 'agents'))
-  expect(err).toMatch(/start a demo here: netq demo\n$/)
+  expect(err).toMatch(/start a local demo: netq demo\n$/)
 })
 
 test('a state directory of another user is neither used nor trusted', async () => {
@@ -202,7 +202,7 @@ test('a state directory of another user is neither used nor trusted', async () =
     err: expect.stringContaining(`demo: ${planted} belongs to another user. Nothing was started.`),
   })
   const { err } = await runToEnd(asNewUser(variables, fromTarball, 'show', 'agents'))
-  expect(err).toContain('netqd on this server does not answer')
+  expect(err).toContain('netqd on this server is not responding')
 })
 
 test('without Redis, the demo says how to install it', async () => {

@@ -4,26 +4,26 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { buildCommands, buildEmbeddedCommands } from '../../../src/cli/commands/index.ts'
 import { type CliCommand, getGrammar } from '../../../src/cli/core/command.ts'
-import { runAfar } from '../../../src/cli/embedded.ts'
+import { runEmbeddedCli } from '../../../src/cli/embedded.ts'
 import { tables } from '../../../src/tables/index.ts'
 
 let root: string
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'afar-'))
+  root = mkdtempSync(join(tmpdir(), 'embedded-'))
 })
 afterEach(() => rmSync(root, { recursive: true, force: true }))
 
 async function typed(...words: string[]): Promise<{ said: string; exit: number }> {
-  let said = ''
-  const take = async (text: string | Uint8Array) => {
-    said += Buffer.from(text).toString()
+  let output = ''
+  const collect = async (text: string | Uint8Array) => {
+    output += Buffer.from(text).toString()
   }
-  const exit = await runAfar(
+  const exit = await runEmbeddedCli(
     words,
     { root, session: 's' },
-    { out: take, err: take, confirm: async () => undefined },
+    { out: collect, err: collect, confirm: async () => undefined },
   )
-  return { said, exit }
+  return { said: output, exit }
 }
 
 it.each([
@@ -35,29 +35,29 @@ it.each([
   ['config', 'ts', 'add', 'blueprint', '/etc/passwd'],
   ['show', 'agents', '--watch'],
   ['--on', 'ts01', 'show', 'agents'],
-])('who types in the console does nothing with the machine of the server: %s', async (...words) => {
-  const { said, exit } = await typed(...words)
-  expect(said).toMatch(/^netq: /)
+])('the console rejects commands that act on the local machine: %s', async (...words) => {
+  const { said: output, exit } = await typed(...words)
+  expect(output).toMatch(/^netq: /)
   expect(exit).toBe(3)
 })
 
-it('has the help of what can be typed there, and of nothing else', async () => {
-  const { said, exit } = await typed('help', 'list')
+it('the help lists only the commands available in the console', async () => {
+  const { said: output, exit } = await typed('help', 'list')
   expect(exit).toBe(0)
-  expect(said).toContain('netq config ts step-down')
-  expect(said).not.toContain('netq config add server')
+  expect(output).toContain('netq config ts step-down')
+  expect(output).not.toContain('netq config add server')
 })
 
-it('reads no file of the server for who types in the console', () => {
+it('no console command reads a file on the server', () => {
   const file = join(root, 'secret')
-  writeFileSync(file, 'of the server alone')
+  writeFileSync(file, 'server-only secret')
   const reads = (command: CliCommand) => {
     if (!('request' in command)) return false
     const args = Object.fromEntries(getGrammar(command).values.map((name) => [name, file]))
     try {
-      return JSON.stringify(command.request(args)).includes('of the server alone')
+      return JSON.stringify(command.request(args)).includes('server-only secret')
     } catch {
-      // A path is no value of this one.
+      // This command does not accept a path as a value.
       return false
     }
   }

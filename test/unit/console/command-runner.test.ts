@@ -3,23 +3,23 @@ import { Readable, Writable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { ConsoleCommandRunner } from '../../../src/console/command-runner.ts'
 
-test('an account that reads no answers has four commands at once, and the others have theirs', async () => {
+test('a user who reads no output is limited to four commands, without blocking other users', async () => {
   const commands = new ConsoleCommandRunner()
-  let begun = 0
-  /** A line whose answer nobody reads, or one that is read. */
-  const typed = (user: string, isRead: boolean) => {
-    const call = Readable.from([Buffer.from('{"words":["--version"]}')]) as unknown as IncomingMessage
+  let started = 0
+  /** Starts a command whose output is either consumed or left unread. */
+  const startCommand = (user: string, isRead: boolean) => {
+    const request = Readable.from([Buffer.from('{"words":["--version"]}')]) as unknown as IncomingMessage
     const response = new Writable({
-      write(_piece, _encoding, done) {
-        begun += 1
+      write(_chunk, _encoding, done) {
+        started += 1
         if (isRead) done()
       },
     })
-    const answer = Object.assign(response, { writeHead: () => response }) as unknown as ServerResponse
-    return commands.run({ root: '/nowhere', session: '' }, user, call, answer)
+    const serverResponse = Object.assign(response, { writeHead: () => response }) as unknown as ServerResponse
+    return commands.run({ root: '/nowhere', session: '' }, user, request, serverResponse)
   }
-  for (let i = 0; i < 4; i++) void typed('bob', false)
-  await expect.poll(() => begun).toBe(4)
-  expect(await typed('bob', true)).toBe('Too many commands of yours are carried out: wait for one of them.')
-  expect(await typed('alice', true)).toBeUndefined()
+  for (let i = 0; i < 4; i++) void startCommand('bob', false)
+  await expect.poll(() => started).toBe(4)
+  expect(await startCommand('bob', true)).toBe('You have too many commands running. Wait for one to finish.')
+  expect(await startCommand('alice', true)).toBeUndefined()
 })

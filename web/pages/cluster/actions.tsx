@@ -5,14 +5,14 @@ import { useSession } from '../../lib/api.ts'
 
 const CONFIG_TS = ['config', 'ts'] as const
 
-/** What can be done on the card of a server: a replica can become the master, and who is lost be replaced. */
+/** Lists the actions on a server's card: replace a failed server, promote a replica, or step down. */
 export function listServerActions(
   { server, role, redis }: ConsoleServer,
   { self, formed, servers }: ConsoleCluster,
 ): AdminAction[] {
   if (!formed) return []
   const peers = servers.filter((peer) => peer.server !== server)
-  // A new server cannot be the first of them: the first is the master.
+  // The first address is the master, so the new server must not come first.
   const masterFirst = peers.toSorted((a, b) => Number(b.role === 'master') - Number(a.role === 'master'))
   const toAddresses = (list: readonly ConsoleServer[]) => list.map((peer) => peer.server)
   if (redis !== true)
@@ -34,7 +34,7 @@ export function listServerActions(
         preview: 'dry-run',
       },
     ]
-  // A server hands over from itself only.
+  // A master can step down only through its own console.
   if (server !== self) return []
   return [
     {
@@ -89,7 +89,7 @@ const COMMON_GROUPS: readonly ActionGroup[] = [
         description: 'Assigns the requested hostname to the pending agent of a new or reinstalled node.',
         fields: {
           host: { label: 'Host', completeAfter: [...CONFIG_TS, 'accept', 'agent'] },
-          // Or whoever asks between the plan and the yes would be let in unseen.
+          // Required: otherwise another agent could claim the name between the preview and the confirmation.
           fingerprint: { label: 'Fingerprint', hint: 'see: netq config ts show enrollment' },
         },
         toWords: ({ host = '', fingerprint = '' }) => [
@@ -180,7 +180,7 @@ interface ClusterActionsProps {
   readonly onSelect: (action: AdminAction) => void
 }
 
-/** What can be done besides; or why the reader can do nothing. */
+/** Lists the cluster-wide actions, or explains that the user is read-only. */
 export function ClusterActions({ cluster: { formed, servers }, onSelect }: ClusterActionsProps) {
   const { user, administers } = useSession()
   const groups = formed

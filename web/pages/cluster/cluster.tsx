@@ -17,12 +17,10 @@ import { useLocation } from '../../lib/router.ts'
 import { ClusterActions, listServerActions } from './actions.tsx'
 import { FailoverHistory, HistoricalCluster } from './failover-history.tsx'
 
-/** How often the servers are looked at, and how long one may take to say how they are, in milliseconds. */
 const POLL_INTERVAL_MS = 1000
 const REQUEST_TIMEOUT_MS = 2500
 /**
- * From this age on what was seen is told as past, and at once where the server refuses to say more: a master
- * may have been lost meanwhile.
+ * Data is shown as stale after this long, or as soon as a request fails, because the master may have changed.
  */
 const STALE_AFTER_MS = 4000
 
@@ -30,7 +28,7 @@ const LEVELS_BY_GRADE: readonly StatusLevel[] = ['good', 'coming', 'bad']
 const toStatusLevel = (grade: ConsoleServer['grade']): StatusLevel =>
   grade === null ? 'unknown' : (LEVELS_BY_GRADE[grade] ?? 'unknown')
 
-/** The three servers, now or as far as is known of then. */
+/** Shows the live cluster status, or the failover history if a time is selected. */
 export function ClusterPage() {
   const { around } = useLocation()
   return around === undefined ? <LiveCluster /> : <HistoricalCluster around={around} />
@@ -86,7 +84,7 @@ function LiveCluster() {
   )
 }
 
-/** The host names of the servers, as far as their own agents have told the addresses. */
+/** Maps server addresses to hostnames, for the servers whose agents report those addresses. */
 function useHostnames(servers: readonly string[]): ReadonlyMap<string, string> {
   const url = servers.length === 0 ? undefined : `/api/v1/resolve?addresses=${servers.join()}`
   const { data } = useFetch<{ owners: readonly { address: string; hostname: string }[] }>(url)
@@ -106,22 +104,22 @@ const HEALTH_LEVELS: Readonly<Record<ConsoleCluster['state'], StatusLevel>> = {
   'not known': 'unknown',
 }
 
-/** Over so many answers, a second each, it is reckoned how much is written. */
+/** The write rate is averaged over this many polls. */
 const RATE_SAMPLES = 10
 
-/** How many batches of changes the master takes a second; undefined: that is not known yet. */
+/** Returns the batches per second that the master applies, or undefined until there are two samples. */
 function useWriteRate({ at, servers }: ConsoleCluster): number | undefined {
   const samples = useRef<{ at: number; server: string; applied: number }[]>([])
   const { server, applied = null } = servers.find(({ role }) => role === 'master') ?? {}
   if (server === undefined || applied === null) return undefined
-  // A new master counts on from its own copy.
+  // Each master has its own counter, so samples from a previous master are dropped.
   const earlier = samples.current.filter((sample) => sample.server === server && sample.at < at)
   samples.current = [...earlier, { at, server, applied }].slice(-RATE_SAMPLES)
   const first = samples.current[0]!
   return first.at < at ? Math.max(0, applied - first.applied) / (at - first.at) : undefined
 }
 
-/** The words of `netq config ts check`. */
+/** Shows the result of `netq config ts check`. */
 function HealthSummary({ cluster }: { readonly cluster: ConsoleCluster }) {
   const { state, reasons, agents, sentinels } = cluster
   const rate = useWriteRate(cluster)
@@ -150,13 +148,13 @@ function HealthSummary({ cluster }: { readonly cluster: ConsoleCluster }) {
   )
 }
 
-/** As many as have to agree on a lost master: with fewer nobody takes its place. */
+/** With fewer Sentinels than the quorum, no failover is possible. */
 function Quorum({ agree, all, needed }: NonNullable<ConsoleCluster['sentinels']>) {
   const text = `${agree}/${all} (${needed} required)`
   return agree < needed ? <StatusBadge level="bad">{text}</StatusBadge> : text
 }
 
-/** What is on the page is from before; the other servers may know more. */
+/** Replaces the health summary while the data is stale, and links to the other servers. */
 function StaleSummary({ cluster, error, ageMs }: StaleSummaryProps) {
   const peers = cluster.servers.filter(({ server }) => server !== cluster.self)
   return (
@@ -188,10 +186,9 @@ interface ServerCardProps {
   readonly name: string | undefined
   readonly server: ConsoleServer
   readonly cluster: ConsoleCluster
-  /** Ms since the epoch, by the clock of the server that is asked. */
+  /** Epoch milliseconds, by the server's clock. */
   readonly now: number
   readonly isStale: boolean
-  /** What the reader can do there. */
   readonly actions: readonly AdminAction[]
   readonly onSelect: (action: AdminAction) => void
 }
@@ -244,7 +241,7 @@ function ServerCard({ name, server, cluster, now, isStale, actions, onSelect }: 
   )
 }
 
-/** The page's tick: HA is on, and this server is the master. */
+/** Shows the check mark of the NetQ 1.2 HA guide if HA is on and this server is the master. */
 function renderHaState(formed: boolean, isMaster: boolean) {
   if (!formed) return 'off'
   return isMaster ? <StatusBadge level="good">on</StatusBadge> : 'on'

@@ -6,14 +6,14 @@ import { formatIsoSeconds, parseTime } from '../../../src/text/parse/time.ts'
 import { WarningBanner } from '../../components/common.tsx'
 import { useFetch, usePolling } from '../../lib/api.ts'
 
-/** How often the changes of master are looked for, which costs something, and after one; in milliseconds. */
+/** The history is costly to fetch, so it is polled quickly only until it includes the current master. */
 const [POLL_INTERVAL_MS, FAST_POLL_INTERVAL_MS] = [30_000, 1000]
 
 interface FailoverHistoryProps {
-  /** Ms since the epoch; later changes than `until` are left out. */
+  /** Epoch milliseconds. Failovers after `until` are hidden. */
   readonly now: number
   readonly until?: number
-  /** Who is the master now: a new one writes its change down a moment later. */
+  /** The current master. A new master records its failover shortly after promotion. */
   readonly master?: string | undefined
 }
 
@@ -60,7 +60,7 @@ export function FailoverHistory({ now, until = now, master }: FailoverHistoryPro
   )
 }
 
-/** Of the past of the servers themselves only the changes of master are kept. */
+/** The cluster page for a past time. Only failovers are recorded, not the status of the servers. */
 export function HistoricalCluster({ around }: { readonly around: string }) {
   const { data } = useFetch<ConsoleMasterChanges>('/console/changes')
   const now = Date.now()

@@ -17,14 +17,14 @@ import { LinkTable } from '../topology/link-table.tsx'
 import { useTopology } from '../topology/use-topology.ts'
 import { TrafficChart } from './traffic-chart.tsx'
 
-/** What a node's page has of it, besides its links: questions of the registry, by their names. */
+/** Section titles, by query name. */
 const SESSION_QUERIES = { bgp: 'BGP sessions', ospf: 'OSPF neighbors', bfd: 'BFD sessions', clag: 'MLAG' }
 const HISTORY_QUERIES = { events: 'Events (last 24 hours)', changes: 'Changes (last 24 hours)' }
 const DAY_MS = 86_400_000
-/** Who reads them knows of which host they are; of what happened it is enough how it reads. */
+/** The host is implied by the page, and the message already summarizes the other fields. */
 const HIDDEN_FIELDS = ['hostname', 'subject', 'before', 'after', 'dbState', 'type', 'recovers']
 
-/** All about one node: what it is, its links and sessions, what fails there, and what happened lately. */
+/** Shows one node: system information, checks, links, traffic, sessions, and recent events and changes. */
 export function NodePage() {
   const { search, around } = useLocation()
   const name = search.get('hostname') ?? ''
@@ -36,7 +36,7 @@ export function NodePage() {
   const node = nodes.get(name)
   if (!node) return <WarningBanner messages={[name === '' ? 'No host selected.' : `Unknown host ${name}.`]} />
   const responseTime = agents.data && getResponseTime(agents.data)
-  // A moment with a name as a time: a while before it is asked for.
+  // Resolve a snapshot name to a timestamp, because the sections query a range that ends there.
   const time =
     around !== undefined && isSnapshotName(around) && responseTime !== undefined
       ? formatIsoSeconds(responseTime)
@@ -68,11 +68,11 @@ export function NodePage() {
 interface NodeSummaryProps {
   readonly name: string
   readonly agents: FetchState<ApiResponse>
-  /** The moment of the page, ms since the epoch. */
+  /** The selected time in epoch milliseconds. */
   readonly at: number
 }
 
-/** What it is, how its agent is, and which checks fail there or cannot be made. */
+/** Shows the node's inventory and agent details, and the checks that fail or are incomplete on it. */
 function NodeSummary({ name, agents, at }: NodeSummaryProps) {
   const toUrl = (queryName: string) => buildUrl(`/api/v1/${queryName}`, { hostname: name })
   const inventory = useFetch<ApiResponse>(toUrl('inventory-brief'))
@@ -142,11 +142,11 @@ interface QuerySectionProps {
   readonly title: string
   readonly queryName: string
   readonly around: string | undefined
-  /** The kinds of notes that the page has at its top. */
+  /** Codes of the warnings already shown at the top of the page. */
   readonly shownWarningCodes: readonly string[]
 }
 
-/** What one question answers of this host; nothing, if that is nothing. */
+/** Shows the result of one query for this host. Session sections are hidden when empty. */
 function QuerySection({ name, title, queryName: asked, around, shownWarningCodes }: QuerySectionProps) {
   const { path, search } = useLocation()
   const query = getQueryCatalog().find((candidate) => candidate.name === asked)!

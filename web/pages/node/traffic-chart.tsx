@@ -5,18 +5,17 @@ import { fetchConsoleJson, useFetch, usePolling } from '../../lib/api.ts'
 import { buildUrl, navigate, resolvePageTime, type UrlParams, useLocation } from '../../lib/router.ts'
 import { type ApiResponse, type ApiRow, getResponseRows } from '../../lib/rows.ts'
 
-/** The graph is of an hour, in steps of 3 minutes: in each there are 12 samples. */
+/** The chart covers one hour in 3-minute buckets of 12 samples each. */
 const BUCKET_COUNT = 20
 const BUCKET_S = 180
-/** How often it is made, and how long each of its questions may take, in milliseconds. */
 const POLL_INTERVAL_MS = 60_000
 const REQUEST_TIMEOUT_MS = 30_000
 
-/** Its lines differ in their strokes, too. */
+/** The keys are also CSS classes, which distinguish the series by dash pattern as well as color. */
 const SERIES_FIELDS = { received: 'rxBitsPerSecond', sent: 'txBitsPerSecond' } as const
 const ERROR_COUNTERS = ['rx_errs', 'rx_drop', 'rx_frame', 'tx_errs', 'tx_drop', 'tx_carrier', 'tx_colls']
 
-/** What the interfaces of a host counted, one of them as a graph; nothing where the statistics are off. */
+/** Charts the traffic of one interface of a host. Renders nothing if statistics are disabled. */
 export function TrafficChart({
   name,
   around,
@@ -64,8 +63,9 @@ export function TrafficChart({
 }
 
 /**
- * What was counted in a while, and its mean: by the clock of the server, where it is about now.
- * @param from how long before the moment of the page, in seconds; so is `to`
+ * Builds the URL for the counters and mean rates of a time range. Live ranges are relative, so that the
+ * server's clock applies.
+ * @param from start of the range, in seconds before the selected time; `to` is its end
  */
 function buildStatsUrl(params: UrlParams, from: number, to: number, around: string | undefined): string {
   const at = around === undefined ? undefined : resolvePageTime(around)
@@ -81,7 +81,7 @@ interface GraphProps {
   readonly around: string | undefined
 }
 
-/** Each of its steps is a question. */
+/** Fetches each bucket with its own query. */
 function Graph({ hostname, port, around }: GraphProps) {
   const fetchBuckets = () =>
     Promise.all(
@@ -144,7 +144,7 @@ function Graph({ hostname, port, around }: GraphProps) {
   )
 }
 
-/** With a gap where nothing is known. */
+/** Leaves a gap for each bucket without data. */
 function toSvgPath(rates: readonly (number | undefined)[], max: number): string {
   return rates
     .map((rate, i) => {

@@ -4,11 +4,11 @@ import { normalizeHostname } from '../../../src/text/net/hostname.ts'
 type Row = Readonly<Record<string, unknown>>
 
 /**
- * How a cable is. `failed`: it carries traffic, and a session over it is not established; `missing`: the
- * blueprint has it, and it is not there, or leads elsewhere.
+ * `failed`: the link is up, but a BGP session over it is not established. `missing`: the blueprint expects
+ * the link, but it is absent or connects elsewhere.
  */
 export type CableState = 'up' | 'unknown' | 'missing' | 'failed' | 'down'
-/** What is worst comes last: so is all that is between two nodes. */
+/** Ordered from best to worst. */
 const STATE_SEVERITY: readonly CableState[] = ['up', 'unknown', 'missing', 'failed', 'down']
 
 interface CableEnd {
@@ -19,13 +19,13 @@ interface CableEnd {
 export interface TopologyCable {
   readonly ends: readonly [CableEnd, CableEnd]
   readonly state: CableState
-  /** In a few words; empty: nothing is wrong. */
+  /** A short explanation; empty if the cable is up. */
   readonly reason: string
-  /** Seconds since the epoch. */
+  /** Epoch seconds. */
   readonly since?: number
 }
 
-/** All cables between two nodes, which are as bad as the worst of them. */
+/** All cables between two nodes. The bundle has the state of its worst cable. */
 export interface CableBundle {
   readonly hosts: readonly [string, string]
   readonly cables: readonly TopologyCable[]
@@ -34,39 +34,40 @@ export interface CableBundle {
 
 export interface TopologyNode {
   readonly name: string
-  /** Fresh, Waiting or Rotten; undefined: it has no agent, and others tell of it. */
+  /**
+   * Fresh, Waiting or Rotten. Undefined for a node without an agent, which is known only from its neighbors.
+   */
   readonly agentStatus: string | undefined
-  /** Sessions that failed, and go over none of its cables: in a few words each, and some of them only. */
+  /** Descriptions of failed sessions that run over none of the node's cables, up to MAX_LISTED_SESSIONS. */
   readonly failedSessions: readonly string[]
 }
 
 export interface TopologyGraph {
   readonly nodes: ReadonlyMap<string, TopologyNode>
   readonly bundles: readonly CableBundle[]
-  /** Hosts that tell of more neighbours than any has. */
+  /** Hosts that report more than MAX_NEIGHBORS neighbors. */
   readonly truncatedHosts: readonly string[]
 }
 
-/** The lists of answers of the REST API. Anybody on the network can push a row that makes no sense. */
+/** Rows from the REST API. They are untrusted, because any host on the network can push malformed rows. */
 export interface TopologyRows {
   readonly agents: readonly Row[]
   readonly lldp: readonly Row[]
-  /** What became of the rows of LLDP lately, the newest first: who is not heard any more was heard once. */
+  /** Recent LLDP changes, newest first. They reveal neighbors that have since been lost. */
   readonly changes: readonly Row[]
   /** Interfaces that are down. */
   readonly down: readonly Row[]
   readonly bgp: readonly Row[]
-  /** What is not as the operators' blueprint has it. */
+  /** Failures of the topology check against the blueprint. */
   readonly misplaced: readonly Row[]
 }
 
-/** Neighbours of one host, at most: what one of them makes up is not to fill the picture. */
+/** Per-host limit, so that one misbehaving host cannot flood the diagram. */
 const MAX_NEIGHBORS = 512
 
-/** Sessions that failed are told so many at a time. */
 const MAX_LISTED_SESSIONS = 4
 
-/** What one end of a cable tells. */
+/** An LLDP neighbor, as reported by one end of a cable. */
 interface Adjacency {
   readonly local: CableEnd
   readonly remote: CableEnd
@@ -80,7 +81,7 @@ const pairKey = (first: string, second: string) =>
   first < second ? joinKey(first, second) : joinKey(second, first)
 const asText = (value: unknown) => (typeof value === 'string' ? value : '')
 
-/** Who is wired to whom, and how that is, by what agents tell. Pure. */
+/** Derives the nodes, the cables and their states from the rows that agents report. */
 export function buildTopologyGraph({
   agents,
   lldp,
@@ -90,7 +91,7 @@ export function buildTopologyGraph({
   misplaced,
 }: TopologyRows): TopologyGraph {
   const status = new Map(agents.map((row) => [asText(row.hostname), asText(row.status)]))
-  /** As the checks know a host by what others call it. */
+  /** Resolves an LLDP system name to an agent's hostname, as the checks do. */
   const resolveHost = (name: unknown) => {
     const full = normalizeHostname(asText(name))
     return [full, full.split('.')[0]!].find((candidate) => status.has(candidate)) ?? full
@@ -132,7 +133,9 @@ const findWorstState = (items: readonly TopologyCable[]): CableState =>
   STATE_SEVERITY[Math.max(...items.map(({ state }) => STATE_SEVERITY.indexOf(state)))]!
 const portKey = (row: Row) => joinKey(asText(row.hostname), asText(row.interface))
 
-/** The last neighbour of each port that hears none now: where a cable breaks, LLDP forgets it. */
+/**
+ * Finds the last neighbor of each port that has none now, because LLDP drops the entry when a cable fails.
+ */
 function findLostNeighbors(
   lldp: readonly Row[],
   changes: readonly Row[],
@@ -148,7 +151,7 @@ function findLostNeighbors(
   })
 }
 
-/** Without who hears nobody or itself, and without what a host tells beyond what can be. */
+/** Drops adjacencies with an empty hostname, self-loops, and neighbors beyond MAX_NEIGHBORS. */
 function dropImplausible(items: readonly Adjacency[]) {
   const peers = new Map<string, Set<string>>()
   const truncatedHosts = new Set<string>()
@@ -166,7 +169,7 @@ function dropImplausible(items: readonly Adjacency[]) {
   return { heard: adjacencies, truncatedHosts: [...truncatedHosts] }
 }
 
-/** Each cable once, though both of its ends may tell of it. */
+/** Pairs the adjacencies from both ends, so that each cable appears once. */
 function toCables(adjacencies: readonly Adjacency[], downByPort: ReadonlyMap<string, Row>): TopologyCable[] {
   const byLocal = new Map(
     adjacencies.map((adjacency) => [joinKey(endKey(adjacency.local), adjacency.remote.hostname), adjacency]),
@@ -178,7 +181,7 @@ function toCables(adjacencies: readonly Adjacency[], downByPort: ReadonlyMap<str
   return adjacencies.flatMap((adjacency) => {
     if (paired.has(adjacency)) return []
     const { local, remote } = adjacency
-    // The far end may be known by a MAC address here, and by its name there.
+    // One end may identify the remote port by MAC address while the other uses its name.
     const reverse =
       byLocal.get(joinKey(endKey(remote), local.hostname)) ??
       byRemote.get(joinKey(endKey(local), remote.hostname))
@@ -194,7 +197,7 @@ function deriveState(
   downByPort: ReadonlyMap<string, Row>,
 ): Pick<TopologyCable, 'state' | 'reason' | 'since'> {
   const downEnds = ends.map((end) => downByPort.get(endKey(end))).filter((row) => row !== undefined)
-  // Where one end is turned off, the other is down because of that.
+  // If one end is administratively down, that is the cause of the other end being down.
   const row = downEnds.find(({ adminState }) => adminState === 'down') ?? downEnds[0]
   if (row) {
     const condition = row.adminState === 'down' ? 'is administratively down' : 'is down'
@@ -209,7 +212,7 @@ function deriveState(
   return isKnown ? { state: 'up', reason: '' } : { state: 'unknown', reason: 'data is stale' }
 }
 
-/** The cables with the BGP sessions over them that failed, and by host those that go over none. */
+/** Marks cables that carry a failed BGP session, and groups the remaining failed sessions by host. */
 function applyFailedSessions(
   cables: readonly TopologyCable[],
   bgp: readonly Row[],
@@ -227,7 +230,7 @@ function applyFailedSessions(
       const peer = asText(row.peerHostname) || asText(row.peerName)
       return {
         hostname,
-        // By the interface; one between addresses by who is there.
+        // Unnumbered sessions match by interface, and numbered sessions by peer hostname.
         link: ports.has(port) ? port : pairs.has(pair) ? pair : '',
         reason: `BGP session from ${hostname} to ${peer} failed${reason === '' ? '' : `: ${reason}`}`,
         ...pickSince(row),
@@ -254,7 +257,7 @@ function applyFailedSessions(
   }
 }
 
-/** The cables of the blueprint that are not there, each once. */
+/** Lists the blueprint cables that were not observed, without duplicates. */
 function findMissingCables(
   misplaced: readonly Row[],
   cables: readonly TopologyCable[],

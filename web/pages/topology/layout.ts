@@ -1,26 +1,26 @@
 import type { CableBundle } from './graph.ts'
 import { mapNeighbors } from './tiers.ts'
 
-/** In pixels, as in topology.css. */
+/** Must match topology.css. */
 export const NODE_HEIGHT_PX = 32
 const GAP_PX = 8
 const RACK_PADDING_PX = 12
-/** Room for lines: between levels, between leaves and a row of servers, and between racks. */
+/** Space for link lines: between tiers, between leaves and their servers, and between racks. */
 const TIER_GAP_PX = 72
 const LEAF_GAP_PX = 40
 const RACK_GAP_PX = 20
-/** The width of a box: that of its letters, what is beside them, and a word on how the node is. */
+/** A node's width is that of its name, plus padding, plus room for a status label. */
 const CHAR_WIDTH_PX = 8
 const LABEL_PADDING_PX = 20
 const STATUS_WIDTH_PX = 72
 const NODE_WIDTH_PX = { min: 84, max: 240 }
-/** Where there is no room for all, so many names may be longer than their boxes. */
+/** When space is tight, this fraction of the names may be clipped. */
 const MAX_CLIPPED_FRACTION = 0.1
-/** Servers stand in so many rows at most, while there is room at the side. */
+/** Servers use at most this many rows, as long as the rack can grow wider. */
 const MAX_HOST_ROWS = 8
-/** Leaves that share servers, and are drawn together. */
+/** Leaves that share servers are drawn in one rack, up to this many. */
 const MAX_LEAVES_PER_RACK = 4
-/** More lines are a tangle in which nobody follows one. */
+/** More lines than this are unreadable. */
 export const MAX_DRAWN_LINKS = 300
 
 interface Point {
@@ -34,15 +34,14 @@ interface Area extends Point {
 }
 
 export interface TopologyLayout {
-  /** The upper left corner of each node's box. */
+  /** The top-left corner of each node. */
   readonly positions: ReadonlyMap<string, Point>
-  /** Where several rows of a level end: from there lines from the upper ones may turn. */
+  /** The bottom of each node's tier. Lines from upper rows run straight down to it before they curve. */
   readonly bendY: ReadonlyMap<string, number>
-  /** How wide all boxes are. */
   readonly nodeWidth: number
-  /** Leaves with the servers that stand below them. */
+  /** The outline of each group of leaves and their servers. */
   readonly racks: readonly Area[]
-  /** Servers stand below each other: a line to each would be hidden by others, and their place says it. */
+  /** Servers are stacked in several rows. Their lines would overlap, so position alone shows their leaves. */
   readonly isDense: boolean
   readonly height: number
 }
@@ -55,10 +54,9 @@ interface Rack {
 type Tiers = ReadonlyMap<string, number | undefined>
 
 /**
- * Where the nodes stand: what is furthest from the servers on top, then the leaves with their servers. Racks
- * go on below where there is no more room beside.
- * @param tiers of all nodes to draw, in the order in which they are to stand
- * @param availableWidth how wide the drawing may be, in pixels; 0 before it is on the page
+ * Positions the nodes: the highest tier on top, then the leaves with their servers. Racks wrap onto new rows.
+ * @param tiers the tier of every node to draw, in display order
+ * @param availableWidth in pixels; 0 before the diagram is mounted
  */
 export function layOutTopology(
   tiers: Tiers,
@@ -84,13 +82,12 @@ export function layOutTopology(
   return layouts.find(({ isFlat }) => isFlat) ?? layouts.at(-1)!
 }
 
-/** @param nodeWidth how wide the boxes are */
 function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Rack[], width: number) {
   const countColumns = (availableWidth: number) =>
     Math.max(1, Math.floor((availableWidth + GAP_PX) / (nodeWidth + GAP_PX)))
   const rowWidth = (count: number) => count * (nodeWidth + GAP_PX) - GAP_PX
   const positions = new Map<string, Point>()
-  /** Rows of so many boxes, in the middle. Returns where they end. */
+  /** Places nodes in a centered grid, and returns its bottom edge. */
   const placeGrid = (
     names: readonly string[],
     columns: number,
@@ -108,7 +105,7 @@ function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Ra
   }
 
   const bendY = new Map<string, number>()
-  /** The same of a level, with each second row between the boxes of the first: so lines from there go on. */
+  /** Places a tier, staggering alternate rows so that lines pass between nodes. Returns its bottom edge. */
   const placeTier = (names: readonly string[], y: number) => {
     const columns = countColumns(width)
     const left = (width - rowWidth(Math.min(columns, names.length))) / 2
@@ -181,7 +178,7 @@ function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Ra
   }
 }
 
-/** Leaves that have servers or a cable in common are one rack; who is wired to no leaf stands in the last. */
+/** Leaves that share a server or a cable form one rack. Nodes connected to no leaf go in a final rack. */
 function groupIntoRacks(tiers: Tiers, bundles: readonly CableBundle[]): Rack[] {
   const neighbors = mapNeighbors(bundles)
   const listLeaves = (name: string) =>
@@ -206,7 +203,7 @@ function groupIntoRacks(tiers: Tiers, bundles: readonly CableBundle[]): Rack[] {
     if (!((tiers.get(name) ?? -1) > 0))
       (rackByLeaf.get(listLeaves(name)[0] ?? '') ?? unattached).hosts.push(name)
   const racks = [...new Set(rackByLeaf.values())]
-  // Where no lines say it, leaves without servers stand with those that have the same spines.
+  // If lines are not drawn, group leaves without servers by the spines that they share.
   const getPodKey = ({ leaves: [leaf = ''] }: Rack) =>
     [...(neighbors.get(leaf) ?? [])]
       .filter((peer) => tiers.get(peer) === 2)
@@ -222,7 +219,7 @@ function groupIntoRacks(tiers: Tiers, bundles: readonly CableBundle[]): Rack[] {
   return [...joined, ...(unattached.hosts.length > 0 ? [unattached] : [])]
 }
 
-/** As many as fit beside each other, and the next ones below. */
+/** Wraps racks into rows that fit the width. */
 function wrapIntoBands<T extends { readonly width: number }>(racks: readonly T[], width: number): T[][] {
   const bands: T[][] = []
   let usedWidth = Number.POSITIVE_INFINITY

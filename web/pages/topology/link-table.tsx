@@ -27,13 +27,12 @@ const COLUMNS = ['state', HOST_COLUMN, 'interface', 'peerHostname', 'peerInterfa
 interface LinkTableProps {
   readonly title: string
   readonly bundles: readonly CableBundle[]
-  /** Only those of this host, whose end comes first and need not be named. */
+  /** Shows only the links of this host, and omits the hostname column. */
   readonly hostname?: string
-  /** Only those that are not up. */
+  /** Shows only links that are not up. */
   readonly problemsOnly?: boolean
 }
 
-/** Cables as a table. */
 export function LinkTable({ title, bundles, hostname, problemsOnly = false }: LinkTableProps) {
   const { path, search } = useLocation()
   const rows = useMemo(

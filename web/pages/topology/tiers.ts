@@ -1,14 +1,14 @@
 import type { CableBundle, TopologyGraph } from './graph.ts'
 
-/** Ports that only servers have, by the names that Linux and hypervisors give; or a MAC address. */
+/** Port names typical of servers (Linux and hypervisors), or a MAC address. */
 const HOST_PORT = /^(eth\d|en[opsx]|em\d|ib|vmnic|[\da-f]{2}(:[\da-f]{2}){5}$)/
-/** By which a switch is managed. */
+/** Names of switch management ports. */
 const MANAGEMENT_PORT = /^(eth0|mgmt\d*|ma\d|me0|fxp0|Management\d.*)$/
 const LEAF_NAME = /leaf|(^|[^a-z])tor([^a-z]|$)/
 
 /**
- * How far each node is from the servers, found from the wiring: servers are 0, leaves 1, spines 2, and
- * so on. Undefined: it is wired to nobody, or is the network by which switches are managed.
+ * Infers each node's tier from its distance to the servers: servers are 0, leaves 1, spines 2, and so on.
+ * Unconnected nodes and management switches have no tier.
  */
 export function inferTiers({ nodes, bundles }: TopologyGraph): ReadonlyMap<string, number | undefined> {
   const ports = mapPorts(bundles)
@@ -31,12 +31,11 @@ export function inferTiers({ nodes, bundles }: TopologyGraph): ReadonlyMap<strin
     hosts.length > 0
       ? measureDistances(neighbors, hosts, 0)
       : measureDistances(neighbors, guessLeaves(neighbors), 1)
-  // Switches that no server can reach.
+  // Treat switches that no server can reach as leaves.
   for (const name of connected) if (!tiers.has(name)) tiers.set(name, 1)
   return lowerBorderLeaves(tiers, neighbors)
 }
 
-/** The nodes to which each one is wired. */
 export function mapNeighbors(bundles: readonly CableBundle[]): ReadonlyMap<string, ReadonlySet<string>> {
   const neighbors = new Map<string, Set<string>>()
   for (const { hosts } of bundles)
@@ -64,16 +63,16 @@ function measureDistances(
   start: number,
 ): Map<string, number> {
   const found = new Map(origins.map((name) => [name, start]))
-  // A map goes on with what is added to it meanwhile.
+  // Breadth-first search: iterating a Map also visits the entries added during the loop.
   for (const [name, distance] of found)
     for (const next of neighbors.get(name) ?? []) if (!found.has(next)) found.set(next, distance + 1)
   return found
 }
 
 /**
- * Where no server tells of itself. Two spines and two leaves look the same upside down, so names come first.
- * Then: who is wired to half of all is a spine. In pods there are more leaves than anything else, with as
- * many neighbours each; one that has lost some is wired to no spine that such a leaf lacks.
+ * Guesses the leaves when no servers are visible. Names come first, because two spines and two leaves are
+ * symmetric. Next, a node connected to half of all nodes is a spine. In a multi-pod fabric, leaves are the
+ * largest group with the same degree; a leaf that has lost links connects only to spines of such a leaf.
  */
 function guessLeaves(neighbors: Neighbors): string[] {
   const named = [...neighbors.keys()].filter((name) => LEAF_NAME.test(name))
@@ -90,15 +89,15 @@ function guessLeaves(neighbors: Neighbors): string[] {
     const spines = listPeers(name).filter((peer) => !typicalLeaves.has(peer))
     const isAlike = (leaf: string) =>
       typicalLeaves.has(leaf) && spines.every((peer) => neighbors.get(leaf)!.has(peer))
-    // One of the usual ones may be its peer; a spine has more of them.
+    // A leaf may have one typical leaf as its MLAG peer; a spine connects to several.
     const isBelow = spines.length > 0 && listPeers(name).length - spines.length < 2
     return typicalLeaves.has(name) || (isBelow && listPeers(spines[0]!).some(isAlike))
   })
 }
 
 /**
- * A leaf without servers, as one that leads out of the fabric, is as far from them as what is above the
- * spines. But it is wired like another leaf, and belongs beside it.
+ * A leaf without servers, such as a border leaf, is as far from the servers as a superspine. If it is cabled
+ * like another leaf, move it to that leaf's tier.
  */
 function lowerBorderLeaves(tiers: ReadonlyMap<string, number>, neighbors: Neighbors): Map<string, number> {
   const listPeersAt = (name: string, tier: number) =>

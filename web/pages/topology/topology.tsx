@@ -16,18 +16,19 @@ import { CABLE_STATE_LABELS, CABLE_STATE_LEVELS, LinkTable } from './link-table.
 import { inferTiers } from './tiers.ts'
 import { useTopology } from './use-topology.ts'
 
-/** From this age on what was seen is told as past, in milliseconds. */
 const STALE_AFTER_MS = 30_000
-/** More boxes help nobody, and take the browser long. */
+/** More nodes would be unreadable and slow to render. */
 const MAX_DRAWN_NODES = 1500
 
-/** Who is wired to whom, and what is wrong between them: of all, or of who is found and the neighbours. */
+/**
+ * Shows the topology and its link problems, for the entire network or for matching hosts and their neighbors.
+ */
 export function TopologyPage() {
   const { path, search, around } = useLocation()
   const { data, error, ageMs } = useTopology(around)
   const find = search.get('find') ?? ''
   const subgraph = useMemo(() => data && filterGraph(data.graph, find), [data, find])
-  // The age changes every second, and the picture does not.
+  // Memoized, because the age changes every second and the diagram does not.
   const diagram = useMemo(() => subgraph && data && <Diagram {...subgraph} all={data.graph} />, [subgraph])
   if (!data || !subgraph)
     return error ? <WarningBanner messages={[error.message]} level="bad" /> : <LoadingIndicator />
@@ -83,11 +84,11 @@ export function TopologyPage() {
 }
 
 interface Subgraph extends Pick<TopologyGraph, 'nodes' | 'bundles'> {
-  /** Those that were looked for; empty: all are shown. */
+  /** Hosts that match the search; empty if there is no search. */
   readonly found: ReadonlySet<string>
 }
 
-/** Who is called so, with the neighbours; one whose whole name it is stands for itself alone. */
+/** Selects the hosts that match the search, and their neighbors. An exact name selects only that host. */
 function filterGraph({ nodes, bundles }: TopologyGraph, find: string): Subgraph {
   const needle = find.trim().toLowerCase()
   if (needle === '') return { nodes, bundles, found: new Set() }
@@ -99,7 +100,7 @@ function filterGraph({ nodes, bundles }: TopologyGraph, find: string): Subgraph 
   return { nodes: new Map([...nodes].filter(([name]) => visible.has(name))), bundles: incident, found }
 }
 
-/** How many links there are of each state, with the line that stands for it. */
+/** Shows the line style and link count of each state. */
 function Legend({ bundles }: Pick<Subgraph, 'bundles'>) {
   const states = bundles.flatMap(({ cables }) => cables.map(({ state }) => state))
   return (
@@ -125,7 +126,7 @@ function Diagram({ nodes, bundles, found, all }: Subgraph & { readonly all: Topo
   const width = useElementWidth(frame)
   const tiers = useMemo(() => inferTiers(all), [all])
   const drawn = useMemo(() => {
-    // Who has an agent comes first: others are whatever somebody says.
+    // Prefer nodes with an agent, because the others are known only from unverified LLDP data.
     const prioritized = [...nodes.values()]
       .sort((a, b) => Number(!a.agentStatus) - Number(!b.agentStatus))
       .slice(0, MAX_DRAWN_NODES)
@@ -209,16 +210,19 @@ interface LinkLinesProps {
   readonly tiers: ReadonlyMap<string, number | undefined>
 }
 
-/** A line between each two nodes. What it says is also in the table: nobody has to see it. */
+/**
+ * Draws one line per pair of nodes. Hidden from screen readers, because the link table has the same
+ * information.
+ */
 function LinkLines({ bundles, layout, tiers }: LinkLinesProps) {
   const lines = bundles.map((bundle) => ({ ...bundle, ...toCurve(bundle, layout) }))
   const isWithinRack = ({ hosts }: CableBundle) => hosts.every((name) => (tiers.get(name) ?? 0) < 2)
   const isUp = ({ state }: CableBundle) => state === 'up'
   const unhealthy = lines.filter((line) => !isUp(line))
   const drawn = [
-    // Lines to other racks go behind those on their way.
+    // Lines between racks pass behind the racks in their way.
     ['behind', lines.filter((line) => isUp(line) && !isWithinRack(line))],
-    // Where servers stand below each other their place says to whom they are wired.
+    // In a dense layout, the position of a server already shows its leaves.
     [
       'within',
       [...lines.filter((line) => isUp(line) && isWithinRack(line) && !layout.isDense), ...unhealthy],
@@ -242,7 +246,7 @@ function LinkLines({ bundles, layout, tiers }: LinkLinesProps) {
   )
 }
 
-/** From the lower side of the upper box to the upper side of the lower one; or beside each other, between. */
+/** Connects the bottom of the upper node to the top of the lower one, or two nodes in the same row. */
 function toCurve(
   { hosts }: CableBundle,
   { positions, bendY, nodeWidth }: TopologyLayout,
@@ -258,7 +262,7 @@ function toCurve(
     return { d: `M${from} ${y}C${from} ${y - rise} ${to} ${y - rise} ${to} ${y}`, x, y: y - rise * 0.75 }
   }
   const [start, bottom] = [a!.y + NODE_HEIGHT_PX, b!.y]
-  // First past the rows below its own.
+  // Run straight past the lower rows of the tier before curving.
   const top = a!.turn < bottom ? Math.max(start, a!.turn) : start
   const half = (top + bottom) / 2
   return { d: `M${from} ${start}V${top}C${from} ${half} ${to} ${half} ${to} ${bottom}`, x, y: half }

@@ -4,24 +4,23 @@ import { buildUrl } from '../../lib/router.ts'
 import { type ApiResponse, getResponseRows, getResponseTime, getResponseWarnings } from '../../lib/rows.ts'
 import { buildTopologyGraph, type TopologyGraph } from './graph.ts'
 
-/** How often the network is looked at, and how long an answer may take, in milliseconds. */
 const POLL_INTERVAL_MS = 10_000
 const REQUEST_TIMEOUT_MS = 30_000
-/** What was does not change. */
+/** Historical data does not change, so it is polled with the longest possible timer. */
 const NEVER_MS = 2 ** 31 - 1
-/** How long an answer of a past that was behind, or refused, is kept. */
+/** Cache lifetime of an LLDP history response that was stale or failed. */
 const INCOMPLETE_HISTORY_TTL_MS = 120_000
-/** For a day a cable that broke is drawn: LLDP forgets who was at its other end. */
+/** A failed cable is drawn for one day, from history, after LLDP has dropped its neighbor. */
 const DAY_MS = 86_400_000
 
 export interface TopologyData {
   readonly graph: TopologyGraph
   readonly warnings: readonly string[]
-  /** Who was heard by LLDP and is not any more, by the rows for which that was asked. */
+  /** Cached LLDP changes, valid for the LLDP rows in `lldpKey`. */
   readonly lost: { readonly lldpKey: string; readonly changes: ApiResponse; readonly expiresAt: number }
 }
 
-/** Who is wired to whom, now or at the moment of the page. It is made of questions that everybody can ask. */
+/** Loads the topology for now or the selected time, using only public REST queries. */
 export function useTopology(around: string | undefined): PollState<TopologyData> {
   const intervalMs = around === undefined ? POLL_INTERVAL_MS : NEVER_MS
   return usePolling(`wiring ${around ?? ''}`, intervalMs, REQUEST_TIMEOUT_MS, (previous) =>
@@ -39,7 +38,7 @@ async function fetchTopology(
       {},
       REQUEST_TIMEOUT_MS,
     )
-  // Where there is no blueprint it judges nothing; where it cannot be made the rest is known all the same.
+  // Without a blueprint the check is empty. If it fails, the rest of the topology is still shown.
   const blueprint = fetchQuery('check-topology').catch(
     ({ message }: FetchError): ApiResponse => ({
       notes: [
@@ -76,8 +75,8 @@ async function fetchTopology(
 }
 
 /**
- * It is asked again when the neighbours are others, and once more after that: the past learns of a broken
- * cable a moment later than the rows of now.
+ * Refetches when the LLDP rows change, and once more on the next poll, because history records a lost
+ * neighbor slightly later than the live state does.
  */
 async function fetchLostNeighbors(
   lldp: ApiResponse,
@@ -91,7 +90,7 @@ async function fetchLostNeighbors(
   return { lldpKey: lldpKey, changes, expiresAt: previous?.lldpKey === lldpKey ? expiresAt : 0 }
 }
 
-/** What became of the neighbours lately. Where that cannot be known, the answer has a note only. */
+/** Fetches the LLDP changes of the preceding day. On failure, returns a response with only a warning. */
 async function fetchLldpChanges(response: ApiResponse): Promise<ApiResponse> {
   const until = getResponseTime(response)
   const range =
@@ -100,7 +99,7 @@ async function fetchLldpChanges(response: ApiResponse): Promise<ApiResponse> {
       : { between: formatIsoSeconds(until - DAY_MS), and: formatIsoSeconds(until) }
   const url = buildUrl('/api/v1/lldp', { changes: 'true', ...range }, '')
   return fetchConsoleJson<ApiResponse>(url, {}, REQUEST_TIMEOUT_MS).then(
-    // That it tells of changes is no news to who looks at a picture.
+    // The warning that these rows are changes is irrelevant to the diagram.
     ({ notes: allNotes = [], ...response }) => ({
       ...response,
       notes: allNotes.filter(({ code }) => code !== 'changes'),

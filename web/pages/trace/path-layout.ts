@@ -1,4 +1,4 @@
-/** A way of packets, as netq trace tells it: what of it is drawn. */
+/** The fields of a `netq trace` path that the console displays. */
 export interface TracedPathJson {
   readonly id: number
   readonly verdict: PathOutcome
@@ -20,7 +20,7 @@ interface Hop {
   readonly via: string | null
 }
 
-/** In pixels; the height is that of a box in topology.css. */
+/** The height must match topology.css. */
 const NODE_SIZE_PX = { width: 132, height: 32 }
 const GAP_PX = 8
 const HOP_GAP_PX = { across: 28, down: 44 }
@@ -30,18 +30,18 @@ interface Point {
   readonly y: number
 }
 
-/** A node on the way, and what happens to packets there. */
+/** A positioned node of the path diagram. */
 interface PathNode extends Point {
   readonly name: string
-  /** As what the ways end that end here before they should. */
+  /** The worst outcome of the paths that end at this node. */
   readonly outcome: PathOutcome
-  /** What goes on there, a line each. */
+  /** Tooltip lines: errors, ports and routes. */
   readonly details: readonly string[]
 }
 
 interface Edge {
   readonly d: string
-  /** The best of what becomes of packets on it. */
+  /** The best outcome of the paths that use this edge. */
   readonly verdict: PathOutcome
 }
 
@@ -59,8 +59,8 @@ const pickWorst = (...outcomes: readonly PathOutcome[]) =>
   BEST_TO_WORST.findLast((outcome) => outcomes.includes(outcome))!
 
 /**
- * Where the nodes of some ways stand: from the left to the right, or from above where there is no room.
- * @param width of the drawing, in pixels
+ * Lays out the paths from left to right, or from top to bottom if they do not fit.
+ * @param width of the diagram in pixels
  */
 export function layOutPaths(paths: readonly TracedPathJson[], width: number): PathDiagram {
   const columns = groupByHopCount(paths)
@@ -105,7 +105,7 @@ export function layOutPaths(paths: readonly TracedPathJson[], width: number): Pa
   return { nodes, edges: edges, nodeWidth: nodeWidth, height: Math.max(0, height) }
 }
 
-/** The nodes by how far along they are: each as far as on the longest way to it. */
+/** Groups the nodes by their greatest hop index on any path. */
 function groupByHopCount(paths: readonly TracedPathJson[]): string[][] {
   const depths = new Map<string, number>()
   for (const { hops } of paths)

@@ -18,7 +18,7 @@ const OUTCOME_LEVELS: Readonly<Record<PathOutcome, StatusLevel>> = {
   dropped: 'bad',
   unknown: 'unknown',
 }
-/** The lines of the topology that say the same. */
+/** Reuses the line styles of the topology page. */
 const LINE_CLASSES: Readonly<Record<PathOutcome, string>> = {
   delivered: 'up',
   dropped: 'down',
@@ -39,7 +39,7 @@ interface TraceResponse extends ApiResponse {
   readonly back?: { readonly paths: readonly TracedPathJson[] }
 }
 
-/** By which nodes packets go from a host to an address and back, and where they are lost. */
+/** Shows the forward and return paths between a host and an address, and where packets are dropped. */
 export function TracePage() {
   const { path, search, around } = useLocation()
   const { from = '', to = '', vlan = '', vrf = '' } = Object.fromEntries(search)
@@ -95,7 +95,7 @@ export function TracePage() {
   )
 }
 
-/** All ways in one picture, and each in a line. */
+/** Draws all paths in one diagram, and lists the hops of each. */
 function PathsSection({
   title,
   paths,

@@ -6,22 +6,22 @@ import { type ApiResponse, type ApiRow, getResponseRows } from '../../lib/rows.t
 
 const HOURS = 24
 const HOUR_MS = 3_600_000
-/** How high what came of an hour is drawn: without a colour, too, the worst is seen first. */
+/** Worse results have taller bars, so that they stand out without color. */
 const BAR_HEIGHTS: Readonly<Record<string, number>> = { passed: 0.3, unknown: 0.6, failed: 1 }
 const BEST_TO_WORST = Object.keys(BAR_HEIGHTS)
 const INCOMPLETE_HISTORY_CODES = ['past-begins', 'changes-unknown', 'changes-cut', 'forgotten']
 
-/** What came of a check in each hour, the last one at the end; undefined: it was not made. */
+/** The worst result of a check in each hour, oldest first. Undefined if the check did not run. */
 export type HourlyResults = readonly (string | undefined)[]
 
 interface CheckHistory {
-  /** By the names of the checks; empty where the past is not kept. */
+  /** Keyed by check name. Empty if history is unavailable. */
   readonly strips: ReadonlyMap<string, HourlyResults>
-  /** What is not known of that day: such an hour is drawn like one in which no check was made. */
+  /** Warnings about gaps in history, which look the same as hours without a run. */
   readonly warnings: readonly string[]
 }
 
-/** How the scheduled checks went in the last day. */
+/** Loads the results of the scheduled checks for the last 24 hours. */
 export function useCheckHistory(around: string | undefined): CheckHistory {
   const until = useMemo(() => parseTime(around ?? 'now', Date.now()), [around])
   const range =
@@ -55,7 +55,7 @@ function toHourlyResults(rows: readonly ApiRow[], until: number): HourlyResults 
   return strip
 }
 
-/** The last day of a check, an hour a bar. */
+/** Draws 24 hours of results, one bar per hour. */
 export function CheckHistoryStrip({ strip }: { readonly strip: HourlyResults }) {
   const counts = BEST_TO_WORST.toReversed().flatMap((verdict) => {
     const count = strip.filter((result) => result === verdict).length

@@ -5,7 +5,6 @@ import type { ApiResponse, ApiRow } from '../../lib/rows.ts'
 
 const CONFIG_TS = ['config', 'ts'] as const
 
-/** A name that a suppression may have; an operator may choose a better one. */
 const toDefaultName = (check: string, host: string) =>
   `${check}-${host === '' ? 'all' : host}`.replaceAll(/[^\w.-]/g, '_').slice(0, 64)
 
@@ -51,7 +50,7 @@ function buildUnsuppressAction(names: readonly string[]): AdminAction {
   }
 }
 
-/** The different texts that rows have in a field. */
+/** Lists the distinct non-empty values of a field. */
 const listDistinct = (rows: unknown, field: string) => [
   ...new Set(((rows ?? []) as readonly ApiRow[]).map((row) => String(row[field] ?? '')).filter(Boolean)),
 ]
@@ -59,11 +58,11 @@ const listDistinct = (rows: unknown, field: string) => [
 interface SuppressionFormProps {
   readonly check: string
   readonly response: ApiResponse
-  /** Is called when the check has to be looked at again. */
+  /** Called after a change, so that the check can be rerun. */
   readonly onChange: () => void
 }
 
-/** Has a check not count failures that are known, or count them again. */
+/** Lets administrators add or remove suppressions for a check. */
 export function SuppressionForm({ check, response, onChange }: SuppressionFormProps) {
   const { administers } = useSession()
   const [action, setAction] = useState<AdminAction>()

@@ -29,19 +29,18 @@ const VERDICT_LEVELS: Readonly<Record<Verdict, StatusLevel>> = {
   failed: 'bad',
   unknown: 'unknown',
 }
-/** What a person should look at first. */
 const WORST_FIRST: readonly Verdict[] = ['failed', 'unknown', 'passed']
-/** Of what changed, what a line has no room for. */
+/** Fields of a change that do not fit in a table row. */
 const HIDDEN_FIELDS = ['before', 'after', 'dbState']
 
-/** How much of it was judged: nothing is called right of which nothing is known. */
+/** Always includes the counts, so that a check with no data is not mistaken for a healthy network. */
 function formatCounts({ judged, failed, unknown }: Omit<CheckCounts, 'verdict'>): string {
   if (judged + unknown === 0) return 'nothing to check'
   const parts = [`${judged} checked`, failed > 0 && `${failed} failed`, unknown > 0 && `${unknown} unknown`]
   return parts.filter(Boolean).join(', ')
 }
 
-/** The checks of the network, and what is behind each. */
+/** Shows the results of all checks, or the details of one. */
 export function ValidationPage() {
   const { path } = useLocation()
   const queries = getQueryCatalog()
@@ -120,7 +119,7 @@ function CheckDetail({ query }: { readonly query: ApiQuery }) {
     canExplain ? buildUrl(url, { explain: 'true' }) : undefined,
     refreshKey,
   )
-  // Where the past is not kept there is a verdict all the same.
+  // `explain` requires history. If it fails, fall back to the plain check.
   const explainError = explained.error?.message
   const isPlain = !canExplain || explainError !== undefined
   const plain = useFetch<CheckResponse>(isPlain ? buildUrl(url) : undefined, refreshKey)
@@ -130,7 +129,7 @@ function CheckDetail({ query }: { readonly query: ApiQuery }) {
   const strip = strips.get(name)
   const refresh = () => {
     setRefreshKey(refreshKey + 1)
-    // The copy of this server may have it a moment later.
+    // The local replica may receive the change slightly later.
     setTimeout(() => setRefreshKey(refreshKey + 2), 2000)
   }
   const params = Object.fromEntries(search)

@@ -5,15 +5,15 @@ import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { type CliCommand, formatUsageLines, getGrammar } from '../../../../src/cli/core/command.ts'
-import { run } from '../../../../src/cli/main.ts'
+import { runCommandLine } from '../../../../src/cli/main.ts'
 import type { GrammarNode } from '../../../../src/grammar/grammar.ts'
 import { parseRangeName } from '../../../../src/grammar/values.ts'
 import { EXIT_HEADER, EXIT_LINE_PREFIX, WARNING_HEADER } from '../../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { tables } from '../../../../src/tables/index.ts'
-import { Daemon } from '../../../support/cli/daemon.ts'
+import { FakeDaemon } from '../../../support/cli/daemon.ts'
 
-/** A word for each value that has a form of its own. */
+/** A valid sample for each typed value. */
 const samples: Readonly<Record<string, string>> = {
   ip: '10.0.0.9',
   mac: '00:02:00:00:00:11',
@@ -29,23 +29,23 @@ const samples: Readonly<Record<string, string>> = {
   '1-1000000000': '5',
 }
 
-/** The shortest words that are a command's line. */
-function wordsOf(node: GrammarNode): string[] {
+/** Returns the shortest command line that matches a grammar. */
+function toShortestWords(node: GrammarNode): string[] {
   switch (node.kind) {
     case 'word':
       return [node.word]
     case 'value':
       return [samples[node.name] ?? String(parseRangeName(node.name)?.low ?? 'a1')]
     case 'all':
-      return node.nodes.flatMap(wordsOf)
+      return node.nodes.flatMap(toShortestWords)
     case 'one':
-      return wordsOf(node.nodes[0]!)
+      return toShortestWords(node.nodes[0]!)
     case 'any':
       return []
   }
 }
 
-type Remote = Extract<CliCommand, { where: 'netqd' | 'cts-auth' }>
+type Remote = Extract<CliCommand, { handledBy: 'netqd' | 'cts-auth' }>
 const remote = buildCommands(tables).filter((command): command is Remote => 'request' in command)
 
 let root: string
@@ -54,17 +54,17 @@ beforeAll(() => {
 })
 afterAll(() => rmSync(root, { recursive: true, force: true }))
 
-const daemons: Daemon[] = []
+const daemons: FakeDaemon[] = []
 afterEach(async () => {
   for (const daemon of daemons.splice(0)) await daemon.close()
 })
 
-async function answered(by: (response: ServerResponse) => void): Promise<void> {
+async function startDaemons(respond: (response: ServerResponse) => void): Promise<void> {
   for (const socket of [resolvePaths(root).netqdSocket, resolvePaths(root).ctsAuthSocket])
-    daemons.push(await Daemon.listen(socket, (_asked, response) => by(response)))
+    daemons.push(await FakeDaemon.listen(socket, (_recorded, response) => respond(response)))
 }
 
-/** Runs the command of these words; what it says on the standard error is its second value. */
+/** Runs a command, and returns its exit status and standard error. */
 async function netq(...words: string[]): Promise<[status: number, err: string]> {
   let err = ''
   const io = {
@@ -74,19 +74,17 @@ async function netq(...words: string[]): Promise<[status: number, err: string]> 
     },
     confirm: async () => undefined,
   }
-  return [await run(words, { NETQ_ROOT: root }, io), err]
+  return [await runCommandLine(words, { NETQ_ROOT: root }, io), err]
 }
 
-/**
- * The statuses of all commands that a daemon answers, by their line; `expected` gives what each should have.
- */
+/** Runs every daemon command, and compares its exit status with `expected`. */
 async function expectAll(expected: (command: Remote) => number): Promise<void> {
-  const all: Record<string, number> = {}
+  const statuses: Record<string, number> = {}
   for (const command of remote) {
-    const [status] = await netq(...wordsOf(getGrammar(command).root))
-    all[formatUsageLines(command)[0]!] = status
+    const [status] = await netq(...toShortestWords(getGrammar(command).root))
+    statuses[formatUsageLines(command)[0]!] = status
   }
-  expect(all).toEqual(
+  expect(statuses).toEqual(
     Object.fromEntries(remote.map((command) => [formatUsageLines(command)[0], expected(command)])),
   )
 }
@@ -96,38 +94,38 @@ const plain = (status: number, headers: Record<string, string | number> = {}) =>
     response.writeHead(status, { 'content-type': 'text/plain', ...headers }).end('a sentence\n')
 }
 
-describe('every command ends with the status of the one rule', () => {
+describe('all commands follow the same exit status rules', () => {
   it.each([
-    ['an answer', plain(200), 0],
-    ['an answer that is no', plain(200, { [EXIT_HEADER]: 1 }), 1],
+    ['a success', plain(200), 0],
+    ['a negative result', plain(200, { [EXIT_HEADER]: 1 }), 1],
     ['no writes', plain(200, { [EXIT_HEADER]: 2 }), 2],
-    ['a refusal', plain(400), 1],
-    ['a refusal to whom may not', plain(403), 1],
-    ['something that is not there', plain(404), 1],
-    ['a fault of the server', plain(503), 3],
-    ['a fault of nobody: there are no writes', plain(503, { [EXIT_HEADER]: 2 }), 2],
-    ['the mark of a long operation', (r: ServerResponse) => r.end(`done\n${EXIT_LINE_PREFIX}0\n`), 0],
-    ['the mark of one that did not do it', (r: ServerResponse) => r.end(`no\n${EXIT_LINE_PREFIX}1\n`), 1],
-  ] as const)('%s', async (what, answer, status) => {
-    await answered(answer)
-    // `config ts check` takes whatever is no answer for "not known".
-    const noAnswer = /refusal|not there|fault/.test(what)
-    await expectAll(({ onUnreachable }) => (noAnswer && onUnreachable ? 2 : status))
+    ['error: bad request', plain(400), 1],
+    ['error: forbidden', plain(403), 1],
+    ['error: not found', plain(404), 1],
+    ['error: service unavailable', plain(503), 3],
+    ['error: writes unavailable', plain(503, { [EXIT_HEADER]: 2 }), 2],
+    ['a success trailer', (r: ServerResponse) => r.end(`done\n${EXIT_LINE_PREFIX}0\n`), 0],
+    ['a failure trailer', (r: ServerResponse) => r.end(`no\n${EXIT_LINE_PREFIX}1\n`), 1],
+  ] as const)('%s', async (label, respond, status) => {
+    await startDaemons(respond)
+    // `config ts check` reports any error response as unknown health.
+    const isError = label.startsWith('error')
+    await expectAll(({ onUnreachable }) => (isError && onUnreachable ? 2 : status))
   })
 
   it.each([
-    ['hangs up', (r: ServerResponse) => r.destroy()],
+    ['closes the connection', (r: ServerResponse) => r.destroy()],
     [
-      'breaks off',
+      'truncates its response',
       (r: ServerResponse) => {
         r.write('half')
         setImmediate(() => r.destroy())
       },
     ],
-  ] as const)('a daemon that %s: of a change it is not known whether it was made', async (how, answer) => {
-    await answered(answer)
+  ] as const)('when a daemon %s, the outcome of a change is unknown', async (label, respond) => {
+    await startDaemons(respond)
     await expectAll(({ mutates, onUnreachable }) =>
-      mutates || (how === 'hangs up' && onUnreachable) ? 2 : 3,
+      mutates || (label === 'closes the connection' && onUnreachable) ? 2 : 3,
     )
   })
 
@@ -138,12 +136,14 @@ describe('every command ends with the status of the one rule', () => {
     ['config ts restart notifier', 'config ts show notifier'],
     ['decommission leaf01 yes', 'show agents'],
     ['config ts step-down', 'config ts show server'],
-  ])('whether %s was done is shown by %s', async (line, shows) => {
-    await answered((response) => response.destroy())
-    expect((await netq(...line.split(' ')))[1]).toContain(`not known. To see it: netq ${shows}\n`)
+  ])('after an interrupted %s, suggests %s', async (line, verifyCommand) => {
+    await startDaemons((response) => response.destroy())
+    expect((await netq(...line.split(' ')))[1]).toContain(
+      `may not have been applied. To check, run: netq ${verifyCommand}\n`,
+    )
   })
 
-  it('no daemon: nothing was changed', async () => {
+  it('without a daemon, nothing was changed', async () => {
     await expectAll(({ onUnreachable }) => (onUnreachable ? 2 : 3))
   })
 
@@ -169,24 +169,24 @@ describe('every command ends with the status of the one rule', () => {
   })
 })
 
-it('a reason that cannot be written as JSON is said on the standard error', async () => {
+it('prints a JSON error on stderr if stdout cannot be written', async () => {
   let err = ''
   const io = {
-    out: async () => Promise.reject(new Error('the output cannot be written (ENOSPC)')),
+    out: async () => Promise.reject(new Error('cannot write output (ENOSPC)')),
     err: async (text: string) => {
       err += text
     },
     confirm: async () => undefined,
   }
-  const typed = (line: string) => run(line.split(' '), { NETQ_ROOT: root }, io)
-  expect(await typed('show agents json')).toBe(3)
-  expect(err).toContain('netqd on this server does not answer')
-  expect(await typed('help')).toBe(3)
-  expect(err).toContain('netq: the output cannot be written (ENOSPC).')
+  const run = (line: string) => runCommandLine(line.split(' '), { NETQ_ROOT: root }, io)
+  expect(await run('show agents json')).toBe(3)
+  expect(err).toContain('netqd on this server is not responding')
+  expect(await run('help')).toBe(3)
+  expect(err).toContain('netq: cannot write output (ENOSPC).')
 })
 
-it('the notes of an answer go to the standard error, in text', async () => {
-  await answered((response) => {
+it('prints the warnings of a text response on stderr', async () => {
+  await startDaemons((response) => {
     response.setHeader(WARNING_HEADER, encodeURIComponent('STALE: old\nUNKNOWN: no agent called leaf9'))
     response.setHeader(EXIT_HEADER, 1)
     response.end('No matching link records found\n')

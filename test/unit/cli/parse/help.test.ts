@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { getGrammar, getValueHelp } from '../../../../src/cli/core/command.ts'
-import { run } from '../../../../src/cli/main.ts'
+import { runCommandLine } from '../../../../src/cli/main.ts'
 import { findCommand } from '../../../../src/cli/parse/match.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { VERSION } from '../../../../src/version.ts'
@@ -9,31 +9,31 @@ import { VERSION } from '../../../../src/version.ts'
 const commands = buildCommands(tables)
 
 async function netq(line: string): Promise<{ status: number; out: string; err: string }> {
-  const [said, io] = [{ out: '', err: '' }, { confirm: async () => undefined }]
-  const status = await run(
+  const [output, io] = [{ out: '', err: '' }, { confirm: async () => undefined }]
+  const status = await runCommandLine(
     line.split(' '),
     { NETQ_ROOT: '/nonexistent' },
     {
       ...io,
       out: async (text) => {
-        said.out += text
+        output.out += text
       },
       err: async (text) => {
-        said.err += text
+        output.err += text
       },
     },
   )
-  return { status, ...said }
+  return { status, ...output }
 }
 
 it.each(['--version', 'config ts del server yes --version'])(
-  '%s says the version, and does no more',
+  '%s prints the version and does nothing else',
   async (line) => {
     expect(await netq(line)).toEqual({ status: 0, out: `netq ${VERSION}\n`, err: '' })
   },
 )
 
-it('help finds a command by its words, or else by what it is for', async () => {
+it('help searches the usage lines first, then the descriptions', async () => {
   expect((await netq('help check mtu')).out).toMatch(/^netq \[<hostname>\] check mtu/)
   expect((await netq('help spanning')).out).toMatch(/^netq \[<hostname>\] show stp topology/)
   expect(await netq('help teleport')).toMatchObject({ status: 1, out: '' })
@@ -45,58 +45,60 @@ it.each([
   ['show history', '`config ts show history`'],
   ['restart agent', '`config restart agent`'],
   ['SHOW INTERFACES', '`show interfaces`'],
-])('%s is meant as %s', async (line, meant) => {
+])('%s suggests %s', async (line, suggestion) => {
   const { status, err } = await netq(line)
-  expect(err).toContain(`there is no command \`${line}\`. Did you mean ${meant}?\n  netq `)
+  expect(err).toContain(`unknown command \`${line}\`. Did you mean ${suggestion}?\n  netq `)
   expect(status).toBe(3)
 })
 
-describe('-h and --help after half a command', () => {
-  it('tell what it may become, with limits and examples, and what may follow', async () => {
+describe('-h and --help after a partial command', () => {
+  it('show the usage, values, examples and next words', async () => {
     const { status, out } = await netq('config ts add notifier webhook --help')
     expect(status).toBe(0)
     expect(out).toContain(
       'netq config ts add notifier webhook <name> url <url> secret <secret> [severity <severity>] [json]\n',
     )
-    expect(out).toContain('<secret>    what the signature is made with: 16 to 1000 characters\n')
-    expect(out).toContain('<severity>  INFO, WARNING, ERROR, CRITICAL: it and what is worse')
+    expect(out).toContain('<secret>    signing secret, 16 to 1000 characters\n')
+    expect(out).toContain('<severity>  INFO, WARNING, ERROR, CRITICAL: minimum severity')
     expect(out).toContain('    e.g. netq config ts add notifier webhook ')
-    expect(out).toMatch(/\nAfter `config ts add notifier webhook` may follow <name>\.\n$/)
+    expect(out).toMatch(/\n`config ts add notifier webhook` can be followed by <name>\.\n$/)
   })
 
-  it('name keywords and values', async () => {
+  it('list the keywords and values that may follow', async () => {
     const { out } = await netq('show interfaces -h')
     expect(out).toMatch(
-      /\nAfter `show interfaces` may follow around, changes, count, json, physical, state, type or <remote-interface>\.\n$/,
+      /\n`show interfaces` can be followed by around, changes, count, json, physical, state, type or <remote-interface>\.\n$/,
     )
     expect((await netq('leaf01 show interfaces -h')).out).toContain(
-      'After `leaf01 show interfaces` may follow',
+      '`leaf01 show interfaces` can be followed by',
     )
-    expect((await netq('sh interfaces -h')).out).toContain('may follow around')
-    expect((await netq('help list -h')).out).toMatch(/`help list` (is complete|.*may follow)/)
+    expect((await netq('sh interfaces -h')).out).toContain('can be followed by around')
+    expect((await netq('help list -h')).out).toMatch(
+      /`help list` (takes no further arguments|can be followed by)/,
+    )
   })
 
-  it('name the keys, types and limits of the notifier', async () => {
+  it('list the keys, event types and limits of the notifier', async () => {
     const { out } = await netq('config ts add notifier filter --help')
     expect(out).toContain('<key>          hostname, type, severity, ifname, message\n')
     expect(out).toContain('types are Link, BgpSession, Port, Services')
-    expect((await netq('config ts add notifier silence -h')).out).toContain('for a year at most')
+    expect((await netq('config ts add notifier silence -h')).out).toContain('for up to one year')
   })
 
-  it('name the limits, with whom each is for', async () => {
+  it('list the limits with their scope', async () => {
     const { out } = await netq('config ts set limit --help')
     expect(out).toContain('of a host: rows, tables, mebibytes, changes a second; of all: hosts, ')
   })
 
-  it('say what is wrong with words that begin no command', async () => {
+  it('report a usage error for words that start no command', async () => {
     const { status, out, err } = await netq('shwo agents --help')
     expect({ status, out }).toEqual({ status: 3, out: '' })
-    expect(err).toContain('there is no command `shwo agents`.')
+    expect(err).toContain('unknown command `shwo agents`.')
   })
 })
 
 it.each(commands.map((command) => [command.usage, command] as const))(
-  '%s: the help says what each value is, and its examples are commands',
+  '%s: every value is documented, and every example parses',
   (_usage, command) => {
     for (const name of getGrammar(command).values) expect(getValueHelp(command, name), name).toBeDefined()
     for (const example of command.examples ?? []) {

@@ -30,44 +30,44 @@ import { HistoryFixture } from '../../support/query/history-fixture.ts'
 export const BEGIN = NOW - 48 * HOUR
 
 /**
- * The console over a network that is written down, and the log of which has every moment: the pages, the
- * doors and the answers are the real ones, the agents and the store are not there.
+ * A console over a synthetic network with full history. The pages, HTTP handlers and queries are real; there
+ * are no agents and no Redis.
  */
-export class MadeUpConsole {
-  readonly past = new HistoryFixture(BEGIN)
-  /** What else the answers are made of, besides the network: the statistics, a blueprint ... */
-  said: Parameters<typeof show>[6] = {}
-  /** Where packets are traced, if that is another network. */
-  traced: StoreReader | undefined
+export class SyntheticConsole {
+  readonly fixture = new HistoryFixture(BEGIN)
+  /** Additional query sources, such as statistics or a blueprint. */
+  extraSources: Parameters<typeof show>[6] = {}
+  /** A separate network for traces, if set. */
+  traceNetwork: StoreReader | undefined
   readonly address = `http://${freshAddresses()[0]}:9443`
-  readonly folder = mkdtempSync(join(tmpdir(), 'console-'))
+  readonly directory = mkdtempSync(join(tmpdir(), 'console-'))
   private readonly servers: Server[] = []
 
   async start(): Promise<void> {
-    const paths = resolvePaths(this.folder)
+    const paths = resolvePaths(this.directory)
     const log = createLog('console', 'error')
-    const parts = { log, responseBudget: new ResponseBudget(), token: async () => ({ name: 'root' }) }
+    const deps = { log, responseBudget: new ResponseBudget(), token: async () => ({ name: 'root' }) }
     const show = (request: ShowRequest) => this.show(request)
     const netqd = routeByPath(
-      createQueryRpcListener({ ...parts, show }),
-      createRestListener({ ...parts, show }),
+      createQueryRpcListener({ ...deps, show }),
+      createRestListener({ ...deps, show }),
     )
-    const accounts = {
+    const sessions = {
       fetchAccount: async () => ({ user: 'root', administers: true }),
-      logIn: async () => ({ ok: false, why: 'somebody is logged in already' }) as const,
+      logIn: async () => ({ ok: false, why: 'already logged in' }) as const,
       logOut: async () => {},
     }
-    const pages = new StaticFiles(join(import.meta.dirname, '../../../dist/web'))
-    const door = createConsoleListener({ paths, sessions: accounts, staticFiles: pages, log })
+    const staticFiles = new StaticFiles(join(import.meta.dirname, '../../../dist/web'))
+    const listener = createConsoleListener({ paths, sessions: sessions, staticFiles: staticFiles, log })
     for (const socket of [paths.netqdSocket, paths.ctsAuthSocket])
       mkdirSync(dirname(socket), { recursive: true })
     await this.listen(createServer(netqd), { path: paths.netqdSocket })
     await this.listen(createServer(ctsAuth), { path: paths.ctsAuthSocket })
     const { hostname: host, port } = new URL(this.address)
-    // Somebody is logged in.
-    const open = createServer((call, response) => {
-      call.headers.cookie = '__Host-netq=somebody'
-      door(call, response)
+    // Every request is logged in.
+    const open = createServer((request, response) => {
+      request.headers.cookie = '__Host-netq=somebody'
+      listener(request, response)
     })
     await this.listen(open, { host, port: Number(port) })
   }
@@ -77,8 +77,8 @@ export class MadeUpConsole {
       server.close()
       server.closeAllConnections()
     }
-    this.past.close()
-    rmSync(this.folder, { recursive: true })
+    this.fixture.close()
+    rmSync(this.directory, { recursive: true })
   }
 
   private async listen(server: Server, where: { path: string } | { host: string; port: number }) {
@@ -87,11 +87,11 @@ export class MadeUpConsole {
   }
 
   private async show(request: ShowRequest) {
-    const { history: past } = this.past
+    const { history: past } = this.fixture
     const at = parseAroundTime(request, NOW) ?? NOW
     const [suppressions, servers] = [undefined, undefined]
-    const store = (request.question === 'trace' && this.traced) || past.openAt(at, NOW)
-    const { body, exit } = await show(request, store, at, past, suppressions, servers, this.said)
+    const store = (request.question === 'trace' && this.traceNetwork) || past.openAt(at, NOW)
+    const { body, exit } = await show(request, store, at, past, suppressions, servers, this.extraSources)
     return {
       status: 200,
       type: 'application/json',
@@ -103,20 +103,20 @@ export class MadeUpConsole {
 
 const IN_SECONDS = NOW / 1000
 
-const serverAt = (server: string, more: Partial<ConsoleServer>): ConsoleServer => ({
+const buildServer = (server: string, overrides: Partial<ConsoleServer>): ConsoleServer => ({
   ...{ server, role: 'replica', status: 'ok', grade: 0, since: IN_SECONDS - 4 * 3600, version: '0.1.0' },
   ...{ redis: true, sentinel: true, agents: 0, lagSeconds: 0, applied: 812_000 },
   room: { memoryUsed: 210e6, memoryMax: 4e9, diskFree: 61e9, diskTotal: 80e9 },
-  ...more,
+  ...overrides,
 })
 
 const CLUSTER_NOW: ConsoleCluster = {
   ...{ self: '10.0.0.6', at: IN_SECONDS, formed: true, state: 'degraded', writesTaken: true },
   reasons: ['10.0.0.7 is away for 12m:0s: the others go on, and one more loss would end writes.'],
   servers: [
-    serverAt('10.0.0.5', { role: 'master', agents: 27, lagSeconds: null }),
-    serverAt('10.0.0.6', {}),
-    serverAt('10.0.0.7', {
+    buildServer('10.0.0.5', { role: 'master', agents: 27, lagSeconds: null }),
+    buildServer('10.0.0.6', {}),
+    buildServer('10.0.0.7', {
       ...{ status: 'unreachable', grade: 2, since: IN_SECONDS - 720, redis: null, sentinel: null },
       ...{ lagSeconds: null, applied: null, version: null, room: null },
     }),
@@ -125,7 +125,7 @@ const CLUSTER_NOW: ConsoleCluster = {
   sentinels: { agree: 2, all: 3, needed: 2 },
 }
 
-const CHANGES_OF_MASTER: ConsoleMasterChanges = {
+const FAILOVER_HISTORY: ConsoleMasterChanges = {
   changes: [
     {
       ...{ time: IN_SECONDS - 4 * 3600, from: '10.0.0.7', to: '10.0.0.5', gapSeconds: 0.38, resent: 4 },
@@ -138,27 +138,27 @@ const CHANGES_OF_MASTER: ConsoleMasterChanges = {
   ],
 }
 
-/** What cts-auth would say to everybody. */
+/** Serves the public status routes of cts-auth. */
 const ctsAuth: RequestListener = ({ url }, response) => {
-  const answer = url === '/v1/console' ? CLUSTER_NOW : url === '/v1/history' ? CHANGES_OF_MASTER : undefined
-  response.writeHead(answer ? 200 : 404, { 'content-type': 'application/json' })
-  response.end(JSON.stringify(answer ?? { error: 'nobody is there' }))
+  const body = url === '/v1/console' ? CLUSTER_NOW : url === '/v1/history' ? FAILOVER_HISTORY : undefined
+  response.writeHead(body ? 200 : 404, { 'content-type': 'application/json' })
+  response.end(JSON.stringify(body ?? { error: 'not found' }))
 }
 
-/** A fabric of leaves and spines whose agents have told all of it from the beginning. */
-export class MadeUpFabric {
-  private readonly past: HistoryFixture
+/** A leaf-spine fabric whose agents have reported since the start of history. */
+export class SyntheticFabric {
+  private readonly fixture: HistoryFixture
   private readonly topology: ReturnType<typeof buildLeafSpine>
 
   constructor(past: HistoryFixture, sizes: FabricSizes) {
-    this.past = past
+    this.fixture = past
     this.topology = buildLeafSpine(sizes)
     past.file.agents.add(CLUSTER_HOST, BEGIN, JSON.stringify({ writableSince: BEGIN }))
     for (const node of this.topology.nodes) this.begin(node)
   }
 
   private begin(node: Node): void {
-    const neighbours = listNeighbors(this.topology, node.name)
+    const neighbors = listNeighbors(this.topology, node.name)
     const isSwitch = node.role !== 'server'
     const info = {
       version: '0.1.0',
@@ -170,71 +170,71 @@ export class MadeUpFabric {
       heartbeatMs: 30 * SECOND,
       unreadable: {},
     }
-    this.past.add(BEGIN, node.name, {
-      inventory: rowOf('inventory', {
+    this.fixture.add(BEGIN, node.name, {
+      inventory: buildRow('inventory', {
         switch: isSwitch ? 'SN2410' : null,
         os: isSwitch ? 'Cumulus Linux' : 'Debian GNU/Linux',
         cpu: 'x86_64',
         asic: isSwitch ? 'Spectrum' : null,
         ports: isSwitch ? '48 x 25G-SFP28 & 8 x 100G-QSFP28' : null,
       }),
-      link: neighbours.map(({ port }) => linkRow(port, 'up')),
-      lldp: neighbours.map(({ port, peer, peerPort }) => ({
+      link: neighbors.map(({ port }) => linkRow(port, 'up')),
+      lldp: neighbors.map(({ port, peer, peerPort }) => ({
         interface: port,
         peerHostname: peer.name,
         peerInterface: peerPort,
       })),
-      bgp: neighbours
+      bgp: neighbors
         .filter(({ peer }) => isSwitch && peer.role !== 'server')
         .map(({ port, peer }) => sessionRow(port, node, peer, 'established')),
     })
-    this.past.file.agents.add(node.name, BEGIN, JSON.stringify({ skew: 0, initialized: BEGIN, info }))
+    this.fixture.file.agents.add(node.name, BEGIN, JSON.stringify({ skew: 0, initialized: BEGIN, info }))
   }
 
-  /** A cable breaks: both ends see it, LLDP forgets who was there, and BGP fails. */
+  /** Fails a cable: both ends go down, LLDP drops the neighbors, and the BGP sessions fail. */
   cut(at: number, hostname: string, port: string): void {
     const [{ peer, peerPort }] = listNeighbors(this.topology, hostname).filter(
-      (one) => one.port === port,
+      (neighbor) => neighbor.port === port,
     ) as [ReturnType<typeof listNeighbors>[number]]
-    const own = this.topology.nodes.find(({ name }) => name === hostname)!
-    for (const [here, name, there, far] of [
-      [own, port, peer, peerPort],
-      [peer, peerPort, own, port],
+    const localNode = this.topology.nodes.find(({ name }) => name === hostname)!
+    for (const [local, name, remote, remotePort] of [
+      [localNode, port, peer, peerPort],
+      [peer, peerPort, localNode, port],
     ] as const) {
-      this.past.add(at, here.name, { link: linkRow(name, 'down') })
-      this.past.add(at + SECOND, here.name, { lldp: `${name} ${there.name} ${far}` })
-      if ([here, there].every(({ role }) => role !== 'server'))
-        this.past.add(at + SECOND, here.name, { bgp: sessionRow(name, here, there, 'failed') })
+      this.fixture.add(at, local.name, { link: linkRow(name, 'down') })
+      this.fixture.add(at + SECOND, local.name, { lldp: `${name} ${remote.name} ${remotePort}` })
+      if ([local, remote].every(({ role }) => role !== 'server'))
+        this.fixture.add(at + SECOND, local.name, { bgp: sessionRow(name, local, remote, 'failed') })
     }
   }
 
-  /** An agent is not heard any more. */
+  /** Stops the heartbeats of an agent. */
   silence(at: number, hostname: string): void {
-    const before = JSON.parse(this.past.file.agents.readAllAt(at).get(hostname)!)
-    this.past.file.agents.add(hostname, at, JSON.stringify({ ...before, seen: at }))
+    const before = JSON.parse(this.fixture.file.agents.readAllAt(at).get(hostname)!)
+    this.fixture.file.agents.add(hostname, at, JSON.stringify({ ...before, seen: at }))
   }
 }
 
-/** A row with what its table has, null where nothing is given. */
-function rowOf(table: string, values: Row): Row {
+/** Builds a row with all fields of its table, null by default. */
+function buildRow(table: string, values: Row): Row {
   return Object.fromEntries(findTable(table)!.fields.map((field) => [field, values[field] ?? null]))
 }
 
 const linkRow = (name: string, state: string) =>
-  rowOf('link', {
+  buildRow('link', {
     ...{ interface: name, type: name.startsWith('eth') ? 'eth' : 'swp', state, adminState: 'up' },
     ...{ vrf: 'default', mtu: 9216, members: [], vlans: [], active: [] },
   })
 
-const sessionRow = (port: string, own: Node, peer: Node, state: string) =>
-  rowOf('bgp', {
+const sessionRow = (port: string, localNode: Node, peer: Node, state: string) =>
+  buildRow('bgp', {
     ...{ vrf: 'default', peerName: port, peerHostname: peer.name, state },
-    ...{ asn: 65000 + own.id, peerAsn: 65000 + peer.id },
+    ...{ asn: 65000 + localNode.id, peerAsn: 65000 + peer.id },
     reason: state === 'failed' ? 'Interface down' : null,
   })
 
-/** server01 reaches 10.1.2.101 of server02 by two spines; the second does not know the way. */
-export function twoWays(): FakeNetwork {
+/** server01 reaches 10.1.2.101 on server02 through two spines, of which the second has no route. */
+export function buildEcmpNetwork(): FakeNetwork {
   const network = new FakeNetwork()
   for (const i of [1, 2]) {
     const [leaf, server, subnet] = [`leaf0${i}`, `server0${i}`, `10.1.${i}`]

@@ -1,5 +1,5 @@
-import { buildCommands } from '../../../src/cli/commands/index.ts'
-import type { Table, TableQuerySpec } from '../../../src/tables/core/table.ts'
+import { buildCommands } from '../../../../src/cli/commands/index.ts'
+import type { Table, TableQuerySpec } from '../../../../src/tables/core/table.ts'
 
 const show = (usage: string): TableQuerySpec => ({ name: usage, usage, summary: usage, columns: [] })
 const table = (name: string, usages: readonly string[]): Table => ({
@@ -12,7 +12,8 @@ const table = (name: string, usages: readonly string[]): Table => ({
 })
 
 /**
- * Tables whose lines have all that the notation has; the grammar is tested by them whatever tables there are.
+ * Sample tables that use every feature of the usage notation, so that parser tests do not depend on the real
+ * ones.
  */
 export const commands = buildCommands([
   table('link', [

@@ -8,11 +8,11 @@ it.each([
   ['$(id) | sh; `id` > x', ['$(id)', '|', 'sh;', '`id`', '>', 'x']],
   ["'open", undefined],
   ['', []],
-])('parts a line as a shell does, and does no more of what a shell does: %s', (line, words) => {
+])('splits a line like a shell, without expanding anything: %s', (line, words) => {
   expect(splitShellWords(line)).toEqual(words)
 })
 
-it('writes words so that they are read as the same', () => {
+it('joinShellWords output splits back into the same words', () => {
   const words = ['show', '', 'leaf*', "it's", 'a b', '\\', '"']
   expect(splitShellWords(joinShellWords(words))).toEqual(words)
 })

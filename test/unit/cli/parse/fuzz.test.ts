@@ -1,8 +1,13 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { buildCommands } from '../../../src/cli/commands/index.ts'
-import { findCommand, findContinuations, listNextKeywords, quoteWords } from '../../../src/cli/parse/match.ts'
-import { tables } from '../../../src/tables/index.ts'
+import { buildCommands } from '../../../../src/cli/commands/index.ts'
+import {
+  findCommand,
+  findContinuations,
+  listNextKeywords,
+  quoteWords,
+} from '../../../../src/cli/parse/match.ts'
+import { tables } from '../../../../src/tables/index.ts'
 
 const commands = buildCommands(tables)
 const keywords = [...new Set(commands.flatMap(({ usage }) => usage.match(/[a-z][\w-]*/g) ?? []))]
@@ -13,7 +18,7 @@ const anyWord = fc.oneof(
   fc.string({ unit: 'binary', maxLength: 12 }),
 )
 
-/** The beginning of a command, as completion leads there, and anything behind it. */
+/** A valid command prefix, built by following completions, with arbitrary words after it. */
 const anyLine = fc
   .tuple(fc.array(fc.nat(), { maxLength: 5 }), fc.array(anyWord, { minLength: 1, maxLength: 3 }))
   .map(([choices, rest]) => {
@@ -25,8 +30,8 @@ const anyLine = fc
     return [...words, ...rest]
   })
 
-test('whatever is typed is a command, or is refused in one line that names what was typed', () => {
-  const isAnswered = (words: string[]) => {
+test('any input either parses or yields a one-line error that quotes it', () => {
+  const checkInput = (words: string[]) => {
     findContinuations(commands, words)
     const found = findCommand(commands, words)
     if (!('problem' in found)) return
@@ -37,7 +42,7 @@ test('whatever is typed is a command, or is refused in one line that names what 
       found.problem,
     ).toBe(true)
   }
-  fc.assert(fc.property(anyLine, isAnswered), { numRuns: 300, seed: 13 })
+  fc.assert(fc.property(anyLine, checkInput), { numRuns: 300, seed: 13 })
 })
 
 test.each([
@@ -45,10 +50,10 @@ test.each([
   ['config ts show retention', 'show retention'],
   ['check all save before', 'config ts add moment before'],
   ['config ts add validation pairs type mlag every 5m', 'config ts add validation pairs type clag every 5m'],
-])('netq %s asks the same as netq %s', (...lines) => {
-  const [one, other] = lines.map((line) => {
+])('netq %s sends the same request as netq %s', (...lines) => {
+  const [first, other] = lines.map((line) => {
     const found = findCommand(commands, line.split(' '))
     return 'command' in found && 'request' in found.command ? found.command.request(found.args) : line
   })
-  expect(one).toEqual(other)
+  expect(first).toEqual(other)
 })

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { CliCommand } from '../../../../src/cli/core/command.ts'
 import { findCommand, listNextKeywords } from '../../../../src/cli/parse/match.ts'
 import { compileUsage } from '../../../../src/grammar/grammar.ts'
-import { commands } from '../sample.ts'
+import { commands } from './sample-commands.ts'
 
 const split = (typed: string) => typed.split(' ').filter((word) => word !== '')
 
@@ -11,9 +11,9 @@ function read(typed: string): { usage: string; args: unknown } | string {
   return 'problem' in found ? found.problem : { usage: found.command.usage, args: found.args }
 }
 
-const argsOf = (typed: string) => (read(typed) as { args: unknown }).args
+const parseArgs = (typed: string) => (read(typed) as { args: unknown }).args
 
-describe('what is typed is read by the usage lines', () => {
+describe('parsing by usage line', () => {
   it.each([
     ['show agents', {}],
     ['show agents json count', { count: true, json: true }],
@@ -36,10 +36,10 @@ describe('what is typed is read by the usage lines', () => {
     ['config restart agent', { restart: true }],
     ['help show macs', { keywords: 'show macs' }],
   ])('%s', (typed, args) => {
-    expect(argsOf(typed)).toEqual(args)
+    expect(parseArgs(typed)).toEqual(args)
   })
 
-  it('reads the longer line where both would do', () => {
+  it('prefers the longer command if both match', () => {
     expect(read('help list')).toMatchObject({ usage: 'help list' })
     expect(read('show interfaces type swp')).toMatchObject({ usage: expect.stringContaining('type') })
   })
@@ -55,91 +55,85 @@ describe('abbreviations', () => {
     expect(read(typed)).toEqual({ usage: expect.stringContaining(start), args })
   })
 
-  it('a name that is typed where a name may stand is that name', () => {
-    expect(argsOf('show interfaces js')).toEqual({ 'remote-interface': 'js' })
-    expect(argsOf('sh show agents')).toEqual({ hostname: 'sh' })
+  it('a word in a value position is a value, not an abbreviation', () => {
+    expect(parseArgs('show interfaces js')).toEqual({ 'remote-interface': 'js' })
+    expect(parseArgs('sh show agents')).toEqual({ hostname: 'sh' })
   })
 
-  it('a plain word is meant before one with a hyphen, which has to be typed that far where both would do', () => {
+  it('an unhyphenated keyword wins over a hyphenated one', () => {
     expect(read('show interface')).toMatchObject({ usage: expect.stringContaining('show interfaces') })
     expect(read('show interface-s errors')).toMatchObject({
       usage: expect.stringContaining('show interface-stats'),
     })
     expect(read('show int between 1h and now')).toBe(
-      '`int` could be interface-stats or interfaces: type more of it.',
+      '`int` is ambiguous: it could be interface-stats or interfaces.',
     )
   })
 
-  it('in doubt it asks', () => {
-    expect(read('show interfaces type b')).toBe('`b` could be bond or bridge: type more of it.')
-    expect(read('show i')).toBe('`i` could be interfaces, ip or ipv6: type more of it.')
-    expect(read('config st agent')).toBe('`st` could be start, status or stop: type more of it.')
+  it('an ambiguous abbreviation is rejected', () => {
+    expect(read('show interfaces type b')).toBe('`b` is ambiguous: it could be bond or bridge.')
+    expect(read('show i')).toBe('`i` is ambiguous: it could be interfaces, ip or ipv6.')
+    expect(read('config st agent')).toBe('`st` is ambiguous: it could be start, status or stop.')
   })
 })
 
-describe('what is not understood', () => {
+describe('usage errors', () => {
   it.each([
-    ['', 'a command is missing.'],
-    ['decommission', '`decommission` is not complete: <hostname> is missing.'],
-    ['show interfaces type', '`show interfaces type` is not complete: bond, bridge or swp is missing.'],
-    ['show interfaces state', '`show interfaces state` is not complete: <state> is missing.'],
-    [
-      'show interfaces state json',
-      '`json` is not understood after `show interfaces state`: only <state> may follow.',
-    ],
+    ['', 'no command given.'],
+    ['decommission', '`decommission` is incomplete: expected <hostname>.'],
+    ['show interfaces type', '`show interfaces type` is incomplete: expected bond, bridge or swp.'],
+    ['show interfaces state', '`show interfaces state` is incomplete: expected <state>.'],
+    ['show interfaces state json', 'unexpected `json` after `show interfaces state`: expected <state>.'],
     [
       'trace 00:02:00:00:00:11 from leaf01',
-      '`from` is not understood after `trace 00:02:00:00:00:11`: only vlan may follow.',
+      'unexpected `from` after `trace 00:02:00:00:00:11`: expected vlan.',
     ],
-    ['show interfaces json json', '`json` is not understood after `show interfaces json`.'],
-    ['show interfaces lo foo', '`foo` is not understood after `show interfaces lo`.'],
+    ['show interfaces json json', 'unexpected `json` after `show interfaces json`.'],
+    ['show interfaces lo foo', 'unexpected `foo` after `show interfaces lo`.'],
     ['show vlan 4097', '`4097` is not a number from 1 to 4096.'],
     ['show vlan 0', '`0` is not a number from 1 to 4096.'],
     ['show vlan 1e3', '`1e3` is not a number from 1 to 4096.'],
     [
       'show ip addresses 10.0.0.256',
-      '`10.0.0.256` is not an IP address or an address with a prefix length such as 10.0.0.0/24.',
+      '`10.0.0.256` is not an IP address or an IP prefix such as 10.0.0.0/24.',
     ],
     [
       'show ip addresses 10.0.0.1/255.255.255.0',
-      '`10.0.0.1/255.255.255.0` is not an IP address or an address with a prefix length such as 10.0.0.0/24.',
+      '`10.0.0.1/255.255.255.0` is not an IP address or an IP prefix such as 10.0.0.0/24.',
     ],
     ['show macs 00:02:00:00:11', '`00:02:00:00:11` is not a MAC address such as 00:02:00:00:00:11.'],
-    ['show agents --json', '`--json` is not understood after `show agents`. Did you mean `json`?'],
-    ['show agents --wtch', '`--wtch` is not understood after `show agents`. Did you mean `--watch`?'],
-    ['version', 'there is no command `version`. Did you mean `--version`?'],
-    ['shwo agents', 'there is no command `shwo agents`. Did you mean `show`?'],
-    ['leaf01 config ts check', '`config ts check` is not asked of a host: leave out `leaf01`.'],
+    ['show agents --json', 'unexpected `--json` after `show agents`. Did you mean `json`?'],
+    ['show agents --wtch', 'unexpected `--wtch` after `show agents`. Did you mean `--watch`?'],
+    ['version', 'unknown command `version`. Did you mean `--version`?'],
+    ['shwo agents', 'unknown command `shwo agents`. Did you mean `show`?'],
+    ['leaf01 config ts check', '`config ts check` does not take a hostname. Omit `leaf01`.'],
     ['config add server 10.0.0.5 port 80', '`80` is not a number from 1025 to 65535.'],
-    ['config ts add server', '`config ts add server` is not complete: <address> is missing.'],
-    ['intefaces', 'there is no command `intefaces`. Did you mean `show interfaces`?'],
-    ['foo', 'there is no command `foo`.'],
+    ['config ts add server', '`config ts add server` is incomplete: expected <address>.'],
+    ['intefaces', 'unknown command `intefaces`. Did you mean `show interfaces`?'],
+    ['foo', 'unknown command `foo`.'],
     [
       'show server',
-      'there is no command `show server`. Did you mean `config show server` or `config ts show server`?',
+      'unknown command `show server`. Did you mean `config show server` or `config ts show server`?',
     ],
-    ['restart agent', 'there is no command `restart agent`. Did you mean `config restart agent`?'],
-    ['config ts step down', '`step` is not understood after `config ts`.'],
-    [
-      'config restart netq-agent',
-      '`netq-agent` is not understood after `config restart`: only agent may follow.',
-    ],
+    ['restart agent', 'unknown command `restart agent`. Did you mean `config restart agent`?'],
+    ['config ts step down', 'unexpected `step` after `config ts`.'],
+    ['config restart netq-agent', 'unexpected `netq-agent` after `config restart`: expected agent.'],
     [
       'config ts add notifier silence hostname leaf01 until 2h',
-      '`2h` is not a time to come such as 2026-11-23T18:00:00Z.',
+      '`2h` is not a future time such as 2026-11-23T18:00:00Z.',
     ],
-    ['hlep', 'there is no command `hlep`. Did you mean `help`?'],
-    ['show intrefaces', 'there is no command `show intrefaces`. Did you mean `interfaces`?'],
-    ['config ts shwo server', '`shwo` is not understood after `config ts`. Did you mean `show`?'],
+    ['hlep', 'unknown command `hlep`. Did you mean `help`?'],
+    ['show intrefaces', 'unknown command `show intrefaces`. Did you mean `interfaces`?'],
+    ['config ts shwo server', 'unexpected `shwo` after `config ts`. Did you mean `show`?'],
     [
       'show interface-stats between 2x and now',
       '`2x` is not a time: now, how long ago (90s, 30m, 2h, 1d12h or 1w), 2026-11-23T15:00:00Z, or the name of a moment.',
     ],
     [
       'config ts add notifier silence hostname leaf01 for 2',
-      '`2` is not a length of time: 90s, 30m, 2h, 1d12h or 1w.',
+      '`2` is not a duration: 90s, 30m, 2h, 1d12h or 1w.',
     ],
-    ['leaf01;reboot show agents', '`leaf01;reboot` is not a host name.'],
+    ['leaf01;reboot show agents', '`leaf01;reboot` is not a hostname.'],
   ])('%s', (typed, problem) => {
     expect(read(typed)).toBe(problem)
   })
@@ -151,15 +145,15 @@ describe('what is not understood', () => {
     ['config ts shwo server', 'netq config ts show server [<ip>] [json]'],
     ['show interfaces type foo', 'type (bond|bridge|swp)'],
     ['config ts', 'more: netq config ts --help'],
-  ])('%s: the nearest lines are shown', (typed, line) => {
+  ])('%s: shows the closest usage lines', (typed, line) => {
     const found = findCommand(commands, split(typed))
     expect('usage' in found && found.usage.join('\n')).toContain(line)
     expect('usage' in found && found.usage.length).toBeLessThanOrEqual(7)
   })
 
-  it('shows nothing of what was typed that could drive the terminal', () => {
+  it('sanitizes control characters in the echoed input', () => {
     const found = findCommand(commands, ['show', 'interfaces', 'lo', 'a\u001b[2Jb'])
-    expect('problem' in found && found.problem).toBe('`a?[2Jb` is not understood after `show interfaces lo`.')
+    expect('problem' in found && found.problem).toBe('unexpected `a?[2Jb` after `show interfaces lo`.')
   })
 })
 
@@ -215,12 +209,12 @@ describe('completion', () => {
   })
 })
 
-describe('the notation', () => {
-  it.each(['show (a|b', 'show a)', 'show [', 'show ()', 'show |', ''])('refuses `%s`', (usage) => {
-    expect(() => compileUsage(usage)).toThrow('not well formed')
+describe('the usage notation', () => {
+  it.each(['show (a|b', 'show a)', 'show [', 'show ()', 'show |', ''])('rejects `%s`', (usage) => {
+    expect(() => compileUsage(usage)).toThrow('malformed usage line')
   })
 
-  it('every command of the project reads at least its own fixed words', () => {
+  it('every command starts with at least one keyword', () => {
     const words = (command: CliCommand) => compileUsage(command.usage).prefixes.at(-1)?.split(' ') ?? []
     for (const command of commands) expect(words(command).length).toBeGreaterThan(0)
   })

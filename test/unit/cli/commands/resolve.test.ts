@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
-import { resolvePaths } from '../../../src/platform/paths.ts'
-import { Daemon } from '../../support/cli/daemon.ts'
-import { Program } from '../../support/cli/program.ts'
-import { agent, FakeReader, NOW, show, stored } from '../../support/query/fake-reader.ts'
+import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
+import { FakeDaemon } from '../../../support/cli/daemon.ts'
+import { TestCheckout } from '../../../support/cli/program.ts'
+import { agent, FakeReader, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 
 const owns = (hostname: string, on: string, address: string, vrf = 'default') =>
   stored(hostname, { address, interface: on, vrf })
@@ -21,23 +21,23 @@ const reader = new FakeReader([agent('leaf01'), agent('leaf02'), agent('spine01'
   ],
 })
 
-let program: Program
-let daemon: Daemon
+let checkout: TestCheckout
+let daemon: FakeDaemon
 beforeAll(async () => {
-  program = Program.make()
-  daemon = await Daemon.listen(resolvePaths(program.root).netqdSocket, async ({ body }, response) => {
+  checkout = TestCheckout.create()
+  daemon = await FakeDaemon.listen(resolvePaths(checkout.root).netqdSocket, async ({ body }, response) => {
     response.setHeader('content-type', 'application/json')
     const request = body as ShowRequest
-    // Of a copy that is a minute old.
+    // Simulates a replica that is one minute stale.
     response.end((await show(request, reader, request.args.around ? NOW + 60_000 : NOW)).body)
   })
 })
 afterAll(async () => {
   await daemon.close()
-  program.remove()
+  checkout.remove()
 })
 
-const resolve = (text: string, ...words: string[]) => program.run(['resolve', ...words], {}, text)
+const resolve = (text: string, ...words: string[]) => checkout.run(['resolve', ...words], {}, text)
 
 it.each([
   [
@@ -51,7 +51,7 @@ it.each([
   expect(await resolve(`${text}\n`)).toEqual({ status: 0, out: `${named}\n`, err: '' })
 })
 
-it('leaves all else as it is, to the last byte', async () => {
+it('passes all other bytes through unchanged', async () => {
   const text =
     'é 10.0.0.9\t12:34:56 1.10.0.0.11 frr-10.0.0.11 10.0.0.111 10.0.0.11.example a::b::c\r\n\n  end'
   expect((await resolve(text)).out).toBe(text)
@@ -62,22 +62,22 @@ it('leaves all else as it is, to the last byte', async () => {
 it.each([
   ['vrf', 'red'],
   ['vlan', '20'],
-])('names the addresses of %s %s', async (kind, name) => {
+])('resolves addresses within %s %s', async (kind, name) => {
   expect((await resolve('10.1.10.1 10.0.0.11', kind, name)).out).toBe('10.1.10.1 (leaf02:vlan20) 10.0.0.11')
 })
 
-it('gives the text back where no server answers, and says why there are no names', async () => {
-  const { status, out, err } = await program.run(['resolve'], { NETQ_ROOT: '/nowhere' }, '10.0.0.11\n')
+it('passes the text through and reports the error if no server responds', async () => {
+  const { status, out, err } = await checkout.run(['resolve'], { NETQ_ROOT: '/nowhere' }, '10.0.0.11\n')
   expect({ status, out }).toEqual({ status: 3, out: '10.0.0.11\n' })
-  expect(err).toContain('netqd on this server does not answer')
+  expect(err).toContain('netqd on this server is not responding')
 })
 
-it('says what is to be known of the names', async () => {
+it('prints the warnings of the lookup', async () => {
   const { out, err } = await resolve('10.0.0.11\n', 'around', '1h')
   expect({ out, err }).toEqual({ out: '10.0.0.11 (leaf01:lo)\n', err: expect.stringMatching(/^STALE: .*\n/) })
 })
 
-it('answers without a text, too', async () => {
-  const { out } = await program.run(['resolve', '44:38:39:00:00:5C,10.0.0.11'])
+it('resolves addresses given as an argument', async () => {
+  const { out } = await checkout.run(['resolve', '44:38:39:00:00:5C,10.0.0.11'])
   expect(out).toMatch(/^44:38:39:00:00:5C +spine01 +swp1 +default\n10.0.0.11 +leaf01 +lo +default$/m)
 })

@@ -1,24 +1,24 @@
 import { describe, expect, it } from 'vitest'
-import { buildCommands } from '../../../../src/cli/commands/index.ts'
-import { findCommand } from '../../../../src/cli/parse/match.ts'
-import { deriveParameters } from '../../../../src/grammar/parameters.ts'
-import { listQuerySpecs } from '../../../../src/model/queries/specs.ts'
-import { tables } from '../../../../src/tables/index.ts'
+import { buildCommands } from '../../../src/cli/commands/index.ts'
+import { findCommand } from '../../../src/cli/parse/match.ts'
+import { deriveParameters } from '../../../src/grammar/parameters.ts'
+import { listQuerySpecs } from '../../../src/model/queries/specs.ts'
+import { tables } from '../../../src/tables/index.ts'
 
 const lines = new Map(listQuerySpecs(tables).map((line) => [line.name, line]))
-const parameters = (question: string) => deriveParameters(lines.get(question)!.usage, ['json'])
-const read = (question: string, query: string) =>
-  parameters(question).toArguments(new Map(new URLSearchParams(query)))
+const parameters = (queryName: string) => deriveParameters(lines.get(queryName)!.usage, ['json'])
+const read = (queryName: string, query: string) =>
+  parameters(queryName).toArguments(new Map(new URLSearchParams(query)))
 const commands = buildCommands(tables)
 
-/** What the command has as its arguments. */
+/** Parses a command line and returns its arguments. */
 function typed(words: string) {
   const found = findCommand(commands, words.split(' '))
   if ('problem' in found) throw new Error(found.problem)
   return found.args
 }
 
-describe('the parameters of a question are the arguments of its command', () => {
+describe('REST parameters map to the arguments of the equivalent command', () => {
   it.each([
     ['agents', 'count=true', 'show agents count json'],
     ['interfaces', '', 'show interfaces json'],
@@ -50,11 +50,11 @@ describe('the parameters of a question are the arguments of its command', () => 
       'mac=00:02:00:00:00:11&vlan=10&from=10.0.0.1&bidir=true',
       'trace 00:02:00:00:00:11 vlan 10 from 10.0.0.1 bidir json',
     ],
-  ])('%s?%s is `%s`', (question, query, words) => {
-    expect(read(question, query)).toEqual(typed(words))
+  ])('%s?%s is `%s`', (queryName, query, words) => {
+    expect(read(queryName, query)).toEqual(typed(words))
   })
 
-  it('every argument of every line is one', () => {
+  it('every value of every usage line has a parameter', () => {
     for (const line of lines.values()) {
       const named = parameters(line.name).list.flatMap(({ name, values, choices }) => [
         name,
@@ -67,32 +67,24 @@ describe('the parameters of a question are the arguments of its command', () => 
   })
 })
 
-describe('what makes no sense is refused in a sentence', () => {
+describe('invalid parameters are rejected with a message', () => {
   it.each([
-    ['agents', 'colour=red', 'There is no parameter "colour" here; there are: around, count.'],
-    ['agents', 'json=true', 'There is no parameter "json" here; there are: around, count.'],
-    ['agents', 'count=yes', 'The parameter count is true, false, or left out, and nothing else.'],
-    ['interfaces-type', '', 'The parameter type is missing: '],
-    ['sensors', '', 'The parameter kind is missing: all, psu, temp, fan.'],
-    ['macs', 'vlan=5000', 'The parameter vlan is not a number from 1 to 4096.'],
-    ['macs', 'mac=swp1', 'The parameter mac is not a MAC address such as 00:02:00:00:00:11.'],
-    [
-      'ip-routes',
-      'ip=10.0.0.300',
-      'The parameter ip is not an IP address or an address with a prefix length',
-    ],
-    ['bgp', 'vrf=', 'The parameter vrf is empty, or begins with a dash.'],
-    [
-      'bgp',
-      'bgp-session=swp1&asn=65020',
-      'These parameters cannot be asked for together: they are those of `show bgp',
-    ],
-    ['check-bgp', 'include=0&exclude=1', 'These parameters cannot be asked for together'],
-    ['check-bgp', 'include=first', 'The parameter include is not numbers of tests such as 0,2-4.'],
-    ['interface-stats', 'between=1h', 'These parameters cannot be asked for together'],
-    // It would be read as an address: not the one that was meant.
-    ['ip-addresses', 'remote-interface=10.0.0.1', 'These parameters cannot be asked for together'],
-  ])('%s?%s', (question, query, sentence) => {
-    expect(() => read(question, query)).toThrow(sentence)
+    ['agents', 'color=red', 'Unknown parameter "color". Valid parameters: around, count.'],
+    ['agents', 'json=true', 'Unknown parameter "json". Valid parameters: around, count.'],
+    ['agents', 'count=yes', 'Parameter count must be true or false.'],
+    ['interfaces-type', '', 'Missing required parameter type: '],
+    ['sensors', '', 'Missing required parameter kind: all, psu, temp, fan.'],
+    ['macs', 'vlan=5000', 'Parameter vlan must be a number from 1 to 4096.'],
+    ['macs', 'mac=swp1', 'Parameter mac must be a MAC address such as 00:02:00:00:00:11.'],
+    ['ip-routes', 'ip=10.0.0.300', 'Parameter ip must be an IP address or an IP prefix'],
+    ['bgp', 'vrf=', 'Parameter vrf must not be empty or start with a dash.'],
+    ['bgp', 'bgp-session=swp1&asn=65020', 'Invalid combination of parameters. Usage: `show bgp'],
+    ['check-bgp', 'include=0&exclude=1', 'Invalid combination of parameters'],
+    ['check-bgp', 'include=first', 'Parameter include must be a list of test numbers such as 0,2-4.'],
+    ['interface-stats', 'between=1h', 'Invalid combination of parameters'],
+    // This value would be parsed as an address, not as an interface name.
+    ['ip-addresses', 'remote-interface=10.0.0.1', 'Invalid combination of parameters'],
+  ])('%s?%s', (queryName, query, message) => {
+    expect(() => read(queryName, query)).toThrow(message)
   })
 })

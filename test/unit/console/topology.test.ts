@@ -1,0 +1,219 @@
+import fc from 'fast-check'
+import { describe, expect, it } from 'vitest'
+import { buildLeafSpine, type FabricSizes } from '../../../lab/fabric/topology.ts'
+import { buildTopologyGraph, type TopologyRows } from '../../../web/pages/topology/graph.ts'
+import { layOutTopology, NODE_HEIGHT_PX } from '../../../web/pages/topology/layout.ts'
+import { inferTiers } from '../../../web/pages/topology/tiers.ts'
+
+const NO_ROWS: TopologyRows = { agents: [], lldp: [], changes: [], down: [], bgp: [], misplaced: [] }
+const agents = (...names: string[]) => names.map((hostname) => ({ hostname, status: 'Fresh' }))
+const lldpRow = (hostname: string, port: string, peerHostname: string, peerInterface: string) => ({
+  ...{ hostname, interface: port, peerHostname, peerInterface },
+})
+
+/** Builds the rows that the agents of a leaf-spine fabric report. */
+function fabric(sizes: FabricSizes) {
+  const { nodes, cables } = buildLeafSpine(sizes)
+  const lldp = cables.flatMap(([result, other]) => [
+    lldpRow(result.node, result.port, other.node, other.port),
+    lldpRow(other.node, other.port, result.node, result.port),
+  ])
+  return { ...NO_ROWS, agents: agents(...nodes.map(({ name }) => name)), lldp }
+}
+
+describe('buildTopologyGraph', () => {
+  const states = (rows: Partial<TopologyRows>) =>
+    buildTopologyGraph({ ...NO_ROWS, ...rows }).bundles.flatMap(({ hosts, cables, state }) => [
+      `${hosts.join('-')} ${state}`,
+      ...cables.map(({ ends, state, reason }) =>
+        [...ends.map(({ hostname, port }) => `${hostname}:${port}`), state, reason].join(' ').trim(),
+      ),
+    ])
+
+  it('merges both ends into one cable, whatever names they use for each other', () => {
+    const lldp = [
+      lldpRow('leaf01', 'swp1', 'WEB01.example.net.', '02:00:00:00:00:01'),
+      lldpRow('web01', 'eth0', 'leaf01.example.net', 'swp1'),
+    ]
+    expect(states({ agents: agents('leaf01', 'web01'), lldp })).toEqual([
+      'leaf01-web01 up',
+      'leaf01:swp1 web01:eth0 up',
+    ])
+  })
+
+  it('keeps a failed cable after LLDP has dropped the neighbor', () => {
+    const before = lldpRow('leaf01', 'swp51', 'spine01', 'swp1')
+    const gone = { hostname: 'leaf01', interface: 'swp51', dbState: 'Del', before }
+    const rows = { agents: agents('leaf01', 'spine01'), changes: [gone] }
+    const down = [{ hostname: 'spine01', interface: 'swp1', adminState: 'down', lastChanged: 7 }]
+    const line = 'leaf01:swp51 spine01:swp1'
+    expect(states({ ...rows, down })).toContain(`${line} down spine01 swp1 is administratively down`)
+    expect(states(rows)).toContain(`${line} unknown LLDP neighbor lost`)
+    const lldp = [lldpRow('leaf01', 'swp51', 'spine02', 'swp1')]
+    expect(states({ ...rows, lldp })).toEqual(['leaf01-spine02 up', 'leaf01:swp51 spine02:swp1 up'])
+  })
+
+  it('adds each missing blueprint cable once', () => {
+    const lldp = [lldpRow('leaf01', 'swp51', 'spine02', 'swp1')]
+    const plan = lldpRow('leaf01', 'swp51', 'spine01', 'swp1')
+    const misplaced = [
+      { ...plan, reason: 'connected to spine02 swp1', lastChanged: 7 },
+      { ...lldpRow('spine01', 'swp1', 'leaf01', 'swp51'), reason: 'no LLDP neighbor' },
+    ]
+    const rows = { agents: agents('leaf01', 'spine01'), lldp, misplaced }
+    expect(states(rows)).toEqual([
+      ...['leaf01-spine02 up', 'leaf01:swp51 spine02:swp1 up', 'leaf01-spine01 missing'],
+      'leaf01:swp51 spine01:swp1 missing expected by the blueprint; connected to spine02 swp1',
+    ])
+    expect(states({ ...rows, lldp: [plan] })).toEqual(['leaf01-spine01 up', 'leaf01:swp51 spine01:swp1 up'])
+  })
+
+  it('gives a bundle the state of its worst cable, and marks stale cables as unknown', () => {
+    const lldp = [
+      lldpRow('leaf01', 'swp51', 'spine01', 'swp1'),
+      lldpRow('leaf01', 'swp52', 'spine01', 'swp2'),
+    ]
+    const session = { hostname: 'leaf01', peerName: 'swp51', state: 'failed', reason: 'Hold Timer Expired' }
+    const rows = { agents: agents('leaf01'), lldp, bgp: [session] }
+    expect(states(rows)).toEqual([
+      'leaf01-spine01 failed',
+      'leaf01:swp51 spine01:swp1 failed BGP session from leaf01 to swp51 failed: Hold Timer Expired',
+      'leaf01:swp52 spine01:swp2 up',
+    ])
+    const old = lldp.map((row) => ({ ...row, current: false }))
+    expect(states({ ...rows, bgp: [], lldp: old })[0]).toBe('leaf01-spine01 unknown')
+    const { nodes } = buildTopologyGraph({ ...NO_ROWS, ...rows, lldp: [] })
+    expect(nodes.get('leaf01')!.failedSessions).toEqual([
+      'BGP session from leaf01 to swp51 failed: Hold Timer Expired',
+    ])
+  })
+
+  it('limits the neighbors of one host, and ignores malformed rows', () => {
+    const inventedNeighbors = Array.from({ length: 100_000 }, (_, i) =>
+      lldpRow('evil', `swp${i}`, `host${i}`, 'eth0'),
+    )
+    const repeatedNeighbors = Array.from({ length: 100_000 }, (_, i) =>
+      lldpRow('evil', `swp${i}`, 'leaf01', `swp${i}`),
+    )
+    const malformed = [{}, { hostname: 'leaf01', interface: 7, peerHostname: null }] as never[]
+    const lldp = [
+      ...inventedNeighbors,
+      ...repeatedNeighbors,
+      ...malformed,
+      lldpRow('leaf01', 'swp1', 'leaf02', 'swp1'),
+    ]
+    const { nodes, truncatedHosts } = buildTopologyGraph({
+      ...NO_ROWS,
+      agents: agents('evil', 'leaf01', 'leaf02'),
+      lldp,
+    })
+    expect(truncatedHosts).toEqual(['evil'])
+    expect(nodes.size).toBeLessThan(600)
+  })
+})
+
+describe('the topology layout', () => {
+  const layOut = (rows: TopologyRows, width: number) => {
+    const graph = buildTopologyGraph(rows)
+    const tiers = inferTiers(graph)
+    const ordered = new Map([...graph.nodes.keys()].map((name) => [name, tiers.get(name)]))
+    return { levels: ordered, ...layOutTopology(ordered, graph.bundles, width) }
+  }
+
+  it.each([
+    ['10 nodes', { spines: 2, leaves: 4, servers: 4, exits: 0 }, 1232],
+    ['10 nodes on a phone', { spines: 2, leaves: 4, servers: 4, exits: 0 }, 358],
+    ['250 nodes', { spines: 4, leaves: 40, servers: 205, exits: 1 }, 1232],
+    ['250 nodes on a phone', { spines: 4, leaves: 40, servers: 205, exits: 1 }, 358],
+    ['two pairs of switches', { spines: 2, leaves: 2, servers: 0, exits: 0 }, 1232],
+    ['switches without a server', { spines: 2, leaves: 6, servers: 0, exits: 0 }, 1232],
+  ])('of %s puts spines above leaves above servers, without overlaps', (_, sizes, width) => {
+    const { levels: tiers, positions, nodeWidth, height } = layOut(fabric(sizes), width)
+    const roles = { spine: 2, leaf: 1, exit: 1, server: 0 }
+    for (const [name, tier] of tiers)
+      expect([name, tier]).toEqual([name, roles[name.replace(/\d+/, '') as 'leaf']])
+    const all = [...positions.values()]
+    expect(all).toHaveLength(tiers.size)
+    for (const { x, y } of all) {
+      expect(x).toBeGreaterThanOrEqual(0)
+      expect(x + nodeWidth).toBeLessThanOrEqual(width)
+      expect(y + NODE_HEIGHT_PX).toBeLessThanOrEqual(height)
+    }
+    const overlapping = all.filter((a, i) =>
+      all.slice(i + 1).some((b) => Math.abs(a.x - b.x) < nodeWidth && Math.abs(a.y - b.y) < NODE_HEIGHT_PX),
+    )
+    expect(overlapping).toEqual([])
+    const y = (name: string) => positions.get(name)!.y
+    expect(y('spine01')).toBeLessThan(y('leaf01'))
+    if (sizes.servers > 0) expect(y('leaf01')).toBeLessThan(y('server01'))
+  })
+
+  it('puts superspines above the spines of serverless pods, even if a leaf has lost a cable', () => {
+    const [pods, planes, leaves] = [
+      [1, 2, 3],
+      [1, 2],
+      [1, 2, 3, 4],
+    ]
+    const lldp = pods.flatMap((pod) =>
+      planes.flatMap((plane) => [
+        lldpRow(`spine${pod}${plane}`, 'swp51', `super${plane}`, `swp${pod}`),
+        ...leaves.map((i) => lldpRow(`spine${pod}${plane}`, `swp${i}`, `rack${pod}${i}`, `swp5${plane}`)),
+      ]),
+    )
+    const { levels: tiers } = layOut({ ...NO_ROWS, lldp: lldp.slice(0, -1) }, 1232)
+    const roles = new Set([...tiers].map(([name, tier]) => `${name.replace(/\d+/, '')} ${tier}`))
+    expect([...roles].sort()).toEqual(['rack 1', 'spine 2', 'super 3'])
+  })
+
+  it('groups serverless leaves that share the same spines', () => {
+    const { racks, height } = layOut(fabric({ spines: 4, leaves: 200, servers: 0, exits: 0 }), 1232)
+    expect(racks).toHaveLength(1)
+    expect(height).toBeLessThan(900)
+  })
+
+  it('positions every node, for any cabling and before the width is known', () => {
+    const [node, port] = [fc.nat(12).map((n) => `node${n}`), fc.constantFrom('swp1', 'swp2', 'eth0', 'eth1')]
+    const cables = fc.array(fc.tuple(node, port, node, port), { maxLength: 30 })
+    fc.assert(
+      fc.property(cables, fc.constantFrom(0, 20, 358, 1232), (ends, width) => {
+        const {
+          levels: tiers,
+          positions,
+          height,
+        } = layOut({ ...NO_ROWS, lldp: ends.map((end) => lldpRow(...end)) }, width)
+        expect([...positions.keys()].sort()).toEqual([...tiers.keys()].sort())
+        for (const { x, y } of positions.values())
+          expect(Math.min(x, y, height - y)).toBeGreaterThanOrEqual(0)
+      }),
+      { numRuns: 500, examples: [[[['node1', 'swp1', 'node2', 'swp1']], 0]] },
+    )
+  })
+
+  it('keeps the lines of one spine clear of the other spines', () => {
+    const { positions, nodeWidth } = layOut(fabric({ spines: 5, leaves: 8, servers: 8, exits: 0 }), 358)
+    const spines = [...positions].flatMap(([name, position]) => (name.startsWith('spine') ? [position] : []))
+    expect(new Set(spines.map(({ y }) => y)).size).toBe(2)
+    const crossed = spines.flatMap((upper) =>
+      spines.filter((lower) => lower.y > upper.y && Math.abs(lower.x - upper.x) < nodeWidth / 2),
+    )
+    expect(crossed).toEqual([])
+  })
+
+  it('excludes the management network from the tiers', () => {
+    const rows = fabric({ spines: 2, leaves: 4, servers: 4, exits: 0 })
+    const managed = rows.agents.map(({ hostname }, i) => lldpRow(String(hostname), 'eth0', 'oob', `swp${i}`))
+    const { levels: tiers } = layOut({ ...rows, lldp: [...rows.lldp, ...managed] }, 1232)
+    expect(['oob', 'spine01', 'leaf01', 'server01'].map((name) => tiers.get(name))).toEqual([
+      undefined,
+      2,
+      1,
+      0,
+    ])
+  })
+
+  it('handles a network without cables', () => {
+    const { positions } = layOut({ ...NO_ROWS, agents: agents('leaf01', 'leaf02') }, 1232)
+    expect([...positions.keys()]).toEqual(['leaf01', 'leaf02'])
+    expect(layOut(NO_ROWS, 1232).height).toBe(0)
+  })
+})
