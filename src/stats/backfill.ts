@@ -1,7 +1,7 @@
 import type { Log } from '../platform/log.ts'
 import { errorMessage } from '../platform/log.ts'
 import { pluralize } from '../text/format/prose.ts'
-import type { InfluxStore, SampleRange } from './influx/store.ts'
+import type { SampleRange, StatsStore } from './store.ts'
 
 /** Adjacent minutes are fetched together up to this many points, which is about 2 MB. */
 const MAX_POINTS_PER_FETCH = 10_000
@@ -62,7 +62,7 @@ export function findRangesToFetch(
  * peer has been queried, because any one of them may have been down as well.
  */
 export class StatsBackfill {
-  private readonly store: InfluxStore
+  private readonly store: StatsStore
   private readonly peers: StatsPeers
   private readonly retentionDays: number
   private readonly log: Log
@@ -71,7 +71,7 @@ export class StatsBackfill {
   /** Incremented for each new gap, which invalidates the fetches that are in progress. */
   private generation = 0
 
-  constructor(deps: { store: InfluxStore; peers: StatsPeers; retentionDays: number; log: Log }) {
+  constructor(deps: { store: StatsStore; peers: StatsPeers; retentionDays: number; log: Log }) {
     this.store = deps.store
     this.peers = deps.peers
     this.retentionDays = deps.retentionDays

@@ -4,7 +4,7 @@ import { parseEntryTime } from '../model/protocol/entry-id.ts'
 import { fetchPeerAddresses } from '../platform/net/peer-addresses.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { SampleInventory, StatsPeers } from './backfill.ts'
-import type { InfluxStore, SampleRange } from './influx/store.ts'
+import type { SampleRange, StatsStore } from './store.ts'
 
 /** Allows for counting a day's samples, or transferring a few thousand. */
 const REQUEST_TIMEOUT_MS = 30_000
@@ -25,7 +25,7 @@ export type StatsPeerRequest = SampleRange & { readonly what: 'holding' | 'point
 
 /** Serves a peer's backfill request from the local store. */
 export async function handleStatsPeerRequest(
-  store: InfluxStore,
+  store: StatsStore,
   { what, from, to }: StatsPeerRequest,
 ): Promise<object> {
   if (!Number.isSafeInteger(from) || !Number.isSafeInteger(to) || to - from > MAX_RANGE_MS)

@@ -2,7 +2,7 @@ import { isEntryBefore, parseEntryTime } from '../model/protocol/entry-id.ts'
 import type { Log } from '../platform/log.ts'
 import { CardinalityLimiter } from './cardinality-limit.ts'
 import { entryToPoints } from './influx/line-protocol.ts'
-import type { InfluxStore, StatsCheckpoint } from './influx/store.ts'
+import type { StatsCheckpoint, StatsStore } from './store.ts'
 import type { StatsStream } from './stream.ts'
 
 /** The poll interval once the writer has caught up. */
@@ -22,7 +22,7 @@ const INITIAL_CHECKPOINT: StatsCheckpoint = { id: '0-0', replid: '' }
  */
 export class StatsWriter {
   private readonly stream: StatsStream
-  private readonly store: InfluxStore
+  private readonly store: StatsStore
   private readonly passwords: () => readonly [admin: string, reader: string]
   private readonly retentionDays: number
   private readonly onGap: () => void
@@ -33,7 +33,7 @@ export class StatsWriter {
 
   constructor(deps: {
     stream: StatsStream
-    store: InfluxStore
+    store: StatsStore
     /** Returns the passwords of the InfluxDB users, generating them if necessary. */
     passwords: () => readonly [admin: string, reader: string]
     retentionDays: number

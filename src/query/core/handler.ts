@@ -6,7 +6,7 @@ import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/
 import type { CustomCheck } from '../../model/settings/custom-check.ts'
 import type { NamedSnapshot } from '../../model/settings/named-snapshot.ts'
 import type { Suppression } from '../../model/settings/suppression.ts'
-import type { InfluxStore } from '../../stats/influx/store.ts'
+import type { StatsStore } from '../../stats/store.ts'
 import { isReplicaStale } from '../../store/read/staleness.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import { formatTable } from '../../text/format/table.ts'
@@ -38,7 +38,7 @@ export type QueryParams = Omit<ShowRequest, 'question'>
 export interface QuerySources {
   readonly store: StoreReader
   readonly history: HistoryAccess
-  readonly statistics: InfluxStore
+  readonly statistics: StatsStore
   /** Rules for failures that checks should ignore. */
   suppressions(): Promise<readonly Suppression[]>
   snapshots(): Promise<readonly NamedSnapshot[]>

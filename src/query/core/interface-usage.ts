@@ -1,8 +1,7 @@
 import { ApiError } from '../../model/messages/errors.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import { errorMessage } from '../../platform/log.ts'
-import type { InfluxStore } from '../../stats/influx/store.ts'
-import { type InterfaceUsage, queryInterfaceUsage } from '../../stats/rates.ts'
+import type { InterfaceUsage, StatsStore } from '../../stats/store.ts'
 import type { QueryParams } from './handler.ts'
 import { parseTimeRange } from './time-range.ts'
 
@@ -18,7 +17,7 @@ export function parseStatsRange(args: QueryParams['args'], now: number): { from:
 
 /** Reads interface counters, and the time up to which InfluxDB has samples. Rejects if it is unavailable. */
 export async function readInterfaceUsage(
-  database: InfluxStore,
+  database: StatsStore,
   range: { from: number; to: number },
   filter: { hostname?: string; interface?: string } = {},
 ): Promise<{ usages: readonly InterfaceUsage[]; storedUntil: number }> {
@@ -26,7 +25,7 @@ export async function readInterfaceUsage(
     // Run the single-statement query first: with several statements, a missing database is reported only as
     // "not executed".
     const checkpoint = await database.readCheckpoint()
-    const usages = await queryInterfaceUsage(database, range, filter)
+    const usages = await database.readUsage(range, filter)
     return { usages, storedUntil: parseEntryTime(checkpoint?.id ?? '0-0') }
   } catch (error) {
     if (error instanceof ApiError) throw error

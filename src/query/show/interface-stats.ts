@@ -3,9 +3,9 @@ import { queryWarnings, type Warning, warningsToJson } from '../../model/message
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
 
-import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../stats/influx/constants.ts'
+import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../stats/rates.ts'
 
-import type { InterfaceUsage } from '../../stats/rates.ts'
+import type { InterfaceUsage } from '../../stats/store.ts'
 import { buildReplicaWarnings, isReplicaStale } from '../../store/read/staleness.ts'
 import { createNameFilter } from '../../tables/core/filters.ts'
 import { linkTable } from '../../tables/link/link.ts'

@@ -5,24 +5,6 @@ export const SAMPLES_MEASUREMENT = 'interface_stats'
 /** The retention policy for the state of netq-stats-pushd, which never expires. */
 export const STATE_POLICY = 'state'
 
-/** The fields of a sample: the kernel's cumulative counters. The tags are `hostname` and `interface`. */
-export const INTERFACE_COUNTERS = [
-  'rx_bytes',
-  'rx_packets',
-  'rx_errs',
-  'rx_drop',
-  'rx_frame',
-  'rx_multicast',
-  'tx_bytes',
-  'tx_packets',
-  'tx_errs',
-  'tx_drop',
-  'tx_colls',
-  'tx_carrier',
-] as const
-
-export type InterfaceCounter = (typeof INTERFACE_COUNTERS)[number]
-
 /** The port on which netq-stats-pushd serves Grafana and other clients (read-proxy.ts). */
 export const INFLUX_PROXY_PORT = 8086
 /**

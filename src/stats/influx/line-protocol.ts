@@ -1,4 +1,5 @@
-import { INTERFACE_COUNTERS, SAMPLES_MEASUREMENT } from './constants.ts'
+import { INTERFACE_COUNTERS } from '../rates.ts'
+import { SAMPLES_MEASUREMENT } from './constants.ts'
 
 /** An entry of the statistics stream (store/lua/batch.lua): one host's samples at one time. */
 export interface StatsEntry {

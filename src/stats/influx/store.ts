@@ -1,33 +1,21 @@
 import { NewerFormatError, requireSupportedVersion } from '../../platform/storage-format.ts'
-import { InfluxBadRequestError, InfluxClient, type InfluxSeries } from './client.ts'
+import { INTERFACE_COUNTERS } from '../rates.ts'
+import type { InterfaceFilter, InterfaceUsage, SampleRange, StatsCheckpoint, StatsStore } from '../store.ts'
+import { InfluxBadRequestError, InfluxClient } from './client.ts'
 import {
   INFLUX_ADMIN_USER,
   INFLUX_DATABASE,
   INFLUX_READER_USER,
-  INTERFACE_COUNTERS,
   SAMPLES_POLICY,
   SAMPLES_SOURCE,
   STATE_POLICY,
 } from './constants.ts'
 import type { InfluxEndpoint } from './credentials.ts'
 import { csvToPoints } from './line-protocol.ts'
+import { formatTimeCondition, queryInterfaceUsage } from './usage.ts'
 
 /** InfluxDB rejects requests over 25 MB, and a point with long names and numbers takes 700 bytes. */
 const MAX_POINTS_PER_WRITE = 5000
-
-/** The position up to which netq-stats-pushd has written the stream. */
-export interface StatsCheckpoint {
-  /** The ID of the last entry written. */
-  readonly id: string
-  /** The replication ID of the Redis that the entry was read from. */
-  readonly replid: string
-}
-
-/** A time range in epoch milliseconds. `to` is exclusive. */
-export interface SampleRange {
-  readonly from: number
-  readonly to: number
-}
 
 /**
  * Stores the samples in the local InfluxDB, together with the writer's state, so that the two stay consistent
@@ -35,24 +23,20 @@ export interface SampleRange {
  * In the retention policy `state`, `progress` is a single point at time 0. `gap` has a point at each time
  * before which the stream was already trimmed; it stays open until the gap has been backfilled.
  */
-export class InfluxStore {
+export class InfluxStore implements StatsStore {
   private readonly influx: InfluxClient
 
   constructor(endpoint: InfluxEndpoint) {
     this.influx = new InfluxClient(endpoint)
   }
 
-  /**
-   * Creates the administrator and the read-only user if they do not exist. Until the administrator exists any
-   * client may create one, so InfluxDB must not be reachable by others (see read-proxy.ts).
-   */
+  /** Any client may create the first administrator, so others must not reach InfluxDB (see read-proxy.ts). */
   async ensureUsers(admin: string, reader: string): Promise<void> {
     await this.influx.query(`CREATE USER "${INFLUX_ADMIN_USER}" WITH PASSWORD '${admin}' WITH ALL PRIVILEGES`)
     // If the user exists with another password, an operator has set that password.
     await this.influx.query(`CREATE USER "${INFLUX_READER_USER}" WITH PASSWORD '${reader}'`).catch(() => {})
   }
 
-  /** Creates the database if necessary, grants the reader access, and sets the retention in days. */
   async ensureDatabase(days: number): Promise<void> {
     // Changing the retention deletes samples, so the format is checked first. The database may not exist yet.
     await this.readCheckpoint().catch((error: unknown) => {
@@ -75,10 +59,6 @@ export class InfluxStore {
     )
   }
 
-  /**
-   * @returns the error if some samples were rejected permanently, for example for being older than the
-   *   retention; the others were written
-   */
   async write(points: readonly string[]): Promise<string | undefined> {
     let rejection: string | undefined
     for (let i = 0; i < points.length; i += MAX_POINTS_PER_WRITE) {
@@ -92,9 +72,6 @@ export class InfluxStore {
     return rejection
   }
 
-  /**
-   * Returns undefined if nothing has been written. Rejects if the database is missing or has a newer format.
-   */
   async readCheckpoint(): Promise<StatsCheckpoint | undefined> {
     const [[series] = []] = await this.influx.query(
       `SELECT id, replid, formatVersion FROM ${stateSource('progress')}`,
@@ -104,14 +81,12 @@ export class InfluxStore {
     return typeof id === 'string' && typeof replid === 'string' ? { id, replid } : undefined
   }
 
-  /** Saves the checkpoint and, in the same write, records a gap before the given time. */
   async saveCheckpoint({ id, replid }: StatsCheckpoint, gapBefore?: number): Promise<void> {
     const lines = [`progress id="${id}",replid="${replid}" 0`]
     if (gapBefore !== undefined) lines.push(`gap open=true ${gapBefore}`)
     await this.influx.write(INFLUX_DATABASE, STATE_POLICY, lines)
   }
 
-  /** Returns the times before which samples may be missing, in epoch milliseconds. */
   async listGaps(): Promise<number[]> {
     // Rejects for a newer format, whose gaps must not be filled.
     await this.readCheckpoint()
@@ -125,7 +100,6 @@ export class InfluxStore {
     await this.influx.write(INFLUX_DATABASE, STATE_POLICY, [`gap open=false ${gap}`])
   }
 
-  /** Counts the samples in each minute of the range, omitting empty minutes. */
   async countByMinute(range: SampleRange): Promise<[minute: number, count: number][]> {
     const [[series] = []] = await this.influx.query(
       `SELECT count(rx_bytes) FROM ${SAMPLES_SOURCE} WHERE ${formatTimeCondition(range)} GROUP BY time(1m) fill(none)`,
@@ -133,7 +107,6 @@ export class InfluxStore {
     return (series?.values ?? []).map(([time, count]) => [Number(time), Number(count)])
   }
 
-  /** Returns the samples of the range in line protocol. */
   async readPoints(range: SampleRange): Promise<string[]> {
     const columns = ['hostname::tag', 'interface::tag', ...INTERFACE_COUNTERS]
     return csvToPoints(
@@ -143,12 +116,9 @@ export class InfluxStore {
     )
   }
 
-  /** Runs InfluxQL statements. */
-  query(statements: string): Promise<InfluxSeries[][]> {
-    return this.influx.query(statements)
+  readUsage(range: SampleRange, filter: InterfaceFilter): Promise<InterfaceUsage[]> {
+    return queryInterfaceUsage(this.influx, range, filter)
   }
 }
 
 const stateSource = (measurement: string) => `"${INFLUX_DATABASE}"."${STATE_POLICY}"."${measurement}"`
-
-export const formatTimeCondition = ({ from, to }: SampleRange) => `time >= ${from}ms AND time < ${to}ms`

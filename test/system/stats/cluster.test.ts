@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
+import { InfluxClient } from '../../../src/stats/influx/client.ts'
 import { toInfluxEndpoint } from '../../../src/stats/influx/credentials.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
@@ -120,7 +121,7 @@ test('backfills from the peers after a server was down for longer than the strea
 })
 
 test('refills a dropped database, including its checkpoint', async () => {
-  await new InfluxStore(toInfluxEndpoint(rig.cluster.servers[1]!.paths)).query('DROP DATABASE "netq"')
+  await new InfluxClient(toInfluxEndpoint(rig.cluster.servers[1]!.paths)).query('DROP DATABASE "netq"')
   await waitForSamples(100)
   await expectEqual()
 })

@@ -22,7 +22,7 @@ test('reads state of format version 1, and rejects a newer one without changing 
   expect(await database.listGaps()).toEqual([TIME_MS])
 
   await influx.write(INFLUX_DATABASE, STATE_POLICY, ['progress formatVersion=2i 0'])
-  const readPolicies = () => database.query(`SHOW RETENTION POLICIES ON "${INFLUX_DATABASE}"`)
+  const readPolicies = () => influx.query(`SHOW RETENTION POLICIES ON "${INFLUX_DATABASE}"`)
   const before = await readPolicies()
   const refusal = 'the InfluxDB database netq has format version 2'
   await expect(database.ensureDatabase(1)).rejects.toThrow(refusal)

@@ -2,10 +2,11 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { formatBasicAuth } from '../../../src/stats/influx/client.ts'
-import { INFLUX_PROXY_PORT, INTERFACE_COUNTERS } from '../../../src/stats/influx/constants.ts'
+import { INFLUX_PROXY_PORT } from '../../../src/stats/influx/constants.ts'
 import { entryToPoints } from '../../../src/stats/influx/line-protocol.ts'
 import { InfluxReadProxy } from '../../../src/stats/influx/read-proxy.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
+import { INTERFACE_COUNTERS } from '../../../src/stats/rates.ts'
 import { hasInflux, needsInflux, TestInflux } from '../../support/influx.ts'
 
 interface Dashboard {

@@ -1,13 +1,15 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, it, test } from 'vitest'
-import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../../src/stats/influx/constants.ts'
+import { InfluxClient } from '../../../src/stats/influx/client.ts'
 import { entryToPoints } from '../../../src/stats/influx/line-protocol.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
+import { queryInterfaceUsage } from '../../../src/stats/influx/usage.ts'
 import {
   type CounterSample,
   type CounterValues,
   computeCounterIncrease,
-  queryInterfaceUsage,
+  INTERFACE_COUNTERS,
+  type InterfaceCounter,
   sumCounterIncreases,
 } from '../../../src/stats/rates.ts'
 import { hasInflux, needsInflux, TestInflux } from '../../support/influx.ts'
@@ -117,28 +119,34 @@ describe('interface usage from InfluxDB', () => {
     await database.write(entries.flatMap(entryToPoints))
     // Both the exact and the downsampled query.
     for (const exact of [undefined, 0]) {
-      const usages = await queryInterfaceUsage(database, { from: start - 1, to: Date.now() }, {}, exact)
-      const shown = usages.map((one) => [one.interface, one.totals.rx_bytes, one.samples, one.to - one.from])
+      const usages = await queryInterfaceUsage(
+        new InfluxClient(influx.place),
+        { from: start - 1, to: Date.now() },
+        {},
+        exact,
+      )
+      const shown = usages.map((usage) => [
+        usage.interface,
+        usage.totals.rx_bytes,
+        usage.samples,
+        usage.to - usage.from,
+      ])
       expect(shown.sort()).toEqual([
         ['restarted', 1_000_040, 3, 30_000],
         ['steady', 250, 3, 30_000],
         ['turned', 170, 3, 30_000],
       ])
     }
-    expect(
-      await queryInterfaceUsage(database, { from: start - 1, to: Date.now() }, { interface: "x' OR 1=1" }),
-    ).toEqual([])
-    const one = await queryInterfaceUsage(
-      database,
-      { from: start - 1, to: Date.now() },
-      { interface: 'steady' },
+    expect(await database.readUsage({ from: start - 1, to: Date.now() }, { interface: "x' OR 1=1" })).toEqual(
+      [],
     )
-    expect(one.map(({ interface: name }) => name)).toEqual(['steady'])
+    const filtered = await database.readUsage({ from: start - 1, to: Date.now() }, { interface: 'steady' })
+    expect(filtered.map(({ interface: name }) => name)).toEqual(['steady'])
   })
 
   it('rejects a range with too many samples', async () => {
     const year = { from: Date.now() - 365 * 86_400_000, to: Date.now() }
-    await expect(queryInterfaceUsage(database, year, {})).rejects.toMatchObject({
+    await expect(database.readUsage(year, {})).rejects.toMatchObject({
       reason: { code: 'many-samples', facts: { samples: 6_307_200, interfaces: 3 } },
     })
   })

@@ -139,6 +139,20 @@ describe('single responsibility', () => {
     expect(asking).toEqual(['src/server/api/core/poll.ts'])
   })
 
+  it('the message catalogs do not import the wire protocols', () => {
+    const upward = imports.filter(
+      ({ from, to }) => from.startsWith('src/model/messages/') && to.startsWith('src/model/protocol/'),
+    )
+    expect(upward.map(({ where }) => where)).toEqual([])
+  })
+
+  it('the InfluxDB client is used only in src/stats/influx', () => {
+    const outside = imports.filter(
+      ({ from, to }) => to === 'src/stats/influx/client.ts' && /^src\/(?!stats\/influx\/)/.test(from),
+    )
+    expect(outside.map(({ where }) => where)).toEqual([])
+  })
+
   it('src/cmd only starts what src/app defines', () => {
     const long = files.filter(
       (file) => file.startsWith('src/cmd/') && readFileSync(join(root, file), 'utf8').split('\n').length > 20,

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest'
 import { StatsBackfill } from '../../../src/stats/backfill.ts'
-import type { InfluxStore } from '../../../src/stats/influx/store.ts'
+import type { StatsStore } from '../../../src/stats/store.ts'
 
 /* Tests the backfill with a fake store and fake peers. test/system/stats/cluster.test.ts uses real ones. */
 
@@ -26,7 +26,7 @@ beforeEach(() => {
       closeGap: async (gap: number) => {
         gaps = gaps.filter((other) => other !== gap)
       },
-    } as unknown as InfluxStore,
+    } as unknown as StatsStore,
     peers: {
       list: async () => ['10.0.0.5', '10.0.0.7'],
       fetchInventory: async (server) => ({

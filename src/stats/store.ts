@@ -1,0 +1,55 @@
+import type { CounterValues } from './rates.ts'
+
+/** The position up to which netq-stats-pushd has written the stream. */
+export interface StatsCheckpoint {
+  /** The ID of the last entry written. */
+  readonly id: string
+  /** The replication ID of the Redis that the entry was read from. */
+  readonly replid: string
+}
+
+/** A time range in epoch milliseconds. `to` is exclusive. */
+export interface SampleRange {
+  readonly from: number
+  readonly to: number
+}
+
+export interface InterfaceFilter {
+  readonly hostname?: string
+  readonly interface?: string
+}
+
+/** The counter increases of an interface between its first and last samples in a range. */
+export interface InterfaceUsage {
+  readonly hostname: string
+  readonly interface: string
+  readonly from: number
+  readonly to: number
+  readonly samples: number
+  readonly totals: CounterValues
+}
+
+/**
+ * A server's database of interface samples, and the state of its writer. Times are in epoch milliseconds.
+ * Samples are exchanged as InfluxDB line protocol, which is also their wire format between servers.
+ */
+export interface StatsStore {
+  /** Creates the administrator and the read-only user with these passwords, if they do not exist. */
+  ensureUsers(admin: string, reader: string): Promise<void>
+  /** Creates the database if necessary, and sets its retention. */
+  ensureDatabase(retentionDays: number): Promise<void>
+  /** Returns the error if some samples were rejected permanently, such as expired ones. The rest are written. */
+  write(points: readonly string[]): Promise<string | undefined>
+  /** Returns undefined before the first write. Rejects if the database is missing or has a newer format. */
+  readCheckpoint(): Promise<StatsCheckpoint | undefined>
+  /** Saves the checkpoint and, in the same write, records a gap before the given time. */
+  saveCheckpoint(checkpoint: StatsCheckpoint, gapBefore?: number): Promise<void>
+  /** Returns the times before which samples may be missing. */
+  listGaps(): Promise<number[]>
+  closeGap(gap: number): Promise<void>
+  /** Counts the samples in each minute of the range, omitting empty minutes. */
+  countByMinute(range: SampleRange): Promise<[minute: number, count: number][]>
+  readPoints(range: SampleRange): Promise<string[]>
+  /** Throws ApiError if the range has too many samples. */
+  readUsage(range: SampleRange, filter: InterfaceFilter): Promise<InterfaceUsage[]>
+}
