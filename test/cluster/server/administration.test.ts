@@ -94,10 +94,10 @@ test('gives each server its own administrator password', async () => {
       expect(await callAsAdmin(server, service, 'ACL', 'USERS')).not.toContain(LEGACY_ADMIN_USER)
     const [other] = passwords.filter((password) => password !== readAdminPassword(paths))
     const login = { username: ADMIN_USER, password: other! }
-    await expect(connect({ path: paths.redisSocket, login })).rejects.toThrow('refused the log-in')
+    await expect(connect({ path: paths.redisSocket, login })).rejects.toThrow('rejected the credentials')
     const former = { username: LEGACY_ADMIN_USER, password: readSecrets(paths)!.legacyAdmin }
     await expect(connect({ host: server.address, port: REDIS_PORT, login: former })).rejects.toThrow(
-      'refused the log-in',
+      'rejected the credentials',
     )
   }
 })

@@ -58,7 +58,7 @@ test('never trusts an impostor at the address of a failed server, even if add se
       verifyCertificate: () => {},
     })
     const reply = await response
-    return `${reply.statusCode} ${parseProblem(await readResponseBody(reply, 10_000, 'it answered')).sentence}`
+    return `${reply.statusCode} ${parseProblem(await readResponseBody(reply, 10_000, 'the response')).sentence}`
   }
   const refused = new RegExp(`^403 the certificate of ${c} has changed \\(expected ${pinned}, got `)
   try {
@@ -102,7 +102,7 @@ test('rejects invalid fingerprints and unknown servers, and accepts the pinned f
   const { fingerprint } = loadIdentity(cluster.getServer('ts03').paths)
   for (const word of ['AB:CD', `${fingerprint}:00`, fingerprint.replaceAll(':', ''), '0G'.repeat(8)]) {
     const { status, err } = await trust('ts01', c, word)
-    expect(err).toContain(`\`${word}\` is not the first 8 pairs, or more, of a fingerprint`)
+    expect(err).toContain(`\`${word}\` is not a fingerprint of at least 8 bytes`)
     expect(status).toBe(3)
   }
   for (const server of [a, '127.9.9.9']) {

@@ -84,7 +84,7 @@ test('rejoins the cluster when both the key and its copy are lost', async () => 
   await server.start()
   await cluster.waitForAgreement(names)
   expect(readLog(server)).toContain(
-    `${paths.secrets} was damaged, and is kept as ${listQuarantined(paths.secrets)[0]}`,
+    `${paths.secrets} is corrupt and was moved to ${listQuarantined(paths.secrets)[0]}`,
   )
 })
 
@@ -126,7 +126,7 @@ test('logs the trust command to run when both the certificate and its copy are l
   await server.start()
   await cluster.waitUntilResponsive('ts03')
   const [, command = ''] =
-    /type on one of them: netq (config ts trust server .*)$/m.exec(readLog(server)) ?? []
+    /On one of the peers, run: netq (config ts trust server .*)$/m.exec(readLog(server)) ?? []
   const { out } = await cluster.netq('ts01', ...command.split(' '))
   for (const expectLogged of ['is now trusted', 'It is also trusted on']) expect(out).toContain(expectLogged)
   await cluster.waitForAgreement(names)
@@ -142,7 +142,7 @@ test('reports an unrecoverable file and leaves it untouched', async () => {
   replaceWithDirectory(paths.clusterState)
   await server.services.start('cts-auth')
   await expectLogged(
-    `cannot start: ${paths.clusterState} is damaged. It was left as it is: restore it, or remove it`,
+    `cannot start: ${paths.clusterState} is corrupt. Nothing was changed. Restore the file, or remove it`,
   )
   expect(listDirectory(paths.clusterState)).toEqual(['inside'])
 })

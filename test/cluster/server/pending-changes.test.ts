@@ -77,9 +77,9 @@ test('a pending change is shown on every server, blocks other changes, and can b
       for (const screen of [['server'], ['server', 'config']]) {
         const { out } = await ts(name, 'show', ...screen)
         expect(out).toMatch(
-          new RegExp(`\nAsked for: add server ${a} ${b} ${d} \\(on ${a}, \\w+ ago\\)\\. ${waitsFor}`),
+          new RegExp(`\nPending change: add server ${a} ${b} ${d} \\(on ${a}, \\w+ ago\\)\\. ${waitsFor}`),
         )
-        expect(out).toMatch(/\nTo take it back: netq config ts cancel\n$/)
+        expect(out).toMatch(/\nTo cancel, run: netq config ts cancel\n$/)
       }
       return true
     })

@@ -139,7 +139,7 @@ test('an agent sends nothing to a server with the wrong certificate, and reports
     await Promise.all(servers.map(({ server, port }) => once(server.listen(port, lost.address), 'listening')))
     const agent = startAgent('wary')
     const mismatch = new RegExp(
-      `its certificate is not the one of the first time, ${readFingerprint(lost.name)}, but ${rogue.fingerprint}: if it was reinstalled, remove its line from ${agent.paths.agentServers}$`,
+      `certificate mismatch: expected the pinned ${readFingerprint(lost.name)} but got ${rogue.fingerprint}; if the server was reinstalled, remove its line from ${agent.paths.agentServers}$`,
     )
     await agent.status(
       'it has probed the impostor and is connected to the master',
@@ -213,6 +213,6 @@ test('falls back to clear text after repeated handshake timeouts, but not after 
     redis.disconnect()
     return !secure
   }
-  await expect(isClear()).rejects.toThrow(`:${toTlsPort(REDIS_PORT)} did not answer in time`)
+  await expect(isClear()).rejects.toThrow(`:${toTlsPort(REDIS_PORT)} did not respond in time`)
   await until('it falls back to clear text', isClear)
 })

@@ -56,7 +56,7 @@ describe('show interface-stats', () => {
 
   it('reports the missing database before netq-stats-pushd has created it', async () => {
     await expect(runQuery({})).rejects.toThrow(
-      /^this server has no interface statistics to show: InfluxDB .* database not found: netq \(services netq-influxdb, netq-stats-pushd\)$/,
+      /^cannot read interface statistics on this server: InfluxDB .* database not found: netq \(check the netq-influxdb and netq-stats-pushd services\)$/,
     )
   })
 

@@ -202,13 +202,13 @@ describe('netq-stats-pushd', () => {
       await until('the failure is logged', () => logged.includes(message))
       await influx.start()
       await until('the sample is written', async () => (await times()).length === 1)
-      await until('the recovery is logged', () => logged.includes('statistics: goes on'))
+      await until('the recovery is logged', () => logged.includes('statistics: recovered'))
       await influx.kill()
       await add(`${now + 1}-0`, now + 1)
       await influx.start()
       await until('the next sample is written', async () => (await times()).length === 2)
       // In between, it may also log that the starting InfluxDB closed the connection.
-      const once = logged.slice(0, logged.indexOf('statistics: goes on'))
+      const once = logged.slice(0, logged.indexOf('statistics: recovered'))
       expect(once.filter((one) => one === message)).toHaveLength(1)
     } finally {
       await loop.stop()

@@ -14,11 +14,11 @@ const createChange = (key: string, before: Row | undefined, after: Row | undefin
 type Case = [title: string, before: Row | undefined, after: Row | undefined, expected: string | undefined]
 
 describe('agent status events', () => {
-  const fresh = { status: 'Fresh', reason: 'heard 2s ago' }
-  const rotten = { status: 'Rotten', reason: 'not heard for 1m:30s' }
+  const fresh = { status: 'Fresh', reason: 'last heartbeat 2s ago' }
+  const rotten = { status: 'Rotten', reason: 'no heartbeat for 1m:30s' }
   const waiting = {
     status: 'Waiting',
-    reason: 'not heard for 1m:30s, but the servers could take data only for 3s',
+    reason: 'no heartbeat for 1m:30s, but writes resumed only 3s ago',
   }
 
   it.each<Case>([
@@ -26,20 +26,20 @@ describe('agent status events', () => {
       'an agent goes silent',
       fresh,
       rotten,
-      'ERROR AGENT: leaf01: status changed from Fresh to Rotten: not heard for 1m:30s; the data shown for this host is stale',
+      'ERROR AGENT: leaf01: status changed from Fresh to Rotten: no heartbeat for 1m:30s; the data shown for this host is stale',
     ],
     [
       'an agent recovers',
       rotten,
       fresh,
-      'INFO AGENT: leaf01: status changed from Rotten to Fresh: heard 2s ago (over)',
+      'INFO AGENT: leaf01: status changed from Rotten to Fresh: last heartbeat 2s ago (over)',
     ],
     [
       'an agent is silent just after a write outage',
       fresh,
       waiting,
-      'INFO AGENT: leaf01: status changed from Fresh to Waiting: not heard for 1m:30s, but the servers could take data ' +
-        'only for 3s; no problem with the agent has been detected',
+      'INFO AGENT: leaf01: status changed from Fresh to Waiting: no heartbeat for 1m:30s, but writes resumed ' +
+        'only 3s ago; no problem with the agent has been detected',
     ],
     [
       'an agent is decommissioned',
@@ -48,7 +48,7 @@ describe('agent status events', () => {
       'INFO AGENT: leaf01: is not watched any more; it was Rotten (over)',
     ],
     ['the row is new', undefined, rotten, undefined],
-    ['only the reason changes', rotten, { ...rotten, reason: 'not heard for 2m:0s' }, undefined],
+    ['only the reason changes', rotten, { ...rotten, reason: 'no heartbeat for 2m:0s' }, undefined],
     ['the previous row has no status', {}, fresh, undefined],
   ])('%s', (_, before, after, expected) => {
     expect(formatEvent(toAgentEvent(createChange('leaf01', before, after)))).toBe(expected)
@@ -79,9 +79,9 @@ describe('limit events', () => {
 })
 
 describe('collection failure events', () => {
-  const unreadable = { state: 'unreadable', why: 'vtysh did not end within 10 s and was killed' }
+  const unreadable = { state: 'unreadable', why: 'vtysh timed out after 10 s' }
   const error =
-    'ERROR AGENT: ts01: bgp cannot be read: vtysh did not end within 10 s and was killed; the data shown for this table is stale'
+    'ERROR AGENT: ts01: bgp cannot be read: vtysh timed out after 10 s; the data shown for this table is stale'
   it.each<Case>([
     ['a table fails for the first time', undefined, unreadable, error],
     ['a table fails again', { state: 'readable' }, unreadable, error],
