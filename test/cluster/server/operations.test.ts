@@ -68,7 +68,7 @@ describe('netq config ts', () => {
     await cluster.load()
     const plan = await ts('ts02', 'reset-cluster')
     expect(plan.out).toContain(`${a} remains the master; no data is modified.`)
-    expect(plan.err).toBe('Nothing was changed. To do it, add the word: yes\n')
+    expect(plan.err).toBe('Nothing was changed. To confirm, run the command again with `yes` at the end.\n')
     expect(plan.status).toBe(1)
     const { out, status } = await ts('ts02', 'reset-cluster', 'yes')
     expect(out).toContain('The cluster has been reset.')
