@@ -61,7 +61,7 @@ export const commandResults = defineCatalog({
     (f) => `Table ${f.table} now uses the global limit ${toLimitLabel(f.limit)}.`,
   ),
   'clear-text-refused': fixedText(
-    'Clear text is now refused. Servers and agents switch to TLS only within seconds. Agents that use protocol 1 (build f0105f5) can no longer report.',
+    'Clear text is now refused. Servers and agents switch to TLS-only connections within seconds. Agents that use protocol 1 (build f0105f5) can no longer report.',
   ),
   'clear-text-allowed': fixedText(
     'Clear text is now allowed. Agents that have pinned the server certificates keep using TLS.',

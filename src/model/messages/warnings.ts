@@ -97,7 +97,7 @@ export const queryWarnings = defineCatalog({
   'past-kept': template(
     { time: timestamp, days: numberFact, size: safeText, growth: safeText, most: safeText },
     (f) =>
-      `PAST: history on this server starts at ${f.time} and is retained for ${f.days} days. It uses ${f.size} of at most ${f.most}${f.growth && ` and grows by ${f.growth} per day`}.`,
+      `PAST: history on this server starts at ${f.time} and is retained for ${pluralize(f.days, 'day')}. It uses ${f.size} of at most ${f.most}${f.growth && ` and grows by ${f.growth} per day`}.`,
   ),
   'past-begins': template(
     { time: timestamp },
