@@ -9,6 +9,7 @@ import { errorMessage, type Log } from '../platform/log.ts'
 import { toSafeJson } from '../text/format/json.ts'
 import { ensurePeriod } from '../text/format/prose.ts'
 import { OverloadedError } from './request-queue.ts'
+import { isUnexpectedError, reportUnexpectedError } from './unexpected-error.ts'
 
 /** A response of netqd, before it is sent. */
 export interface HttpReply {
@@ -41,9 +42,10 @@ export function toProblemReply(
 /** Suggested retry delay while a dependency is unavailable. */
 const RETRY_AFTER_SECONDS = 5
 
-/** Converts the error that a query failed with to its response. */
+/** Converts a request's error to its response: 503 for overload or an outage, and 500 for a bug. */
 export function toErrorReply(error: unknown, log: Log): HttpReply {
   if (error instanceof ApiError) return toProblemReply(errorToProblem(error))
+  if (isUnexpectedError(error)) return toProblemReply(reportUnexpectedError(error, log))
   const [code, seconds] =
     error instanceof OverloadedError
       ? ['busy', error.retryAfterSeconds]
@@ -60,6 +62,13 @@ export function toErrorReply(error: unknown, log: Log): HttpReply {
 export function negotiateReply({ headers }: IncomingMessage, reply: HttpReply): HttpReply {
   if (!reply.problem || headers.accept?.includes(PROBLEM_CONTENT_TYPE)) return reply
   return { ...reply, type: 'text/plain', body: `${reply.problem.detail}\n` }
+}
+
+/** Closes a response that can no longer carry an error. Anything but a bug is normally a client disconnect. */
+export function abortResponse(response: ServerResponse, error: unknown, log: Log): void {
+  if (isUnexpectedError(error)) reportUnexpectedError(error, log)
+  else log.debug(errorMessage(error))
+  response.destroy()
 }
 
 /** Rejects if the response cannot be sent completely. */

@@ -29,6 +29,7 @@ const STATUS_TITLES: Readonly<Record<number, string>> = {
   425: 'Too Early',
   429: 'Too Many Requests',
   431: 'Request Header Fields Too Large',
+  500: 'Internal Server Error',
   503: 'Service Unavailable',
 }
 
