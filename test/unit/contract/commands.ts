@@ -9,6 +9,14 @@ import { tables } from '../../../src/tables/index.ts'
 
 const FLAGS = ['-h', '--help', '--version', '--on ts01', '--on=ts01', '--watch', '--watch 5', '--watch=5']
 
+/** The keys are the names in contract.txt. */
+const EXIT_STATUSES = {
+  done: EXIT.success,
+  no: EXIT.negative,
+  unjudged: EXIT.indeterminate,
+  failed: EXIT.failed,
+}
+
 /** Lists the commands with their options, the flags and the exit statuses. */
 export function listCommandFacts(): string[] {
   return [
@@ -18,7 +26,7 @@ export function listCommandFacts(): string[] {
     ...FLAGS.filter((flag) => parseGlobalOptions(flag.split(' ')).rest.length === 0).map(
       (flag) => `flag ${flag}`,
     ),
-    ...Object.entries(EXIT).map(([meaning, status]) => `exit ${meaning}: ${status}`),
+    ...Object.entries(EXIT_STATUSES).map(([meaning, status]) => `exit ${meaning}: ${status}`),
     ...CLUSTER_HEALTH_STATES.map((state, index) => `state config ts check: ${index} ${state}`),
   ]
 }

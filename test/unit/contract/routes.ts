@@ -44,10 +44,10 @@ export async function listRouteFacts(): Promise<string[]> {
     paths,
     log: { ...createLog('contract', 'error'), error: () => {} },
     responseBudget: new ResponseBudget(),
-    pages: { of: () => undefined },
-    accounts: { personOf: async () => ({ user: 'alice' }) },
+    staticFiles: { respondTo: () => undefined },
+    sessions: { fetchAccount: async () => ({ user: 'alice' }) },
   } as never
-  const influxProxy = new InfluxReadProxy(deps) as unknown as { answer: RequestListener }
+  const influxProxy = new InfluxReadProxy(deps) as unknown as { handle: RequestListener }
   return [
     ...Object.entries(PORTS).map(([name, port]) => `port ${name}: ${port}`),
     ...(await listFastifyRoutes('cts-auth', () => createSampleApi(paths))),
@@ -56,7 +56,7 @@ export async function listRouteFacts(): Promise<string[]> {
     ...[HISTORY_STATS_PATH, CORRUPT_CHUNK_PATH].map((path) => `route history POST ${path}`),
     ...(await probeRoutes('netqd', createQueryRpcListener(deps), ['POST /v1/show', 'POST /v1/alive'])),
     ...(await probeRoutes('rest', createRestListener(deps), ['GET /api/v1/openapi.json'])),
-    ...(await probeRoutes('influxdb', influxProxy.answer.bind(influxProxy), ['GET /ping', 'GET /query'])),
+    ...(await probeRoutes('influxdb', influxProxy.handle.bind(influxProxy), ['GET /ping', 'GET /query'])),
     ...(await probeRoutes('console', createConsoleListener(deps), CONSOLE_ROUTES)),
   ]
 }
