@@ -22,7 +22,7 @@ import { bgpPrefixesTable, bgpTable } from '../../../src/tables/routing/bgp.ts'
 import { createTempDir } from '../../support/agent/helpers.ts'
 import { show } from '../../support/query/fake-reader.ts'
 import { startStore } from '../../support/redis.ts'
-import { master, situation } from '../../support/server/health/situations.ts'
+import { healthSnapshot, master } from '../../support/server/health/snapshots.ts'
 import { captured } from '../../support/tables/fixtures.ts'
 import { until } from '../../support/until.ts'
 
@@ -114,7 +114,7 @@ function createNode() {
         stats = await health.readStats()
         return true
       })
-      const families = collectMetrics(situation(master), stats, '0.1.0')
+      const families = collectMetrics(healthSnapshot(master), stats, '0.1.0')
       return formatExposition(families).match(/^netq_agents_unreadable\{table="bgp"\} .*$/m)?.[0]
     } finally {
       health.close()

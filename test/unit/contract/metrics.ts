@@ -1,5 +1,5 @@
 import { createHealthServer } from '../../../src/server/health/http.ts'
-import { master, NOW, replica, situation } from '../../support/server/health/situations.ts'
+import { healthSnapshot, master, NOW, replica } from '../../support/server/health/snapshots.ts'
 import { describeJson } from './describe.ts'
 
 const FIGURES = {
@@ -27,7 +27,7 @@ export async function listMetricFacts(): Promise<string[]> {
     const top = { gapMs: 300, connections: { redis: CONNECTIONS }, policed: { held: [] } }
     const server = createHealthServer({
       version: '1',
-      snapshot: () => situation(redis, { top }),
+      snapshot: () => healthSnapshot(redis, { top }),
       store: { readStats: async () => FIGURES, readRoleSince: async () => NOW },
       readHistoryStats: async () => ({ begin: NOW, until: NOW, unknownMs: 0, bytes: 1, most: 2 }),
     })

@@ -25,7 +25,7 @@ import { checkClusterHealth } from '../../../src/server/health/cluster-check.ts'
 import { ThrottledClients } from '../../../src/server/ratelimit/throttled-clients.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { formatChainName } from '../../../src/store/history-backup.ts'
-import { master, situation } from '../../support/server/health/situations.ts'
+import { healthSnapshot, master } from '../../support/server/health/snapshots.ts'
 import {
   A,
   asMaster,
@@ -83,7 +83,7 @@ export function createSampleApi(paths: Paths): FastifyInstance {
     keeper: { mistakes: MISTAKES },
     agents: async () => undefined,
     view: async () => ({ servers: [{ role: 'master', notifierSilentSeconds: DURATION_SECONDS }] }),
-    check: () => checkClusterHealth(situation(master)),
+    check: () => checkClusterHealth(healthSnapshot(master)),
   } as never
   const api = createAdminApi(parts)
   const modules = [

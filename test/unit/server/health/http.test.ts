@@ -2,9 +2,9 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { createHealthServer } from '../../../../src/server/health/http.ts'
 import type { HealthSnapshot, StoreStats } from '../../../../src/server/health/types.ts'
 import { parseExposition } from '../../../support/server/health/exposition-parser.ts'
-import { A, B, C, master, NOW, replica, situation } from '../../../support/server/health/situations.ts'
+import { A, B, C, healthSnapshot, master, NOW, replica } from '../../../support/server/health/snapshots.ts'
 
-const figures: StoreStats = {
+const storeStats: StoreStats = {
   memoryUsedBytes: 1000,
   memoryMaxBytes: 5000,
   logEntries: 42,
@@ -17,37 +17,37 @@ const figures: StoreStats = {
   hellosRefused: 7,
   spooledMax: 12,
 }
-const past = { begin: NOW - 86_400_000, until: NOW - 500, unknownMs: 60_000, bytes: 1e6, most: 1e9 }
+const historyStats = { begin: NOW - 86_400_000, until: NOW - 500, unknownMs: 60_000, bytes: 1e6, most: 1e9 }
 const open: ReturnType<typeof createHealthServer>[] = []
 afterEach(async () => {
   for (const server of open.splice(0)) await server.close()
 })
 
-/** The endpoints over this situation; `asked` counts the questions to the store. */
-function serverOf(
-  now: HealthSnapshot,
+/** Creates a health server for this snapshot. `storeCalls` counts the reads from the store. */
+function createServer(
+  snapshot: HealthSnapshot,
   store: Partial<Parameters<typeof createHealthServer>[0]['store']> = {},
-  kept: Parameters<typeof createHealthServer>[0]['readHistoryStats'] = async () => past,
+  readHistoryStats: Parameters<typeof createHealthServer>[0]['readHistoryStats'] = async () => historyStats,
 ) {
-  const asked = { figures: 0, since: 0 }
+  const storeCalls = { figures: 0, since: 0 }
   const server = createHealthServer({
     version: '0.1.0',
-    snapshot: () => now,
-    readHistoryStats: kept,
+    snapshot: () => snapshot,
+    readHistoryStats: readHistoryStats,
     store: {
       readStats: async () => {
-        asked.figures++
-        return figures
+        storeCalls.figures++
+        return storeStats
       },
       readRoleSince: async () => {
-        asked.since++
+        storeCalls.since++
         return NOW - 60_000
       },
       ...store,
     },
   })
   open.push(server)
-  return { server, asked }
+  return { server, asked: storeCalls }
 }
 
 describe('the endpoints', () => {
@@ -59,8 +59,8 @@ describe('the endpoints', () => {
     ['/health', 200],
     ['/liveness', 200],
     ['/readiness', 200],
-  ])('%s answers %i on the master, to GET, HEAD and OPTIONS', async (url, status) => {
-    const { server } = serverOf(situation(master))
+  ])('%s returns %i on the master for GET, HEAD and OPTIONS', async (url, status) => {
+    const { server } = createServer(healthSnapshot(master))
     const get = await server.inject({ method: 'GET', url })
     expect(get.statusCode).toBe(status)
     expect(get.json()).toMatchObject({ state: 'ok', role: 'master', master: A, lag: 0, epoch: 7 })
@@ -88,58 +88,61 @@ describe('the endpoints', () => {
     ['/replica?lag=ten', 400],
     ['/replica?lag=1&lag=2', 400],
     ['/primary?lag=ten', 503],
-  ])('%s answers %i where the copy is 10 s old', async (url, status) => {
-    const { server } = serverOf(situation({ ...replica, markerTime: NOW - 10_000 }))
-    const answer = await server.inject(url)
-    expect(answer.statusCode).toBe(status)
-    expect(answer.json().reason).toMatch(/^\S.*[^.]$/)
+  ])('%s returns %i on a replica that lags by 10 s', async (url, status) => {
+    const { server } = createServer(healthSnapshot({ ...replica, markerTime: NOW - 10_000 }))
+    const response = await server.inject(url)
+    expect(response.statusCode).toBe(status)
+    expect(response.json().reason).toMatch(/^\S.*[^.]$/)
   })
 
-  test('what is not there, or would change something, is refused in a sentence', async () => {
-    const { server } = serverOf(situation(master))
+  test('rejects unknown paths and write methods with a reason', async () => {
+    const { server } = createServer(healthSnapshot(master))
     expect((await server.inject('/nothing')).statusCode).toBe(404)
     const post = await server.inject({ method: 'POST', url: '/primary', payload: { a: 1 } })
-    expect([post.statusCode, post.json()]).toEqual([405, { reason: 'this can only be read' }])
+    expect([post.statusCode, post.json()]).toEqual([
+      405,
+      { reason: 'method not allowed: this endpoint is read-only' },
+    ])
     expect((await server.inject('/%')).statusCode).toBe(400)
   })
 
-  test('an error inside is one sentence that tells nothing of it', async () => {
-    const { server } = serverOf(situation(master), {
+  test('an internal error reveals no details to the client', async () => {
+    const { server } = createServer(healthSnapshot(master), {
       readRoleSince: async () => {
         throw new Error('secret')
       },
     })
-    const answer = await server.inject('/primary')
-    expect([answer.statusCode, answer.json()]).toEqual([500, { reason: 'this server could not answer' }])
+    const response = await server.inject('/primary')
+    expect([response.statusCode, response.json()]).toEqual([500, { reason: 'internal server error' }])
   })
 
-  test('the store is not asked while Redis does not answer', async () => {
-    const { server, asked } = serverOf(situation(undefined))
+  test('does not read the store while Redis is down', async () => {
+    const { server, asked: storeCalls } = createServer(healthSnapshot(undefined))
     expect((await server.inject('/primary')).statusCode).toBe(503)
     expect((await server.inject('/metrics')).statusCode).toBe(200)
-    expect(asked).toEqual({ figures: 0, since: 0 })
+    expect(storeCalls).toEqual({ figures: 0, since: 0 })
   })
 })
 
 describe('/metrics', () => {
-  async function metrics(...of: Parameters<typeof serverOf>) {
-    const answer = await serverOf(...of).server.inject('/metrics')
-    expect(answer.statusCode).toBe(200)
-    expect(answer.headers['content-type']).toBe('text/plain; version=0.0.4; charset=utf-8')
-    const parsed = parseExposition(answer.body)
+  async function metrics(...of: Parameters<typeof createServer>) {
+    const response = await createServer(...of).server.inject('/metrics')
+    expect(response.statusCode).toBe(200)
+    expect(response.headers['content-type']).toBe('text/plain; version=0.0.4; charset=utf-8')
+    const parsed = parseExposition(response.body)
     return (name: string, labels = '') => parsed.get(`netq_${name}`)?.samples.get(labels)
   }
 
-  test('of the past: how far back it reaches and how far behind it is, and that it is not kept', async () => {
-    const of = await metrics(situation(master))
+  test('reports history retention and lag, and when netq-history is down', async () => {
+    const of = await metrics(healthSnapshot(master))
     const names = ['up', 'behind_seconds', 'kept_seconds', 'unknown_seconds', 'bytes', 'max_bytes']
     expect(names.map((name) => of(`past_${name}`))).toEqual([1, 0.5, 86_400, 60, 1e6, 1e9])
-    const without = await metrics(situation(master), {}, () => Promise.reject(new Error('not running')))
+    const without = await metrics(healthSnapshot(master), {}, () => Promise.reject(new Error('not running')))
     expect(names.map((name) => without(`past_${name}`))).toEqual([0, ...Array(5).fill(undefined)])
   })
 
-  test('of the master', async () => {
-    const of = await metrics(situation(master, { top: { gapMs: 2240 } }))
+  test('on the master', async () => {
+    const of = await metrics(healthSnapshot(master, { top: { gapMs: 2240 } }))
     expect(of('build_info', 'version="0.1.0"')).toBe(1)
     expect(of('health_ok', 'check="primary"')).toBe(1)
     expect(of('health_ok', 'check="replica"')).toBe(0)
@@ -162,32 +165,32 @@ describe('/metrics', () => {
     expect([of('control_rounds_total'), of('control_round_age_seconds')]).toEqual([12, 0.3])
   })
 
-  test('of a replica', async () => {
-    const of = await metrics(situation(replica))
+  test('on a replica', async () => {
+    const of = await metrics(healthSnapshot(replica))
     expect([of('replication_lag_seconds'), of('replication_offset_bytes')]).toEqual([0.8, 1234])
     expect([of('replication_link_up'), of('replication_syncing')]).toEqual([1, 0])
     expect([of('replicas_required'), of('last_write_gap_seconds')]).toEqual([undefined, undefined])
   })
 
-  test('leave out what is not known, and say so', async () => {
-    const of = await metrics(situation(master), { readStats: () => Promise.reject(new Error('no')) })
+  test('omits unknown values', async () => {
+    const of = await metrics(healthSnapshot(master), { readStats: () => Promise.reject(new Error('no')) })
     expect([of('store_readable'), of('log_entries'), of('agents', 'status="fresh"')]).toEqual([
       0,
       undefined,
       undefined,
     ])
-    const dead = await metrics(situation(undefined))
+    const dead = await metrics(healthSnapshot(undefined))
     expect([dead('redis_up'), dead('sentinel_up'), dead('epoch'), dead('replication_offset_bytes')]).toEqual([
       0,
       1,
       7,
       undefined,
     ])
-    const blind = await metrics(situation(master, { look: { ageMs: 6000 } }))
-    expect([blind('redis_up'), blind('server_ok', `server="${A}"`), blind('control_rounds_total')]).toEqual([
-      undefined,
-      undefined,
-      12,
-    ])
+    const outdated = await metrics(healthSnapshot(master, { observation: { ageMs: 6000 } }))
+    expect([
+      outdated('redis_up'),
+      outdated('server_ok', `server="${A}"`),
+      outdated('control_rounds_total'),
+    ]).toEqual([undefined, undefined, 12])
   })
 })

@@ -12,95 +12,108 @@ import {
   sentinel,
   view,
 } from '../../../../support/server/model/reports.ts'
-import { check, nothing, orphan, type Row, stopped } from '../simulator/decided.ts'
+import {
+  type DecisionCase,
+  expectDecision,
+  fencedMember,
+  NO_ACTION,
+  orphanedReplica,
+} from '../simulator/decision-cases.ts'
 
-/** It has lost A, and its Sentinel is in TILT. */
-const still = (ip: string, parts: Parameters<typeof lost>[1] = {}) =>
-  member(ip, { redis: lost(A, parts), sentinel: sentinel(A, { tilt: true }) })
+/** A replica that has lost A and whose Sentinel is in TILT. */
+const inTilt = (ip: string, overrides: Parameters<typeof lost>[1] = {}) =>
+  member(ip, { redis: lost(A, overrides), sentinel: sentinel(A, { tilt: true }) })
 
-describe('where nobody is the master', () => {
+describe('without a master', () => {
   const elected = (ms: number, ...reports: [ServerReport, ...ServerReport[]]) =>
     view(reports, { leaderlessMs: ms })
-  const newest = stopped(B, { epoch: 2, marker: 1, applied: 1 })
-  test.each<Row>([
+  const newest = fencedMember(B, { epoch: 2, marker: 1, applied: 1 })
+  test.each<DecisionCase>([
     [
-      'the Sentinels are set aside when they have not chosen for long (trap 12)',
-      view([orphan(B), orphan(C), member(A)], { leaderlessMs: 21_000 }),
+      'the Sentinels are stopped if they fail to promote in time',
+      view([orphanedReplica(B), orphanedReplica(C), member(A)], { leaderlessMs: 21_000 }),
       { do: 'stop-sentinel' },
       /newest copy/,
     ],
     [
-      'and not while a failover is going on (trap 10)',
-      view([orphan(B), member(C, { redis: lost(A), sentinel: sentinel(A, { failover: true }) }), member(A)], {
-        leaderlessMs: 21_000,
-      }),
-      nothing,
+      'the Sentinels are not stopped during a failover',
+      view(
+        [
+          orphanedReplica(B),
+          member(C, { redis: lost(A), sentinel: sentinel(A, { failover: true }) }),
+          member(A),
+        ],
+        {
+          leaderlessMs: 21_000,
+        },
+      ),
+      NO_ACTION,
       /Sentinels are choosing/,
     ],
     [
-      'the Sentinels choose',
-      view([orphan(B), orphan(C), member(A)], { leaderlessMs: 15_000 }),
-      nothing,
+      'the Sentinels get time to fail over',
+      view([orphanedReplica(B), orphanedReplica(C), member(A)], { leaderlessMs: 15_000 }),
+      NO_ACTION,
       /Sentinels are choosing/,
     ],
     [
-      'they are asked to if the lost master is back before they noticed (trap 7)',
-      view([member(A, { redis: redis(), sentinel: sentinel(A) }), orphan(B), orphan(C)]),
+      'a failover is requested if the master restarts before the Sentinels notice',
+      view([member(A, { redis: redis(), sentinel: sentinel(A) }), orphanedReplica(B), orphanedReplica(C)]),
       { do: 'ask-failover', of: B },
       /has died; a replica takes over/,
     ],
     [
-      'a Sentinel that stands still (TILT) is not the one that is asked',
+      'a Sentinel in TILT is not asked to fail over',
       view([
         member(A, { redis: redis(), sentinel: sentinel(A) }),
         member(B, { redis: lost(A), sentinel: sentinel(A, { tilt: true }) }),
-        orphan(C),
+        orphanedReplica(C),
       ]),
       { do: 'ask-failover', of: C },
       /has died; a replica takes over/,
     ],
     [
-      'nor waited for, though it has begun',
+      'a Sentinel in TILT is not waited for, even in mid-failover',
       view([
         member(A, { redis: redis(), sentinel: sentinel(A) }),
         member(B, { redis: lost(A), sentinel: sentinel(A, { tilt: true, failover: true }) }),
-        orphan(C),
+        orphanedReplica(C),
       ]),
       { do: 'ask-failover', of: C },
       /has died; a replica takes over/,
     ],
     [
-      'Sentinels that all stand still are not waited for: the servers elect, where the lost master is back',
-      view([still(B), still(C), member(A, { redis: redis() })], { leaderlessMs: 4500 }),
+      'with all Sentinels in TILT, an election starts if the lost master is back as a replica',
+      view([inTilt(B), inTilt(C), member(A, { redis: redis() })], { leaderlessMs: 4500 }),
       { do: 'stop-sentinel' },
       /the servers choose the newest copy/,
     ],
     [
-      'and where its machine is gone',
-      view([still(B, { lost: 'silent' }), still(C, { lost: 'silent' })], { away: [A], leaderlessMs: 4500 }),
+      'with all Sentinels in TILT, an election starts if the machine of the master is gone',
+      view([inTilt(B, { lost: 'silent' }), inTilt(C, { lost: 'silent' })], { away: [A], leaderlessMs: 4500 }),
       { do: 'stop-sentinel' },
       /the servers choose the newest copy/,
     ],
     [
-      'but not where only the Sentinels do not see it',
-      view([still(B), still(C)], { away: [A], leaderlessMs: 4500 }),
-      nothing,
+      'with all Sentinels in TILT, no election starts unless the loss was detected',
+      view([inTilt(B), inTilt(C)], { away: [A], leaderlessMs: 4500 }),
+      NO_ACTION,
       /waiting for the link/,
     ],
     [
-      'nobody is elected beside a former master that is seen',
+      'no election starts while an old master is visible',
       elected(
         9000,
         member(C, { redis: redis({ epoch: 2 }), sentinel: sentinel(B, { epoch: 2 }) }),
         member(B, { sentinel: sentinel(B, { epoch: 2 }) }),
         member(A, { redis: asMaster({ epoch: 1 }) }),
       ),
-      nothing,
+      NO_ACTION,
       /10.0.0.5 is a master from before/,
     ],
     [
-      'nor beside one that only cannot be asked, while a replica has its link: a newcomer follows it, too',
-      view([stopped(C, { clusterId: '' }), member(B, { redis: following(A), sentinel: sentinel(A) })], {
+      'a joining server follows an unreachable master to which a replica is linked',
+      view([fencedMember(C, { clusterId: '' }), member(B, { redis: following(A), sentinel: sentinel(A) })], {
         away: [A],
         leaderlessMs: 9000,
       }),
@@ -108,105 +121,110 @@ describe('where nobody is the master', () => {
       /10.0.0.5 is the master/,
     ],
     [
-      'a link over which nothing comes is none',
-      view([member(B, { redis: following(A, { lost: 'silent' }) }), stopped(C, { clusterId: '' })], {
+      'a silent link does not count',
+      view([member(B, { redis: following(A, { lost: 'silent' }) }), fencedMember(C, { clusterId: '' })], {
         away: [A],
         leaderlessMs: 9000,
       }),
       { do: 'promote', epoch: 2 },
       /newest copy/,
     ],
-    ['a moment is waited', elected(1000, newest, stopped(A), stopped(C)), nothing, /looking again/],
     [
-      'one alone decides nothing',
-      view([stopped(A)], { away: [B, C], leaderlessMs: 99_000 }),
-      nothing,
+      'the election is delayed briefly',
+      elected(1000, newest, fencedMember(A), fencedMember(C)),
+      NO_ACTION,
+      /looking again/,
+    ],
+    [
+      'a single server cannot elect',
+      view([fencedMember(A)], { away: [B, C], leaderlessMs: 99_000 }),
+      NO_ACTION,
       /1 of 3 servers are here/,
     ],
     [
-      'Sentinels without a replica to promote are set aside (trap 6)',
-      elected(5000, member(B, { redis: redis(), sentinel: sentinel(A) }), stopped(A), stopped(C)),
+      'Sentinels without a replica to promote are stopped',
+      elected(5000, member(B, { redis: redis(), sentinel: sentinel(A) }), fencedMember(A), fencedMember(C)),
       { do: 'stop-sentinel' },
       /newest copy/,
     ],
     [
-      'so are those that name two different masters: they would choose for ever',
+      'Sentinels with different masters are stopped, because they would never converge',
       elected(
         5000,
         member(A, { redis: redis({ epoch: 2 }), sentinel: sentinel(A) }),
         member(C, { redis: lost(B), sentinel: sentinel(B) }),
-        stopped(B),
+        fencedMember(B),
       ),
       { do: 'stop-sentinel' },
       /newest copy/,
     ],
     [
-      'all of them, before anyone is promoted',
-      elected(9000, newest, stopped(A), member(C, { redis: redis(), sentinel: sentinel(A) })),
-      nothing,
+      'all Sentinels must stop before a promotion',
+      elected(9000, newest, fencedMember(A), member(C, { redis: redis(), sentinel: sentinel(A) })),
+      NO_ACTION,
       /other Sentinels are set aside/,
     ],
     [
-      'the newest copy is promoted (trap 6)',
-      elected(5000, newest, stopped(A, { marker: 99 }), stopped(C)),
+      'the server with the newest data is promoted',
+      elected(5000, newest, fencedMember(A, { marker: 99 }), fencedMember(C)),
       { do: 'promote', epoch: 3 },
       /newest copy/,
     ],
     [
-      'by its own server only',
-      elected(5000, stopped(A, { marker: 99 }), newest, stopped(C)),
-      nothing,
+      'a server never promotes another',
+      elected(5000, fencedMember(A, { marker: 99 }), newest, fencedMember(C)),
+      NO_ACTION,
       /10.0.0.6 has the newest copy/,
     ],
     [
-      'two wait for the third',
-      view([newest, stopped(A)], { away: [C], leaderlessMs: 5000 }),
-      nothing,
+      'two servers wait for the third',
+      view([newest, fencedMember(A)], { away: [C], leaderlessMs: 5000 }),
+      NO_ACTION,
       /third server, which may have the newest copy/,
     ],
     [
-      'and not for ever',
-      view([newest, stopped(A)], { away: [C], leaderlessMs: 9000 }),
+      'two servers do not wait forever',
+      view([newest, fencedMember(A)], { away: [C], leaderlessMs: 9000 }),
       { do: 'promote', epoch: 3 },
       /newest copy/,
     ],
     [
-      'servers that joined and copied nothing yet do not start over without the first',
-      view([stopped(B, { clusterId: '' }), stopped(C, { clusterId: '' })], {
+      'servers that joined but never synced do not elect without the first',
+      view([fencedMember(B, { clusterId: '' }), fencedMember(C, { clusterId: '' })], {
         away: [A],
         leaderlessMs: 60_000,
       }),
-      nothing,
+      NO_ACTION,
       /none of those present has a copy of the cluster/,
     ],
     [
-      'they do with it, if it was lost before it wrote down which cluster it began',
+      'they elect with the first, even if it crashed before it stored the cluster ID',
       elected(
         9000,
-        stopped(A, { clusterId: '' }),
-        stopped(B, { clusterId: '', applied: 0 }),
-        stopped(C, { clusterId: '', applied: 0 }),
+        fencedMember(A, { clusterId: '' }),
+        fencedMember(B, { clusterId: '', applied: 0 }),
+        fencedMember(C, { clusterId: '', applied: 0 }),
       ),
       { do: 'promote', epoch: 2 },
       /newest copy/,
     ],
     [
-      'the list decides between equals',
-      elected(9000, stopped(A), stopped(B), stopped(C)),
+      'the list order breaks ties',
+      elected(9000, fencedMember(A), fencedMember(B), fencedMember(C)),
       { do: 'promote', epoch: 2 },
       /newest copy/,
     ],
     [
-      'the epoch is above every vote',
-      elected(9000, stopped(A), { ...stopped(B), voted: 8 }, stopped(C)),
+      'the new epoch exceeds every vote',
+      elected(9000, fencedMember(A), { ...fencedMember(B), voted: 8 }, fencedMember(C)),
       { do: 'promote', epoch: 9 },
       /newest copy/,
     ],
     [
-      'one that still loads is not here',
-      view([stopped(A), stopped(B, { loading: true })], { away: [C], leaderlessMs: 9000 }),
-      nothing,
+      'a loading server does not count as present',
+      view([fencedMember(A), fencedMember(B, { loading: true })], { away: [C], leaderlessMs: 9000 }),
+      NO_ACTION,
       /1 of 3/,
     ],
-  ])('%s', check)
+  ])('%s', expectDecision)
 })

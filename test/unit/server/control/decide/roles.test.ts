@@ -14,16 +14,24 @@ import {
   sentinel,
   view,
 } from '../../../../support/server/model/reports.ts'
-import { check, marks, nothing, orphan, type Row, stopped, waits } from '../simulator/decided.ts'
+import {
+  type DecisionCase,
+  expectDecision,
+  fencedMember,
+  formingServer,
+  heartbeatAction,
+  NO_ACTION,
+  orphanedReplica,
+} from '../simulator/decision-cases.ts'
 
 describe('a replica', () => {
   const alone = [member(C, { redis: lost(A) }), member(B, { redis: asMaster({ replicas: [] }) })] as const
-  test.each<Row>([
-    ['that follows is left alone', view(healthy(A)(B)), nothing, /a replica of 10.0.0.5/],
+  test.each<DecisionCase>([
+    ['that follows the master needs no action', view(healthy(A)(B)), NO_ACTION, /a replica of 10.0.0.5/],
     [
-      'that loads is left alone',
+      'that is loading needs no action',
       view(healthy(A, { [B]: { redis: redis({ loading: true }) } })(B)),
-      nothing,
+      NO_ACTION,
       /loading/,
     ],
     [
@@ -33,25 +41,25 @@ describe('a replica', () => {
       /10.0.0.5 is the master/,
     ],
     [
-      'that follows another is left to the Sentinels at first',
+      'that follows the wrong master is left to the Sentinels at first',
       view(healthy(A, { [B]: { redis: following(C) } })(B), { wrongMasterMs: 1000 }),
-      nothing,
+      NO_ACTION,
       /a replica of 10.0.0.7/,
     ],
     [
-      'and is moved after',
+      'that keeps following the wrong master is repointed',
       view(healthy(A, { [B]: { redis: following(C) } })(B), { wrongMasterMs: 6000 }),
       { do: 'follow', master: A },
       /is the master/,
     ],
     [
-      'that lost its master finds the elected one where no Sentinel runs to move it',
+      'that lost its master follows the elected one if no Sentinel is running',
       view([...alone], { away: [A] }),
       { do: 'follow', master: B },
       /10.0.0.6 is the master/,
     ],
     [
-      'of a replica follows the master where no Sentinel runs to move it',
+      'of another replica follows the master if no Sentinel is running',
       view([
         member(C, { redis: following(A) }),
         member(A, { redis: following(B) }),
@@ -61,15 +69,15 @@ describe('a replica', () => {
       /10.0.0.6 is the master/,
     ],
     [
-      'with a link to a master that only this server cannot see stays with it',
+      'keeps a live link to a master whose cts-auth is unreachable',
       view([member(C, { redis: following(A) }), member(B, { redis: asMaster({ replicas: [] }) })], {
         away: [A],
       }),
-      nothing,
+      NO_ACTION,
       /a replica of 10.0.0.5/,
     ],
     [
-      'starts its Sentinel once it is linked, in the highest epoch that is known (trap 11)',
+      'starts its Sentinel once it is linked, in the highest known epoch',
       view(
         healthy(A, { [B]: { redis: following(A, { epoch: 4 }), sentinel: undefined }, [C]: { voted: 7 } })(B),
       ),
@@ -77,30 +85,30 @@ describe('a replica', () => {
       /follows it/,
     ],
     [
-      'starts no Sentinel in an epoch in which another Sentinel names another master',
+      'starts its Sentinel in a new epoch if another Sentinel has a different master',
       view(healthy(A, { [B]: { sentinel: undefined }, [C]: { sentinel: sentinel(C) } })(B)),
       { do: 'start-sentinel', master: A, epoch: 2 },
       /follows it/,
     ],
     [
-      'starts no Sentinel before it is linked',
+      'does not start its Sentinel before it is linked',
       view(healthy(A, { [B]: { redis: lost(A), sentinel: undefined } })(B)),
-      nothing,
+      NO_ACTION,
       /waiting for the link/,
     ],
     [
-      'starts no second Sentinel where one runs and does not answer (trap 12)',
+      'does not start a second Sentinel while one is unresponsive',
       view(healthy(A, { [B]: { sentinel: undefined, sentinelProblem: 'it does not answer' } })(B)),
-      nothing,
+      NO_ACTION,
       /a replica of/,
     ],
     [
-      'restores its priority (trap 4)',
+      'resets its priority, which could otherwise get a lagging replica promoted',
       view(healthy(A, { [B]: { redis: following(A, { priority: 1 }) } })(B)),
       { do: 'prioritize', priority: 100 },
       /equal priority/,
     ],
-  ])('%s', check)
+  ])('%s', expectDecision)
 })
 
 describe('a master', () => {
@@ -112,60 +120,67 @@ describe('a master', () => {
   const fresh = member(B, { redis: asMaster({ epoch: 2 }), sentinel: sentinel(B, { epoch: 2 }) })
   const failing = member(B, { ...fresh, sentinel: sentinel(B, { epoch: 2, failover: true }) })
   const successor = member(B, { redis: asMaster({ replicas: online(A) }), sentinel: sentinel(A) })
-  const former = member(A, { redis: following(B), sentinel: sentinel(A) })
-  /** The Sentinels name A, whose cts-auth cannot be asked. */
-  const untold = (parts: Parameters<typeof asMaster>[0] = {}) =>
+  const oldMaster = member(A, { redis: following(B), sentinel: sentinel(A) })
+  /** The Sentinels still report A as master, and A's cts-auth is unreachable. */
+  const withDeadOldMaster = (overrides: Parameters<typeof asMaster>[0] = {}) =>
     view(
       [
-        { ...successor, redis: asMaster({ replicas: online(A), priority: 1, ...parts }) },
+        { ...successor, redis: asMaster({ replicas: online(A), priority: 1, ...overrides }) },
         member(C, { redis: following(A), sentinel: sentinel(A) }),
       ],
       { away: [A] },
     )
-  test.each<Row>([
-    ['marks its copy', view(healthy(A)(A)), marks(A), /this server is the master/],
+  test.each<DecisionCase>([
+    ['writes heartbeats', view(healthy(A)(A)), heartbeatAction(A), /this server is the master/],
     [
-      'asks for a replica once it has one (trap 16)',
+      'requires a replica for writes once it has one',
       view(healthy(A, { [A]: { redis: asMaster({ minReplicas: 0 }) } })(A)),
       { do: 'settle', minReplicas: 1 },
       /settings/,
     ],
     [
-      'goes on asking when it has none any more: writes stop (trap 15)',
+      'keeps requiring a replica after losing all, so that writes stop',
       view(healthy(A, { [A]: { redis: asMaster({ replicas: [] }) } })(A), { isConfigApplied: false }),
       { do: 'settle', minReplicas: 1 },
       /settings/,
     ],
     [
-      'takes writes while it begins the cluster',
-      view([member(A, { redis: asMaster({ minReplicas: 0, replicas: [] }) }), waits(B), waits(C)], {
-        isConfigApplied: false,
-      }),
+      'accepts writes while it forms the cluster',
+      view(
+        [
+          member(A, { redis: asMaster({ minReplicas: 0, replicas: [] }) }),
+          formingServer(B),
+          formingServer(C),
+        ],
+        {
+          isConfigApplied: false,
+        },
+      ),
       { do: 'settle', minReplicas: 0 },
       /settings/,
     ],
     [
       'starts the first Sentinel when every replica is online',
-      view([member(A, { redis: asMaster() }), stopped(B), stopped(C)]),
+      view([member(A, { redis: asMaster() }), fencedMember(B), fencedMember(C)]),
       { do: 'start-sentinel', master: A, epoch: 1 },
       /has its replicas/,
     ],
     [
-      'and not before',
-      view([member(A, { redis: asMaster({ replicas: online(B) }) }), stopped(B), stopped(C)]),
-      marks(A),
+      'does not start the first Sentinel before that',
+      view([member(A, { redis: asMaster({ replicas: online(B) }) }), fencedMember(B), fencedMember(C)]),
+      heartbeatAction(A),
       /is the master/,
     ],
+    ['yields to a later master', two(old, fresh, 2000), { do: 'follow', master: B }, /newer decision/],
     [
-      'gives way to a later one (trap 8)',
-      two(old, fresh, 2000),
-      { do: 'follow', master: B },
-      /newer decision/,
+      'does not yield at once, because a switchover looks the same',
+      two(old, fresh, 100),
+      NO_ACTION,
+      /looking again/,
     ],
-    ['but not at once: a hand-over looks the same', two(old, fresh, 100), nothing, /looking again/],
-    ['and not while the Sentinels are at it', two(old, failing, 2000), nothing, /looking again/],
+    ['does not yield during a failover', two(old, failing, 2000), NO_ACTION, /looking again/],
     [
-      'gives way to one of its own epoch with a newer copy',
+      'yields to a master of the same epoch with newer data',
       view(
         [member(B, { redis: asMaster({ replicas: [] }) }), member(A, { redis: asMaster({ marker: 11 }) })],
         { splitBrainMs: 2000 },
@@ -174,7 +189,7 @@ describe('a master', () => {
       /newer decision/,
     ],
     [
-      'and that one does not give way',
+      'does not yield to a master of the same epoch with older data',
       view(
         [member(A, { redis: asMaster({ marker: 11 }) }), member(B, { redis: asMaster({ replicas: [] }) })],
         { splitBrainMs: 2000 },
@@ -182,79 +197,98 @@ describe('a master', () => {
       { do: 'start-sentinel', master: A, epoch: 1 },
       /has its replicas/,
     ],
-    ['is not moved by an older one', two(fresh, old, 2000), marks(B), /is the master/],
+    ['does not yield to an older master', two(fresh, old, 2000), heartbeatAction(B), /is the master/],
     [
-      'does not go back to the dead one that the Sentinels still name',
-      view([member(B, { redis: asMaster({ replicas: [] }), sentinel: sentinel(A) }), orphan(C)], {
+      'does not return to the dead master that the Sentinels still report',
+      view([member(B, { redis: asMaster({ replicas: [] }), sentinel: sentinel(A) }), orphanedReplica(C)], {
         away: [A],
       }),
-      marks(B),
+      heartbeatAction(B),
       /is the master/,
     ],
     [
-      'that was handed the role tells the Sentinels (trap 2)',
-      view([successor, former]),
+      'informs the Sentinels after a switchover',
+      view([successor, oldMaster]),
       { do: 'finish-switchover' },
       /handed over/,
     ],
     [
-      'once (trap 19)',
-      view([successor, { ...former, sentinel: sentinel(A, { failover: true }) }]),
-      nothing,
+      'does not inform them again while they fail over',
+      view([successor, { ...oldMaster, sentinel: sentinel(A, { failover: true }) }]),
+      NO_ACTION,
       /told of the switchover/,
     ],
     [
-      'not where one of them knows it, and the others are about to',
-      view([successor, former, member(C, { redis: former.redis!, sentinel: sentinel(B, { epoch: 9 }) })]),
-      marks(B),
+      'does not inform them if one already knows',
+      view([
+        successor,
+        oldMaster,
+        member(C, { redis: oldMaster.redis!, sentinel: sentinel(B, { epoch: 9 }) }),
+      ]),
+      heartbeatAction(B),
       /is the master/,
     ],
-    ['also where cts-auth of the former one is dead', untold(), { do: 'finish-switchover' }, /handed over/],
-    ['not with an older epoch than theirs (trap 15)', untold({ epoch: 0 }), marks(B), /is the master/],
-    ['not where it was never prepared', untold({ priority: 100 }), marks(B), /is the master/],
     [
-      'not by a replica that it no longer hears',
-      untold({ replicas: [{ ip: A, lag: 2, offset: 100 }] }),
-      marks(B),
+      'informs them even if the cts-auth of the old master is dead',
+      withDeadOldMaster(),
+      { do: 'finish-switchover' },
+      /handed over/,
+    ],
+    [
+      'does not inform them if its epoch is older than theirs',
+      withDeadOldMaster({ epoch: 0 }),
+      heartbeatAction(B),
       /is the master/,
     ],
-  ])('%s', check)
+    [
+      'does not inform them if it was never prepared for a switchover',
+      withDeadOldMaster({ priority: 100 }),
+      heartbeatAction(B),
+      /is the master/,
+    ],
+    [
+      'does not inform them if the old master no longer acknowledges',
+      withDeadOldMaster({ replicas: [{ ip: A, lag: 2, offset: 100 }] }),
+      heartbeatAction(B),
+      /is the master/,
+    ],
+  ])('%s', expectDecision)
 })
 
-describe('a master that is lost', () => {
-  /** The replicas of A, which both have found out how they lost it. */
-  const bereft = (
+describe('a lost master', () => {
+  /** A replica of A that has detected how A was lost. */
+  const detectedLoss = (
     ip: string,
     how: 'refuses' | 'silent' | undefined,
-    parts: Parameters<typeof sentinel>[1] = {},
-  ) => member(ip, { redis: lost(A, { lost: how }), sentinel: sentinel(A, parts) })
-  const forgot = { replicas: 0, masterDown: true }
+    overrides: Parameters<typeof sentinel>[1] = {},
+  ) => member(ip, { redis: lost(A, { lost: how }), sentinel: sentinel(A, overrides) })
+  const afterReset = { replicas: 0, masterDown: true }
   const promoted = member(B, {
     redis: asMaster({ replicas: [] }),
     sentinel: sentinel(A, { failover: true }),
   })
-  test.each<Row>([
+  test.each<DecisionCase>([
     [
-      'is replaced by the Sentinel of the first that lost it, when a majority has',
-      view([bereft(B, 'refuses'), bereft(C, 'refuses')], { away: [A] }),
+      'is replaced by the first server once a majority has detected the loss',
+      view([detectedLoss(B, 'refuses'), detectedLoss(C, 'refuses')], { away: [A] }),
       { do: 'fail-over', from: A },
       /10.0.0.5 is lost: 10.0.0.6 and 10.0.0.7 cannot reach it/,
     ],
     [
-      'is not replaced by the second of them too',
-      view([bereft(C, 'silent'), bereft(B, 'refuses')], { away: [A] }),
-      nothing,
+      'is not also replaced by the second server',
+      view([detectedLoss(C, 'silent'), detectedLoss(B, 'refuses')], { away: [A] }),
+      NO_ACTION,
       /the Sentinel of 10.0.0.6 replaces it/,
     ],
     [
-      'is replaced by the second if the Sentinel of the first is in TILT',
-      view([bereft(C, 'silent'), bereft(B, 'silent', { tilt: true })], { away: [A] }),
+      'is replaced by the second server if the first Sentinel is in TILT',
+      view([detectedLoss(C, 'silent'), detectedLoss(B, 'silent', { tilt: true })], { away: [A] }),
       { do: 'fail-over', from: A },
       /is lost/,
     ],
     [
-      'is left to the servers’ own election where the Sentinels have forgotten the replicas (trap 10)',
-      view([bereft(B, 'refuses', forgot), bereft(C, 'refuses', forgot)], {
+      'is replaced by an election if a RESET made the Sentinels forget the replicas',
+      view([detectedLoss(B, 'refuses', afterReset), detectedLoss(C, 'refuses', afterReset)], {
         away: [A],
         leaderlessMs: 21_000,
       }),
@@ -262,48 +296,55 @@ describe('a master that is lost', () => {
       /the servers choose the newest copy/,
     ],
     [
-      'is not replaced on the word of one server alone: that one may be cut off',
-      view([bereft(B, 'silent'), member(C, { redis: following(A), sentinel: sentinel(A) })], { away: [A] }),
-      nothing,
+      'is not replaced on the report of one server, which may be partitioned',
+      view([detectedLoss(B, 'silent'), member(C, { redis: following(A), sentinel: sentinel(A) })], {
+        away: [A],
+      }),
+      NO_ACTION,
       /waiting for the link/,
     ],
     [
-      'is not replaced where its own server says that it runs',
-      view([bereft(B, 'silent'), bereft(C, 'silent'), member(A, { redis: asMaster() })]),
-      nothing,
+      'is not replaced if its own server reports it running',
+      view([detectedLoss(B, 'silent'), detectedLoss(C, 'silent'), member(A, { redis: asMaster() })]),
+      NO_ACTION,
       /waiting for the link/,
     ],
     [
-      'is replaced once only',
-      view([bereft(B, 'refuses'), bereft(C, 'refuses', { failover: true })], { away: [A] }),
-      nothing,
+      'is replaced only once',
+      view([detectedLoss(B, 'refuses'), detectedLoss(C, 'refuses', { failover: true })], { away: [A] }),
+      NO_ACTION,
       /waiting for the link/,
     ],
     [
-      'is replaced by another if the Sentinel that does it has fallen into TILT over it',
-      view([bereft(C, 'refuses'), bereft(B, 'refuses', { failover: true, tilt: true })], { away: [A] }),
+      'is replaced by another server if the Sentinel enters TILT in mid-failover',
+      view([detectedLoss(C, 'refuses'), detectedLoss(B, 'refuses', { failover: true, tilt: true })], {
+        away: [A],
+      }),
       { do: 'fail-over', from: A },
       /is lost/,
     ],
     [
-      'its other replica follows the promoted one before the Sentinels move it',
-      view([bereft(C, 'refuses'), promoted], { away: [A] }),
+      'has its other replica follow the promoted one before the Sentinels repoint it',
+      view([detectedLoss(C, 'refuses'), promoted], { away: [A] }),
       { do: 'follow', master: B },
       /have promoted 10.0.0.6/,
     ],
     [
-      'also once the Sentinel that promotes has the epoch of the next master, and still names the lost one',
-      view([bereft(C, 'refuses'), { ...promoted, sentinel: sentinel(A, { failover: true, epoch: 2 }) }], {
-        away: [A],
-      }),
+      'has it follow even when the promoting Sentinel has the new epoch but the old master',
+      view(
+        [detectedLoss(C, 'refuses'), { ...promoted, sentinel: sentinel(A, { failover: true, epoch: 2 }) }],
+        {
+          away: [A],
+        },
+      ),
       { do: 'follow', master: B },
       /have promoted 10.0.0.6/,
     ],
     [
-      'and no master that no Sentinel has promoted',
-      view([bereft(C, 'refuses'), { ...promoted, sentinel: sentinel(A) }], { away: [A] }),
-      nothing,
+      'does not have it follow a master that no Sentinel promoted',
+      view([detectedLoss(C, 'refuses'), { ...promoted, sentinel: sentinel(A) }], { away: [A] }),
+      NO_ACTION,
       /waiting for the link/,
     ],
-  ])('%s', check)
+  ])('%s', expectDecision)
 })

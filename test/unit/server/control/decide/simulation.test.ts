@@ -2,29 +2,34 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
 import type { ControlView } from '../../../../../src/server/control/decide/types.ts'
-import { said } from '../../../../support/server/model/reports.ts'
-import { type Interrupted, interrupted, playInterrupted, takenBack } from '../simulator/interrupted.ts'
-import { play, type Story, story } from '../simulator/story.ts'
+import { freeTextReason } from '../../../../support/server/model/reports.ts'
+import {
+  anyCanceledChange,
+  anyInterruptedChange,
+  type InterruptedChange,
+  runInterruptedChange,
+} from '../simulator/interrupted.ts'
+import { anyScenario, runScenario, type Scenario } from '../simulator/scenario.ts'
 
 const SEEDS = [1, 2, 3, 4]
-const STORIES_A_SEED = 60
+const SCENARIOS_PER_SEED = 60
 
 test.each(SEEDS)(
-  'whatever happens to the servers: one master, agreement and every acknowledged write in the end (seed %i)',
+  'after any faults the servers converge on one master with every acknowledged write (seed %i)',
   (seed) => {
     fc.assert(
-      fc.property(story, (one) => {
-        expect(play(one)).toEqual([])
+      fc.property(anyScenario, (scenario) => {
+        expect(runScenario(scenario)).toEqual([])
       }),
-      { numRuns: STORIES_A_SEED, seed },
+      { numRuns: SCENARIOS_PER_SEED, seed },
     )
   },
 )
 
-/** Stories that once went wrong, as small as they could be made. */
-const mended: readonly (readonly [what: string, Story])[] = [
+/** Minimized scenarios that once failed. */
+const regressions: readonly (readonly [what: string, Scenario])[] = [
   [
-    'a replica of a replica found its way back to the master',
+    'a replica of a replica returns to the master',
     {
       seed: 9266643,
       formed: false,
@@ -39,7 +44,7 @@ const mended: readonly (readonly [what: string, Story])[] = [
     },
   ],
   [
-    'a server is not made a replica of a former master that was frozen',
+    'a server does not follow a frozen old master',
     {
       seed: 8666865,
       formed: true,
@@ -53,7 +58,7 @@ const mended: readonly (readonly [what: string, Story])[] = [
     },
   ],
   [
-    'Sentinels that named two masters in one epoch agree',
+    'Sentinels with different masters in one epoch converge',
     {
       seed: 0,
       formed: false,
@@ -66,7 +71,7 @@ const mended: readonly (readonly [what: string, Story])[] = [
     },
   ],
   [
-    'two lists of one generation become one',
+    'two lists of the same generation converge',
     {
       seed: 0,
       formed: false,
@@ -80,7 +85,7 @@ const mended: readonly (readonly [what: string, Story])[] = [
     },
   ],
   [
-    'of two masters of one epoch all choose the same',
+    'all servers pick the same of two masters in one epoch',
     {
       seed: 565736,
       formed: false,
@@ -93,7 +98,7 @@ const mended: readonly (readonly [what: string, Story])[] = [
     },
   ],
   [
-    'Sentinels that do not agree on whom they lost are set aside',
+    'Sentinels that disagree on the lost master are stopped for an election',
     {
       seed: 0,
       formed: true,
@@ -110,89 +115,92 @@ const mended: readonly (readonly [what: string, Story])[] = [
   ],
 ]
 
-test.each(mended)('%s', (_, one) => {
-  expect(play(one)).toEqual([])
+test.each(regressions)('%s', (_, scenario) => {
+  expect(runScenario(scenario)).toEqual([])
 })
 
-/** The first story, of many, in which this rule goes wrong; what went wrong. */
-function wrongWith(rule: (view: ControlView) => ReturnType<typeof decideNextAction>): string[] {
+/** Returns the violations of the first generated scenario in which this decision function fails. */
+function findViolations(rule: (view: ControlView) => ReturnType<typeof decideNextAction>): string[] {
   const found = fc.check(
-    fc.property(story, (one) => play(one, rule).length === 0),
+    fc.property(anyScenario, (scenario) => runScenario(scenario, rule).length === 0),
     { numRuns: 100, seed: 1, endOnFailure: true },
   )
   return found.counterexample
-    ? play(found.counterexample[0], rule).filter((line) => / FAULT /.test(line))
+    ? runScenario(found.counterexample[0], rule).filter((line) => / FAULT /.test(line))
     : []
 }
 
-test('the simulation finds it where the first of the list is always the master (traps 6, 8 and 20)', () => {
-  const wrong = wrongWith((view) => {
+test('the simulation catches a rule that always makes the first server the master', () => {
+  const violations = findViolations((view) => {
     const decision = decideNextAction(view)
     const { redis, desired } = view.mine
     if (!desired?.formed || redis?.role !== 'replica') return decision
     const [first] = desired.order
     if (first === view.self)
-      return { action: { do: 'promote-alone' }, reason: said('this server is the first') }
+      return { action: { do: 'promote-alone' }, reason: freeTextReason('this server is the first') }
     if (redis.follows !== first)
-      return { action: { do: 'follow', master: first! }, reason: said('it is the first') }
+      return { action: { do: 'follow', master: first! }, reason: freeTextReason('it is the first') }
     return decision
   })
-  expect(wrong.join('\n')).toMatch(/FAULT/)
+  expect(violations.join('\n')).toMatch(/FAULT/)
 })
 
-test('the simulation finds it where nobody is elected after a full stop (trap 6)', () => {
-  const wrong = wrongWith((view) => {
+test('the simulation catches a rule that holds no election after a full stop', () => {
+  const violations = findViolations((view) => {
     const decision = decideNextAction(view)
     return decision.action.do === 'promote'
-      ? { action: { do: 'nothing' }, reason: said('no election') }
+      ? { action: { do: 'nothing' }, reason: freeTextReason('no election') }
       : decision
   })
-  expect(wrong.join('\n')).toMatch(/not whole after/)
+  expect(violations.join('\n')).toMatch(/not healthy after/)
 })
 
-test('a change that was asked for is made, whichever cts-auth is killed meanwhile (P4)', () => {
+test('a proposal is applied even if cts-auth processes are killed', () => {
   fc.assert(
-    fc.property(interrupted, (one) => {
-      expect(playInterrupted(one)).toEqual([])
+    fc.property(anyInterruptedChange, (scenario) => {
+      expect(runInterruptedChange(scenario)).toEqual([])
     }),
     { numRuns: 150, seed: 1 },
   )
 })
 
-test('a change that is taken back is made everywhere or nowhere, whichever cts-auth is killed meanwhile (P4)', () => {
+test('a canceled proposal is applied everywhere or nowhere, even if cts-auth processes are killed', () => {
   fc.assert(
-    fc.property(takenBack, (one) => {
-      expect(playInterrupted(one)).toEqual([])
+    fc.property(anyCanceledChange, (scenario) => {
+      expect(runInterruptedChange(scenario)).toEqual([])
     }),
     { numRuns: 100, seed: 1 },
   )
 })
 
-/** Changes that were refused, and so lost, because of what was so for a moment only. */
-const kept: readonly (readonly [what: string, Interrupted])[] = [
+/** Scenarios in which a transient condition once caused a proposal to be rejected. */
+const transientCases: readonly (readonly [what: string, InterruptedChange])[] = [
   [
-    'the Sentinels promote another than the successor, which is no replica of that one for a second',
+    'the Sentinels promote a different server and the candidate is briefly not its replica',
     { seed: 16760826, change: [2, 0, 1], on: 1, kills: [{ afterMs: 701, on: 1, ms: 101 }] },
   ],
 ]
 
-test.each(kept)('a change is kept where %s', (_, one) => {
-  expect(playInterrupted(one)).toEqual([])
+test.each(transientCases)('a proposal survives when %s', (_, scenario) => {
+  expect(runInterruptedChange(scenario)).toEqual([])
 })
 
-test('the simulation finds it where a master refuses what cannot be done at this moment', () => {
+test('the simulation catches a master that rejects a proposal because of a transient condition', () => {
   const rule = (view: ControlView) => {
     const decision = decideNextAction(view)
-    const [asked] = [view.mine, ...reportsIn(view)].flatMap((r) => (r.proposal ? [r.proposal] : []))
-    if (!asked || decision.reason.code !== 'waiting-for-replica') return decision
-    return { action: { do: 'refuse' as const, id: asked.id, reason: said('not now') }, why: said('not now') }
+    const [proposal] = [view.mine, ...listPeerReports(view)].flatMap((r) => (r.proposal ? [r.proposal] : []))
+    if (!proposal || decision.reason.code !== 'waiting-for-replica') return decision
+    return {
+      action: { do: 'refuse' as const, id: proposal.id, reason: freeTextReason('not now') },
+      reason: freeTextReason('not now'),
+    }
   }
   const found = fc.check(
-    fc.property(interrupted, (one) => playInterrupted(one, rule).length === 0),
+    fc.property(anyInterruptedChange, (scenario) => runInterruptedChange(scenario, rule).length === 0),
     { numRuns: 150, seed: 1, endOnFailure: true },
   )
   expect(found.failed).toBe(true)
 })
 
-const reportsIn = ({ peers }: ControlView) =>
-  [...peers.values()].flatMap((seen) => ('report' in seen ? [seen.report] : []))
+const listPeerReports = ({ peers }: ControlView) =>
+  [...peers.values()].flatMap((observation) => ('report' in observation ? [observation.report] : []))

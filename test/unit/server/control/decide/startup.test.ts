@@ -7,6 +7,7 @@ import {
   B,
   C,
   CLUSTER,
+  configuredServer,
   following,
   healthy,
   lost,
@@ -14,104 +15,123 @@ import {
   ORDER,
   redis,
   sentinel,
-  told,
   view,
 } from '../../../../support/server/model/reports.ts'
-import { check, nothing, orphan, type Row, waits } from '../simulator/decided.ts'
+import {
+  type DecisionCase,
+  expectDecision,
+  formingServer,
+  NO_ACTION,
+  orphanedReplica,
+} from '../simulator/decision-cases.ts'
 
 const fenced: ControlAction = { do: 'start-redis', as: 'fenced' }
 const single = member(A, { desired: undefined })
 const singleMaster = asMaster({ replicas: [], minReplicas: 0, clusterId: '', servers: [A] })
-/** C's Redis does not run, and neither does its Sentinel. */
-const broken = (all: ReturnType<typeof healthy>) => (self: string) => {
+/** Removes the Redis and Sentinel from the observing server's report. */
+const withoutProcesses = (all: ReturnType<typeof healthy>) => (self: string) => {
   const [mine, ...others] = all(self)
   const { redis: _, sentinel: __, ...rest } = mine
   return [rest, ...others] as [ServerReport, ...ServerReport[]]
 }
-const keepsOn: ControlAction = { do: 'mark', roles: { [A]: 'master' } }
+const standaloneHeartbeat: ControlAction = { do: 'mark', roles: { [A]: 'master' } }
 
-describe('a single server', () => {
-  test.each<Row>([
+describe('a standalone server', () => {
+  test.each<DecisionCase>([
     ['starts its Redis fenced', view([single]), fenced, /HA is off/],
-    ['waits while it loads', view([{ ...single, redis: redis({ loading: true }) }]), nothing, /loading/],
+    ['waits while Redis loads', view([{ ...single, redis: redis({ loading: true }) }]), NO_ACTION, /loading/],
     [
-      'makes it the master',
+      'promotes its Redis',
       view([{ ...single, redis: redis({ clusterId: '' }) }]),
       { do: 'promote-alone' },
       /only server/,
     ],
     [
-      'goes on with no data of a cluster whose list it lost (trap 8)',
+      'does not run standalone with the data of a cluster whose list it lost',
       view([{ ...single, redis: redis() }]),
-      nothing,
+      NO_ACTION,
       /belong to the cluster cluster, .*netq config ts add server/,
     ],
     [
-      'has no use for a Sentinel',
+      'stops its Sentinel',
       view([{ ...single, redis: singleMaster, sentinel: sentinel(A) }]),
       { do: 'stop-sentinel' },
       /HA is off/,
     ],
     [
-      'takes writes without a replica',
+      'accepts writes without a replica',
       view([{ ...single, redis: singleMaster }], { isConfigApplied: false }),
       { do: 'settle', minReplicas: 0 },
       /single server/,
     ],
-    ['marks its copy', view([{ ...single, redis: singleMaster }]), keepsOn, /in order/],
+    ['writes heartbeats', view([{ ...single, redis: singleMaster }]), standaloneHeartbeat, /in order/],
     [
-      'does not start a Redis that runs and does not answer a second time',
+      'does not start a second Redis while one is unresponsive',
       view([{ ...single, redisProblem: 'redis runs, but it does not answer' }]),
-      nothing,
+      NO_ACTION,
       /does not answer/,
     ],
-  ])('%s', check)
+  ])('%s', expectDecision)
 })
 
-describe('a server that waits', () => {
-  test.each<Row>([
+describe('a server that is forming a cluster', () => {
+  test.each<DecisionCase>([
     [
-      'for one that does not answer',
-      view([waits(A), waits(B)], { away: [C] }),
-      keepsOn,
+      'waits for an unreachable peer',
+      view([formingServer(A), formingServer(B)], { away: [C] }),
+      standaloneHeartbeat,
       /waiting for 10.0.0.7: .*not running/,
     ],
-    ['for one that was not asked yet', view([waits(A), waits(B)]), keepsOn, /not asked yet/],
     [
-      'for an operator',
-      view([waits(A), waits(B), member(C, { desired: undefined })]),
-      keepsOn,
+      'waits for a peer that was not polled yet',
+      view([formingServer(A), formingServer(B)]),
+      standaloneHeartbeat,
+      /not asked yet/,
+    ],
+    [
+      'waits for the operator to configure a peer',
+      view([formingServer(A), formingServer(B), member(C, { desired: undefined })]),
+      standaloneHeartbeat,
       /run netq config ts add server 10.0.0.5 10.0.0.6 10.0.0.7 there too/,
     ],
     [
-      'while another has another list, and names both',
-      view([waits(A), waits(B, [B, A, C]), waits(C)]),
-      keepsOn,
+      'waits while a peer has a different list, and shows both',
+      view([formingServer(A), formingServer(B, [B, A, C]), formingServer(C)]),
+      standaloneHeartbeat,
       /10.0.0.6 was given another list, 10.0.0.6 10.0.0.5 10.0.0.7; this server has 10.0.0.5 10.0.0.6 10.0.0.7/,
     ],
     [
-      'rather than wipe the one that holds the data (trap 21)',
-      view([told(A, ORDER, { redis: { ...singleMaster, applied: 0 } }), waits(B), waits(C)]),
-      keepsOn,
+      'waits instead of wiping the peer that holds the data',
+      view([
+        configuredServer(A, ORDER, { redis: { ...singleMaster, applied: 0 } }),
+        formingServer(B),
+        formingServer(C),
+      ]),
+      standaloneHeartbeat,
       /10.0.0.6 holds data and 10.0.0.5 holds none: put 10.0.0.6 first/,
     ],
-    ['no longer than the three agree', view([waits(A), waits(B), waits(C)]), { do: 'form' }, /same list/],
     [
-      'for the first to begin',
-      view([waits(B), waits(A), waits(C)]),
+      'forms the cluster once all three agree',
+      view([formingServer(A), formingServer(B), formingServer(C)]),
+      { do: 'form' },
+      /same list/,
+    ],
+    [
+      'waits for the first server to form the cluster',
+      view([formingServer(B), formingServer(A), formingServer(C)]),
       { do: 'mark', roles: { [B]: 'master' } },
       /waiting for 10.0.0.5 to begin/,
     ],
     [
-      'until one has begun',
-      view([waits(B), member(A)], { away: [C] }),
+      'joins once a peer has formed the cluster',
+      view([formingServer(B), member(A)], { away: [C] }),
       { do: 'join', member: A },
       /in the cluster already/,
     ],
     [
-      'begins no second cluster, also if it is the first and lost its disk',
+      'does not form a second cluster, even as a first server that lost its disk',
       view([
-        { ...waits(A), redis: redis({ role: 'master', applied: 0, clusterId: '' }) },
+        { ...formingServer(A), redis: redis({ role: 'master', applied: 0, clusterId: '' }) },
         member(B),
         member(C),
       ]),
@@ -119,56 +139,56 @@ describe('a server that waits', () => {
       /in the cluster already/,
     ],
     [
-      'does not let an older cluster of its list take the place of the data that it holds, as the first',
-      view([waits(A), member(B), member(C)]),
-      nothing,
+      'as the first server, does not replace its own data by joining an older cluster',
+      view([formingServer(A), member(B), member(C)]),
+      NO_ACTION,
       /holds data of its own/,
     ],
     [
-      'does not go back to the cluster that it has ended, and waits for the operator of a member that comes back',
-      view([{ ...waits(A), left: { clusterId: CLUSTER, generation: 2, order: [A] } }, member(B)], {
+      'does not rejoin the cluster that it dissolved, and waits for a returning member to be configured',
+      view([{ ...formingServer(A), left: { clusterId: CLUSTER, generation: 2, order: [A] } }, member(B)], {
         away: [C],
       }),
-      keepsOn,
+      standaloneHeartbeat,
       /waiting for 10.0.0.6: run netq config ts add server .* there too/,
     ],
     [
-      'joins no cluster of another list',
-      view([waits(A), member(B, { desired: { ...member(B).desired!, order: [B, A, C] } })]),
-      keepsOn,
+      'does not join a cluster with a different list',
+      view([formingServer(A), member(B, { desired: { ...member(B).desired!, order: [B, A, C] } })]),
+      standaloneHeartbeat,
       /another list/,
     ],
-  ])('%s', check)
+  ])('%s', expectDecision)
 })
 
-describe('what a member starts as', () => {
-  test.each<Row>([
+describe("a member's stopped Redis", () => {
+  test.each<DecisionCase>([
     [
-      'a replica of the master that is seen (trap 8)',
+      'starts as a replica of the observed master, never as a second master',
       view([member(A), member(B, { redis: asMaster() }), member(C, { redis: following(B) })]),
       { do: 'start-redis', as: { replicaOf: B } },
       /10.0.0.6 is the master/,
     ],
     [
-      'a replica of the master that the Sentinels name, though it cannot be asked',
+      'starts as a replica of the Sentinel master, even if that server is unreachable',
       view([member(C, { sentinel: sentinel(A) }), member(B, { sentinel: sentinel(A) })], { away: [A] }),
       { do: 'start-redis', as: { replicaOf: A } },
       /10.0.0.5 is the master/,
     ],
     [
-      'no replica yet where its data are damaged and the master has all of them',
-      view(broken(healthy(A))(C), { isAofCorrupt: true }),
+      'has its corrupt data archived first if the master has all data',
+      view(withoutProcesses(healthy(A))(C), { isAofCorrupt: true }),
       { do: 'put-damaged-aside' },
       /what Redis here has on its disk is damaged: .* 10.0.0.5, the master, is copied again/,
     ],
     [
-      'a replica where they are not damaged',
-      view(broken(healthy(A))(C)),
+      'starts as a replica if its data is intact',
+      view(withoutProcesses(healthy(A))(C)),
       { do: 'start-redis', as: { replicaOf: A } },
       /10.0.0.5 is the master/,
     ],
     [
-      'a replica with what it has beside a lone master, which may be one of before',
+      'keeps its corrupt data if the master lacks a Sentinel majority and may be outdated',
       view([member(C), member(A, { redis: asMaster(), sentinel: sentinel(A) })], {
         away: [B],
         isAofCorrupt: true,
@@ -177,7 +197,7 @@ describe('what a member starts as', () => {
       /10.0.0.5 is the master/,
     ],
     [
-      'a replica with what it has while the master that the Sentinels name cannot be asked',
+      'keeps its corrupt data while the Sentinel master is unreachable',
       view([member(C, { sentinel: sentinel(A) }), member(B, { sentinel: sentinel(A) })], {
         away: [A],
         isAofCorrupt: true,
@@ -186,45 +206,57 @@ describe('what a member starts as', () => {
       /10.0.0.5 is the master/,
     ],
     [
-      'a replica with what it has while the master loads its own',
-      view(broken(healthy(A, { [A]: { redis: asMaster({ loading: true }) } }))(C), { isAofCorrupt: true }),
+      'keeps its corrupt data while the master is loading',
+      view(withoutProcesses(healthy(A, { [A]: { redis: asMaster({ loading: true }) } }))(C), {
+        isAofCorrupt: true,
+      }),
       { do: 'start-redis', as: { replicaOf: A } },
       /10.0.0.5 is the master/,
     ],
     [
-      'nobody’s replica where its data are damaged and no master is known',
+      'starts fenced if its data is corrupt and no master is known',
       view([member(A)], { away: [B, C], isAofCorrupt: true }),
       fenced,
       /no other server is the master/,
     ],
     [
-      'nobody’s replica where no master is known (trap 7)',
+      'starts fenced if no master is known, so that an empty Redis cannot wipe its replicas',
       view([member(A)], { away: [B, C] }),
       fenced,
       /no other server is the master/,
     ],
     [
-      'nothing yet where it was the master a moment ago: the Sentinels replace it',
-      view([member(A, { sentinel: sentinel(A) }), orphan(B)], { away: [C], sinceLocalMasterDiedMs: 100 }),
+      'stays down and requests a failover if it was just the master',
+      view([member(A, { sentinel: sentinel(A) }), orphanedReplica(B)], {
+        away: [C],
+        sinceLocalMasterDiedMs: 100,
+      }),
       { do: 'ask-failover', of: B },
       /has died; a replica takes over/,
     ],
     [
-      'nothing yet while they are at it',
-      view([member(A), member(B, { redis: lost(A), sentinel: sentinel(A, { failover: true }) }), orphan(C)], {
-        sinceLocalMasterDiedMs: 100,
-      }),
-      nothing,
+      'stays down during the failover',
+      view(
+        [
+          member(A),
+          member(B, { redis: lost(A), sentinel: sentinel(A, { failover: true }) }),
+          orphanedReplica(C),
+        ],
+        {
+          sinceLocalMasterDiedMs: 100,
+        },
+      ),
+      NO_ACTION,
       /leaving it to the Sentinels/,
     ],
     [
-      'fenced when they did not',
-      view([member(A), orphan(B), orphan(C)], { sinceLocalMasterDiedMs: 8000 }),
+      'starts fenced if no failover happened',
+      view([member(A), orphanedReplica(B), orphanedReplica(C)], { sinceLocalMasterDiedMs: 8000 }),
       fenced,
       /no other server is the master/,
     ],
     [
-      'fenced, rather than a replica of a former master that was frozen and has older data',
+      'starts fenced instead of following a frozen old master with older data',
       view([
         member(B, { sentinel: sentinel(B, { epoch: 2 }) }),
         member(A, { redis: asMaster({ epoch: 1, replicas: [] }) }),
@@ -233,5 +265,5 @@ describe('what a member starts as', () => {
       fenced,
       /no other server is the master/,
     ],
-  ])('is %s', check)
+  ])('%s', expectDecision)
 })

@@ -1,27 +1,21 @@
 import fc from 'fast-check'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
-import { ADDRESSES, newestOrder, THREE } from './story.ts'
+import { ADDRESSES, newestOrder, THREE } from './scenario.ts'
 import { World } from './world.ts'
 
-/**
- * How long the servers may take to be one healthy cluster again once nothing is broken any more, in
- * milliseconds.
- */
+/** Time allowed for the cluster to become healthy after all faults are repaired. */
 const CONVERGE_MS = 60_000
 
-/**
- * A change that an operator asks for, of servers that are in order, and the cts-auths that are killed
- * meanwhile.
- */
-export interface Interrupted {
+/** A proposal on a healthy cluster, during which cts-auth processes are killed. */
+export interface InterruptedChange {
   readonly seed: number
-  /** A new order, as positions in the list of now; 3 is a new server. */
+  /** The new list, as indexes into the current one; 3 is a new server. */
   readonly change: readonly number[]
-  /** Where it is asked for: a position in the list of now. */
+  /** Index of the server on which the command runs. */
   readonly on: number
-  /** cts-auth of `on` is dead for `ms` milliseconds, `afterMs` after the kill before it. */
+  /** The cts-auth of server `on` is down for `ms`, starting `afterMs` after the previous kill. */
   readonly kills: readonly { readonly afterMs: number; readonly on: number; readonly ms: number }[]
-  /** It is taken back before the kill of this number, or after the last one. */
+  /** The proposal is canceled before the kill with this index, or after the last kill. */
   readonly takenBackAt?: number
 }
 
@@ -33,7 +27,7 @@ const changes = [
   [1, 3, 2],
 ] as const
 
-const parts = {
+const fields = {
   seed: fc.nat(0xffffff),
   change: fc.constantFrom(...changes),
   on: fc.nat(2),
@@ -46,27 +40,30 @@ const parts = {
     { maxLength: 5 },
   ),
 }
-export const interrupted: fc.Arbitrary<Interrupted> = fc.record(parts)
-export const takenBack: fc.Arbitrary<Interrupted> = fc.record({ ...parts, takenBackAt: fc.nat(5) })
+export const anyInterruptedChange: fc.Arbitrary<InterruptedChange> = fc.record(fields)
+export const anyCanceledChange: fc.Arbitrary<InterruptedChange> = fc.record({
+  ...fields,
+  takenBackAt: fc.nat(5),
+})
 
 /**
- * Plays it to its end.
- * @returns nothing if the change came true everywhere, or was taken back everywhere; else what happened
+ * Runs the scenario.
+ * @returns an empty array if the change was applied or canceled everywhere, or else the log
  */
-export function playInterrupted(
-  { seed, change, on, kills, takenBackAt }: Interrupted,
+export function runInterruptedChange(
+  { seed, change, on, kills, takenBackAt }: InterruptedChange,
   rule = decideNextAction,
 ): string[] {
   const world = new World(seed, ADDRESSES, rule)
   for (const ip of THREE) world.server(ip).addServers(THREE)
-  world.settle(60_000, () => THREE)
-  const wanted = change.map((place) => ADDRESSES[place]!)
-  // A server that is to leave is not where its successor's operator types.
-  const asked = world.server(wanted.includes(THREE[on]!) ? THREE[on]! : wanted[0]!)
+  world.runUntilHealthy(60_000, () => THREE)
+  const wanted = change.map((index) => ADDRESSES[index]!)
+  // The operator does not run the command on the server that is being removed.
+  const proposer = world.server(wanted.includes(THREE[on]!) ? THREE[on]! : wanted[0]!)
   const fresh = wanted.find((ip) => !THREE.includes(ip))
   if (fresh) world.server(fresh).addServers(wanted)
-  world.tell(`--- ${wanted} is asked for on ${asked.ip}`)
-  asked.addServers(wanted)
+  world.record(`--- ${wanted} is proposed on ${proposer.ip}`)
+  proposer.addServers(wanted)
   const dead = new Map<string, number>()
   const run = (ms: number) => {
     for (const end = world.now + ms; world.now < end; ) {
@@ -75,27 +72,30 @@ export function playInterrupted(
         if (until <= world.now) {
           world.server(ip).boot()
           dead.delete(ip)
-          world.tell(`--- cts-auth of ${ip} is there again`)
+          world.record(`--- cts-auth of ${ip} is back`)
         }
     }
   }
-  const takeBack = () => {
-    const { proposal } = asked.disk
-    world.tell(`--- it is taken back${proposal ? '' : ', too late'}`)
-    if (proposal) asked.disk.proposal = { ...proposal, cancelled: asked.ip }
+  const cancel = () => {
+    const { proposal } = proposer.disk
+    world.record(`--- the proposal is canceled${proposal ? '' : ', too late'}`)
+    if (proposal) proposer.disk.proposal = { ...proposal, cancelled: proposer.ip }
   }
   for (const [number, { afterMs, on: at, ms }] of kills.entries()) {
     run(afterMs)
-    if (number === takenBackAt) takeBack()
+    if (number === takenBackAt) cancel()
     const victim = world.servers[at]!
     victim.controller = undefined
     dead.set(victim.ip, world.now + ms)
-    world.tell(`--- cts-auth of ${victim.ip} is killed`)
+    world.record(`--- cts-auth of ${victim.ip} is killed`)
   }
   run(1000)
-  if (takenBackAt !== undefined && takenBackAt >= kills.length) takeBack()
+  if (takenBackAt !== undefined && takenBackAt >= kills.length) cancel()
   run(3000)
-  const missing = world.settle(CONVERGE_MS, () => (takenBackAt === undefined ? wanted : newestOrder(world)))
-  if (missing !== undefined) world.fault(`the change is not made after ${CONVERGE_MS / 1000} s: ${missing}`)
-  return world.faults.length > 0 ? world.story : []
+  const problem = world.runUntilHealthy(CONVERGE_MS, () =>
+    takenBackAt === undefined ? wanted : newestOrder(world),
+  )
+  if (problem !== undefined)
+    world.fault(`the change is not applied after ${CONVERGE_MS / 1000} s: ${problem}`)
+  return world.faults.length > 0 ? world.events : []
 }

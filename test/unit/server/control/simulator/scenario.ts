@@ -4,15 +4,12 @@ import { World } from './world.ts'
 
 export const ADDRESSES = ['10.0.0.5', '10.0.0.6', '10.0.0.7', '10.0.0.8'] as const
 export const THREE = ADDRESSES.slice(0, 3)
-/**
- * How long the servers may take to be one healthy cluster again once nothing is broken any more, in
- * milliseconds.
- */
+/** Time allowed for the cluster to become healthy after all faults are repaired. */
 const CONVERGE_MS = 90_000
-/** How often an operator looks whether there is something left to tell a server, in milliseconds. */
+/** Interval at which the simulated operator checks for unfinished configuration. */
 const OPERATOR_MS = 15_000
 
-/** What happens to the servers, and what their operators do. Servers are numbers in the list ADDRESSES. */
+/** A fault or an operator command. Servers are indexes into ADDRESSES. */
 type Event =
   | {
       readonly kind: 'crash' | 'boot' | 'kill redis' | 'kill sentinel' | 'restart cts-auth'
@@ -26,12 +23,12 @@ type Event =
   | { readonly kind: 'order'; readonly on: number; readonly turn: number }
   | { readonly kind: 'replace'; readonly on: number; readonly place: 1 | 2 }
 
-export interface Story {
+export interface Scenario {
   readonly seed: number
-  /** Whether the cluster is formed before the first event. */
+  /** True if the cluster is formed before the first event. */
   readonly formed: boolean
   readonly events: readonly { readonly afterMs: number; readonly event: Event }[]
-  /** The server that never comes back; -1 for none. */
+  /** The server that never returns; -1 for none. */
   readonly absent: number
 }
 
@@ -69,16 +66,14 @@ const event: fc.Arbitrary<Event> = fc.oneof(
   },
 )
 
-export const story: fc.Arbitrary<Story> = fc.record({
+export const anyScenario: fc.Arbitrary<Scenario> = fc.record({
   seed: fc.nat(0xffffff),
   formed: fc.boolean(),
   events: fc.array(fc.record({ afterMs: fc.integer({ min: 0, max: 8000 }), event }), { maxLength: 14 }),
   absent: fc.integer({ min: -1, max: 2 }),
 })
 
-/**
- * The list that counts: of the highest generation that any server has, but for the one that is away for good.
- */
+/** Returns the server list with the highest generation, ignoring the server that never returns. */
 export function newestOrder(world: World, away?: string): readonly string[] {
   const known = world.servers.flatMap(({ ip, disk }) =>
     ip !== away && disk.desired?.formed ? [disk.desired] : [],
@@ -88,21 +83,21 @@ export function newestOrder(world: World, away?: string): readonly string[] {
 }
 
 /**
- * Plays a story to its end.
- * @returns nothing if all went well, else what happened, with lines that begin with FAULT
+ * Runs a scenario.
+ * @returns an empty array on success, or else the log, in which violations are marked FAULT
  */
-export function play({ seed, formed, events, absent }: Story, rule = decideNextAction): string[] {
+export function runScenario({ seed, formed, events, absent }: Scenario, rule = decideNextAction): string[] {
   const world = new World(seed, ADDRESSES, rule)
   for (const ip of [...THREE].sort(() => world.random() - 0.5)) world.server(ip).addServers(THREE)
-  if (formed) world.settle(60_000, () => THREE)
+  if (formed) world.runUntilHealthy(60_000, () => THREE)
   let changedMembers = false
   for (const { afterMs, event } of events) {
     world.run(afterMs)
-    world.tell(`--- ${JSON.stringify(event)}`)
-    happen(world, event)
+    world.record(`--- ${JSON.stringify(event)}`)
+    applyEvent(world, event)
     changedMembers ||= event.kind === 'replace' || event.kind === 'lose disk'
   }
-  world.tell('--- all is put right')
+  world.record('--- all faults repaired')
   world.heal()
   const away = absent < 0 || !formed || changedMembers ? undefined : ADDRESSES[absent]
   for (const server of world.servers) {
@@ -110,24 +105,23 @@ export function play({ seed, formed, events, absent }: Story, rule = decideNextA
     if (server.ip === away) server.crash()
     else server.boot()
   }
-  let missing: string | undefined
-  const end = world.now + CONVERGE_MS
+  let problem: string | undefined
+  const deadline = world.now + CONVERGE_MS
   do {
-    missing = world.settle(OPERATOR_MS, () => newestOrder(world, away), away)
-    if (missing !== undefined) {
-      tellWhoWasNotTold(world, away)
-      takeBack(world, away)
+    problem = world.runUntilHealthy(OPERATOR_MS, () => newestOrder(world, away), away)
+    if (problem !== undefined) {
+      finishConfiguration(world, away)
+      cancelStuckProposals(world, away)
     }
-  } while (missing !== undefined && world.now < end)
-  if (missing !== undefined) world.fault(`not whole after ${CONVERGE_MS / 1000} s: ${missing}`)
-  return world.faults.length > 0 ? world.story : []
+  } while (problem !== undefined && world.now < deadline)
+  if (problem !== undefined) world.fault(`not healthy after ${CONVERGE_MS / 1000} s: ${problem}`)
+  return world.faults.length > 0 ? world.events : []
 }
 
 /**
- * Operators finish what they began: new and renewed servers are told the list, and the others to believe
- * them.
+ * The operator finishes pending work: configures new and reinstalled servers, and trusts their certificates.
  */
-function tellWhoWasNotTold(world: World, away: string | undefined): void {
+function finishConfiguration(world: World, away: string | undefined): void {
   const order = newestOrder(world, away)
   const changes = world.servers.flatMap(({ disk }) => (disk.proposal ? [disk.proposal.order] : []))
   for (const server of world.servers) {
@@ -142,12 +136,12 @@ function tellWhoWasNotTold(world: World, away: string | undefined): void {
   }
 }
 
-/** What waits for a server that does not come back is seen on every screen, and taken back. */
-function takeBack(world: World, away: string | undefined): void {
+/** The operator cancels proposals that wait for a server that will not return. */
+function cancelStuckProposals(world: World, away: string | undefined): void {
   for (const { disk } of world.servers) if (disk.proposal?.order[0] === away) disk.proposal = undefined
 }
 
-function happen(world: World, event: Event): void {
+function applyEvent(world: World, event: Event): void {
   switch (event.kind) {
     case 'heal':
       world.heal()
@@ -160,15 +154,19 @@ function happen(world: World, event: Event): void {
       break
     case 'order':
     case 'replace':
-      ask(world, world.servers[event.on]!, event)
+      runCommand(world, world.servers[event.on]!, event)
       break
     default:
-      happenTo(world, world.servers[event.on]!, event)
+      applyFault(world, world.servers[event.on]!, event)
   }
 }
 
-/** An operator runs a command on this server. */
-function ask(world: World, server: Server, event: Extract<Event, { kind: 'order' | 'replace' }>): void {
+/** Runs an operator command on this server. */
+function runCommand(
+  world: World,
+  server: Server,
+  event: Extract<Event, { kind: 'order' | 'replace' }>,
+): void {
   const order = server.disk.desired?.order ?? THREE
   if (event.kind === 'order') {
     const [a, b, c] = order as [string, string, string]
@@ -184,7 +182,7 @@ function ask(world: World, server: Server, event: Extract<Event, { kind: 'order'
     )
     return
   }
-  // A replacement while another server is being renewed would be a second copy gone.
+  // A replacement while another server is being reinstalled would lose a second copy.
   if (world.servers.filter(({ disk }) => disk.desired?.formed).length !== 3) return
   const fresh = ADDRESSES.find((ip) => !order.includes(ip))!
   const change = order.with(event.place, fresh)
@@ -193,9 +191,9 @@ function ask(world: World, server: Server, event: Extract<Event, { kind: 'order'
 }
 
 type Server = World['servers'][number]
-type Mishap = Exclude<Event, { kind: 'heal' | 'cut' | 'isolate' | 'order' | 'replace' }>
+type ServerFault = Exclude<Event, { kind: 'heal' | 'cut' | 'isolate' | 'order' | 'replace' }>
 
-function happenTo(world: World, server: Server, event: Mishap): void {
+function applyFault(world: World, server: Server, event: ServerFault): void {
   switch (event.kind) {
     case 'crash':
       server.crash()
@@ -220,10 +218,10 @@ function happenTo(world: World, server: Server, event: Mishap): void {
       server.lag = event.lag
       break
     case 'lose disk':
-      // Two copies are promised to be enough: a disk is lost only while there are three.
-      if (world.incomplete(newestOrder(world)) !== undefined || !server.disk.desired) break
+      // The guarantee assumes two remaining copies, so a disk is lost only while there are three.
+      if (world.findProblem(newestOrder(world)) !== undefined || !server.disk.desired) break
       server.loseDisk()
-      // A machine with a new disk is not back before its loss is noticed.
+      // A machine with a new disk cannot return before its loss is noticed.
       world.run(4000)
       server.boot()
   }

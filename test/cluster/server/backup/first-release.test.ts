@@ -14,20 +14,19 @@ import { TestCluster } from '../../../support/cluster.ts'
 import { until } from '../../../support/until.ts'
 
 /*
- * What build f0105f5 wrote is read by this one: its backup, with the state and the log in it, and the spool
- * of an agent that had not sent everything. `captured/0.1.0/made.json` says how they came about, and what is
- * in them.
+ * Checks that this release reads what build f0105f5 wrote: a backup with state and log, and an agent spool
+ * with unsent batches. `captured/0.1.0/made.json` describes the fixtures.
  */
 
 const captured = join(import.meta.dirname, '../../../fixtures/captured/0.1.0')
 const made = JSON.parse(readFileSync(join(captured, 'made.json'), 'utf8')) as {
-  /** The last batch of each host that the backup has. */
+  /** Last sequence number of each host in the backup. */
   marks: Record<'load1' | 'load2', number>
-  /** The last batch that the agent load1 spooled. */
+  /** Last sequence number in the spool of load1. */
   last: number
-  /** By host: what the backup holds, interface -> row. */
+  /** The backup's rows, by host and interface. */
   states: Record<'load1' | 'load2', Record<string, string>>
-  /** What its spool has that the backup does not. */
+  /** The batches that are in the spool but not in the backup. */
   spooled: { seq: number; payload: string }[]
 }
 
@@ -42,7 +41,7 @@ afterAll(async () => {
   await cluster.end()
 })
 
-/** What a server's store has of a host: its mark, its rows of links, its entries in the log. */
+/** Reads a host's last sequence number, link rows and log entries from a server's store. */
 async function held(server: LabServer, host: string) {
   const keys = buildStoreKeys(readSecrets(server.paths)!.prefix)
   const redis = await openAdminConnection(server)
@@ -62,31 +61,31 @@ async function held(server: LabServer, host: string) {
 const backup = join(captured, readdirSync(captured).find((name) => name.endsWith('.gz'))!)
 const numbersOf = (host: 'load1' | 'load2') => Array.from({ length: made.marks[host] }, (_, i) => i + 1)
 
-test('the log in a backup of f0105f5 is read', async () => {
-  const scratch = TempRedis.create(resolvePaths(join(cluster.folder, 'scratch')))
+test('reads the log in a backup of f0105f5', async () => {
+  const tempRedis = TempRedis.create(resolvePaths(join(cluster.folder, 'scratch')))
   try {
-    await scratch.unpack(backup)
-    const redis = await scratch.load(backup)
+    await tempRedis.unpack(backup)
+    const redis = await tempRedis.load(backup)
     const log = (await redis.keys('*')).find((key) => key.endsWith(buildStoreKeys('').log))!
     const entries = await readLog(redis, log)
     for (const host of ['load1', 'load2'] as const)
       expect(entries.filter((entry) => entry.host === host).map(({ seq }) => seq)).toEqual(numbersOf(host))
   } finally {
-    await scratch.close()
+    await tempRedis.close()
   }
 })
 
-test('a backup of f0105f5 is restored: its state and its marks are there, on all three', async () => {
-  const answer = await cluster.netq('ts02', 'config', 'ts', 'restore', backup, 'yes')
-  expect(answer).toMatchObject({ status: 0, err: '' })
+test('restores the state and sequence numbers of an f0105f5 backup on all three servers', async () => {
+  const result = await cluster.netq('ts02', 'config', 'ts', 'restore', backup, 'yes')
+  expect(result).toMatchObject({ status: 0, err: '' })
   await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
   for (const server of cluster.servers) {
     await until(`${server.name} has it`, async () => {
       for (const host of ['load1', 'load2'] as const) {
-        const { mark, rows, entries } = await held(server, host)
-        expect(mark).toBe(made.marks[host])
+        const { mark: seq, rows, entries } = await held(server, host)
+        expect(seq).toBe(made.marks[host])
         expect(rows).toEqual(made.states[host])
-        // The log reaches back for a day, and the backup is older by now.
+        // The log retains one day, and the backup is older than that.
         expect(entries.map(({ seq }) => seq)).toEqual(
           numbersOf(host).slice(made.marks[host] - entries.length),
         )
@@ -101,7 +100,7 @@ test('a backup of f0105f5 is restored: its state and its marks are there, on all
   expect(shown.sort()).toEqual(rows.map(({ interface: name, mtu }) => `${name} ${mtu}`).sort())
 })
 
-test('what an agent of f0105f5 had not sent is in its spool, and is sent by the agent of now, once', async () => {
+test('the current agent sends the unsent batches in an f0105f5 spool exactly once', async () => {
   const root = join(cluster.folder, 'agents', 'load1')
   cpSync(join(captured, 'agent'), dirname(resolvePaths(root).spool), { recursive: true })
   agent = createSyntheticAgent({
@@ -114,8 +113,8 @@ test('what an agent of f0105f5 had not sent is in its spool, and is sent by the 
   agent.agent.start()
   for (const server of cluster.servers) {
     await until(`${server.name} has it`, async () => {
-      const { mark, entries } = await held(server, 'load1')
-      expect(mark).toBeGreaterThan(made.last)
+      const { mark: seq, entries } = await held(server, 'load1')
+      expect(seq).toBeGreaterThan(made.last)
       const sent = entries.filter(({ seq }) => seq > made.marks.load1 && seq <= made.last)
       expect(sent.map(({ seq }) => seq)).toEqual(made.spooled.map(({ seq }) => seq))
       const rows = (text: string) =>

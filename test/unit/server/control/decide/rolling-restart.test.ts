@@ -20,91 +20,109 @@ import {
 
 type Row = readonly [situation: string, seen: ControlView, action: ControlAction['do'], why: RegExp]
 
-const check = (_: string, seen: ControlView, action: ControlAction['do'], why: RegExp) => {
-  const decision = decideNextAction(seen)
+const check = (_: string, input: ControlView, action: ControlAction['do'], reason: RegExp) => {
+  const decision = decideNextAction(input)
   expect([decision.action.do, controllerReasons.format(decision.reason)]).toEqual([
     action,
-    expect.stringMatching(why),
+    expect.stringMatching(reason),
   ])
 }
 
-describe('what runs with the settings of another version', () => {
+describe('a rolling restart for outdated settings', () => {
   const both = { outdated: ['redis', 'sentinel'] } as const
   const redis = { outdated: ['redis'] } as const
   const all = (self: string, changed: Parameters<typeof healthy>[1]) => view(healthy(A, changed)(self))
   test.each<Row>([
-    ['the Sentinel goes first', all(B, { [B]: both }), 'stop-sentinel', /Sentinel here has the settings/],
-    ['then the Redis of a replica', all(B, { [B]: redis }), 'stop-redis', /Redis here has the settings/],
-    ['the Redis of the master goes on', all(A, { [A]: redis }), 'mark', /is the master/],
-    ['the first of two', all(B, { [B]: redis, [C]: redis }), 'stop-redis', /another version/],
-    ['the second waits', all(C, { [B]: redis, [C]: redis }), 'nothing', /a replica of/],
+    ['restarts Sentinel first', all(B, { [B]: both }), 'stop-sentinel', /Sentinel here has the settings/],
     [
-      'nobody waits for a master that has to hand over first',
+      'then restarts the Redis of a replica',
+      all(B, { [B]: redis }),
+      'stop-redis',
+      /Redis here has the settings/,
+    ],
+    ['leaves the Redis of the master running', all(A, { [A]: redis }), 'mark', /is the master/],
+    [
+      'starts with the first of two servers',
+      all(B, { [B]: redis, [C]: redis }),
+      'stop-redis',
+      /another version/,
+    ],
+    ['makes the second server wait', all(C, { [B]: redis, [C]: redis }), 'nothing', /a replica of/],
+    [
+      'does not wait for an outdated master',
       all(B, { [A]: redis, [B]: redis }),
       'stop-redis',
       /another version/,
     ],
     [
-      'it waits while another replica is not in step',
+      'waits while another replica is unlinked',
       all(B, { [B]: redis, [C]: { redis: lost(A) } }),
       'nothing',
       /a replica of/,
     ],
     [
-      'it waits while the master lacks a replica',
+      'waits while the master lacks a replica',
       all(B, { [B]: redis, [A]: { redis: asMaster({ replicas: online(B) }) } }),
       'nothing',
       /a replica of/,
     ],
     [
-      'it waits while a server is away',
+      'waits while a server is unreachable',
       view(healthy(A, { [B]: redis })(B).filter(({ ip }) => ip !== C) as never, { away: [C] }),
       'nothing',
       /a replica of/,
     ],
     [
-      'it waits while the Sentinels replace a master',
+      'waits during a failover',
       all(B, { [B]: redis, [C]: { sentinel: sentinel(A, { failover: true }) } }),
       'nothing',
       /a replica of/,
     ],
     [
-      'a single server does it at once',
+      'restarts a standalone server at once',
       view([{ ...member(A, { desired: undefined, ...redis }), redis: asMaster({ clusterId: '' }) }]),
       'stop-redis',
       /another version/,
     ],
   ])('%s', check)
 
-  test('a Sentinel that somebody else started is told how often to look', () => {
-    const seen = all(B, { [B]: { sentinel: sentinel(A, { slow: true }) } })
-    expect(decideNextAction(seen).action).toEqual({ do: 'hasten-sentinel' })
+  test('a Sentinel that cts-auth did not start gets the short INFO period', () => {
+    const input = all(B, { [B]: { sentinel: sentinel(A, { slow: true }) } })
+    expect(decideNextAction(input).action).toEqual({ do: 'hasten-sentinel' })
   })
 })
 
-describe('a member of build f0105f5, which hands over by logging in', () => {
-  const former = { protocol: PROTOCOL.initial } as const
-  const lets = (ip: string) => ({ redis: following(ip, { letsFormerIn: true }) })
+describe('the switchover login for a member of build f0105f5', () => {
+  const legacy = { protocol: PROTOCOL.initial } as const
+  const allowsLegacyLogin = (ip: string) => ({ redis: following(ip, { letsFormerIn: true }) })
   test.each<readonly [string, ControlView, ControlAction]>([
-    ['is let in', view(healthy(A, { [A]: former })(B)), { do: 'let-former-in', enabled: true }],
-    ['until there is none', view(healthy(A, { [B]: lets(A) })(B)), { do: 'let-former-in', enabled: false }],
+    ['is enabled', view(healthy(A, { [A]: legacy })(B)), { do: 'let-former-in', enabled: true }],
     [
-      'that a server which is away may be',
-      view(healthy(A, { [B]: lets(A) })(B).filter(({ ip }) => ip !== C) as never, { away: [C] }),
+      'is disabled once there is no such member',
+      view(healthy(A, { [B]: allowsLegacyLogin(A) })(B)),
+      { do: 'let-former-in', enabled: false },
+    ],
+    [
+      'stays enabled while an unreachable server might be one',
+      view(healthy(A, { [B]: allowsLegacyLogin(A) })(B).filter(({ ip }) => ip !== C) as never, { away: [C] }),
       { do: 'nothing' },
     ],
-    ['is in already', view(healthy(A, { [A]: former, [B]: lets(A) })(B)), { do: 'nothing' }],
     [
-      'and its own Redis goes on with that log-in until it is restarted',
+      'is not enabled twice',
+      view(healthy(A, { [A]: legacy, [B]: allowsLegacyLogin(A) })(B)),
+      { do: 'nothing' },
+    ],
+    [
+      'is left alone on a Redis that was started by that build',
       view(healthy(A, { [A]: { outdated: ['redis'], redis: asMaster({ letsFormerIn: true }) } })(A)),
       { do: 'mark', roles: { [A]: 'master', [B]: 'replica', [C]: 'replica' } },
     ],
-  ])('%s', (_, seen, action) => {
-    expect(decideNextAction(seen).action).toEqual(action)
+  ])('%s', (_, input, action) => {
+    expect(decideNextAction(input).action).toEqual(action)
   })
 })
 
-describe('a restore that is asked for', () => {
+describe('a proposed restore', () => {
   const id = 'r'
   const asked = (unstagedMs: number | undefined, staged?: RedisReport['staged']) =>
     decideNextAction(
@@ -116,7 +134,7 @@ describe('a restore that is asked for', () => {
         { unstagedMs },
       ),
     ).action.do
-  test('is not refused because the report of who asks is newer than what was read of the own store', () => {
+  test("is not rejected just because the proposer's report is newer than the local one", () => {
     expect(asked(0)).toBe('mark')
     expect(asked(0, { id, ready: false, fenced: false, at: 1 })).toBe('mark')
     expect(asked(500)).toBe('refuse')
@@ -124,9 +142,9 @@ describe('a restore that is asked for', () => {
   })
 })
 
-describe('a master that was asked to step down', () => {
+describe('a master that is stepping down', () => {
   const ready = { redis: following(A, { priority: 1 }), sentinel: sentinel(A, { ownPriority: 1 }) }
-  test('has its successor prepare, and hands over once it has', () => {
+  test('lets the candidate prepare, then switches over', () => {
     const asked = { [A]: { stepsDown: { to: C } } }
     expect(controllerReasons.format(decideNextAction(view(healthy(A, asked)(A))).reason)).toBe(
       `${C} prepares to be the master`,
@@ -139,14 +157,14 @@ describe('a master that was asked to step down', () => {
     })
   })
 
-  test('stays it where the successor is lost, and goes on with its work', () => {
+  test('remains master and keeps writing heartbeats if the candidate is lost', () => {
     const asked = { stepsDown: { to: C }, redis: asMaster({ replicas: online(B) }) }
     const decision = decideNextAction(view(healthy(A, { [A]: asked, [C]: { redis: lost(A) } })(A)))
     expect(decision.action.do).toBe('mark')
     expect(controllerReasons.format(decision.reason)).toBe(`waiting until ${C} is a replica that is online`)
   })
 
-  test('is forgotten by its successor once it is over', () => {
+  test('has the candidate reset its priority when the step-down ends', () => {
     const after = { [A]: { stepsDown: {} }, [C]: ready }
     expect(decideNextAction(view(healthy(A, after)(C))).action).toEqual({ do: 'prioritize', priority: 100 })
   })

@@ -14,26 +14,26 @@ import {
 const restored = { id: 'p', time: 1, name: 'a.gz' }
 
 test.each([
-  ['the master alone has it', asMaster({ replicas: online(B, C), restored }), following(A), false],
+  ['only the master has it', asMaster({ replicas: online(B, C), restored }), following(A), false],
   ['a replica has it too', asMaster({ replicas: online(B, C), restored }), following(A, { restored }), true],
   [
-    'the one that died with it has come back, and has still to take what its successor holds',
+    'only the crashed old master has it, and has not resynced yet',
     asMaster({ replicas: online(C) }),
     lost(A, { restored }),
     false,
   ],
   [
-    'the copy that has it follows again, and the master has another one',
+    'a linked replica has it, but the master has a different restore',
     asMaster({ replicas: online(B, C), restored: { ...restored, id: 'q' } }),
     following(A, { restored }),
     false,
   ],
-])('of three servers, a backup is restored where %s: %#', (_, ofA, ofB, made) => {
+])('a restore in a cluster needs the master and a linked replica: %s', (_, ofA, ofB, made) => {
   const reports = [member(A, { redis: ofA }), member(B, { redis: ofB }), member(C, { redis: following(A) })]
   expect(isRestored('p', reports, true)).toBe(made)
 })
 
-test('on a single server it is restored as soon as that one has it', () => {
+test('a restore on a standalone server is complete once that server has it', () => {
   const alone = member(A, { desired: undefined, redis: asMaster({ replicas: [], restored }) })
   expect(isRestored('p', [alone], false)).toBe(true)
   expect(isRestored('other', [alone], false)).toBe(false)

@@ -7,13 +7,13 @@ import type {
   ServerObservation,
 } from '../../../../src/server/health/types.ts'
 
-/** The instant at which these tests ask: 2026-11-23T15:00:00Z. */
+/** The current time in these tests: 2026-11-23T15:00:00Z. */
 export const NOW = Date.UTC(2026, 10, 23, 15)
 export const [A, B, C] = ['10.0.0.5', '10.0.0.6', '10.0.0.7'] as const
 
 const common = { loading: false, diskOk: true, offset: 1234, epoch: 7, markerTime: NOW - 800, applied: 99 }
 
-/** A healthy master's Redis with its two replicas. */
+/** A healthy master with two replicas. */
 export const master: RedisObservation = {
   ...common,
   role: 'master',
@@ -25,7 +25,7 @@ export const master: RedisObservation = {
   minReplicas: 1,
 }
 
-/** A healthy replica's. */
+/** A healthy replica. */
 export const replica: RedisObservation = {
   ...common,
   role: 'replica',
@@ -37,18 +37,18 @@ export const replica: RedisObservation = {
 
 const sentinel = { epoch: 7, replicas: 2, others: 2, quorum: true, tilt: false }
 
-/** What server A sees of a healthy cluster, with these changes. */
-export function situation(
+/** Server A's snapshot of a healthy cluster, with these overrides. */
+export function healthSnapshot(
   redis: RedisObservation | undefined,
-  changed: {
-    look?: Partial<ClusterObservation>
+  overrides: {
+    observation?: Partial<ClusterObservation>
     mine?: Partial<ServerObservation>
     top?: Partial<HealthSnapshot>
   } = {},
 ): HealthSnapshot {
-  const named = redis?.role === 'replica' ? B : A
-  const role = (server: string) => (server === named ? 'master' : 'replica')
-  const mine = { ...(redis ? { redis } : {}), sentinel, ...changed.mine }
+  const masterAddress = redis?.role === 'replica' ? B : A
+  const role = (server: string) => (server === masterAddress ? 'master' : 'replica')
+  const mine = { ...(redis ? { redis } : {}), sentinel, ...overrides.mine }
   return {
     now: NOW,
     rounds: 12,
@@ -59,16 +59,16 @@ export function situation(
       mine,
       reports: new Map([[A, mine]]),
       formed: true,
-      doing: controllerReasons.create('said', { sentence: 'this server is a member' }),
+      activity: controllerReasons.create('said', { sentence: 'this server is a member' }),
       servers: [A, B, C].map((server) => ({
         server,
         role: role(server),
-        master: named,
+        master: masterAddress,
         status: decodeStatus({ status: 'ok' }),
       })),
-      sentinelMaster: named,
-      ...changed.look,
+      sentinelMaster: masterAddress,
+      ...overrides.observation,
     },
-    ...changed.top,
+    ...overrides.top,
   }
 }

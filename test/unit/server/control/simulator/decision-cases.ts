@@ -1,0 +1,35 @@
+import { expect } from 'vitest'
+import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
+import type { ControlAction, ControlView } from '../../../../../src/server/control/decide/types.ts'
+import {
+  A,
+  configuredServer,
+  lost,
+  member,
+  ORDER,
+  redis,
+  sentinel,
+} from '../../../../support/server/model/reports.ts'
+
+/** A view and the decision expected for it. */
+export type DecisionCase = readonly [situation: string, seen: ControlView, action: ControlAction, why: RegExp]
+
+export const expectDecision = (_: string, view: ControlView, action: ControlAction, reason: RegExp) => {
+  const decision = decideNextAction(view)
+  expect(decision.action).toEqual(action)
+  expect(controllerReasons.format(decision.reason)).toMatch(reason)
+}
+
+export const NO_ACTION: ControlAction = { do: 'nothing' }
+export const heartbeatAction = (master: string): ControlAction => ({
+  do: 'mark',
+  roles: Object.fromEntries(ORDER.map((ip) => [ip, ip === master ? 'master' : 'replica'])),
+})
+/** A server after a full stop: its Redis is up and fenced. */
+export const fencedMember = (ip: string, overrides: Parameters<typeof redis>[0] = {}) =>
+  member(ip, { redis: redis(overrides) })
+/** A replica after the loss of A: its link is down, and its Sentinel still monitors A. */
+export const orphanedReplica = (ip: string) =>
+  member(ip, { redis: lost(A), sentinel: sentinel(A, { masterDown: true }) })
+export const formingServer = (ip: string, order: readonly string[] = ORDER) => configuredServer(ip, order)
