@@ -7,22 +7,22 @@ import { until } from '../../support/until.ts'
 
 useRigPerTest()
 
-/** Puts a text between two commands in the middle of what a stopped server has written. */
+/** Inserts text between two commands in the middle of a stopped server's AOF. */
 function insert({ paths }: LabServer, text: string): void {
-  const folder = join(paths.redisData, 'appendonlydir')
-  const name = readdirSync(folder).find((one) => one.endsWith('.incr.aof'))!
-  const bytes = readFileSync(join(folder, name))
+  const directory = join(paths.redisData, 'appendonlydir')
+  const name = readdirSync(directory).find((file) => file.endsWith('.incr.aof'))!
+  const bytes = readFileSync(join(directory, name))
   const at = bytes.indexOf('*1\r\n$5\r\nMULTI', bytes.length / 2)
   expect(at).toBeGreaterThan(0)
   writeFileSync(
-    join(folder, name),
+    join(directory, name),
     Buffer.concat([bytes.subarray(0, at), Buffer.from(text), bytes.subarray(at)]),
   )
 }
 
-const logOf = ({ paths }: LabServer) => readFileSync(paths.logs['cts-auth'], 'utf8')
+const readLog = ({ paths }: LabServer) => readFileSync(paths.logs['cts-auth'], 'utf8')
 
-test('trap 26: servers whose files a full disk has left holes in start again with all that was acknowledged', async () => {
+test('servers with AOF holes from a full disk restart with all acknowledged data', async () => {
   await rig.form()
   const load = await rig.load({ kind: 'agent', count: 3 })
   await until('there is something to lose', async () => (await load.acknowledged()) > 300)
@@ -31,11 +31,11 @@ test('trap 26: servers whose files a full disk has left holes in start again wit
   for (const server of rig.cluster.servers) await server.start()
   await rig.waitUntilHealthy()
   for (const server of rig.cluster.servers)
-    expect(logOf(server)).toContain("Redis' append only file had 100 zeros in it")
+    expect(readLog(server)).toContain('append-only file: removed 100 zero bytes')
   await rig.expectNothingLost(load)
 })
 
-test('a replica whose file cannot be loaded puts it aside and copies the master; alone, it says so and waits', async () => {
+test('a replica with a corrupt AOF archives it and resyncs, but waits while the master lacks a majority', async () => {
   await rig.form()
   const load = await rig.load({ kind: 'agent', count: 3 })
   await until('there is something to lose', async () => (await load.acknowledged()) > 300)
@@ -43,13 +43,13 @@ test('a replica whose file cannot be loaded puts it aside and copies the master;
   const doing = async () =>
     (await rig.cluster.netq(broken.name, 'config', 'ts', 'show', 'server', 'config')).out
 
-  // Beside a lone master, whom no majority names, what is damaged may be all there is of something.
+  // A master without a Sentinel majority may lack data that only the corrupt file has.
   await second.kill()
   await broken.kill()
   insert(broken, 'garbage')
   await broken.start()
-  await until('that is said', async () =>
-    /Redis has ended \d+ times while it loaded its data, which are damaged: see \S+cts-redis\.log/.test(
+  await until('the corruption is reported', async () =>
+    /Redis exited \d+ times while loading its data, which is corrupt: see \S+cts-redis\.log/.test(
       await doing(),
     ),
   )
@@ -58,15 +58,15 @@ test('a replica whose file cannot be loaded puts it aside and copies the master;
   await second.start()
   await rig.waitUntilHealthy()
   await rig.expectNothingLost(load)
-  const [place, ...more] = readdirSync(broken.paths.archive).filter((name) => name.startsWith('damaged_'))
+  const [archive, ...more] = readdirSync(broken.paths.archive).filter((name) => name.startsWith('damaged_'))
   expect(more).toEqual([])
-  expect(logOf(broken)).toContain(
-    `what Redis had on its disk is damaged and kept in ${join(broken.paths.archive, place!)}`,
+  expect(readLog(broken)).toContain(
+    `the Redis data on disk is corrupt and was moved to ${join(broken.paths.archive, archive!)}`,
   )
-  expect(logOf(first)).not.toContain('is damaged and kept')
+  expect(readLog(first)).not.toContain('is corrupt and was moved')
 })
 
-test('a replica whose manifest is damaged does the same, and one of them is kept', async () => {
+test('a replica with a corrupt manifest does the same, and only one archive is kept', async () => {
   await rig.form()
   const [, , broken] = rig.cluster.servers as [LabServer, LabServer, LabServer]
   const kept: string[] = []
@@ -74,7 +74,7 @@ test('a replica whose manifest is damaged does the same, and one of them is kept
     await broken.kill()
     writeFileSync(join(broken.paths.redisData, 'appendonlydir/appendonly.aof.manifest'), 'garbage\n')
     await broken.start()
-    await until('it has put that aside', () => {
+    await until('the corrupt data is archived', () => {
       const now = readdirSync(broken.paths.archive).filter((name) => name.startsWith('damaged_'))
       if (now[0] === undefined || kept.includes(now[0])) return false
       expect(now).toEqual([now[0]])

@@ -4,13 +4,13 @@ import { until } from '../../support/until.ts'
 
 useRigPerTest()
 
-test('trap 6: after a full stop without the old master the newer copy is chosen', async () => {
+test('after a full stop without the old master, the server with newer data is elected', async () => {
   await rig.form()
   const [a, b, c] = rig.addresses
   const load = await rig.load({ kind: 'agent', count: 3 })
   await rig.pause(b, 'redis')
   const behind = await load.acknowledged()
-  // Over 3 s of changes: behind a slow fsync Redis puts off writing its file for 2 s.
+  // More than 3 s of changes, because a slow fsync delays Redis's AOF writes by 2 s.
   await until('only ts03 has what is acknowledged', async () => {
     return (await load.acknowledged()) > behind + 400
   })
@@ -23,7 +23,7 @@ test('trap 6: after a full stop without the old master the newer copy is chosen'
   await rig.expectNothingLost(load)
 })
 
-test('trap 21: a list that begins with an empty server is refused while another holds the data', async () => {
+test('a list that starts with an empty server is rejected while another server holds the data', async () => {
   await rig.cluster.start()
   const [a, b, c] = rig.addresses
   await Promise.all(['ts01', 'ts02', 'ts03'].map((name) => rig.cluster.waitUntilResponsive(name)))
@@ -37,7 +37,7 @@ test('trap 21: a list that begins with an empty server is refused while another 
     `${a} holds data and ${b} holds none: put ${a} first in the list. Nothing was changed.`,
   )
   expect(status).toBe(1)
-  // What is acknowledged while the checker reads is not in what it has read: only a loss stays.
+  // Writes acknowledged during a check look lost, so retry: only a real loss persists.
   await until('nothing is lost', async () => (await load.check(rig.getServer(a))).lost === 0)
   for (const { name } of rig.cluster.servers) await rig.add(name)
   expect(await rig.waitUntilHealthy()).toBe(a)

@@ -11,7 +11,7 @@ import { until } from '../../support/until.ts'
 
 useSharedRig()
 
-test('trap 20: the list of before, run again after a failover, does not undo it', async () => {
+test('repeating the previous server list after a failover does not undo the failover', async () => {
   const [a, b, c] = await rig.waitForRoles()
   await rig.getServer(a).kill()
   await rig.waitForPromotion(b, c)
@@ -26,7 +26,7 @@ test('trap 20: the list of before, run again after a failover, does not undo it'
   expect(await rig.isMaster(a)).toBe(false)
 })
 
-test('trap 14: what no replica has is not acknowledged, though a WAIT alone would say so', async () => {
+test('a write that no replica has is not acknowledged, although a bare WAIT would confirm it', async () => {
   const [a, b, c] = await rig.waitForRoles()
   await until('the master counts both replicas', async () => {
     return (await rig.redis(a, 'INFO', 'replication')).match(/state=online/g)?.length === 2
@@ -35,7 +35,7 @@ test('trap 14: what no replica has is not acknowledged, though a WAIT alone woul
   await rig.pause(c, 'redis')
   const [writer, agent] = await Promise.all([1, 2].map(() => connect({ host: a, port: REDIS_PORT })))
   await writer!.call('FCALL', 'netq_hello', 0, 'sw1', 'aa', 'bb', 1)
-  expect(await firstAnswer(a, 'WAIT 2 600')).toBe(':2')
+  expect(await readFirstReply(a, 'WAIT 2 600')).toBe(':2')
   await expect(new IngestSession(a, agent!, 'sw2', 'aa').hello(Date.now())).rejects.toThrow(
     `no replica of ${a} confirmed within 600 ms`,
   )
@@ -43,8 +43,8 @@ test('trap 14: what no replica has is not acknowledged, though a WAIT alone woul
   for (const ip of [b, c]) await rig.resume(ip, 'redis')
 })
 
-/** What Redis answers to the very first command of a connection. */
-function firstAnswer(host: string, command: string): Promise<string> {
+/** Returns Redis's reply to the very first command on a connection. */
+function readFirstReply(host: string, command: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = createConnection({ host, port: REDIS_PORT }, () => socket.write(`${command}\r\n`))
     socket.once('error', reject)
@@ -55,7 +55,7 @@ function firstAnswer(host: string, command: string): Promise<string> {
   })
 }
 
-test('trap 5: a master that was frozen and goes on when another is the master loses nothing', async () => {
+test('nothing is lost when a frozen master resumes after it was replaced', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   await rig.pause(a, 'redis')
@@ -65,7 +65,7 @@ test('trap 5: a master that was frozen and goes on when another is the master lo
   await rig.expectNothingLost(load)
 })
 
-test('trap 7: a master that dies and comes back empty at once does not empty the others', async () => {
+test('a master that restarts empty right after a crash does not wipe its replicas', async () => {
   const [a] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   const { paths, services } = rig.getServer(a)
@@ -75,7 +75,7 @@ test('trap 7: a master that dies and comes back empty at once does not empty the
   await rig.expectNothingLost(load)
 })
 
-test('trap 8: the old master takes no write when it comes back, also from one who writes to it alone', async () => {
+test('a returning old master accepts no writes, even from a client that connects directly', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   await rig.getServer(a).kill()
@@ -107,7 +107,7 @@ test('trap 8: the old master takes no write when it comes back, also from one wh
   await rig.expectNothingLost(load)
 })
 
-test('trap 13: after an attempt that found no replica the next one comes in seconds, not minutes', async () => {
+test('a failover attempt that found no replica is retried in seconds, not minutes', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   const aborted = () => rig.sentinelLogs().match(/-failover-abort/g)?.length ?? 0
@@ -126,7 +126,7 @@ test('trap 13: after an attempt that found no replica the next one comes in seco
   await rig.expectNothingLost(load)
 })
 
-test('trap 5, without the protection: writers that believe an answer lose what the frozen master took', async () => {
+test('unprotected: writers that trust a reply lose what a frozen master accepted', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'plain', count: 10 })
   await rig.pause(a, 'redis')
@@ -137,33 +137,33 @@ test('trap 5, without the protection: writers that believe an answer lose what t
   expect((await load.check(rig.getServer(master))).lost).toBeGreaterThan(0)
 })
 
-test('trap 7, without the protection: an empty Redis that starts as a master empties its replicas', async () => {
-  // Nobody would mend this one.
-  const ground = FailoverRig.onLoopback()
-  onTestFinished(() => ground.stop())
-  await ground.form()
-  const [a, b] = ground.addresses
-  const load = await ground.load({ kind: 'plain', count: 2, replicas: 1 })
+test('unprotected: an empty Redis that starts as master wipes its replicas', async () => {
+  // Use a separate cluster, because this one cannot be repaired.
+  const isolatedRig = FailoverRig.onLoopback()
+  onTestFinished(() => isolatedRig.stop())
+  await isolatedRig.form()
+  const [a, b] = isolatedRig.addresses
+  const load = await isolatedRig.load({ kind: 'plain', count: 2, replicas: 1 })
   await load.quiet()
-  // Nor may the Sentinels see it: it is back before they do, here however busy the machine is.
-  for (const server of ground.cluster.servers) await server.services.stop('cts-auth')
-  for (const server of ground.cluster.servers) await server.services.stop('sentinel')
-  const { paths, services } = ground.getServer(a)
+  // Stop the Sentinels too, so that they miss the restart however busy the machine is.
+  for (const server of isolatedRig.cluster.servers) await server.services.stop('cts-auth')
+  for (const server of isolatedRig.cluster.servers) await server.services.stop('sentinel')
+  const { paths, services } = isolatedRig.getServer(a)
   await services.kill('redis')
   rmSync(paths.redisData, { recursive: true, force: true })
   mkdirSync(paths.redisData)
   writeFileSync(paths.redisConfig, readFileSync(paths.redisConfig, 'utf8').replace(/^replicaof .*$/m, ''))
   await services.start('redis')
   await until('the replica has lost what was acknowledged', async () => {
-    return (await load.check(ground.getServer(b))).lost > 0
+    return (await load.check(isolatedRig.getServer(b))).lost > 0
   })
 })
 
-test('trap 17: a configuration that could not be written does not bring a master back as a master', async () => {
+test('a failed configuration rewrite does not bring an old master back as master', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   const asMaster = readFileSync(rig.getServer(a).paths.redisConfig, 'utf8').replace(/^replicaof .*$/m, '')
-  // Without its folder, what Redis and Sentinel write of themselves fails, on all three.
+  // Without the directory, Redis and Sentinel cannot rewrite their configuration on any server.
   for (const { paths } of rig.cluster.servers) rmSync(dirname(paths.redisConfig), { recursive: true })
   await rig.getServer(a).kill()
   const master = await rig.waitForPromotion(b, c)

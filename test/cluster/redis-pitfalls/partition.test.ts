@@ -10,7 +10,7 @@ import { until } from '../../support/until.ts'
 
 useSharedNamespacedRig()
 
-test('trap 23: agents notice a master that only fell silent, go to the next one, and say what they lack', async () => {
+test('agents detect a silent master, report the problem, and move to the next master', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   const { agentStatus } = resolvePaths(join(rig.cluster.folder, 'load', 'agent1'))
@@ -35,8 +35,8 @@ test('trap 23: agents notice a master that only fell silent, go to the next one,
   network.heal()
   await rig.waitUntilHealthy()
   await rig.expectNothingLost(load)
-  // Thousands of agents search at once: who has found the master leaves the Sentinels alone. What an agent
-  // closed while the link was cut reaches the Sentinel seconds later, with the kernel's next attempt.
+  // Thousands of agents may search at once, so each disconnects from the Sentinels once it has a master. A
+  // close during the partition arrives seconds later, with the kernel's next retransmission.
   for (const address of rig.addresses)
     await until(`no agent is connected to the Sentinel of ${address}`, async () => {
       const clients = String(await rig.sentinel(address, 'CLIENT', 'LIST'))
@@ -44,14 +44,14 @@ test('trap 23: agents notice a master that only fell silent, go to the next one,
     })
 })
 
-test('trap 4: of two replicas the one that has everything is promoted', async () => {
+test('the replica with all the data is promoted', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   network.partition(a, b)
   const behind = await load.acknowledged()
   await until('ts02 lacks changes', async () => (await load.acknowledged()) > behind + 100)
   await rig.getServer(a).kill()
-  // Not healed before: the kernel of the dead master would still send what the replica lacks.
+  // Heal only afterwards, or the dead master's kernel would still deliver the missing data.
   expect(await rig.waitForPromotion(b, c)).toBe(c)
   network.heal()
   await rig.getServer(a).start()
@@ -59,21 +59,21 @@ test('trap 4: of two replicas the one that has everything is promoted', async ()
   await rig.expectNothingLost(load)
 })
 
-test('trap 15: a master that is cut off with its agents acknowledges nothing, and nothing is lost', async () => {
+test('a master partitioned together with its agents acknowledges nothing, and nothing is lost', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   cutOff(a, b, c)
   const cut = Date.now()
   const master = await rig.waitForPromotion(b, c)
   await until('the old master is alone for long', () => Date.now() - cut > 5000)
-  // What was on its way when the network was cut may have been confirmed just before.
+  // Writes in flight at the time of the partition may still have been acknowledged.
   expect(await load.acknowledgedSince(cut + 1000)).toBe(false)
   network.heal()
   expect(await rig.waitUntilHealthy()).toBe(master)
   await rig.expectNothingLost(load)
 })
 
-test('trap 15, without the protection: writers that do not wait for a replica lose what the cut off master took', async () => {
+test('unprotected: writers that do not wait for a replica lose what a partitioned master accepted', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'plain', count: 3 })
   cutOff(a, b, c)
@@ -84,9 +84,9 @@ test('trap 15, without the protection: writers that do not wait for a replica lo
   expect((await load.check(rig.getServer(master))).lost).toBeGreaterThan(0)
 })
 
-test('trap 4, without the protection: a priority promotes the replica that lacks what was acknowledged', async () => {
+test('unprotected: a replica priority promotes the replica that lacks acknowledged writes', async () => {
   const [a, b, c] = await rig.waitForRoles()
-  // The control loops would give all servers the same priority again.
+  // The control loops would reset the priorities.
   for (const { services } of rig.cluster.servers) await services.stop('cts-auth')
   await rig.redis(b, 'CONFIG', 'SET', 'replica-priority', '1')
   await until('the Sentinels know the priority', async () => {
@@ -106,7 +106,7 @@ test('trap 4, without the protection: a priority promotes the replica that lacks
   expect((await load.check(rig.getServer(b))).lost).toBeGreaterThan(0)
 })
 
-/** One side is the master with the agents, the other both replicas. */
+/** Partitions the master and the agents from both replicas. */
 function cutOff(master: string, ...replicas: string[]): void {
   for (const replica of replicas) {
     network.partition(master, replica)

@@ -6,10 +6,10 @@ import { until } from '../../support/until.ts'
 
 useSharedRig()
 
-/** What this server's Sentinel says of the master, with how many replicas and Sentinels it knows. */
-const picture = (address: string) => rig.sentinel(address, 'INFO', 'sentinel')
+/** Returns a Sentinel's INFO section, with its master and its replica and Sentinel counts. */
+const readSentinelInfo = (address: string) => rig.sentinel(address, 'INFO', 'sentinel')
 
-test('trap 11: a Sentinel that slept through a change of master does not bring the old one back', async () => {
+test('a Sentinel that missed a master change does not bring the old master back', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   await rig.getServer(c).services.stop('cts-auth')
@@ -18,7 +18,7 @@ test('trap 11: a Sentinel that slept through a change of master does not bring t
   await until('the others name the new master', async () => {
     return (await rig.getSentinelMaster(a)) === b && (await rig.getSentinelMaster(b)) === b
   })
-  // With the file of before, as a machine that was off has it.
+  // Start it with its old configuration, as after a reboot.
   await rig.getServer(c).services.start('sentinel')
   await until('it has learned of the change', async () => (await rig.getSentinelMaster(c)) === b)
   await rig.getServer(c).start()
@@ -28,19 +28,19 @@ test('trap 11: a Sentinel that slept through a change of master does not bring t
   await rig.expectNothingLost(load)
 })
 
-test('trap 9: Sentinels that do not exist are named and forgotten, and a failover still finds its majority', async () => {
+test('phantom Sentinels are logged and forgotten, and a failover still reaches a majority', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   for (const [i, ip] of [b, c].entries()) {
     const ghost = `${a.replace(/\.\d+$/, `.20${i}`)},26379,${String(i).repeat(40)},0,${SENTINEL_MASTER_NAME},${a},6379,0`
     await rig.redis(ip, 'PUBLISH', '__sentinel__:hello', ghost)
   }
-  // The screen says so for a moment only (test/unit/server/control/observe/server-status.test.ts); what was done about it is written down.
-  const told = (address: string) => readFileSync(rig.getServer(address).paths.logs['cts-auth'], 'utf8')
-  await until('the strange Sentinels are named, and forgotten', async () => {
-    const named = rig.addresses.some((ip) => /the Sentinel here still knows \S+/.test(told(ip)))
-    const known = await Promise.all(rig.addresses.map(picture))
-    return named && known.every((said) => /,sentinels=3\b/.test(said))
+  // The status shows this only briefly, so check the log.
+  const readLog = (address: string) => readFileSync(rig.getServer(address).paths.logs['cts-auth'], 'utf8')
+  await until('the phantom Sentinels are logged and forgotten', async () => {
+    const named = rig.addresses.some((ip) => /the Sentinel here still knows \S+/.test(readLog(ip)))
+    const known = await Promise.all(rig.addresses.map(readSentinelInfo))
+    return named && known.every((info) => /,sentinels=3\b/.test(info))
   })
   await rig.waitUntilHealthy()
   await rig.getServer(a).kill()
@@ -50,7 +50,7 @@ test('trap 9: Sentinels that do not exist are named and forgotten, and a failove
   await rig.expectNothingLost(load)
 })
 
-test('trap 10: a RESET by hand while the master is down does not end the cluster', async () => {
+test('a manual SENTINEL RESET while the master is down does not break the cluster', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   await rig.getServer(a).kill()
@@ -61,14 +61,14 @@ test('trap 10: a RESET by hand while the master is down does not end the cluster
   await rig.expectNothingLost(load)
 })
 
-test('trap 12: Sentinels that were frozen say so for half a minute, and a lost master is replaced nevertheless', async () => {
+test('frozen Sentinels show TILT, and a lost master is still replaced', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   for (const ip of [b, c]) await rig.pause(ip, 'sentinel')
   const frozen = Date.now()
-  await until('longer than a Sentinel takes for normal', () => Date.now() - frozen > 3000)
+  await until('the pause is long enough for TILT', () => Date.now() - frozen > 3000)
   for (const ip of [b, c]) await rig.resume(ip, 'sentinel')
-  await until('they are shown so', async () => {
+  await until('both show TILT', async () => {
     const lines = await rig.showServers('ts01')
     return [b, c].every((ip) => lines.some((line) => line.startsWith(`${ip} `) && line.endsWith(' tilt')))
   })

@@ -5,13 +5,13 @@ import { until } from '../../support/until.ts'
 
 useSharedRig()
 
-/** redis-cli's lines of names and values, as a map. */
+/** Parses redis-cli's alternating name and value lines. */
 function pairs(text: string): Map<string, string> {
   const lines = text.split('\n')
   return new Map(lines.flatMap((name, i) => (i % 2 === 0 ? [[name, lines[i + 1] ?? '']] : [])))
 }
 
-/** Of what Sentinels and replicas tried. */
+/** Checks the ACL logs for denied Sentinel and replica commands. */
 async function expectNothingDenied(): Promise<void> {
   for (const address of rig.addresses) {
     for (const denied of [await rig.redis(address, 'ACL', 'LOG'), await rig.sentinel(address, 'ACL', 'LOG')])
@@ -19,7 +19,7 @@ async function expectNothingDenied(): Promise<void> {
   }
 }
 
-test('trap 16: every server refuses writes without a replica, and the check is not switched off', async () => {
+test('every server requires a replica for writes, and the lag check is not disabled', async () => {
   for (const address of rig.addresses) {
     const lag = pairs(await rig.redis(address, 'CONFIG', 'GET', 'min-replicas-max-lag'))
     expect(Number(lag.get('min-replicas-max-lag'))).toBeGreaterThan(0)
@@ -28,7 +28,7 @@ test('trap 16: every server refuses writes without a replica, and the check is n
   }
 })
 
-test('trap 18: with their limited users Sentinels and replicas may do all that they try', async () => {
+test('the restricted Sentinel and replica users are never denied a command', async () => {
   for (const address of rig.addresses) {
     await until('every Sentinel hears the others', async () => {
       const text = await rig.sentinel(address, 'SENTINEL', 'SENTINELS', SENTINEL_MASTER_NAME)
@@ -39,7 +39,7 @@ test('trap 18: with their limited users Sentinels and replicas may do all that t
   await expectNothingDenied()
 })
 
-test('trap 24: servers that share a machine are known by their own addresses', async () => {
+test('servers that share a machine announce their own addresses', async () => {
   const [a, b, c] = rig.addresses
   const online = await rig.redis(a, 'INFO', 'replication')
   expect([...online.matchAll(/^slave\d+:ip=([^,]+)/gm)].map(([, ip]) => ip).sort()).toEqual([b, c])
@@ -52,7 +52,7 @@ test('trap 24: servers that share a machine are known by their own addresses', a
   }
 })
 
-test('trap 25: Sentinel keeps its own pace, and five failovers in a row each find their replica', async () => {
+test('Sentinel keeps its default ping periods, and five consecutive failovers each find a replica', async () => {
   for (const address of rig.addresses) {
     const periods = pairs(await rig.sentinel(address, 'SENTINEL', 'DEBUG'))
     expect(periods.get('PING-PERIOD')).toBe('1000')

@@ -7,7 +7,7 @@ import { until } from '../../support/until.ts'
 
 useSharedRig()
 
-test('traps 1, 3 and 22: the master is changed under load; nothing is lost, copied whole, or taken for a loss', async () => {
+test('a switchover under load loses nothing, needs no full sync, and is not mistaken for an outage', async () => {
   const [a, b, c] = rig.addresses
   const load = await rig.load({ kind: 'agent', count: 3 })
   const changed = await rig.add('ts01', [b, a, c])
@@ -31,7 +31,7 @@ test('traps 1, 3 and 22: the master is changed under load; nothing is lost, copi
   await rig.expectNothingLost(load)
 })
 
-test('trap 19: two operators at once get one change, and the other is told', async () => {
+test('of two concurrent changes one is applied, and the other operator is informed', async () => {
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   const answers = await Promise.all([rig.add('ts02', [b, a, c]), rig.add('ts03', [c, a, b])])
@@ -44,7 +44,7 @@ test('trap 19: two operators at once get one change, and the other is told', asy
   await rig.expectNothingLost(load)
 })
 
-test('trap 2: a hand-over whose controllers die in the middle ends with the server that was wanted', async () => {
+test('a switchover completes even if both controllers die in the middle', async () => {
   const [a, b] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   for (const ip of [a, b]) await rig.getServer(ip).services.kill('cts-auth')
@@ -67,7 +67,7 @@ test('trap 2: a hand-over whose controllers die in the middle ends with the serv
   })
 })
 
-test('trap 3: writes that stay paused too long cost a failover at most, and no change', async () => {
+test('a long write pause causes at most a failover, and loses nothing', async () => {
   const [master] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   const paused = Date.now()
@@ -77,7 +77,7 @@ test('trap 3: writes that stay paused too long cost a failover at most, and no c
   await rig.expectNothingLost(load)
 })
 
-test('trap 1: nothing is lost either when somebody forces the Sentinels to replace a master that lives', async () => {
+test('nothing is lost when an operator forces a Sentinel failover of a live master', async () => {
   const [, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   await rig.sentinel(c, 'SENTINEL', 'FAILOVER', SENTINEL_MASTER_NAME)
@@ -86,7 +86,7 @@ test('trap 1: nothing is lost either when somebody forces the Sentinels to repla
   await rig.expectNothingLost(load)
 })
 
-test('trap 1, without the protection: writers that trust WAIT lose what the live master took meanwhile', async () => {
+test('unprotected: writers that trust WAIT lose what the live master accepted during a forced failover', async () => {
   const [, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'plain', count: 10, replicas: 1 })
   await rig.sentinel(c, 'SENTINEL', 'FAILOVER', SENTINEL_MASTER_NAME)

@@ -14,14 +14,14 @@ import { until } from '../../support/until.ts'
 
 const [address] = freshAddresses()
 let paths: Paths
-let said: string[]
-let ends: number
+let logged: string[]
+let restarts: number
 let daemon: ClusterDaemon
 beforeEach(() => {
   paths = resolvePaths(mkdtempSync(join(tmpdir(), 'cts-auth-')))
-  said = []
-  ends = 0
-  daemon = made()
+  logged = []
+  restarts = 0
+  daemon = createDaemon()
 })
 afterEach(async () => {
   await daemon.stop()
@@ -30,19 +30,19 @@ afterEach(async () => {
   rmSync(paths.root, { recursive: true, force: true })
 })
 
-/** One that runs in this process, with an address of its own. */
-function made(): ClusterDaemon {
-  const tell = (sentence: string) => said.push(sentence)
-  const log: Log = { debug: () => {}, info: tell, warning: tell, error: tell }
+/** Creates an in-process cts-auth with its own address. */
+function createDaemon(): ClusterDaemon {
+  const record = (message: string) => logged.push(message)
+  const log: Log = { debug: () => {}, info: record, warning: record, error: record }
   const end = () => {
-    ends += 1
+    restarts += 1
   }
-  const manager = createSystemdNotifier({})
+  const systemd = createSystemdNotifier({})
   return new ClusterDaemon({
     paths,
     configuredAddress: address,
     log,
-    systemd: manager,
+    systemd: systemd,
     shutdownHooks: new ShutdownHooks(),
     restart: end,
   })
@@ -54,28 +54,28 @@ const shown = () =>
   })
 const isOk = async () => (await shown()).servers[0]?.status === 'ok'
 
-test('nothing is done before it is started; then it serves, and stops and starts again, while Redis goes on', async () => {
+test('cts-auth does nothing until started, then serves, stops and restarts while Redis keeps running', async () => {
   expect(existsSync(paths.ctsAuthSocket)).toBe(false)
   await daemon.start()
-  await until('it is a single server in order', isOk)
+  await until('the standalone server is ok', isOk)
   const redis = await createChildProcessSupervisor(paths).running('redis')
   expect(redis?.pid).toBeGreaterThan(0)
 
   await daemon.stop()
   await expect(shown()).rejects.toThrow()
-  daemon = made()
+  daemon = createDaemon()
   await daemon.start()
-  await until('it is in order again', isOk)
+  await until('the server is ok again', isOk)
   expect((await createChildProcessSupervisor(paths).running('redis'))?.pid).toBe(redis?.pid)
-  expect(ends).toBe(0)
+  expect(restarts).toBe(0)
 })
 
-test('what keeps it from starting is one sentence, and what it had is released', async () => {
-  const other = made()
+test('a failed start releases its resources', async () => {
+  const other = createDaemon()
   await other.start()
   await expect(daemon.start()).rejects.toThrow()
   await daemon.stop()
   await other.stop()
-  daemon = made()
+  daemon = createDaemon()
   await daemon.start()
 })

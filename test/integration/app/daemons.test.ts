@@ -17,29 +17,29 @@ import { until } from '../../support/until.ts'
 
 const [address] = freshAddresses()
 let paths: Paths
-let said: string[]
+let logged: string[]
 let events: string[]
 let level: string
 let running: { stop(): Promise<void> }[]
 beforeEach(() => {
   paths = resolvePaths(mkdtempSync(join(tmpdir(), 'app-')))
-  ;[said, events, level, running] = [[], [], '', []]
+  ;[logged, events, level, running] = [[], [], '', []]
 })
 afterEach(async () => {
   for (const daemon of running) await daemon.stop()
   rmSync(paths.root, { recursive: true, force: true })
 })
 
-/** One that runs in this process, on a machine of its own. */
-function made<D extends { stop(): Promise<void> }>(make: (parts: DaemonDeps) => D): D {
-  const tell = (sentence: string) => said.push(sentence)
-  const log: Log = { debug: () => {}, info: tell, warning: tell, error: tell }
-  const manager = {
+/** Creates an in-process daemon under the test's root directory. */
+function createDaemon<D extends { stop(): Promise<void> }>(make: (deps: DaemonDeps) => D): D {
+  const record = (message: string) => logged.push(message)
+  const log: Log = { debug: () => {}, info: record, warning: record, error: record }
+  const systemd = {
     ready: async () => void events.push('ready'),
     alive: () => void events.push('alive'),
     stopping: () => {},
   }
-  const daemon = make({ paths, address, log, systemd: manager, shutdownHooks: new ShutdownHooks() })
+  const daemon = make({ paths, address, log, systemd: systemd, shutdownHooks: new ShutdownHooks() })
   running.push(daemon)
   return daemon
 }
@@ -47,94 +47,94 @@ const logLevel = (wanted: string) => {
   level = wanted
 }
 
-test('netqd does nothing before it is started; then it answers, stops, and starts again', async () => {
-  const first = made((parts) => new QueryDaemon(parts))
+test('netqd does nothing until started, then responds, stops and restarts', async () => {
+  const first = createDaemon((deps) => new QueryDaemon(deps))
   expect(existsSync(paths.netqdSocket)).toBe(false)
   await first.start()
   expect(await callDaemon(paths.netqdSocket, '/v1/alive')).toEqual({})
-  await until('it tells the service manager that it lives', () => events.includes('alive'))
+  await until('it feeds the watchdog', () => events.includes('alive'))
   const agents = { question: 'agents', args: {} }
   await expect(callDaemon(paths.netqdSocket, '/v1/show', agents)).rejects.toThrow(
-    /told of no telemetry server/,
+    /No telemetry server is configured/,
   )
   await first.stop()
   await expect(callDaemon(paths.netqdSocket, '/v1/alive')).rejects.toThrow()
-  const second = made((parts) => new QueryDaemon(parts))
+  const second = createDaemon((deps) => new QueryDaemon(deps))
   await second.start()
   expect(await callDaemon(paths.netqdSocket, '/v1/alive')).toEqual({})
 })
 
-test('netq-notifier takes up what the process before has kept when it is started, and not before', async () => {
+test('netq-notifier loads its saved state at start, not at construction', async () => {
   mkdirSync(dirname(paths.notifierAlarm), { recursive: true })
   writeFileSync(paths.notifierAlarm, 'not what it writes')
-  const first = made((parts) => new NotifierDaemon({ ...parts, logLevel }))
-  expect(said).toEqual([])
+  const first = createDaemon((deps) => new NotifierDaemon({ ...deps, logLevel }))
+  expect(logged).toEqual([])
   await first.start()
   expect(events).toContain('ready')
-  // Nobody answers it here: it says so, and goes on.
-  await until('it has looked', () => events.includes('alive'))
+  // No store is running: it logs that and continues.
+  await until('it has polled', () => events.includes('alive'))
   await first.stop()
-  const second = made((parts) => new NotifierDaemon({ ...parts, logLevel }))
+  const second = createDaemon((deps) => new NotifierDaemon({ ...deps, logLevel }))
   await second.start()
-  expect(said.filter((sentence) => sentence.startsWith('started, version'))).toHaveLength(2)
+  expect(logged.filter((message) => message.startsWith('started, version'))).toHaveLength(2)
 })
 
-test('netq-stats-pushd says for how long it keeps samples, goes on without InfluxDB, and starts again', async () => {
+test('netq-stats-pushd logs its retention, runs without InfluxDB, and restarts', async () => {
   mkdirSync(dirname(paths.netqConfig), { recursive: true })
   writeFileSync(paths.netqConfig, 'netq-stats:\n  retention: 3d\n')
   for (let i = 0; i < 2; i++) {
     events = []
-    const daemon = made((parts) => new StatsDaemon(parts))
+    const daemon = createDaemon((deps) => new StatsDaemon(deps))
     await daemon.start()
     await until('it has tried', () => events.includes('alive'))
     await daemon.stop()
   }
-  expect(said.join('\n')).toContain('samples are kept for 3 days')
+  expect(logged.join('\n')).toContain('samples are retained for 3 days')
 })
 
-test('netq-history opens the past when it is started, says that it cannot follow the log yet, and starts again', async () => {
-  made((parts) => new HistoryDaemon(parts))
+test('netq-history opens its database at start, logs that the store is unavailable, and restarts', async () => {
+  createDaemon((deps) => new HistoryDaemon(deps))
   expect(existsSync(paths.history)).toBe(false)
   for (let i = 0; i < 2; i++) {
     events = []
-    const daemon = made((parts) => new HistoryDaemon(parts))
+    const daemon = createDaemon((deps) => new HistoryDaemon(deps))
     await daemon.start()
     expect(existsSync(paths.history)).toBe(true)
     expect(events).toContain('ready')
-    await until('it has tried', () => said.some((line) => line.startsWith('the past: ')))
+    await until('it has tried', () => logged.some((line) => line.startsWith('history ingest: ')))
     await daemon.stop()
   }
-  expect(said.filter((line) => line.startsWith('started, version'))).toHaveLength(2)
+  expect(logged.filter((line) => line.startsWith('started, version'))).toHaveLength(2)
 })
 
-test('netq-agent reads this machine once it is started, and a setting that makes no sense keeps it from that', async () => {
+test('netq-agent collects once started, and fails to start with an invalid setting', async () => {
   mkdirSync(dirname(paths.netqConfig), { recursive: true })
   writeFileSync(paths.netqConfig, `netq-agent:\n  servers: [${address}]\n  log_level: debug\n`)
-  const first = made((parts) => new AgentDaemon({ ...parts, logLevel }))
+  const first = createDaemon((deps) => new AgentDaemon({ ...deps, logLevel }))
   expect(existsSync(paths.agentStatus)).toBe(false)
   await first.start()
   expect(level).toBe('debug')
   await until('it has read a table', () => events.includes('alive'))
-  await until('it says how it is', () => existsSync(paths.agentStatus))
+  await until('it writes its status', () => existsSync(paths.agentStatus))
   expect(JSON.parse(readFileSync(paths.agentStatus, 'utf8'))).toMatchObject({
     state: 'searching',
     servers: [address],
   })
   writeFileSync(paths.netqConfig, `netq-agent:\n  servers: [${address}]\n  log_level: warning\n`)
-  await until('it takes another log level while it runs', () => level === 'warning')
+  await until('it applies the new log level', () => level === 'warning')
   await first.stop()
   writeFileSync(paths.netqConfig, 'netq-agent:\n  heartbeat_seconds: often\n')
-  await expect(made((parts) => new AgentDaemon({ ...parts, logLevel })).start()).rejects.toThrow(
+  await expect(createDaemon((deps) => new AgentDaemon({ ...deps, logLevel })).start()).rejects.toThrow(
     /heartbeat_seconds/,
   )
 })
 
-test('what hangs when a daemon stops is named, with a time that can be read, and the rest is released', async () => {
-  const log: Log = { debug: () => {}, info: () => {}, warning: (line) => said.push(line), error: () => {} }
-  const releasers = new ShutdownHooks()
-  releasers.add('the socket', () => events.push('released'))
-  releasers.add('the store', () => new Promise(() => {}))
-  await releasers.runAll(log, 60.7)
-  expect(said).toEqual([expect.stringMatching(/^could not release the store: not done within \d\d ms$/)])
+test('a hung shutdown hook is logged with a rounded time, and the other hooks still run', async () => {
+  const log: Log = { debug: () => {}, info: () => {}, warning: (line) => logged.push(line), error: () => {} }
+  const hooks = new ShutdownHooks()
+  hooks.add('the socket', () => events.push('released'))
+  hooks.add('the store', () => new Promise(() => {}))
+  await hooks.runAll(log, 60.7)
+  expect(logged).toEqual([expect.stringMatching(/^could not release the store: not done within \d\d ms$/)])
   expect(events).toEqual(['released'])
 })

@@ -9,13 +9,13 @@ import { EXIT } from '../../../src/model/messages/exit.ts'
 import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 
 let paths: Paths
-let said: string
+let logged: string
 beforeEach(() => {
   paths = resolvePaths(mkdtempSync(join(tmpdir(), 'process-')))
-  said = ''
+  logged = ''
   for (const stream of [process.stdout, process.stderr])
     vi.spyOn(stream, 'write').mockImplementation((text) => {
-      said += String(text)
+      logged += String(text)
       return true
     })
 })
@@ -24,27 +24,27 @@ afterEach(() => {
   rmSync(paths.root, { recursive: true, force: true })
 })
 
-test('what is not understood is told how it is typed, and nothing is done', async () => {
+test('invalid arguments print the usage and do nothing', async () => {
   expect(await runBackupCommand(['--now'], paths)).toBe(EXIT.failed)
   expect(await runSupportCommand(['all'], paths, undefined)).toBe(EXIT.failed)
-  expect(said).toBe('Usage: cts-backup [--due]\nUsage: cts-support\n')
+  expect(logged).toBe('Usage: cts-backup [--due]\nUsage: cts-support\n')
   expect(readdirSync(paths.root)).toEqual([])
 })
 
-test('a backup of what is no telemetry server is refused in a sentence, which is kept', async () => {
+test('cts-backup fails on a host that is not a telemetry server, and logs why', async () => {
   expect(await runBackupCommand([], paths)).toBe(EXIT.negative)
-  expect(said).toContain('no backup was made: this is no telemetry server: cts-auth has not run here yet')
-  expect(readFileSync(paths.backupLog, 'utf8')).toContain('this is no telemetry server')
+  expect(logged).toContain('backup failed: this host is not a telemetry server: cts-auth has never run on it')
+  expect(readFileSync(paths.backupLog, 'utf8')).toContain('this host is not a telemetry server')
 })
 
-test('an archive for support is made where nothing runs', async () => {
+test('cts-support creates an archive with no daemon running', async () => {
   expect(await runSupportCommand([], paths, undefined)).toBe(EXIT.success)
-  expect(existsSync(said.split('\n')[0]!)).toBe(true)
+  expect(existsSync(logged.split('\n')[0]!)).toBe(true)
 })
 
-test('a log-in that is not well formed is no log-in, and its password is told to nobody', async () => {
+test('a malformed login request fails without revealing the password', async () => {
   await expect(handlePamRequest('{"user":"alice","password":"secret', paths)).rejects.toThrow(
-    /^what it was asked is not JSON$/,
+    /^the request is not valid JSON$/,
   )
   expect(await handlePamRequest(JSON.stringify({ user: 'alice', password: 'a\0b' }), paths)).toEqual({
     ok: false,

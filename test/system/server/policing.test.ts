@@ -15,28 +15,28 @@ import { asUser, needsUsers, runAs, type User } from '../../support/user.ts'
 const MEBIBYTE = 2 ** 20
 
 let address: string
-let policing: NftPolicer
+let policer: NftPolicer
 let logged: string[]
-let late: RedisProcess[]
+let slowPrograms: RedisProcess[]
 const log = createLog('policing', 'info', (line) => logged.push(line))
 beforeEach(() => {
   logged = []
-  late = []
+  slowPrograms = []
   ;[address] = freshAddresses()
-  policing = new NftPolicer(
+  policer = new NftPolicer(
     resolvePaths('/'),
     address,
     () => [address],
-    () => late,
+    () => slowPrograms,
     log,
   )
 })
-afterEach(() => policing.stop())
+afterEach(() => policer.stop())
 
 const tables = () => execFileSync('nft', ['list', 'tables'], { encoding: 'utf8' })
 const neighbour = (last: number) => address.replace(/\d+$/, String(last))
 
-/** Sends this much to a port of the server. @returns how long the other side took to get it, in ms */
+/** Sends data to a port of the server. @returns the transfer time in milliseconds */
 async function send(from: string, mebibytes: number, port = REDIS_PORT): Promise<number> {
   const server = createServer((socket) => socket.resume().on('end', () => socket.end()))
   server.listen(port, address)
@@ -49,64 +49,64 @@ async function send(from: string, mebibytes: number, port = REDIS_PORT): Promise
   return performance.now() - begun
 }
 
-test('who sends the store too much is slowed down and named, and a server is not', async () => {
-  await policing.poll()
-  expect(policing.policed).toEqual({ held: [] })
+test('throttles and logs an address that sends too much to the store, but exempts servers', async () => {
+  await policer.poll()
+  expect(policer.policed).toEqual({ held: [] })
   await send(address, 40)
-  await policing.poll()
-  expect(policing.policed).toEqual({ held: [] })
-  // 2 MiB at once, and as much each second.
+  await policer.poll()
+  expect(policer.policed).toEqual({ held: [] })
+  // The limit is a 2 MiB burst, then 2 MiB per second.
   expect(await send(neighbour(99), 6)).toBeGreaterThan(1000)
-  await policing.poll()
-  await until('it is seen', async () => {
-    await policing.poll()
-    return policing.policed.held.join() === neighbour(99)
+  await policer.poll()
+  await until('the address is listed as throttled', async () => {
+    await policer.poll()
+    return policer.policed.held.join() === neighbour(99)
   })
-  expect(logged.join('')).toContain(`${neighbour(99)} sends Redis or a Sentinel more than 2 MiB`)
+  expect(logged.join('')).toContain(`throttling ${neighbour(99)}: traffic to Redis or Sentinel exceeds 2 MiB`)
 })
 
-describe('a user of a server, who has its address,', () => {
-  const somebody: User = { uid: 61_234 }
-  /** What this user sees of a connection to a port of the server, on which so much is sent. */
-  const sees = async (port: number, bytes: number, patienceMs = 3000) => {
+describe("a local user, who shares the server's address,", () => {
+  const localUser: User = { uid: 61_234 }
+  /** Sends data to a port as this user. Returns the transfer time, or 'nothing' on a timeout. */
+  const sendAsUser = async (port: number, bytes: number, timeoutMs = 3000) => {
     const server = createServer((socket) => socket.resume().on('end', () => socket.end()))
     server.listen(port, address)
     await once(server, 'listening')
     const code = `const begun = Date.now(), end = (said) => { console.log(said); process.exit() }
       const socket = require('net').connect({ host: '${address}', port: ${port}, localAddress: '${address}' })
       socket.end(Buffer.alloc(${bytes})); socket.resume()
-      socket.setTimeout(${patienceMs}, () => end('nothing')).on('end', () => end(Date.now() - begun))`
-    const { out } = await runAs(somebody, [process.execPath, '-e', code], {})
+      socket.setTimeout(${timeoutMs}, () => end('nothing')).on('end', () => end(Date.now() - begun))`
+    const { out } = await runAs(localUser, [process.execPath, '-e', code], {})
     server.close()
     return out.trim()
   }
 
-  test('is slowed down like a host, and named', async () => {
-    needsUsers(somebody, process.execPath)
-    await policing.poll()
-    expect(Number(await sees(REDIS_PORT, MEBIBYTE / 4, 60_000))).toBeGreaterThan(1000)
-    await until('it is seen', async () => {
-      await policing.poll()
-      return policing.policed.held.join() === address
+  test('is throttled and logged like a remote host', async () => {
+    needsUsers(localUser, process.execPath)
+    await policer.poll()
+    expect(Number(await sendAsUser(REDIS_PORT, MEBIBYTE / 4, 60_000))).toBeGreaterThan(1000)
+    await until('the address is listed as throttled', async () => {
+      await policer.poll()
+      return policer.policed.held.join() === address
     })
     expect(logged.join('')).toContain(
-      'uid 61234, a user of this server, sends Redis or a Sentinel more than 64 KiB a second',
+      'throttling local user uid 61234: traffic to Redis or Sentinel exceeds 64 KiB per second',
     )
   })
 
-  test('has nothing to say where the servers speak with each other', async () => {
-    needsUsers(somebody, process.execPath)
-    await policing.poll()
-    expect(await sees(PEER_PORT, 1)).toBe('nothing')
-    expect(Number(await sees(9003, 1))).toBeLessThan(3000)
+  test('cannot reach the peer port', async () => {
+    needsUsers(localUser, process.execPath)
+    await policer.poll()
+    expect(await sendAsUser(PEER_PORT, 1)).toBe('nothing')
+    expect(Number(await sendAsUser(9003, 1))).toBeLessThan(3000)
   })
 
-  test('answers nobody in the place of the store, whose port it may take while that restarts', async () => {
-    needsUsers(somebody, process.execPath)
-    await policing.poll()
+  test('cannot impersonate Redis by binding its port during a restart', async () => {
+    needsUsers(localUser, process.execPath)
+    await policer.poll()
     const code = `require('net').createServer((socket) => socket.end('I am Redis'))
       .listen(${REDIS_PORT}, '${address}', () => console.log('taken'))`
-    const [command = '', ...argv] = asUser(somebody, [process.execPath, '-e', code])
+    const [command = '', ...argv] = asUser(localUser, [process.execPath, '-e', code])
     const taken = spawn(command, argv)
     await once(taken.stdout, 'data')
     const socket = connect({ host: address, port: REDIS_PORT, localAddress: neighbour(99), timeout: 2000 })
@@ -118,40 +118,40 @@ describe('a user of a server, who has its address,', () => {
   })
 })
 
-test('where questions are asked a stranger is slowed down sooner, as what is short costs most there', async () => {
-  await policing.poll()
+test('the HTTP ports have a lower limit, because short requests cost most there', async () => {
+  await policer.poll()
   expect(await send(neighbour(99), 1 / 4, PEER_PORT)).toBeGreaterThan(1000)
 })
 
-test('who sends much is slowed down while Redis answers late, also if it never was too much', async () => {
-  await policing.poll()
+test('a heavy sender below the normal limit is throttled while Redis responds slowly', async () => {
+  await policer.poll()
   await send(neighbour(99), 1)
-  late = ['redis']
+  slowPrograms = ['redis']
   await until('it may send 64 KiB a second', async () => {
-    await policing.poll()
+    await policer.poll()
     return (await send(neighbour(99), 1 / 4)) > 1000
   })
 })
 
-test('the rules are there as long as who has written them', async () => {
-  await policing.poll()
+test('the rules disappear with the nft process', async () => {
+  await policer.poll()
   expect(tables()).toContain(`table ip netq_${address}`)
-  policing.stop()
+  policer.stop()
   await until('they are gone', () => !tables().includes(`netq_${address}`))
 })
 
-test('where the kernel does not do it, that is said once, and asked again later', async () => {
-  policing = new NftPolicer(
+test('logs once if nftables is unavailable, and retries later', async () => {
+  policer = new NftPolicer(
     resolvePaths('/'),
     address,
     () => [address],
-    () => late,
+    () => slowPrograms,
     log,
     '/nowhere/nft',
   )
-  expect(await policing.poll()).toBeGreaterThan(60_000)
-  await policing.poll()
-  expect(policing.policed.off).toMatch(/ENOENT|nowhere/)
+  expect(await policer.poll()).toBeGreaterThan(60_000)
+  await policer.poll()
+  expect(policer.policed.off).toMatch(/ENOENT|nowhere/)
   expect(logged).toHaveLength(1)
-  expect(logged[0]).toContain('what an address may send to Redis and the Sentinel here is not limited')
+  expect(logged[0]).toContain('per-address rate limiting for Redis and Sentinel is disabled')
 })

@@ -28,7 +28,7 @@ import { until } from '../../../support/until.ts'
 
 const DAY_MS = 86_400_000
 
-describe('what is kept', () => {
+describe('retention', () => {
   const file = (ageMs: number) => {
     const time = Date.now() - ageMs
     return {
@@ -40,7 +40,7 @@ describe('what is kept', () => {
     }
   }
 
-  test('is so many, and none that is too old but the newest', () => {
+  test('expires backups by count and age, but never the newest', () => {
     const files = [3, 4, 5, 9].map((days) => file(days * DAY_MS))
     const gone = (keep: number, days: number) =>
       selectExpiredBackups(files, { keep, maxAgeMs: days * DAY_MS }, Date.now() + 1).map(({ path }) => path)
@@ -50,23 +50,24 @@ describe('what is kept', () => {
     expect(gone(9, 1)).toEqual(files.slice(1).map(({ path }) => path))
   })
 
-  test('makes room, the oldest first, and is not touched where that would not help', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'k-'))
-    const files = [1, 2, 3].map((days) => ({ ...file(days * DAY_MS), path: join(folder, String(days)) }))
+  test('frees space oldest first, and deletes nothing if that would not be enough', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'k-'))
+    const files = [1, 2, 3].map((days) => ({ ...file(days * DAY_MS), path: join(directory, String(days)) }))
     for (const { path } of files) writeFileSync(path, 'x')
-    const need = (bytes: number) => freeBackupSpace([{ directory: folder, bytes }], files, async () => 1000)
+    const need = (bytes: number) =>
+      freeBackupSpace([{ directory: directory, bytes }], files, async () => 1000)
     expect(await need(1000)).toEqual([])
     expect(await need(1050)).toEqual([files[2]])
     writeFileSync(files[2]!.path, 'x')
     await expect(need(1201)).rejects.toThrow(
-      /^there is no room for a backup: it takes up to 1.2 kB on the disk of .*, which has 1.0 kB to spare\. Nothing was changed; make room there$/,
+      /^not enough disk space for a backup: it needs up to 1.2 kB on the disk of .*, which has 1.0 kB available\. Nothing was changed\. Free space on that disk$/,
     )
-    expect(readdirSync(folder).sort()).toEqual(['1', '2', '3'])
-    rmSync(folder, { recursive: true })
+    expect(readdirSync(directory).sort()).toEqual(['1', '2', '3'])
+    rmSync(directory, { recursive: true })
   })
 })
 
-describe('on a single server', () => {
+describe('on a standalone server', () => {
   let cluster: TestCluster
   let agents: RecordingAgents
   let others: RecordingAgents | undefined
@@ -92,14 +93,14 @@ describe('on a single server', () => {
     mkdirSync(join(server.paths.netqConfig, '..'), { recursive: true })
     writeFileSync(server.paths.netqConfig, text)
   }
-  /** Agents of one test, which are acknowledged something. */
+  /** Starts agents for one test and waits for their first acknowledgments. */
   const load = async (name: string) => {
     others = new RecordingAgents()
     others.start(cluster.folder, cluster.addresses, 2, name)
     await until('changes are acknowledged', () => others!.acknowledged() > 100)
     return others
   }
-  test('the newest is in one folder, the earlier ones in another; nobody else can read them', async () => {
+  test('keeps the newest and the older backups in separate directories, unreadable by other users', async () => {
     expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
     const [first] = names()
     expect(first).toMatch(/^appendonly\.aof_master_\d{4}-\d\d-\d\d_\d{6}\.gz$/)
@@ -111,21 +112,19 @@ describe('on a single server', () => {
     expect(statSync(join(backup, second!)).mode & 0o007).toBe(0)
     expect(readdirSync(backupTempDir)).toEqual([])
     const lines = readFileSync(backupLog, 'utf8').trim().split('\n')
-    expect(lines).toEqual([first, second].map((name) => expect.stringContaining(`INFO: made ${name}: `)))
+    expect(lines).toEqual([first, second].map((name) => expect.stringContaining(`INFO: created ${name}: `)))
     const { out } = await cluster.netq('ts01', 'config', 'ts', 'show', 'backups')
     expect(out).toMatch(/^File +Made +On The +Size +Why\n-/)
     expect(out.match(/appendonly\.aof_master_\S+ +\d+s ago +master +[\d.]+ k?B +backup$/gm)).toHaveLength(2)
   })
 
-  test('the settings are held to: how often, where, how many', async () => {
+  test('honors the interval, role and count settings', async () => {
     const before = names()
     expect(await runOn(server, 'cts-backup', '--due')).toMatchObject({ status: 0, err: '' })
     expect(names()).toEqual(before)
     config('netq-backup: {interval: 4m}\n')
     const refused = await runOn(server, 'cts-backup')
-    expect(refused.err).toMatch(
-      /ERROR: no backup was made: .*line 1: `interval` must be a time of 5m or more/,
-    )
+    expect(refused.err).toMatch(/ERROR: backup failed: .*line 1: `interval` must be a time of 5m or more/)
     expect(refused.status).toBe(1)
     expect(await runOn(server, 'cts-backup', 'now')).toMatchObject({
       status: 3,
@@ -137,10 +136,10 @@ describe('on a single server', () => {
     config('')
   })
 
-  test('one is made when an operator asks for it, due or not, and why there is none is said', async () => {
+  test('creates a backup on request even if none is due, and reports a failure', async () => {
     const { backup, backupLog } = server.paths
     const before = names()
-    // The services' user may put a link where root writes that one is asked for.
+    // The service user can plant a symlink where root writes the request file.
     const roots = join(server.paths.root, 'of-root')
     writeFileSync(roots, 'kept')
     symlinkSync(roots, join(server.paths.backupTempDir, 'asked-for'))
@@ -159,7 +158,7 @@ describe('on a single server', () => {
     config('')
   })
 
-  test('one of the same second as others takes the place of none of them', async () => {
+  test('does not overwrite a backup from the same second', async () => {
     const [first] = listBackups(server.paths)
     const taken = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].map((s) => formatBackupName('master', Date.now() + s * 1000))
     for (const name of taken) copyFileSync(first!.path, join(server.paths.backup, name))
@@ -171,7 +170,7 @@ describe('on a single server', () => {
       if (name === newest || taken.includes(name)) rmSync(path)
   })
 
-  test('one that finds no room for the earlier ones is made, and leaves them where they are', async () => {
+  test('succeeds when the disk for older backups is full, and leaves them in place', async () => {
     expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
     const [newest] = names()
     const { backup, olderBackups } = server.paths
@@ -179,13 +178,13 @@ describe('on a single server', () => {
     expect(() => writeFileSync(join(olderBackups, 'full'), Buffer.alloc(1 << 16))).toThrow(/ENOSPC/)
     const made = await runOn(server, 'cts-backup')
     expect(made).toMatchObject({ status: 0 })
-    expect(made.err).toContain(`WARNING: ${join(backup, newest!)} stays there: ENOSPC`)
+    expect(made.err).toContain(`WARNING: cannot move ${join(backup, newest!)}; leaving it in place: ENOSPC`)
     expect(readdirSync(olderBackups)).toEqual(['full'])
     expect(readdirSync(backup).sort()).toEqual(names().sort())
     expect(names()).toContain(newest)
   })
 
-  test('of two at once one waits for nothing, and a killed one leaves nothing half', async () => {
+  test('a concurrent run fails at once, and a killed run leaves no partial files', async () => {
     const both = await Promise.all([runOn(server, 'cts-backup'), runOn(server, 'cts-backup')])
     const statuses = both.map(({ status }) => status)
     if (statuses.includes(1)) {
@@ -195,7 +194,8 @@ describe('on a single server', () => {
     }
     expect(statuses).toContain(0)
     const before = names()
-    // It is killed while its Redis runs: one that listens elsewhere, so that it is waited for until then.
+    // Kill it while its temporary Redis runs. That Redis listens on another socket, so cts-backup keeps
+    // waiting.
     const held = join(cluster.folder, 'held')
     mkdirSync(held)
     writeFileSync(
@@ -210,7 +210,7 @@ describe('on a single server', () => {
     const child = spawnOn(server, 'cts-backup', held)
     const gone = new Promise((resolve) => child.once('exit', resolve))
     const { backupTempDir, backup } = server.paths
-    await until('its scratch Redis runs', () =>
+    await until('the temporary Redis runs', () =>
       readdirSync(backupTempDir).some((name) => existsSync(join(backupTempDir, name, 's.elsewhere'))),
     )
     child.kill('SIGKILL')
@@ -222,75 +222,67 @@ describe('on a single server', () => {
     expect(readdirSync(backupTempDir)).toEqual([])
   })
 
-  test('what is no whole backup of this version is refused before anything is touched', async () => {
+  test('rejects an incomplete, foreign or newer backup before changing anything', async () => {
     const [good] = listBackups(server.paths)
     const bytes = readFileSync(good!.path)
-    const folder = join(cluster.folder, 'others')
-    mkdirSync(folder)
+    const directory = join(cluster.folder, 'others')
+    mkdirSync(directory)
     const plain = gunzipSync(bytes)
     const [set, get] = ['*3\r\n$3\r\nSET\r\n$3\r\nfoo\r\n$3\r\nbar\r\n', '*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n']
     const key = buildStoreKeys(readSecrets(server.paths)!.prefix).cluster
     const other = `*4\r\n$4\r\nHSET\r\n$${key.length}\r\n${key}\r\n$6\r\nformat\r\n$2\r\n99\r\n`
     const cases: [name: string, content: Buffer | string, sentence: RegExp][] = [
-      [
-        'cut.gz',
-        bytes.subarray(0, bytes.length - 50),
-        /is cut off: it ends in the middle\. Nothing was changed\.\n/,
-      ],
-      ['text.gz', 'not a backup', /is not a backup: it is no gzip file\. Nothing was changed\.\n/],
-      [
-        'letter.gz',
-        gzipSync('Dear operator'),
-        /what is packed in it are not the data of a Redis\. Nothing was/,
-      ],
+      ['cut.gz', bytes.subarray(0, bytes.length - 50), /is truncated\. Nothing was changed\.\n/],
+      ['text.gz', 'not a backup', /is not a backup: it is not a gzip file\. Nothing was changed\.\n/],
+      ['letter.gz', gzipSync('Dear operator'), /it does not contain Redis data\. Nothing was/],
       [
         'short.gz',
         gzipSync(plain.subarray(0, plain.length - 9)),
-        /cannot be loaded: it ends in the middle\. Nothing/,
+        /cannot be loaded: it is truncated\. Nothing/,
       ],
       [
         'app.gz',
         gzipSync(get + set),
-        /is not a backup of netq: it holds the key "foo"\. Nothing was changed/,
+        /is not a netq backup: it contains the key "foo"\. Nothing was changed/,
       ],
       [
         'new.gz',
         gzipSync(Buffer.concat([plain, Buffer.from(other)])),
-        /format 99, and this version reads 1\)\. Nothing/,
+        /format 99; this version reads format 1\)\. Nothing/,
       ],
-      ['away.gz', '', /is not there\. Nothing was changed/],
+      ['away.gz', '', /does not exist\. Nothing was changed/],
     ]
     const held = await agents.readAppliedSeqs(server)
-    for (const [name, content, sentence] of cases) {
-      if (content !== '') writeFileSync(join(folder, name), content)
-      const { out, status } = await restore(join(folder, name), 'yes')
-      expect(out, name).toMatch(sentence)
+    for (const [name, content, message] of cases) {
+      if (content !== '') writeFileSync(join(directory, name), content)
+      const { out, status } = await restore(join(directory, name), 'yes')
+      expect(out, name).toMatch(message)
       expect(status, name).toBe(1)
     }
     const { out } = await restore('nothing.gz')
     expect(out).toMatch(/^nothing\.gz is no backup of this server.*Nothing was changed.*show backups\.?\n/)
-    for (const [host, mark] of await agents.readAppliedSeqs(server))
-      expect(mark).toBeGreaterThanOrEqual(held.get(host)!)
+    for (const [host, seq] of await agents.readAppliedSeqs(server))
+      expect(seq).toBeGreaterThanOrEqual(held.get(host)!)
     expect(readdirSync(server.paths.backupTempDir)).toEqual([])
   })
 
-  test('a restore brings the state back, also into a server with other secrets', async () => {
-    const mine = await load('kept')
-    const whole = await mine.readAppliedSeqs(server)
+  test('a restore brings the state back, even on a server with different secrets', async () => {
+    const testAgents = await load('kept')
+    const whole = await testAgents.readAppliedSeqs(server)
     expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
     const [{ path, name }] = listBackups(server.paths) as [ReturnType<typeof listBackups>[0]]
-    const asOf = await mine.readAppliedSeqs(server)
-    const before = mine.acknowledged()
-    await until('more changes', () => mine.acknowledged() > before + 100)
+    const asOf = await testAgents.readAppliedSeqs(server)
+    const before = testAgents.acknowledged()
+    await until('more changes', () => testAgents.acknowledged() > before + 100)
     const { out, status } = await restore(name, 'yes')
     expect(out).toMatch(new RegExp(`${name} is restored: ${server.address} has it\\.\n$`))
     expect(status).toBe(0)
-    mine.pause()
-    await mine.waitForAcks()
-    expect(await mine.findViolations(server, whole)).toEqual([])
+    testAgents.pause()
+    await testAgents.waitForAcks()
+    expect(await testAgents.findViolations(server, whole)).toEqual([])
 
-    // The append only file says so too: what several writes at once left in it, the marks among it, is loaded
-    // as it was.
+    // The restore also survives a restart: multi-write transactions in the AOF, including heartbeats, are
+    // replayed.
     const marker = async () => {
       const { prefix } = readSecrets(server.paths)!
       return Number(await callAsAdmin(server, 'redis', 'HGET', buildStoreKeys(prefix).cluster, 'marker-n'))
@@ -298,8 +290,8 @@ describe('on a single server', () => {
     const marked = await marker()
     await server.services.kill('redis')
     await until('Redis is back', async () => (await marker()) >= marked)
-    // What it had not written yet, the agents send again.
-    await expect.poll(() => mine.findViolations(server, whole)).toEqual([])
+    // The agents resend what Redis had not written yet.
+    await expect.poll(() => testAgents.findViolations(server, whole)).toEqual([])
 
     const other = new TestCluster()
     other.servers.splice(1)
@@ -307,11 +299,11 @@ describe('on a single server', () => {
     try {
       await other.start()
       await until('it is a server', async () => (await other.allOk(empty)) === true)
-      const answer = await other.netq('ts01', 'config', 'ts', 'restore', path, 'yes')
-      expect(answer.out).toMatch(/is restored: \S+ has it\.\n$/)
-      for (const [host, mark] of await mine.readAppliedSeqs(empty)) {
-        expect(mark).toBeGreaterThanOrEqual(whole.get(host)!)
-        expect(mark).toBeLessThanOrEqual(asOf.get(host)!)
+      const result = await other.netq('ts01', 'config', 'ts', 'restore', path, 'yes')
+      expect(result.out).toMatch(/is restored: \S+ has it\.\n$/)
+      for (const [host, seq] of await testAgents.readAppliedSeqs(empty)) {
+        expect(seq).toBeGreaterThanOrEqual(whole.get(host)!)
+        expect(seq).toBeLessThanOrEqual(asOf.get(host)!)
       }
       const keys = (await callAsAdmin(empty, 'redis', 'KEYS', '*')) as string[]
       const { prefix } = readSecrets(empty.paths)!
@@ -321,13 +313,13 @@ describe('on a single server', () => {
     }
   })
 
-  test("the page's way: stop, put the file into the data directory, start", async () => {
-    const mine = await load('page')
-    const whole = await mine.readAppliedSeqs(server)
+  test("supports NetQ's manual restore: stop, copy the file into the data directory, start", async () => {
+    const testAgents = await load('page')
+    const whole = await testAgents.readAppliedSeqs(server)
     expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
     const [made] = listBackups(server.paths)
-    const before = mine.acknowledged()
-    await until('more changes', () => mine.acknowledged() > before + 100)
+    const before = testAgents.acknowledged()
+    await until('more changes', () => testAgents.acknowledged() > before + 100)
     await server.stop()
     const { redisData } = server.paths
     rmSync(join(redisData, 'appendonlydir'), { recursive: true })
@@ -336,9 +328,9 @@ describe('on a single server', () => {
       execFileSync('gunzip', ['-c', made!.path], { maxBuffer: 1 << 28 }),
     )
     await server.start()
-    await until('changes are taken again', () => mine.acknowledged() > before + 400)
-    mine.pause()
-    await mine.waitForAcks()
-    expect(await mine.findViolations(server, whole)).toEqual([])
+    await until('changes are accepted again', () => testAgents.acknowledged() > before + 400)
+    testAgents.pause()
+    await testAgents.waitForAcks()
+    expect(await testAgents.findViolations(server, whole)).toEqual([])
   })
 })

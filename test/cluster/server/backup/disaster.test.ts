@@ -17,7 +17,7 @@ async function startCluster() {
   return cluster
 }
 
-/** The interfaces of all hosts, now or at a time. */
+/** Returns the interfaces of all hosts, now or at a given time. */
 async function showInterfaces(cluster, name, at = undefined) {
   const around = at === undefined ? [] : ['around', new Date(at).toISOString()]
   const { out } = await cluster.netq(name, 'show', 'interfaces', ...around, 'json')

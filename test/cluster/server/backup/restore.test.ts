@@ -20,7 +20,7 @@ beforeEach(async () => {
   agents = new RecordingAgents()
   await cluster.form()
   agents.start(cluster.folder, cluster.addresses)
-  await more(60)
+  await waitForMoreChanges(60)
 })
 afterEach(async () => {
   await agents.stop()
@@ -30,26 +30,28 @@ afterEach(async () => {
 const three = ['ts01', 'ts02', 'ts03'] as const
 const at = (address: string) => cluster.servers.find((server) => server.address === address)!
 
-/** Waits until so many more changes are acknowledged. */
-function more(changes: number): Promise<void> {
+/** Waits until this many more changes are acknowledged. */
+function waitForMoreChanges(changes: number): Promise<void> {
   const before = agents.acknowledged()
   return until('changes are acknowledged', () => agents.acknowledged() >= before + changes)
 }
 
-/** Makes a backup on a server, and lets the agents go on for a while. @returns its name */
+/** Creates a backup on a server, then lets the agents write more. @returns the backup's name */
 async function backupOn(server: LabServer): Promise<string> {
-  await until('its copy has the agents', async () => {
-    return [...(await agents.readAppliedSeqs(server)).values()].every((mark) => mark > 0)
+  await until('its store has all agents', async () => {
+    return [...(await agents.readAppliedSeqs(server)).values()].every((seq) => seq > 0)
   })
   const { err, status } = await runOn(server, 'cts-backup')
-  expect(err).toMatch(/INFO: made appendonly\.aof_(master|replica)_.*, 3 agents, .*; loaded and compared\n$/)
+  expect(err).toMatch(
+    /INFO: created appendonly\.aof_(master|replica)_.*, 3 agents, .*; verified by loading it and comparing it with the store\n$/,
+  )
   expect(status).toBe(0)
   const [made] = listBackups(server.paths)
-  await more(80)
+  await waitForMoreChanges(80)
   return made!.name
 }
 
-/** What was restored last, as a server shows it; undefined if nothing ever was. */
+/** Returns the name of the last restored backup according to a server, if any. */
 async function restoredOn(name: string): Promise<string | undefined> {
   const { out } = await cluster.netq(name, 'config', 'ts', 'show', 'backups', 'json')
   return (JSON.parse(out) as { restored: { name: string } | null }).restored?.name
@@ -58,7 +60,7 @@ async function restoredOn(name: string): Promise<string | undefined> {
 const restore = (on: string, ...words: string[]) => cluster.netq(on, 'config', 'ts', 'restore', ...words)
 
 describe('a restore under load', () => {
-  test('brings back what the backup holds, agents send what they still have, and nothing is doubled', async () => {
+  test('restores the backup, after which agents resend their spools without duplicates', async () => {
     const [ts01, ts02, ts03] = cluster.servers as [LabServer, LabServer, LabServer]
     const whole = await agents.readAppliedSeqs(ts02)
     const name = await backupOn(ts02)
@@ -69,12 +71,12 @@ describe('a restore under load', () => {
     const { out, status } = await restore('ts02', name, 'yes')
     expect(out).toMatch(new RegExp(`${name} is restored: ${cluster.addresses.join(', ')} have it\\.\n$`))
     expect(status).toBe(0)
-    await more(100)
+    await waitForMoreChanges(100)
     agents.pause()
     await agents.waitForAcks()
     for (const server of [ts01, ts02, ts03]) {
       await until(
-        'all of it has arrived',
+        'all batches are applied',
         async () => (await agents.findViolations(server, whole)).length === 0,
       )
       expect(await restoredOn(server.name)).toBe(name)
@@ -82,12 +84,11 @@ describe('a restore under load', () => {
         server === ts01 ? 'master' : 'replica',
       ])
     }
-    // What was put aside is a backup: the way back.
+    // The safety copy is a regular backup, so it can undo the restore.
     const [before] = listSafetyCopies(ts02.paths)
     expect(await restore('ts02', before!.path, 'yes')).toMatchObject({ status: 0 })
-    // What agents had acknowledged before they send again, or say that it is lost, when they see that it is
-    // gone.
-    await until('all of it has arrived again', async () => {
+    // Agents resend the acknowledged batches that the restore removed, or report them as lost.
+    await until('all batches are applied again', async () => {
       expect(await agents.findViolations(ts01, await agents.readAppliedSeqs(ts01))).toEqual([])
       return true
     })
@@ -96,16 +97,16 @@ describe('a restore under load', () => {
     replaceFile(ts03.paths.netqConfig, 'netq-backup: {on: master}\n')
     expect(await runOn(ts03, 'cts-backup')).toMatchObject({
       status: 1,
-      err: expect.stringContaining('no backup was made: this server is a replica'),
+      err: expect.stringContaining('backup skipped: this server is a replica'),
     })
   })
 })
 
 describe('a restore whose safety copy fails verification', () => {
-  test('is refused, and the current data stay', async () => {
+  test('is rejected, and the current data is kept', async () => {
     const [, ts02, ts03] = cluster.servers
     const name = await backupOn(ts02)
-    // Redis has the right data in memory and a wrong record of them on its disk.
+    // Redis has the right data in memory but a corrupt file on disk.
     const directory = join(ts03.paths.redisData, 'appendonlydir')
     const base = join(
       directory,
@@ -120,15 +121,18 @@ describe('a restore whose safety copy fails verification', () => {
     expect(status).toBe(1)
     expect(await restoredOn('ts01')).toBeUndefined()
     expect(listSafetyCopies(ts03.paths)).toEqual([])
-    await more(30)
+    await waitForMoreChanges(30)
     agents.pause()
     await agents.waitForAcks()
     expect(await agents.findViolations(cluster.getServer('ts01'), held)).toEqual([])
   })
 })
 
-describe('a restore that is interrupted', () => {
-  /** Who is struck when who logs what: t where it was typed, m the master, r the other replica. */
+describe('an interrupted restore', () => {
+  /**
+   * Victim, service, the server whose log is watched, and the trigger. Servers: t runs the command, m is the
+   * master, r is the other replica.
+   */
   const steps = [
     ['m', 'cts-auth', 'm', /fence: /],
     ['r', 'cts-auth', 'r', /put-aside: /],
@@ -138,8 +142,8 @@ describe('a restore that is interrupted', () => {
     ['m', 'redis', 'm', /restore: /],
   ] as const
 
-  // Six failovers in a row, each with a restore: four and a half minutes on a busy machine.
-  test('ends in the new state, or in the old one with a sentence, and the agents go on', {
+  // Six failovers with a restore each take four and a half minutes on a busy machine.
+  test('ends in the new state, or in the old one with a message, and the agents continue', {
     timeout: 600_000,
   }, async () => {
     let { master } = await cluster.waitForAgreement(three)
@@ -149,20 +153,20 @@ describe('a restore that is interrupted', () => {
       const before = await restoredOn(typed!.name)
       const name = await backupOn(typed!)
       const kill = await prepareKill(by[who], service)
-      let struck = false
-      const forget = whenLogged(by[on], pattern, () => {
+      let wasKilled = false
+      const stopWatching = whenLogged(by[on], pattern, () => {
         kill()
-        struck = true
+        wasKilled = true
       })
-      const answer = restore(typed!.name, name, 'yes')
+      const result = restore(typed!.name, name, 'yes')
       await until(`${pattern} is logged on ${by[on].name}`, () => {
-        if (!struck) throw new Error(readFileSync(by[on].paths.logs['cts-auth'], 'utf8').slice(-1000))
-        return struck
-      }).finally(forget)
+        if (!wasKilled) throw new Error(readFileSync(by[on].paths.logs['cts-auth'], 'utf8').slice(-1000))
+        return wasKilled
+      }).finally(stopWatching)
       if (service === 'cts-auth') await startAgain(by[who])
-      const { out } = await answer
+      const { out } = await result
       ;({ master } = await cluster.waitForAgreement(three))
-      await more(30)
+      await waitForMoreChanges(30)
       const after = await restoredOn(typed!.name)
       if (after !== name) {
         expect(after, `${who} ${pattern}`).toBe(before)
@@ -175,31 +179,31 @@ describe('a restore that is interrupted', () => {
     await agents.waitForAcks()
     for (const server of cluster.servers)
       await until(
-        'all of it has arrived',
+        'all batches are applied',
         async () => (await agents.findViolations(server, new Map())).length === 0,
       )
   })
 
-  test('while the backup is read leaves the old state, and what was staged is dropped', async () => {
+  test('keeps the old state and drops the staged data if cts-auth dies during staging', async () => {
     const [ts01, ts02] = cluster.servers as [LabServer, LabServer]
     const { prefix } = readSecrets(ts01.paths)!
-    // So much of it that the moment lasts: a small one was read before a busy machine let this test strike.
+    // Make staging slow enough for the kill to land during it on a busy machine.
     await fill(ts01, buildStoreKeys(prefix).log, 40_000)
     const name = await backupOn(ts02)
     const kill = await prepareKill(ts02, 'cts-auth')
-    let struck = false
-    const forget = await whenReplyMatches(
+    let wasKilled = false
+    const stopWatching = await whenReplyMatches(
       ts01,
       `HGET ${buildStoreKeys(prefix).cluster} staged`,
       /\d-[0-9a-f]{8}/,
       () => {
         kill()
-        struck = true
+        wasKilled = true
       },
     )
     const { out, err, status } = await restore('ts02', name, 'yes')
-    forget()
-    expect([struck, status]).toEqual([true, 2])
+    stopWatching()
+    expect([wasKilled, status]).toEqual([true, 2])
     expect(out).not.toMatch(/is restored/)
     expect(err).toMatch(/broke off|not known/)
     await startAgain(ts02)
@@ -207,35 +211,34 @@ describe('a restore that is interrupted', () => {
     await cluster.waitForAgreement(three)
     expect(await restoredOn('ts02')).toBeUndefined()
     agents.pause()
-    // What agents had acknowledged before they send again, or say that it is lost, when they see that it is
-    // gone.
-    await until('all of it has arrived again', async () => {
+    // Agents resend the acknowledged batches that the restore removed, or report them as lost.
+    await until('all batches are applied again', async () => {
       expect(await agents.findViolations(ts01, await agents.readAppliedSeqs(ts01))).toEqual([])
       return true
     })
   })
 
-  test('by its operator, who gives up while the backup is read, does not happen later', async () => {
+  test('does not happen later if the operator aborts during staging', async () => {
     const [ts01, ts02] = cluster.servers as [LabServer, LabServer]
     const { prefix } = readSecrets(ts01.paths)!
     await fill(ts01, buildStoreKeys(prefix).log, 40_000)
     const name = await backupOn(ts02)
     const typed = cluster.spawnNetq('ts02', 'config', 'ts', 'restore', name, 'yes')
-    const forget = await whenReplyMatches(
+    const stopWatching = await whenReplyMatches(
       ts01,
       `HGET ${buildStoreKeys(prefix).cluster} staged`,
       /\d-[0-9a-f]{8}/,
       () => typed.end(),
     )
     const { out } = await typed.done
-    forget()
+    stopWatching()
     expect(out).not.toMatch(/is brought to|is restored/)
     await expectNothingStaged(ts01)
     expect(await restoredOn('ts01')).toBeUndefined()
   })
 })
 
-/** Writes so many entries of a host that no agent is of into the log of a master. */
+/** Adds entries of a fake host to the master's log. */
 async function fill(server: LabServer, log: string, entries: number): Promise<void> {
   const redis = await openAdminConnection(server)
   try {
@@ -250,7 +253,7 @@ async function fill(server: LabServer, log: string, entries: number): Promise<vo
   }
 }
 
-/** As systemd does, once the killed one is gone. */
+/** Restarts cts-auth after it has exited, as systemd would. */
 async function startAgain(server: LabServer): Promise<void> {
   await until('cts-auth is gone', async () => (await server.services.running('cts-auth')) === undefined)
   await server.services.start('cts-auth')

@@ -17,7 +17,7 @@ const integrations = {
   url: 'https://example.org/in?key=hook-secret-5',
   secret: 'signing-secret-6',
 }
-/** Of the REST API: it is in no file of a server, so nothing can be learned of it beforehand. */
+/** A REST API token. No file on a server holds it, so redaction must recognize it by its form. */
 const token = `netq_${'aB3_-'.repeat(8)}xyz`
 const yml = `# a comment
 notifier-integrations:
@@ -40,7 +40,7 @@ beforeAll(async () => {
   await until('it is a server', () => cluster.allOk(server))
   mkdirSync(dirname(server.paths.netqConfig), { recursive: true })
   writeFileSync(server.paths.netqConfig, yml)
-  // A careless program, whatever it is.
+  // Simulates a program that logs secrets.
   writeFileSync(
     join(server.paths.ctsLogs, 'cts-backup.log'),
     `posting to ${integrations.url} as ${integrations.password}\nGET /api/v1/agents Authorization: Bearer ${token}\n`,
@@ -48,13 +48,13 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.end())
 
-/** The texts of an archive by their paths in it. */
+/** Returns the files of an archive by path. */
 function unpacked(archive: string): Map<string, string> {
-  const folder = join(cluster.folder, `unpacked-${Date.now()}`)
-  mkdirSync(folder)
-  execFileSync('tar', ['-xzf', archive, '-C', folder, '--strip-components=1'])
-  const files = execFileSync('find', [folder, '-type', 'f'], { encoding: 'utf8' }).trim().split('\n')
-  return new Map(files.map((path) => [path.slice(folder.length + 1), readFileSync(path, 'utf8')]))
+  const directory = join(cluster.folder, `unpacked-${Date.now()}`)
+  mkdirSync(directory)
+  execFileSync('tar', ['-xzf', archive, '-C', directory, '--strip-components=1'])
+  const files = execFileSync('find', [directory, '-type', 'f'], { encoding: 'utf8' }).trim().split('\n')
+  return new Map(files.map((path) => [path.slice(directory.length + 1), readFileSync(path, 'utf8')]))
 }
 
 async function made(): Promise<Map<string, string>> {
@@ -74,7 +74,7 @@ function expectNoSecret(files: ReadonlyMap<string, string>): void {
     for (const [path, text] of files) expect(text.includes(secret), `${secret} in ${path}`).toBe(false)
 }
 
-test('the archive has what a support case needs, and no secret', async () => {
+test('the archive has what a support case needs, and no secrets', async () => {
   const files = await made()
   expectNoSecret(files)
   expect(files.get('configuration/etc/netq/netq.yml')).toContain('# a comment')
@@ -88,11 +88,11 @@ test('the archive has what a support case needs, and no secret', async () => {
   expect([...files.keys()].filter((path) => /secrets|identity/.test(path))).toEqual([])
 })
 
-test('words that it does not take are not understood', async () => {
+test('rejects arguments', async () => {
   expect(await runOn(server, 'cts-support', 'now')).toMatchObject({ status: 3, out: '' })
 })
 
-test('it is made with every daemon down, from a configuration that is no YAML, and without the key', async () => {
+test('works with all daemons down and an invalid netq.yml, and still omits secrets', async () => {
   await server.stop()
   writeFileSync(server.paths.netqConfig, `${yml}\n: {`)
   const files = await made()

@@ -11,64 +11,68 @@ import { deriveSecrets } from '../../../../src/config/secrets.ts'
 import { HEALTH_PORT } from '../../../../src/model/protocol/local-api.ts'
 import type { HealthResponse } from '../../../../src/server/health/probes.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
-import { type Parsed, parseExposition } from '../../../support/server/health/exposition-parser.ts'
+import { type ParsedMetric, parseExposition } from '../../../support/server/health/exposition-parser.ts'
 import { until } from '../../../support/until.ts'
 
 const program = join(import.meta.dirname, '../../../../dist/netq.cjs')
-/** Far beyond the second that an answer may take, on a machine that is busy with other tests. */
+/** Far above the one-second response deadline, to allow for a busy machine. */
 const SLOW_MS = 30_000
-let folder: string
+let directory: string
 let cluster: LabCluster
-/** All that any server answered in the test. */
-let said: string[]
+/** Every response received in the test. */
+let responses: string[]
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'h-'))
-  cluster = new LabCluster(folder, freshAddresses(), program)
-  said = []
+  directory = mkdtempSync(join(tmpdir(), 'h-'))
+  cluster = new LabCluster(directory, freshAddresses(), program)
+  responses = []
 })
 afterEach(async () => {
   await cluster.stop()
-  rmSync(folder, { recursive: true, force: true })
+  rmSync(directory, { recursive: true, force: true })
 })
 
-async function ask(server: LabServer, path: string, method = 'GET'): Promise<Response & { body_: string }> {
+async function request(
+  server: LabServer,
+  path: string,
+  method = 'GET',
+): Promise<Response & { body_: string }> {
   const url = `http://${server.address}:${HEALTH_PORT}${path}`
   const response = await fetch(url, { method, signal: AbortSignal.timeout(SLOW_MS) })
   const text = await response.text()
-  said.push(JSON.stringify([...response.headers]), text)
+  responses.push(JSON.stringify([...response.headers]), text)
   return Object.assign(response, { body_: text })
 }
 
 async function health(server: LabServer, path: string): Promise<HealthResponse & { status: number }> {
-  const { status, body_ } = await ask(server, path)
+  const { status, body_ } = await request(server, path)
   return { status, ...(JSON.parse(body_) as HealthResponse) }
 }
 
 async function metrics(server: LabServer): Promise<(name: string, labels?: string) => number | undefined> {
-  const parsed: Map<string, Parsed> = parseExposition((await ask(server, '/metrics')).body_)
+  const parsed: Map<string, ParsedMetric> = parseExposition((await request(server, '/metrics')).body_)
   return (name, labels = '') => parsed.get(`netq_${name}`)?.samples.get(labels)
 }
 
-/** "200 503 ..." of these endpoints. */
+/** Returns the status codes of these endpoints, as in "200 503". */
 async function statuses(server: LabServer, ...paths: string[]): Promise<string> {
-  return (await Promise.all(paths.map(async (path) => (await ask(server, path)).status))).join(' ')
+  return (await Promise.all(paths.map(async (path) => (await request(server, path)).status))).join(' ')
 }
 
-function secretsOf({ paths }: LabServer): string[] {
+function listSecrets({ paths }: LabServer): string[] {
   const { key } = JSON.parse(readFileSync(paths.secrets, 'utf8')) as { key: string }
   const { prefix, ...rest } = deriveSecrets(key)
   return [...Object.values(rest), prefix.split(':')[1]!]
 }
 
-/** Exit status and output of `netq config ts check` on a server. */
+/** Returns the exit status and output of `netq config ts check` on a server. */
 async function check(server: LabServer): Promise<[number | null, string]> {
   const env = { ...process.env, NETQ_ROOT: server.paths.root }
   const { status, out } = await spawnCommand([process.execPath, program, 'config', 'ts', 'check'], env).done
   return [status, out]
 }
 
-/** Does something while the Redis of a server stands still. */
+/** Runs `work` while the server's Redis is frozen. */
 async function whileHung(server: LabServer, work: () => Promise<void>): Promise<void> {
   const { pid } = (await server.services.running('redis'))!
   process.kill(pid, 'SIGSTOP')
@@ -85,7 +89,7 @@ async function formed(): Promise<void> {
   await until('all are ok', () => cluster.allOk(cluster.getServer('ts01')))
 }
 
-test('the endpoints follow the roles through the loss of the master, and tell no secret', async () => {
+test('the endpoints track the roles through a failover, and reveal no secrets', async () => {
   await formed()
   await cluster.netq(undefined, 'config', 'add', 'server', ...cluster.addresses)
   await cluster.netq(undefined, 'config', 'restart', 'agent')
@@ -106,8 +110,8 @@ test('the endpoints follow the roles through the loss of the master, and tell no
       [second, '/replica', 200],
     ] as const) {
       await until(`${method} ${path} is answered`, async () => {
-        const answer = await ask(server, path, method)
-        expect([answer.status, answer.body_]).toEqual([status, ''])
+        const response = await request(server, path, method)
+        expect([response.status, response.body_]).toEqual([status, ''])
         return true
       })
     }
@@ -129,14 +133,14 @@ test('the endpoints follow the roles through the loss of the master, and tell no
     const of = await metrics(first)
     return of('replica_offset_bytes', `replica="${third.address}"`)! > 0
   })
-  await until('the master says that all is in order', async () => {
+  await until('the master reports a healthy cluster', async () => {
     const of = await metrics(first)
     expect(of('server_role', `server="${first.address}",role="master"`)).toBe(1)
     expect([of('quorum_ok'), of('sentinel_replicas'), of('sentinel_others')]).toEqual([1, 2, 2])
     expect(of('memory_max_bytes')).toBeGreaterThan(of('memory_used_bytes')!)
     return true
   })
-  await until('a replica says so, too', async () => {
+  await until('a replica reports a healthy cluster', async () => {
     const inOrder = `in order: ${first.address} is the master and takes writes\n`
     expect(await check(second)).toEqual([0, inOrder])
     return true
@@ -145,47 +149,50 @@ test('the endpoints follow the roles through the loss of the master, and tell no
   await first.kill()
   expect((await check(first))[0]).toBe(2)
   const survivors = [second, third]
-  let heir: LabServer | undefined
+  let newMaster: LabServer | undefined
   await until('another answers 200 to /primary', async () => {
-    const answers = await Promise.all(survivors.map(async (one) => (await ask(one, '/primary')).status))
+    const answers = await Promise.all(
+      survivors.map(async (survivor) => (await request(survivor, '/primary')).status),
+    )
     expect(answers.filter((status) => status === 200).length).toBeLessThanOrEqual(1)
-    heir = survivors[answers.indexOf(200)]
-    return heir !== undefined
+    newMaster = survivors[answers.indexOf(200)]
+    return newMaster !== undefined
   })
-  const other = survivors.find((one) => one !== heir)!
+  const other = survivors.find((survivor) => survivor !== newMaster)!
   await until('the other is its replica', async () => {
     const { status, master } = await health(other, '/replica')
-    return status === 200 && master === heir!.address
+    return status === 200 && master === newMaster!.address
   })
-  // It takes writes up to a second before its Sentinel has finished the failover, and with it the epoch.
-  await until('its epoch is newer', async () => (await health(heir!, '/primary')).epoch! > before.epoch!)
+  // The new master accepts writes up to a second before its Sentinel completes the failover and its epoch
+  // rises.
+  await until('its epoch is newer', async () => (await health(newMaster!, '/primary')).epoch! > before.epoch!)
   for (const server of survivors) {
     await until('the loss is known', async () => {
       const now = await metrics(server)
       expect(now('server_ok', `server="${first.address}"`)).toBe(0)
-      expect(now('server_role', `server="${heir!.address}",role="master"`)).toBe(1)
+      expect(now('server_role', `server="${newMaster!.address}",role="master"`)).toBe(1)
       return true
     })
   }
-  // A server that has missed more than three marks knows of no gap.
+  // A server that missed more than three heartbeats does not know the gap.
   await until('the gap is known', async () => {
     const all = await Promise.all(
-      survivors.map(async (one) => (await metrics(one))('last_write_gap_seconds')),
+      survivors.map(async (survivor) => (await metrics(survivor))('last_write_gap_seconds')),
     )
     const gaps = all.filter((gap) => gap !== undefined)
     return gaps.length > 0 && gaps.every((gap) => gap > 0 && gap < 20)
   })
-  await expect(ask(first, '/primary')).rejects.toThrow()
+  await expect(request(first, '/primary')).rejects.toThrow()
   await until('the loss is a degradation', async () => {
     const [status, line] = await check(other)
-    return status === 1 && line.startsWith(`degraded: ${heir!.address} is the master and takes writes; `)
+    return status === 1 && line.startsWith(`degraded: ${newMaster!.address} is the master and takes writes; `)
   })
   await whileHung(other, async () => {
     const silent = new RegExp(
-      `${heir!.address} +master .* ${other.address} \\(not heard for \\d+s\\) +no writes`,
+      `${newMaster!.address} +master .* ${other.address} \\(unresponsive for \\d+s\\) +no writes`,
     )
     await until('the hung replica does not count for its master', async () => {
-      const { out } = await cluster.netq(heir!.name, 'config', 'ts', 'show', 'server')
+      const { out } = await cluster.netq(newMaster!.name, 'config', 'ts', 'show', 'server')
       if (!silent.test(out)) throw new Error(out)
       return true
     })
@@ -208,45 +215,45 @@ test('the endpoints follow the roles through the loss of the master, and tell no
   await until('the old master is a replica', async () => (await statuses(first, ...paths)) === asReplica)
   expect((await metrics(first))('last_write_gap_seconds')).toBeUndefined()
   await until('the node sees that it is back', () =>
-    onNode(`not the master; its Sentinel names ${heir!.address}`),
+    onNode(`not the master; its Sentinel names ${newMaster!.address}`),
   )
-  const secrets = cluster.servers.flatMap(secretsOf)
-  expect(said.length).toBeGreaterThan(50)
-  expect(secrets.filter((secret) => said.some((text) => text.includes(secret)))).toEqual([])
+  const secrets = cluster.servers.flatMap(listSecrets)
+  expect(responses.length).toBeGreaterThan(50)
+  expect(secrets.filter((secret) => responses.some((text) => text.includes(secret)))).toEqual([])
 })
 
-test('a single server is the master; while its Redis hangs every answer comes in time and says so', async () => {
+test('a standalone server is the master, and its endpoints report a hung Redis promptly', async () => {
   const server = cluster.getServer('ts01')
   await server.start()
-  await until('it takes writes', async () => (await ask(server, '/primary')).status === 200)
+  await until('it takes writes', async () => (await request(server, '/primary')).status === 200)
   expect(await health(server, '/')).toMatchObject({ role: 'master', master: server.address, state: 'ok' })
   await until('the store is read', async () => (await metrics(server))('store_readable') === 1)
-  await until('it is in order', async () => (await check(server))[0] === 0)
+  await until('the server is healthy', async () => (await check(server))[0] === 0)
   await whileHung(server, async () => {
-    // No answer waits for Redis to go on; store-stats.test.ts has how soon it is given up.
+    // No response waits for Redis to resume. store-stats.test.ts tests the timeout.
     const unanswered: unknown[] = []
     await until('it is seen', async () => {
-      const asked = Promise.all([ask(server, '/primary'), ask(server, '/metrics')])
+      const asked = Promise.all([request(server, '/primary'), request(server, '/metrics')])
       asked.catch((error: unknown) => unanswered.push(error))
       return (await asked)[0].status === 503
     })
     expect(unanswered).toEqual([])
     const { status, reason } = await health(server, '/health')
-    expect([status, reason]).toEqual([503, expect.stringMatching(/^redis runs, but /)])
+    expect([status, reason]).toEqual([503, expect.stringMatching(/^redis is running, but /)])
     expect(await statuses(server, '/readiness', '/liveness')).toBe('503 200')
     const of = await metrics(server)
     expect([of('redis_up'), of('store_readable'), of('epoch')]).toEqual([0, 0, undefined])
     expect((await check(server))[0]).toBe(2)
   })
-  await until('it takes writes again', async () => (await ask(server, '/primary')).status === 200)
+  await until('it takes writes again', async () => (await request(server, '/primary')).status === 200)
   await until('the store is read again', async () => (await metrics(server))('store_readable') === 1)
   await server.services.kill('redis')
   await until('a Redis that was restarted is read', async () => {
-    return (await ask(server, '/primary')).status === 200 && (await metrics(server))('log_entries') === 0
+    return (await request(server, '/primary')).status === 200 && (await metrics(server))('log_entries') === 0
   })
 })
 
-test('a port that is taken is a warning, and named before the demo starts', async () => {
+test('a port in use causes a warning, and the demo detects it before starting', async () => {
   const server = cluster.getServer('ts01')
   const other = createServer().listen(HEALTH_PORT, server.address)
   try {
@@ -257,7 +264,7 @@ test('a port that is taken is a warning, and named before the demo starts', asyn
       return (await server.services.running('redis')) !== undefined
     })
     const log = readFileSync(server.paths.logs['cts-auth'], 'utf8')
-    expect(log).toMatch(/WARNING: health is not served over HTTP, and all else is: .*9003/)
+    expect(log).toMatch(/WARNING: cannot open the health and metrics port .*: .*9003/)
   } finally {
     other.close()
   }

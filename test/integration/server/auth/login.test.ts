@@ -11,7 +11,7 @@ import { CallerResolver } from '../../../../src/server/auth/callers.ts'
 import { registerLoginRoutes } from '../../../../src/server/auth/login.ts'
 import { SessionManager } from '../../../../src/server/auth/sessions.ts'
 
-/** The group of the user nobody on Debian. */
+/** The group of Debian's `nobody` user. */
 const NOGROUP = 65_534
 
 let root: string
@@ -34,14 +34,14 @@ async function logIn(body: object): Promise<{ status: number; answer: unknown }>
   return { status, answer: JSON.parse(text) }
 }
 
-describe('a log-in', () => {
+describe('a login', () => {
   it.each([
     ['root', {}, true],
     ['nobody', {}, false],
     ['nobody', { group: NOGROUP }, true],
     ['not-a-user-of-the-system', {}, false],
   ])(
-    'of %s with the right password, %j: administers %s',
+    'of %s with the right password and %j has admin rights: %s',
     async (user, { group }: { group?: number }, administers) => {
       if (group !== undefined) writeFileSync(paths.groups, `netq:x:${group}:\n`)
       expect(await logIn({ user, password: PASSWORD })).toEqual({
@@ -52,7 +52,7 @@ describe('a log-in', () => {
   )
 
   const wrong = { ok: false, why: 'the user or the password is wrong, or the account is locked' }
-  const missing = { ok: false, why: 'the user or the password is missing' }
+  const missing = { ok: false, why: 'the user name or password is missing' }
   it.each([
     [{ user: 'root', password: 'x' }, wrong],
     [{ user: 'root', password: `${PASSWORD}x` }, wrong],
@@ -62,29 +62,29 @@ describe('a log-in', () => {
     [{ user: '', password: PASSWORD }, missing],
     [{ user: 'root' }, missing],
     [{ user: ['root'], password: PASSWORD }, missing],
-  ])('%j is refused', async (body, answer) => {
+  ])('%j is rejected', async (body, answer) => {
     expect(await logIn(body)).toEqual({ status: 200, answer })
   })
 
-  it('of an account that may not be used now is refused though the password is right', async () => {
+  it('to a disabled account is rejected despite the right password', async () => {
     writePamConfig(paths, 'auth required pam_permit.so', 'account required pam_deny.so')
     const { answer } = await logIn({ user: 'root', password: 'any' })
     expect(answer).toMatchObject({ ok: false })
   })
 
-  it('cannot be checked where PAM is not set up for it, and no password is in the answer', async () => {
+  it('fails without a PAM configuration, and does not reveal the password', async () => {
     rmSync(join(paths.pam, 'netq'))
     const { status, answer } = await logIn({ user: 'root', password: PASSWORD })
     expect(status).toBe(500)
-    expect(JSON.stringify(answer)).toContain('could not be checked: the log of cts-auth says why')
+    expect(JSON.stringify(answer)).toContain('cannot verify the account: see the cts-auth log')
     expect(JSON.stringify(answer)).not.toContain('geheim')
   })
 
-  it('is not one of many at once', async () => {
+  it('is rejected above the concurrency limit', async () => {
     const all = await Promise.all(
       Array.from({ length: 6 }, () => logIn({ user: 'root', password: PASSWORD })),
     )
-    const busy = all.filter(({ answer }) => JSON.stringify(answer).includes('too many log in at once'))
+    const busy = all.filter(({ answer }) => JSON.stringify(answer).includes('too many concurrent logins'))
     expect(busy).toHaveLength(2)
     expect(await logIn({ user: 'root', password: PASSWORD })).toMatchObject({ answer: { ok: true } })
   })
@@ -94,7 +94,7 @@ describe('a session', () => {
   const sessions = new SessionManager(() => 'the key')
   const hour = 3_600_000
 
-  it('is known to every server of the cluster for twelve hours, and to no other', () => {
+  it('is valid on every server of its cluster for twelve hours, and nowhere else', () => {
     const session = sessions.create('alice', 0)
     expect(new SessionManager(() => 'the key').findUser(session, 11 * hour)).toBe('alice')
     expect(sessions.findUser(session, 13 * hour)).toBeUndefined()
@@ -102,7 +102,7 @@ describe('a session', () => {
     expect(sessions.create('alice', 0)).not.toBe(session)
   })
 
-  it('changes things only where the password was judged, until the log-out', () => {
+  it('has admin rights only on the server that checked the password, until logout', () => {
     const session = sessions.create('alice', 0)
     sessions.grantAdmin(session)
     expect(sessions.isAdmin(session)).toBe(true)
@@ -111,7 +111,7 @@ describe('a session', () => {
     expect(sessions.isAdmin(session)).toBe(false)
   })
 
-  it("is nobody's after the log-out, on each server that hears of it by whatever way", () => {
+  it('is invalid after logout on every server that learns of it, even indirectly', () => {
     const [second, third] = [1, 2].map(() => new SessionManager(() => 'the key')) as [
       SessionManager,
       SessionManager,
@@ -126,7 +126,7 @@ describe('a session', () => {
     expect(second.listLogouts(hour)).toEqual(sessions.listLogouts(hour))
   })
 
-  it('is nobody else by what is changed in it', () => {
+  it('is invalid if it was tampered with', () => {
     const [claim = '', signature] = sessions.create('alice', 0).split('.')
     const root = Buffer.from(Buffer.from(claim, 'base64url').toString().replace('alice', 'root'))
     for (const text of [
@@ -136,7 +136,7 @@ describe('a session', () => {
       `${claim}.`,
       `${root.toString('base64url')}.${signature}`,
       `${claim}.x.y`,
-      // The same bytes, spelled otherwise.
+      // Other encodings of the same bytes.
       `${claim}.${signature}=`,
       `${claim}.!${signature}`,
     ])
@@ -144,7 +144,7 @@ describe('a session', () => {
   })
 })
 
-it('who has left the group of administrators since the log-in changes nothing any more', async () => {
+it('a user who was removed from the admin group after login loses admin rights', async () => {
   const sessions = new SessionManager(() => 'key')
   const session = sessions.create('nobody', Date.now())
   const call = { headers: { authorization: `Bearer ${session}` } } as IncomingMessage
@@ -154,12 +154,12 @@ it('who has left the group of administrators since the log-in changes nothing an
     log: createLog('cts-auth', 'error'),
     peerOf: () => undefined,
   })
-  const asked = () => callers.requireConsoleAdmin(call, 'netq config ts step-down')
+  const authorize = () => callers.requireConsoleAdmin(call, 'netq config ts step-down')
   writeFileSync(paths.groups, `netq:x:${NOGROUP}:\n`)
-  await expect(asked()).rejects.toThrow(/^nobody may look, and not change anything/)
+  await expect(authorize()).rejects.toThrow(/^nobody may look, and not change anything/)
   sessions.grantAdmin(session)
-  expect(await asked()).toBe('nobody')
+  expect(await authorize()).toBe('nobody')
   expect(callers.resolveUser(call)).toBe('nobody')
   writeFileSync(paths.groups, 'netq:x:1:\n')
-  await expect(asked()).rejects.toThrow(/^nobody may look, and not change anything/)
+  await expect(authorize()).rejects.toThrow(/^nobody may look, and not change anything/)
 })

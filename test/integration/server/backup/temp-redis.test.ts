@@ -18,7 +18,7 @@ import { skip } from '../../../setup/skip.ts'
 
 const NETQD = 61_238
 
-it('a backup that root restores is loaded as the user of the services, in a folder that nobody else could have made', async () => {
+it('root loads a backup as the service user, in a directory that only root could have created', async () => {
   if (process.getuid?.() !== 0) skip('becoming another user needs root')
   const root = mkdtempSync(join(tmpdir(), 'sc-'))
   onTestFinished(() => rmSync(root, { recursive: true, force: true }))
@@ -29,17 +29,17 @@ it('a backup that root restores is loaded as the user of the services, in a fold
   mkdirSync(paths.restoreTempDir)
   const file = join(root, 'appendonly.aof.gz')
   writeFileSync(file, gzipSync('*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n'))
-  const scratch = TempRedis.create(paths)
+  const tempRedis = TempRedis.create(paths)
   try {
-    await scratch.unpack(file)
-    const [made = ''] = readdirSync(paths.restoreTempDir)
-    expect(statSync(join(paths.restoreTempDir, made)).uid).toBe(0)
-    const redis = await scratch.load(file)
+    await tempRedis.unpack(file)
+    const [directory = ''] = readdirSync(paths.restoreTempDir)
+    expect(statSync(join(paths.restoreTempDir, directory)).uid).toBe(0)
+    const redis = await tempRedis.load(file)
     expect(await redis.get('a')).toBe('1')
     const [, pid = ''] = /^process_id:(\d+)/m.exec(await redis.info('server')) ?? []
     expect(statSync(`/proc/${pid}`)).toMatchObject({ uid: NETQD, gid: NETQD })
   } finally {
-    await scratch.close()
+    await tempRedis.close()
   }
   expect(readdirSync(paths.restoreTempDir)).toEqual([])
   expect(existsSync(paths.backupTempDir)).toBe(false)

@@ -23,7 +23,7 @@ afterEach(async () => {
   await redis.stop()
 })
 
-/** Calls an agent by what it says of its version. */
+/** Uses the agent's version string as its status. */
 const byVersion: AgentStatusResolver = ({ info }) => ({
   status: info.version as 'Fresh' | 'Waiting' | 'Rotten',
 })
@@ -34,13 +34,13 @@ async function agent(host: string, info: object): Promise<void> {
   await call('netq_beat', 0, host, 'cd', Date.now(), JSON.stringify(info))
 }
 
-/** How many connections the reading user has. */
+/** Counts the connections of the reader user. */
 async function connections(): Promise<number> {
   return String(await redis.admin.call('CLIENT', 'LIST')).split(`user=${READER_USER} `).length - 1
 }
 
-describe('the figures', () => {
-  test('are those of the store', async () => {
+describe('the statistics', () => {
+  test('match the store', async () => {
     const hung = { since: 1, why: 'bgpd hangs' }
     await agent('leaf01', {
       version: 'Fresh',
@@ -61,14 +61,14 @@ describe('the figures', () => {
       agents: { fresh: 1, waiting: 1, rotten: 2 },
       reporting: 1,
       unreadable: expect.objectContaining({ bgp: 1, link: 0, other: 1 }),
-      asking: 0,
+      pendingApproval: 0,
       spooledSum: 12,
       spooledMax: 7,
     })
     expect((await store.readStats()).memoryUsedBytes).toBeGreaterThan(100_000)
   })
 
-  test('cost nothing until somebody asks, and one reading however many ask', async () => {
+  test('are read only on demand, and once for concurrent requests', async () => {
     expect(await connections()).toBe(0)
     await Promise.all(Array.from({ length: 50 }, () => store.readStats()))
     await store.readStats()
@@ -79,8 +79,8 @@ describe('the figures', () => {
   })
 })
 
-describe('since', () => {
-  test('is when the server took the role; unknown while the store has another role or none', async () => {
+describe('readRoleSince', () => {
+  test('returns when the server assumed the role, or undefined while the stored role differs', async () => {
     expect(await store.readRoleSince('10.0.0.5', 'master', 1)).toBeUndefined()
     await redis.admin.call('FCALL', 'netq_marker', 0, '1', '0', '0', 'formation', '10.0.0.5', 'replica')
     expect(await store.readRoleSince('10.0.0.5', 'master', 1)).toBeUndefined()
@@ -89,7 +89,7 @@ describe('since', () => {
     expect(Math.abs(since! - Date.now())).toBeLessThan(10_000)
   })
 
-  test('is read once in a role and epoch', async () => {
+  test('reads once per role and epoch', async () => {
     await redis.admin.call('FCALL', 'netq_marker', 0, '2', '0', '0', 'failover', '10.0.0.5', 'master')
     await redis.admin.config('RESETSTAT')
     for (let i = 0; i < 5; i++) await store.readRoleSince('10.0.0.5', 'master', 2)
@@ -101,38 +101,35 @@ describe('since', () => {
 
 test.each([
   ['with its connections open', true],
-  ['before the first question', false],
-])(
-  'a Redis that hangs, %s, is given up in a second, and is read again when it goes on',
-  async (_, before) => {
-    // With the limits of the product.
-    store = new StoreStatsReader({ paths: redis.paths, secrets: () => secrets }, byVersion)
-    if (before) await until('it is read', async () => (await store.readStats()).logEntries === 0)
-    const pid = Number(/^process_id:(\d+)/m.exec(await redis.admin.info('server'))?.[1])
-    process.kill(pid, 'SIGSTOP')
-    try {
-      // What was read a moment ago is good for a second: the question is put after it.
-      await until('the figures are refused', () =>
-        store.readStats().then(
-          () => false,
-          () => true,
-        ),
-      )
-      // 0.9 s; one question may be late for the machine's sake, but not all.
-      for (const ask of [() => store.readStats(), () => store.readRoleSince('10.0.0.5', 'master', 9)])
-        await until('it is given up in time', async () => {
-          const asked = performance.now()
-          return (await ask().catch(() => undefined)) === undefined && performance.now() - asked < 1500
-        })
-    } finally {
-      process.kill(pid, 'SIGCONT')
-    }
-    await until('it is read again', async () => (await store.readStats()).logEntries === 0)
-    await until('no connection is left over', async () => (await connections()) === 1)
-  },
-)
+  ['before the first request', false],
+])('a Redis that hangs %s times out in a second, and is read again after it resumes', async (_, before) => {
+  // Use the production timeouts.
+  store = new StoreStatsReader({ paths: redis.paths, secrets: () => secrets }, byVersion)
+  if (before) await until('it is read', async () => (await store.readStats()).logEntries === 0)
+  const pid = Number(/^process_id:(\d+)/m.exec(await redis.admin.info('server'))?.[1])
+  process.kill(pid, 'SIGSTOP')
+  try {
+    // The cache stays valid for a second.
+    await until('the read fails', () =>
+      store.readStats().then(
+        () => false,
+        () => true,
+      ),
+    )
+    // The deadline is 0.9 s. A busy machine may delay one attempt, but not all.
+    for (const ask of [() => store.readStats(), () => store.readRoleSince('10.0.0.5', 'master', 9)])
+      await until('the read times out promptly', async () => {
+        const asked = performance.now()
+        return (await ask().catch(() => undefined)) === undefined && performance.now() - asked < 1500
+      })
+  } finally {
+    process.kill(pid, 'SIGCONT')
+  }
+  await until('it is read again', async () => (await store.readStats()).logEntries === 0)
+  await until('no connection is left over', async () => (await connections()) === 1)
+})
 
-test('a server that joins a cluster is read with the keys of that from then on', async () => {
+test('uses the new key prefix after the server joins a cluster', async () => {
   await agent('leaf01', { version: 'Fresh' })
   expect((await store.readStats()).agents.fresh).toBe(1)
   secrets = { ...redis.secrets, prefix: 'nq:other:' }

@@ -15,36 +15,36 @@ import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
 import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/identity.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
-import { told } from '../../../support/server/model/reports.ts'
+import { configuredServer } from '../../../support/server/model/reports.ts'
 import { until } from '../../../support/until.ts'
 
 const [a, b, c] = freshAddresses()
 const order = [a, b, c]
-let folder: string
-let mine: ServerIdentity
-let theirs: ServerIdentity
+let directory: string
+let clientIdentity: ServerIdentity
+let peerIdentity: ServerIdentity
 let other: ServerIdentity
 let state: ClusterState
 let client: PeerClient
 let peer: Server
 let lost: number
-let asked: string[]
-let respond: (reply: ServerResponse, call: IncomingMessage) => void
+let requests: string[]
+let respond: (reply: ServerResponse, request: IncomingMessage) => void
 
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'pc-'))
-  const identity = (name: string) => loadIdentity(resolvePaths(join(folder, name)))
-  ;[mine, theirs, other] = [identity('mine'), identity('theirs'), identity('other')]
+  directory = mkdtempSync(join(tmpdir(), 'pc-'))
+  const identity = (name: string) => loadIdentity(resolvePaths(join(directory, name)))
+  ;[clientIdentity, peerIdentity, other] = [identity('mine'), identity('theirs'), identity('other')]
 })
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+afterAll(() => rmSync(directory, { recursive: true, force: true }))
 beforeEach(() => {
-  rmSync(resolvePaths(folder).clusterState, { force: true })
-  state = new ClusterState(resolvePaths(folder))
+  rmSync(resolvePaths(directory).clusterState, { force: true })
+  state = new ClusterState(resolvePaths(directory))
   state.setDesired({ order, clusterId: 'x', generation: 1, formed: true })
-  asked = []
+  requests = []
   lost = 0
   client = new PeerClient(
-    mine,
+    clientIdentity,
     state,
     a,
     () => [],
@@ -58,14 +58,14 @@ afterEach(async () => {
   await stop()
 })
 
-async function start(identity = theirs): Promise<void> {
-  peer = createServer({ key: identity.key, cert: identity.certificate }, async (call, reply) => {
-    asked.push(`${call.method} ${call.url} ${await textOf(call)}`.trim())
-    respond(reply, call)
+async function start(identity = peerIdentity): Promise<void> {
+  peer = createServer({ key: identity.key, cert: identity.certificate }, async (request, reply) => {
+    requests.push(`${request.method} ${request.url} ${await textOf(request)}`.trim())
+    respond(reply, request)
   })
   peer.listen({ host: b, port: PEER_PORT })
   await once(peer, 'listening')
-  respond = (reply) => reply.end(JSON.stringify(encodeServerReport(told(b, order))))
+  respond = (reply) => reply.end(JSON.stringify(encodeServerReport(configuredServer(b, order))))
 }
 async function stop(): Promise<void> {
   if (!peer.listening) return
@@ -74,92 +74,92 @@ async function stop(): Promise<void> {
   await once(peer, 'close')
 }
 
-test('a report comes from a server of the list, whose certificate is known from then on', async () => {
+test("fetches a listed server's report and pins its certificate", async () => {
   await start()
   expect(await client.report(b)).toMatchObject({ report: { ip: b } })
-  expect(state.pin(b)).toBe(theirs.fingerprint)
-  expect(asked).toEqual(['GET /v1/report'])
+  expect(state.pin(b)).toBe(peerIdentity.fingerprint)
+  expect(requests).toEqual(['GET /v1/report'])
 })
 
-test('a server with another certificate than the known one is asked nothing; what it shows can be looked at', async () => {
-  state.setPin(b, theirs.fingerprint)
+test('sends nothing to a server with a different certificate, but can read its fingerprint', async () => {
+  state.setPin(b, peerIdentity.fingerprint)
   await start(other)
-  const said = `the certificate of ${b} is not the known one (${theirs.fingerprint}) but ${other.fingerprint}`
-  await expect(client.clusterKey(b)).rejects.toThrow(said)
-  expect(asked).toEqual([])
+  const expected = `the certificate of ${b} is not the known one (${peerIdentity.fingerprint}) but ${other.fingerprint}`
+  await expect(client.clusterKey(b)).rejects.toThrow(expected)
+  expect(requests).toEqual([])
   expect(await client.fingerprint(b)).toBe(other.fingerprint)
-  expect(asked).toEqual([])
-  expect(state.pin(b)).toBe(theirs.fingerprint)
+  expect(requests).toEqual([])
+  expect(state.pin(b)).toBe(peerIdentity.fingerprint)
   state.setPin(b, other.fingerprint)
   expect(await client.report(b)).toMatchObject({ report: { ip: b } })
 })
 
-test('a server that this one was not told of is asked nothing but in a probe, which believes nothing', async () => {
+test('contacts an unlisted server only in a probe, which pins nothing', async () => {
   state.setDesired({ order: [a, c], clusterId: 'x', generation: 2, formed: true })
   await start()
   expect(await client.report(b)).toEqual({
     unreachable: unreachableReasons.create('not-told', { server: b }),
   })
-  expect(asked).toEqual([])
+  expect(requests).toEqual([])
   expect(await client.probe(b)).toMatchObject({ report: { ip: b } })
   expect(state.pin(b)).toBeUndefined()
 })
 
-test('who does not answer holds up nobody the next time, and is heard when it answers again', async () => {
+test('reports an unresponsive peer, and notices when it responds again', async () => {
   await start()
   respond = () => {}
   expect(await client.report(b)).toEqual({
     unreachable: unreachableReasons.create('no-answer', { server: b, ms: 1200 }),
   })
-  respond = (reply) => reply.end(JSON.stringify(encodeServerReport(told(b, order))))
-  await until('it is heard', async () => 'report' in (await client.report(b)))
+  respond = (reply) => reply.end(JSON.stringify(encodeServerReport(configuredServer(b, order))))
+  await until('the peer responds', async () => 'report' in (await client.report(b)))
   await stop()
-  await until('it is known to be gone', async () => {
+  await until('the peer is reported as down', async () => {
     const seen = await client.report(b)
     return 'unreachable' in seen && seen.unreachable.code === 'not-running'
   })
   expect(lost).toBeGreaterThan(0)
 })
 
-test('one that ends while it is asked has hung up, in words', async () => {
+test('reports a connection that is closed during a request', async () => {
   await start()
   respond = (reply) => reply.destroy()
   expect(await client.report(b)).toEqual({ unreachable: unreachableReasons.create('hung-up', { server: b }) })
 })
 
-test('what a server refuses is told in its words; who calls this one a stranger is known as such', async () => {
+test("passes on a peer's error message, and recognizes being rejected as a non-member", async () => {
   await start()
   respond = (reply) => reply.writeHead(409).end('it is not the turn of this server')
   await expect(client.promote(b, 5)).rejects.toThrow('it is not the turn of this server')
-  expect(asked).toEqual(['POST /v1/take-over {"offset":5}'])
+  expect(requests).toEqual(['POST /v1/take-over {"offset":5}'])
   expect(await client.vote(b, 3)).toBe(false)
   respond = (reply) => reply.writeHead(404).end('{"message":"Route not found"}')
   await expect(client.notifier(b, { do: 'settings' })).rejects.toThrow(
     `${b} runs an older version of netq: upgrade it first`,
   )
-  // It knows the question: what is asked for is not there.
+  // A 404 with a code: the route exists, but the requested object does not.
   const none = createProblem(404, 'no-other-server', `${c} is no other server of this cluster`)
   respond = (reply) => reply.writeHead(404).end(JSON.stringify(none))
   await expect(client.restartSentinel(b, c, 1)).rejects.toThrow(none.detail)
   respond = (reply) => reply.writeHead(403).end('who are you')
-  const said = unreachableReasons.create('said', { sentence: 'who are you' })
-  expect(await client.report(b)).toEqual({ unreachable: said, stranger: true })
+  const expected = unreachableReasons.create('said', { sentence: 'who are you' })
+  expect(await client.report(b)).toEqual({ unreachable: expected, stranger: true })
   const reason = unreachableReasons.create('not-told', { server: a })
   const problem = createProblem(403, reason.code, unreachableReasons.format(reason), reason.facts)
   respond = (reply) => reply.writeHead(403).end(JSON.stringify(problem))
   expect(await client.report(b)).toEqual({ unreachable: reason, stranger: true })
 })
 
-test('a server that has refused is waited for like any that answers', async () => {
+test('waits for a peer that rejected the last request like for any responsive peer', async () => {
   await start()
   respond = (reply) => reply.writeHead(403).end('who are you')
   await client.report(b)
-  // Later than one is waited for that was silent.
+  // Slower than the wait for a silent peer.
   respond = (reply) => void setTimeout(() => reply.writeHead(403).end('not you again'), 250)
   expect(JSON.stringify(await client.report(b))).not.toContain('who are you')
 })
 
-test('a newer list of its own cluster is heard also where the question is refused', async () => {
+test('learns of a newer membership even from a rejected request', async () => {
   await start()
   const lists = JSON.stringify([{ clusterId: 'x', generation: 7, order: [a, c] }])
   respond = (reply) => reply.writeHead(403, { [MEMBERSHIPS_HEADER]: lists }).end('you were replaced')

@@ -13,31 +13,31 @@ import { createPeerServer, type PeerHandlers } from '../../../../src/server/peer
 import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/identity.ts'
 import { parseProblem } from '../../../../src/text/parse/problem.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
-import { told } from '../../../support/server/model/reports.ts'
+import { configuredServer } from '../../../support/server/model/reports.ts'
 
 const [a, b, c] = freshAddresses()
 const order = [a, b, c]
 const span = { begin: 1, settled: 2, gaps: [], shortened: [], tables: [], damages: [] }
-let folder: string
-let mine: ServerIdentity
-let theirs: ServerIdentity
+let directory: string
+let serverIdentity: ServerIdentity
+let clientIdentity: ServerIdentity
 let state: ClusterState
 let handlers: { [K in keyof PeerHandlers]: ReturnType<typeof vi.fn<PeerHandlers[K]>> }
 let server: FastifyInstance<never>
 let https: PinnedHttpsClient
 
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'psv-'))
-  mine = loadIdentity(resolvePaths(join(folder, 'mine')))
-  theirs = loadIdentity(resolvePaths(join(folder, 'theirs')))
+  directory = mkdtempSync(join(tmpdir(), 'psv-'))
+  serverIdentity = loadIdentity(resolvePaths(join(directory, 'mine')))
+  clientIdentity = loadIdentity(resolvePaths(join(directory, 'theirs')))
 })
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+afterAll(() => rmSync(directory, { recursive: true, force: true }))
 beforeEach(async () => {
-  rmSync(resolvePaths(folder).clusterState, { force: true })
-  state = new ClusterState(resolvePaths(folder))
+  rmSync(resolvePaths(directory).clusterState, { force: true })
+  state = new ClusterState(resolvePaths(directory))
   state.setDesired({ order, clusterId: 'x', generation: 1, formed: true })
   handlers = {
-    report: vi.fn(async () => told(a, order)),
+    report: vi.fn(async () => configuredServer(a, order)),
     clusterKey: vi.fn(() => 'ab'.repeat(32)),
     vote: vi.fn(() => true),
     failover: vi.fn(async () => {}),
@@ -57,10 +57,10 @@ beforeEach(async () => {
     past: vi.fn(async () => span),
     candidates: vi.fn(() => []),
   }
-  server = createPeerServer(mine, state, handlers) as never
+  server = createPeerServer(serverIdentity, state, handlers) as never
   await server.listen({ host: a, port: PEER_PORT })
   https = new PinnedHttpsClient({
-    identity: theirs,
+    identity: clientIdentity,
     localAddress: b,
     connectMs: 5000,
     maxKeepAliveSockets: 1,
@@ -71,11 +71,17 @@ afterEach(async () => {
   await server.close()
 })
 
-async function ask(path: string, body?: object, from = https) {
-  const question = { host: a, port: PEER_PORT, path, body: body && JSON.stringify(body), judge: () => {} }
-  const response = await from.request(question).response
+async function send(path: string, body?: object, from = https) {
+  const payload = {
+    host: a,
+    port: PEER_PORT,
+    path,
+    body: body && JSON.stringify(body),
+    verifyCertificate: () => {},
+  }
+  const response = await from.request(payload).response
   const { statusCode: status, headers } = response
-  const { sentence: text, code } = parseProblem(await readResponseBody(response, 100_000, 'it answered'))
+  const { sentence: text, code } = parseProblem(await readResponseBody(response, 100_000, a))
   return { status, lists: headers[MEMBERSHIPS_HEADER], text, code }
 }
 
@@ -85,8 +91,13 @@ const edit = {
   token: { name: 'dashboard', created: 1, by: `alice on ${b}` },
 } as const
 
-test('what a member asks comes to its handler as it was said, with who asks', async () => {
-  const client = new PeerClient(theirs, new ClusterState(resolvePaths(join(folder, 'theirs'))), b, () => [a])
+test("passes each member request to its handler, with the caller's address", async () => {
+  const client = new PeerClient(
+    clientIdentity,
+    new ClusterState(resolvePaths(join(directory, 'theirs'))),
+    b,
+    () => [a],
+  )
   try {
     expect(await client.report(a)).toMatchObject({ report: { ip: a } })
     expect(await client.clusterKey(a)).toBe('ab'.repeat(32))
@@ -96,7 +107,7 @@ test('what a member asks comes to its handler as it was said, with who asks', as
     await client.promote(a, 77)
     await client.wakeUp(a)
     await client.restartSentinel(a, c, 5)
-    await client.trust(a, c, mine.fingerprint)
+    await client.trust(a, c, serverIdentity.fingerprint)
     expect(await client.token(a, edit)).toBe('TAKEN')
     expect(await client.decommission(a, { hosts: ['leaf01'] })).toEqual({ gone: ['leaf01'], heard: [] })
     const accept = { do: 'accept', agents: [{ host: 'leaf02', digest: '-' }] } as const
@@ -117,67 +128,67 @@ test('what a member asks comes to its handler as it was said, with who asks', as
   expect(handlers.promote).toHaveBeenCalledWith(b, 77, expect.any(Function))
   expect(handlers.wakeUp).toHaveBeenCalledOnce()
   expect(handlers.restartSentinel).toHaveBeenCalledWith(c, 5)
-  expect(handlers.trust).toHaveBeenCalledWith(c, mine.fingerprint, b)
+  expect(handlers.trust).toHaveBeenCalledWith(c, serverIdentity.fingerprint, b)
   expect(handlers.token).toHaveBeenCalledWith(edit)
   expect(handlers.limit).toHaveBeenCalledWith({ name: 'rows', amount: 5 })
   expect(handlers.stage).toHaveBeenCalledWith({ step: 'begin', id: 'id2' })
   expect(handlers.stats).toHaveBeenCalledWith({ what: 'holding', from: 1, to: 2 })
-  expect(state.pin(b)).toBe(theirs.fingerprint)
+  expect(state.pin(b)).toBe(clientIdentity.fingerprint)
 })
 
-test('who shows no certificate, another than the known one, or is in no list, is refused', async () => {
+test('rejects a client with no certificate, a different certificate, or an unlisted address', async () => {
   const nobody = new PinnedHttpsClient({ localAddress: b, connectMs: 5000, maxKeepAliveSockets: 0 })
-  expect(await ask('/v1/join', {}, nobody)).toMatchObject({
+  expect(await send('/v1/join', {}, nobody)).toMatchObject({
     status: 403,
     code: 'no-certificate',
     text: `${b} showed no certificate`,
   })
   nobody.close()
-  state.setPin(b, mine.fingerprint)
-  expect(await ask('/v1/join', {})).toMatchObject({
+  state.setPin(b, serverIdentity.fingerprint)
+  expect(await send('/v1/join', {})).toMatchObject({
     status: 403,
     text: expect.stringContaining(`the certificate of ${b} is not the known one`),
   })
-  state.setPin(b, theirs.fingerprint)
+  state.setPin(b, clientIdentity.fingerprint)
   state.setDesired({ order: [a, c], clusterId: 'x', generation: 2, formed: true })
-  expect(await ask('/v1/join', {})).toMatchObject({
+  expect(await send('/v1/join', {})).toMatchObject({
     status: 403,
     text: expect.stringContaining(`${b} is not in the cluster of ${a} ${c}`),
-    // It was a member: it is told of the list without it.
+    // A former member is sent the list that excludes it.
     lists: JSON.stringify([{ clusterId: 'x', generation: 2, order: [a, c] }]),
   })
   expect(handlers.clusterKey).not.toHaveBeenCalled()
 })
 
-test('what a handler refuses goes back in its words; what is no question comes to none', async () => {
+test("returns a handler's error message, and never passes invalid requests to a handler", async () => {
   for (const [error, status] of [
     [new ApiError(apiErrors.create('in-no-cluster')), 409],
     [new Error('Redis does not answer'), 503],
-    // Only who asked it knows what that means for its command.
+    // Passed on unchanged: only the caller knows what it means for its command.
     [new Error('NOREPLICAS Not enough good replicas to write.'), 503],
   ] as const) {
     handlers.promote.mockRejectedValue(error)
-    expect(await ask('/v1/take-over', { offset: 1 })).toMatchObject({ status, text: error.message })
+    expect(await send('/v1/take-over', { offset: 1 })).toMatchObject({ status, text: error.message })
   }
-  expect((await ask('/v1/vote', { epoch: -1 })).text).toMatch(/^that is no question for this server \(epoch/)
-  for (const question of [
+  expect((await send('/v1/vote', { epoch: -1 })).text).toMatch(/^invalid peer request \(epoch/)
+  for (const payload of [
     { do: 'publish', version: 1 },
     { do: 'publish', version: 1, text: 'x'.repeat(1_000_001) },
     { do: 'record', records: [{ time: 1 }] },
     { do: 'everything' },
   ])
-    expect((await ask('/v1/notifier', question)).text).toMatch(/^that is no question for this server \(/)
-  expect((await ask('/v1/notifier', { do: 'x'.repeat(4_000_000) })).text).toMatch(/too large/)
+    expect((await send('/v1/notifier', payload)).text).toMatch(/^invalid peer request \(/)
+  expect((await send('/v1/notifier', { do: 'x'.repeat(4_000_000) })).text).toMatch(/too large/)
   expect(handlers.notifier).not.toHaveBeenCalled()
-  expect((await ask('/v1/renew-sentinel', { master: '127.9.9.9', epoch: 1 })).text).toBe(
+  expect((await send('/v1/renew-sentinel', { master: '127.9.9.9', epoch: 1 })).text).toBe(
     '127.9.9.9 is no other server of this cluster',
   )
-  const { fingerprint } = mine
-  expect((await ask('/v1/trust', { server: '127.9.9.9', fingerprint })).text).toBe(
+  const { fingerprint } = serverIdentity
+  expect((await send('/v1/trust', { server: '127.9.9.9', fingerprint })).text).toBe(
     '127.9.9.9 is no other server of this cluster',
   )
-  expect((await ask('/v1/trust', { server: c, fingerprint: fingerprint.slice(0, 23) })).text).toMatch(
-    /^that is no question for this server \(fingerprint/,
+  expect((await send('/v1/trust', { server: c, fingerprint: fingerprint.slice(0, 23) })).text).toMatch(
+    /^invalid peer request \(fingerprint/,
   )
   expect(handlers.trust).not.toHaveBeenCalled()
   for (const wrong of [
@@ -185,13 +196,13 @@ test('what a handler refuses goes back in its words; what is no question comes t
     { ...edit, token: { ...edit.token, name: '\n' } },
     { do: 'all' },
   ])
-    expect((await ask('/v1/token', wrong)).text).toMatch(/^that is no question for this server/)
+    expect((await send('/v1/token', wrong)).text).toMatch(/^invalid peer request/)
   expect(handlers.token).not.toHaveBeenCalled()
   for (const wrong of [
     { name: 'cows', amount: 5 },
     { name: 'rows', amount: 0 },
   ])
-    expect((await ask('/v1/limit', wrong)).text).toMatch(/^that is no question for this server/)
+    expect((await send('/v1/limit', wrong)).text).toMatch(/^invalid peer request/)
   expect(handlers.limit).not.toHaveBeenCalled()
   expect(handlers.vote).not.toHaveBeenCalled()
   expect(handlers.restartSentinel).not.toHaveBeenCalled()

@@ -12,42 +12,42 @@ import {
 
 let paths: Paths
 let identity: ServerIdentity
-let told: string[]
+let warnings: string[]
 beforeEach(() => {
   paths = resolvePaths(mkdtempSync(join(tmpdir(), 'dc-')))
   identity = loadIdentity(paths)
-  told = []
+  warnings = []
 })
 afterEach(() => rmSync(paths.root, { recursive: true }))
 
-const start = () => ensureHttpsCertificate(paths, loadIdentity(paths), (sentence) => told.push(sentence))
+const start = () => ensureHttpsCertificate(paths, loadIdentity(paths), (message) => warnings.push(message))
 const modes = () => [paths.identityKey, paths.httpsCertificate].map((path) => statSync(path).mode & 0o777)
 const holdsIdentity = () => readFileSync(paths.httpsCertificate, 'utf8').includes(identity.key)
 
-test('netqd and the console get a key of their own, once, and that of the server stays with root', () => {
+test('netqd and the console get their own key once, and the identity key stays private to root', () => {
   const fingerprint = start()
   expect(fingerprint).toBe(new X509Certificate(readFileSync(paths.httpsCertificate)).fingerprint256)
   expect(holdsIdentity()).toBe(false)
   expect(modes()).toEqual([0o600, 0o640])
   expect(start()).toBe(fingerprint)
-  expect(told).toEqual([])
+  expect(warnings).toEqual([])
 })
 
 test.each([
-  ['is damaged', () => writeFileSync(paths.httpsCertificate, 'garbage')],
+  ['is corrupt', () => writeFileSync(paths.httpsCertificate, 'garbage')],
   [
-    'is of another identity',
+    'was issued by another identity',
     () => [paths.identityKey, paths.identityCertificate].map((path) => rmSync(path)),
   ],
-])('it is made again where it %s', (_, spoil) => {
+])('the certificate is reissued if it %s', (_, corrupt) => {
   const before = start()
-  spoil()
+  corrupt()
   expect(start()).not.toBe(before)
   const signer = new X509Certificate(loadIdentity(paths).certificate)
   expect(new X509Certificate(readFileSync(paths.httpsCertificate)).verify(signer.publicKey)).toBe(true)
 })
 
-test('a key that an operator has put back for all to read is not given to the services', () => {
+test('a world-readable identity key is not given to the services', () => {
   start()
   ensureRedisCertificate(paths, identity)
   rmSync(paths.httpsCertificate)
@@ -57,21 +57,23 @@ test('a key that an operator has put back for all to read is not given to the se
   expect(modes()).toEqual([0o600, 0o640])
 })
 
-test('where it cannot be written that is said, and cts-auth goes on', () => {
+test('a write failure is a warning and does not stop cts-auth', () => {
   writeFileSync(dirname(paths.httpsCertificate), '')
   expect(start()).toBeUndefined()
-  expect(told).toEqual([expect.stringMatching(/^netqd and the console have no certificate until /)])
+  expect(warnings).toEqual([
+    expect.stringMatching(/^cannot write the HTTPS certificate for netqd and the console /),
+  ])
 })
 
-test('a server of f0105f5 shows what its nodes know, and says so, until the operator ends that', () => {
+test('a server upgraded from f0105f5 presents its identity, with a warning, until the file is removed', () => {
   chmodSync(paths.identityKey, 0o640)
   expect([start(), start()]).toEqual([identity.fingerprint, identity.fingerprint])
   expect(modes()).toEqual([0o600, 0o640])
-  expect(told).toEqual(
+  expect(warnings).toEqual(
     Array(2).fill(expect.stringContaining(`remove ${paths.httpsCertificate} and restart cts-auth`)),
   )
   rmSync(paths.httpsCertificate)
   expect(start()).not.toBe(identity.fingerprint)
   expect(holdsIdentity()).toBe(false)
-  expect(told).toHaveLength(2)
+  expect(warnings).toHaveLength(2)
 })

@@ -14,18 +14,18 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(root, { recursive: true, force: true }))
 
-test('a server keeps the identity that it made at its first start', () => {
+test('a server keeps the identity that it created at first start', () => {
   const first = loadIdentity(paths)
   expect(first.fingerprint).toMatch(/^([0-9A-F]{2}:){31}[0-9A-F]{2}$/)
   expect(first.isNew).toBe(true)
   expect({ ...loadIdentity(paths), isNew: true }).toEqual(first)
 })
 
-const damages: [string, () => void][] = [
+const corruptions: [string, () => void][] = [
   ['the key is not a key', () => writeFileSync(paths.identityKey, 'garbage')],
   ['the key is empty', () => writeFileSync(paths.identityKey, '')],
   ['the key is gone', () => rmSync(paths.identityKey)],
-  ['the certificate is cut off', () => execFileSync('truncate', ['-s', '100', paths.identityCertificate])],
+  ['the certificate is truncated', () => execFileSync('truncate', ['-s', '100', paths.identityCertificate])],
   [
     'the key is that of another server',
     () => {
@@ -36,16 +36,16 @@ const damages: [string, () => void][] = [
   ],
 ]
 
-test.each([...damages, ['the certificate is gone', () => rmSync(paths.identityCertificate)]])(
-  'where %s it is as before again, from its copy; what was there is kept',
-  (_, damage) => {
+test.each([...corruptions, ['the certificate is gone', () => rmSync(paths.identityCertificate)]])(
+  'if %s, the identity is restored from its copy and the bad files are kept',
+  (_, corrupt) => {
     const { isNew: _new, ...first } = loadIdentity(paths)
-    damage()
-    const told: string[] = []
-    expect(loadIdentity(paths, (sentence) => told.push(sentence))).toEqual(first)
-    expect(told.length).toBe(1)
-    expect(told[0]).toMatch(
-      /^the identity of this server was damaged, .* what was there is kept as \S+\.damaged-/,
+    corrupt()
+    const warnings: string[] = []
+    expect(loadIdentity(paths, (message) => warnings.push(message))).toEqual(first)
+    expect(warnings.length).toBe(1)
+    expect(warnings[0]).toMatch(
+      /^this server's identity was corrupt .* the previous files were moved to \S+\.damaged-/,
     )
     expect(loadIdentity(paths)).toEqual(first)
     expect(statSync(paths.identityCopy).mode & 0o777).toBe(0o600)
@@ -53,7 +53,7 @@ test.each([...damages, ['the certificate is gone', () => rmSync(paths.identityCe
   },
 )
 
-test('who removes both files gets another identity, not that of the copy', () => {
+test('removing both files creates a new identity instead of restoring the copy', () => {
   const first = loadIdentity(paths)
   for (const file of [paths.identityKey, paths.identityCertificate]) rmSync(file)
   const second = loadIdentity(paths)
@@ -62,15 +62,15 @@ test('who removes both files gets another identity, not that of the copy', () =>
   expect(loadIdentity(paths).fingerprint).toBe(second.fingerprint)
 })
 
-test.each(damages)(
-  'where %s and there is no copy a sentence says what to do, and no other identity is made',
-  (_, damage) => {
+test.each(corruptions)(
+  'if %s and there is no copy, the error says what to do and no new identity is created',
+  (_, corrupt) => {
     loadIdentity(paths)
-    damage()
+    corrupt()
     rmSync(paths.identityCopy)
     for (const _again of [1, 2])
       expect(() => loadIdentity(paths)).toThrow(
-        /^the identity of this server is damaged: \S+ and \S+ are missing, .* Nothing was changed\. Restore both; or remove both, .*netq config ts add server/,
+        /^this server's identity is corrupt: \S+ and \S+ are missing, .* Nothing was changed\. Restore both files\. Alternatively, remove both, .*netq config ts add server/,
       )
   },
 )

@@ -4,28 +4,28 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { loadIdentity } from '../../../../src/server/pki/identity.ts'
-import { ensureRedisCertificate } from '../../../../src/server/pki/redis-certificate.ts'
+import { ensureRedisCertificate } from '../../../../src/server/pki/service-certificates.ts'
 
-let folder: string
+let directory: string
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'sc-'))
+  directory = mkdtempSync(join(tmpdir(), 'sc-'))
 })
 afterEach(() => {
   vi.useRealTimers()
-  rmSync(folder, { recursive: true })
+  rmSync(directory, { recursive: true })
 })
 
-test('the certificate of Redis is made once, and again before it ends or if it is of another time', () => {
-  const paths = resolvePaths(folder)
+test('the Redis certificate is reissued only near its expiry or if it is not valid yet', () => {
+  const paths = resolvePaths(directory)
   const identity = loadIdentity(paths)
-  const madeOn = (date?: number) => {
+  const isReissuedAt = (date?: number) => {
     if (date !== undefined) vi.useFakeTimers({ toFake: ['Date'], now: date })
     return ensureRedisCertificate(paths, identity)
   }
   const end = Date.now() + 36_500 * 86_400_000
-  expect(madeOn()).toBe(true)
-  expect(madeOn()).toBe(false)
-  expect(madeOn(end - 40 * 86_400_000)).toBe(false)
-  expect(madeOn(end - 20 * 86_400_000)).toBe(true)
-  expect(madeOn(Date.UTC(2000, 0))).toBe(true)
+  expect(isReissuedAt()).toBe(true)
+  expect(isReissuedAt()).toBe(false)
+  expect(isReissuedAt(end - 40 * 86_400_000)).toBe(false)
+  expect(isReissuedAt(end - 20 * 86_400_000)).toBe(true)
+  expect(isReissuedAt(Date.UTC(2000, 0))).toBe(true)
 })

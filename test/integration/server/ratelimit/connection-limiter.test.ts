@@ -14,9 +14,9 @@ import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 
-describe('who holds most of what is scarce', () => {
+describe('selecting clients to close', () => {
   const holdings = fc.array(fc.nat({ max: 60 }), { minLength: 1, maxLength: 8 })
-  const clientsOf = (amounts: readonly number[]): RedisClientInfo[] =>
+  const buildClients = (amounts: readonly number[]): RedisClientInfo[] =>
     amounts.flatMap((amount, host) =>
       Array.from({ length: amount }, (_, i) => ({
         id: `${host}.${i}`,
@@ -25,12 +25,12 @@ describe('who holds most of what is scarce', () => {
         bytes: 1,
       })),
     )
-  test('loses so much that all fit; who holds less than that loses nothing, and nobody more than it takes', () => {
+  test('closes just enough connections to fit the capacity, and only those of the largest holders', () => {
     fc.assert(
-      fc.property(holdings, fc.nat({ max: 300 }), (amounts, room) => {
+      fc.property(holdings, fc.nat({ max: 300 }), (amounts, capacity) => {
         const excess = selectExcessClients(
-          clientsOf(amounts),
-          room,
+          buildClients(amounts),
+          capacity,
           () => 1,
           (a, b) => b.idleSeconds - a.idleSeconds,
         )
@@ -39,17 +39,17 @@ describe('who holds most of what is scarce', () => {
           return amount - lost
         })
         const total = left.reduce((sum, n) => sum + n, 0)
-        expect(total).toBeLessThanOrEqual(Math.max(room, 0))
-        // Whole connections: each of those that lost some may have a part of one less than its share.
-        if (excess.length > 0) expect(total).toBeGreaterThan(room - amounts.length)
-        const most = Math.max(...left)
+        expect(total).toBeLessThanOrEqual(Math.max(capacity, 0))
+        // Connections are indivisible, so each trimmed address may end up to one below its share.
+        if (excess.length > 0) expect(total).toBeGreaterThan(capacity - amounts.length)
+        const largest = Math.max(...left)
         for (const [host, amount] of amounts.entries())
-          if (left[host]! < amount) expect(left[host]! + 1).toBeGreaterThanOrEqual(most)
+          if (left[host]! < amount) expect(left[host]! + 1).toBeGreaterThanOrEqual(largest)
       }),
     )
   })
 
-  test('who has logged in, or comes over the unix socket, is no stranger', () => {
+  test('authenticated and Unix socket clients are not anonymous', () => {
     const line = (id: number, rest: string) => `id=${id} ${rest} idle=7 tot-mem=20504`
     const list = [
       line(1, 'addr=10.0.0.9:4000 flags=N user=default'),
@@ -67,9 +67,9 @@ describe('who holds most of what is scarce', () => {
   })
 })
 
-describe('on a Redis', () => {
+describe('with a real Redis', () => {
   let store: Awaited<ReturnType<typeof startStore>>
-  let watch: ConnectionLimiter
+  let limiter: ConnectionLimiter
   let local: { address: string; redis: () => Promise<unknown>; sentinel: () => Promise<never> }
   let logged: string[]
   let log: Log
@@ -85,90 +85,92 @@ describe('on a Redis', () => {
       sentinel: () => Promise.reject(new Error('there is none')),
     }
     log = createLog('crowd', 'info', (line) => logged.push(line))
-    watch = new ConnectionLimiter(local as never, log)
+    limiter = new ConnectionLimiter(local as never, log)
   })
   afterEach(async () => {
     for (const socket of open) socket.destroy()
     await store.stop()
   })
 
-  /** Connections that say nothing, from an address of the same network. */
+  /** Opens idle connections from an address in the same network. */
   async function idle(last: number, amount: number): Promise<Socket[]> {
     const localAddress = store.address.replace(/\d+$/, String(last))
-    const own = Array.from({ length: amount }, () => {
+    const sockets = Array.from({ length: amount }, () => {
       const socket = connect({ host: store.address, port: REDIS_PORT, localAddress })
       socket.on('error', () => {})
       socket.resume()
       return socket
     })
-    open.push(...own)
-    await Promise.all(own.map((socket) => once(socket, 'connect')))
-    return own
+    open.push(...sockets)
+    await Promise.all(sockets.map((socket) => once(socket, 'connect')))
+    return sockets
   }
   const alive = (sockets: readonly Socket[]) => sockets.filter(({ closed }) => !closed).length
 
-  test('while there is room nobody loses anything', async () => {
+  test('closes nothing while there is capacity', async () => {
     const some = await idle(91, 30)
-    await watch.poll()
-    expect(watch.stats.redis).toMatchObject({ connectionsMax: 100, refused: 0, ended: 0 })
+    await limiter.poll()
+    expect(limiter.stats.redis).toMatchObject({ connectionsMax: 100, refused: 0, ended: 0 })
     expect(alive(some)).toBe(30)
     expect(logged).toEqual([])
   })
 
-  test('when it gets scarce the address that holds most makes room, is named, and others keep theirs', async () => {
+  test('closes connections of the largest holder and logs it, leaving other addresses alone', async () => {
     const few = await idle(92, 10)
     const many = await idle(91, 80)
-    await until('half of the room is free again', async () => {
-      await watch.poll()
+    await until('half of the capacity is free', async () => {
+      await limiter.poll()
       return alive(many) <= 40
     })
     expect(alive(few)).toBe(10)
     expect(alive(many)).toBeGreaterThan(30)
-    await expect.poll(() => 80 - alive(many)).toBe(watch.stats.redis!.ended)
-    expect(logged.join('')).toMatch(/\.91 holds 80 of \d+ connections of Redis here, and others need room/)
+    await expect.poll(() => 80 - alive(many)).toBe(limiter.stats.redis!.ended)
+    expect(logged.join('')).toMatch(
+      /\.91 holds 80 of \d+ connections to the local Redis; closing \d+ of them/,
+    )
   })
 
-  test('nor does a user of a server take it, who has its address', async () => {
+  test("also limits a local user, who shares the server's address", async () => {
     const few = await idle(92, 10)
     const many = await idle(Number(store.address.split('.')[3]), 80)
-    await until('half of the room is free again', async () => {
-      await watch.poll()
+    await until('half of the capacity is free', async () => {
+      await limiter.poll()
       return alive(many) <= 40
     })
     expect(alive(few)).toBe(10)
-    // Who belongs there has logged in, and keeps its connection.
+    // Authenticated clients keep their connections.
     expect(await store.admin.ping()).toBe('PONG')
   })
 
-  test('a cts-auth that starts while all are taken has the kernel make room', async () => {
+  test('frees connections through the kernel if cts-auth starts while Redis is at its limit', async () => {
     const few = await idle(92, 10)
     const many = await idle(91, 95)
     local.redis = () => Promise.reject(new Error('max number of clients reached'))
-    watch = new ConnectionLimiter(local as never, log, 100)
-    await watch.poll()
-    await until('they are ended', () => alive(many) === 0)
+    limiter = new ConnectionLimiter(local as never, log, 100)
+    await limiter.poll()
+    await until('the connections are closed', () => alive(many) === 0)
     expect(alive(few)).toBe(10)
-    expect(logged.join('')).toMatch(/\.91 held all connections of Redis here: the kernel has ended its \d\d/)
+    expect(logged.join('')).toMatch(/\.91 exhausted the connection limit of the local Redis; closed its \d\d/)
   })
 
-  test('the kernel is not asked to make room in a Redis that does not run', async () => {
+  test('does not use the kernel if Redis is not running', async () => {
     const many = await idle(91, 95)
     local.redis = () => openRedis({ path: '/nonexistent', login: { username: '', password: '' } })
-    watch = new ConnectionLimiter(local as never, log, 100)
-    await watch.poll()
+    limiter = new ConnectionLimiter(local as never, log, 100)
+    await limiter.poll()
     expect(alive(many)).toBe(95)
     expect(logged).toEqual([])
   })
 
-  test('what was refused because all were taken is said, and counted', async () => {
-    await watch.poll()
-    expect(watch.refusingProgram).toBeUndefined()
+  test('logs and counts connections refused at the limit', async () => {
+    await limiter.poll()
+    expect(limiter.refusingProgram).toBeUndefined()
     await idle(91, 110)
-    await until('it is seen', async () => {
-      await watch.poll()
-      return watch.refusingProgram === 'redis'
+    await until('the refusal is detected', async () => {
+      await limiter.poll()
+      return limiter.refusingProgram === 'redis'
     })
-    expect(watch.stats.redis!.refused).toBeGreaterThan(0)
-    expect(logged.join('')).toContain('Redis here refuses connections: all 100 are taken')
+    expect(limiter.stats.redis!.refused).toBeGreaterThan(0)
+    expect(logged.join('')).toContain('the local Redis is refusing connections: the limit of 100 is reached')
   })
 })

@@ -1,4 +1,6 @@
-/** What netq reads from the engine on the PATH. `test:redis8` and `test:valkey` repeat these tests. */
+/**
+ * Tests what netq reads from the Redis or Valkey on the PATH. `test:redis8` and `test:valkey` repeat them.
+ */
 import { spawn } from 'node:child_process'
 import {
   appendFileSync,
@@ -16,7 +18,7 @@ import type { Redis } from 'ioredis'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { endChild } from '../../../../lab/util/child.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
-import * as room from '../../../../src/server/backup/retention.ts'
+import * as retention from '../../../../src/server/backup/retention.ts'
 import { writeVerifiedCopy } from '../../../../src/server/backup/verified-copy.ts'
 import { isAofCorrupt } from '../../../../src/server/redis/data-directory.ts'
 import { INFO_FIELDS, RedisInfo } from '../../../../src/store/client/info.ts'
@@ -97,11 +99,15 @@ test('the engine reports every INFO field that netq reads', async () => {
 })
 
 describe.each([
-  ['with memory to load it', Number.MAX_SAFE_INTEGER, 'loaded and compared'],
-  ['without memory to load it', 0, 'read through, as there is no memory to load it'],
+  [
+    'with memory to load it',
+    Number.MAX_SAFE_INTEGER,
+    'verified by loading it and comparing it with the store',
+  ],
+  ['without memory to load it', 0, 'verified with redis-check-aof (not enough memory to load it)'],
 ])('a copy of the store, %s,', (_, memory, method) => {
   const start = async () => {
-    const fakeMemory = vi.spyOn(room, 'memoryAvailable').mockReturnValue(memory)
+    const fakeMemory = vi.spyOn(retention, 'readAvailableMemoryBytes').mockReturnValue(memory)
     onTestFinished(() => fakeMemory.mockRestore())
     return startFilledStore()
   }
@@ -118,7 +124,7 @@ describe.each([
   test.each(['base', 'increment'])('is refused and deleted if the %s is corrupt', async (file) => {
     const store = await start()
     edit(store[file], (text) => `${text.slice(0, 70)}${'?'.repeat(60)}${text.slice(130)}`)
-    await expect(store.copy()).rejects.toThrow(/cannot be loaded|is damaged/)
+    await expect(store.copy()).rejects.toThrow(/cannot be loaded|is corrupt/)
     expect(existsSync(store.target)).toBe(false)
   })
 })

@@ -1,10 +1,7 @@
-export interface Parsed {
+export interface ParsedMetric {
   readonly type: string
   readonly help: string
-  /**
-   * Values by their labels, as `name="value",...` in the order of the text with escapes undone, '' without
-   * labels.
-   */
+  /** Values keyed by their unescaped labels as `name="value",...`, or by '' without labels. */
   readonly samples: Map<string, number>
 }
 
@@ -13,26 +10,26 @@ const LABEL = /^[a-zA-Z_][a-zA-Z0-9_]*$/
 const TYPES = ['counter', 'gauge', 'histogram', 'summary', 'untyped']
 
 /**
- * Prometheus' text format 0.0.4, strictly: everything that the format forbids is an error, and so are a
- * metric without HELP and TYPE, and a counter without `_total`.
+ * Strict parser for the Prometheus text format 0.0.4. It also rejects a metric without HELP and TYPE, and a
+ * counter without `_total`.
  */
-export function parseExposition(text: string): Map<string, Parsed> {
-  if (!text.endsWith('\n')) throw new Error('the last line has no end')
-  const metrics = new Map<string, Parsed>()
+export function parseExposition(text: string): Map<string, ParsedMetric> {
+  if (!text.endsWith('\n')) throw new Error('missing final newline')
+  const metrics = new Map<string, ParsedMetric>()
   let help: { name: string; text: string } | undefined
   let current: string | undefined
   for (const line of text.slice(0, -1).split('\n')) {
-    const fail = (why: string): never => {
-      throw new Error(`${why}: ${line}`)
+    const fail = (problem: string): never => {
+      throw new Error(`${problem}: ${line}`)
     }
     const comment = /^# (HELP|TYPE) (\S+) (.*)$/s.exec(line)
     if (comment) {
       const [, kind, name = '', rest = ''] = comment
       if (!NAME.test(name)) fail('not a metric name')
-      if (metrics.has(name)) fail('the metric was already there')
+      if (metrics.has(name)) fail('duplicate metric')
       if (kind === 'HELP') {
         if (help) fail('HELP without the TYPE of the one before')
-        help = { name, text: plain(rest, /\\[\\n]/g, fail) }
+        help = { name, text: unescapeText(rest, /\\[\\n]/g, fail) }
       } else {
         if (help?.name !== name) fail('TYPE without its HELP')
         if (!TYPES.includes(rest)) fail('not a type')
@@ -56,24 +53,24 @@ export function parseExposition(text: string): Map<string, Parsed> {
   return metrics
 }
 
-type Fail = (why: string) => never
+type Fail = (problem: string) => never
 
 function parseLabels(text: string, fail: Fail): string {
   const pair = /([^=,]*)="((?:[^"\\]|\\.)*)"(,|$)/sy
   const names: string[] = []
   const pairs: string[] = []
   while (pair.lastIndex < text.length) {
-    const [, name = '', value = ''] = pair.exec(text) ?? fail('labels that are none')
+    const [, name = '', value = ''] = pair.exec(text) ?? fail('invalid labels')
     if (!LABEL.test(name) || name.startsWith('__')) fail('not a label name')
     if (names.includes(name)) fail('the same label twice')
     names.push(name)
-    pairs.push(`${name}="${plain(value, /\\[\\n"]/g, fail)}"`)
+    pairs.push(`${name}="${unescapeText(value, /\\[\\n"]/g, fail)}"`)
   }
   return pairs.join()
 }
 
-function plain(text: string, allowed: RegExp, fail: Fail): string {
-  if (text.replace(allowed, '').includes('\\')) fail('an escape that is none')
+function unescapeText(text: string, allowed: RegExp, fail: Fail): string {
+  if (text.replace(allowed, '').includes('\\')) fail('invalid escape')
   return text.replace(allowed, (pair) => (pair === '\\n' ? '\n' : pair.slice(1)))
 }
 

@@ -13,17 +13,17 @@ export const [A, B, C, D] = ['10.0.0.5', '10.0.0.6', '10.0.0.7', '10.0.0.8'] as 
 export const ORDER: readonly string[] = [A, B, C]
 export const CLUSTER = 'cluster'
 
-/** A field that is given as undefined is left out. */
-type Parts<T> = { [K in keyof T]?: T[K] | undefined }
+/** Overriding a field with undefined removes it. */
+type Overrides<T> = { [K in keyof T]?: T[K] | undefined }
 
-function put<T extends object>(defaults: T, parts: Parts<T>): T {
+function withOverrides<T extends object>(defaults: T, overrides: Overrides<T>): T {
   return Object.fromEntries(
-    Object.entries({ ...defaults, ...parts }).filter(([, value]) => value !== undefined),
+    Object.entries({ ...defaults, ...overrides }).filter(([, value]) => value !== undefined),
   ) as T
 }
 
-export function redis(parts: Parts<RedisReport> = {}): RedisReport {
-  return put<RedisReport>(
+export function redis(overrides: Overrides<RedisReport> = {}): RedisReport {
+  return withOverrides<RedisReport>(
     {
       role: 'replica',
       linkUp: false,
@@ -42,20 +42,21 @@ export function redis(parts: Parts<RedisReport> = {}): RedisReport {
       servers: ORDER,
       priority: 100,
     },
-    parts,
+    overrides,
   )
 }
 
 export const online = (...ips: readonly string[]) => ips.map((ip) => ({ ip, lag: 0, offset: 100 }))
-export const asMaster = (parts: Parts<RedisReport> = {}) =>
-  redis({ role: 'master', replicas: online(B, C), ...parts })
-export const following = (ip: string, parts: Parts<RedisReport> = {}) =>
-  redis({ follows: ip, linkUp: true, everLinked: true, ...parts })
-/** The link to `ip` was there and is not any more. */
-export const lost = (ip: string, parts: Parts<RedisReport> = {}) => following(ip, { linkUp: false, ...parts })
+export const asMaster = (overrides: Overrides<RedisReport> = {}) =>
+  redis({ role: 'master', replicas: online(B, C), ...overrides })
+export const following = (ip: string, overrides: Overrides<RedisReport> = {}) =>
+  redis({ follows: ip, linkUp: true, everLinked: true, ...overrides })
+/** A replica whose link to `ip` was up and is now down. */
+export const lost = (ip: string, overrides: Overrides<RedisReport> = {}) =>
+  following(ip, { linkUp: false, ...overrides })
 
-export function sentinel(master: string, parts: Parts<SentinelReport> = {}): SentinelReport {
-  return put<SentinelReport>(
+export function sentinel(master: string, overrides: Overrides<SentinelReport> = {}): SentinelReport {
+  return withOverrides<SentinelReport>(
     {
       master,
       epoch: 1,
@@ -68,44 +69,48 @@ export function sentinel(master: string, parts: Parts<SentinelReport> = {}): Sen
       failover: false,
       masterDown: false,
     },
-    parts,
+    overrides,
   )
 }
 
-/** A member of the cluster of A, B and C, unless told otherwise. */
-export function member(ip: string, parts: Parts<ServerReport> = {}): ServerReport {
-  return put<ServerReport>(
+/** By default, a member of the cluster of A, B and C. */
+export function member(ip: string, overrides: Overrides<ServerReport> = {}): ServerReport {
+  return withOverrides<ServerReport>(
     {
       ip,
       version: '1',
       protocol: PROTOCOL_VERSION,
       fingerprint: ip,
-      doing: said('its work'),
+      doing: freeTextReason('its work'),
       greets: [],
       voted: 0,
       desired: { order: ORDER, clusterId: CLUSTER, generation: 1, formed: true },
     },
-    parts,
+    overrides,
   )
 }
 
-/** A server that has a list and is in no cluster yet. */
-export function told(ip: string, order: readonly string[], parts: Parts<ServerReport> = {}): ServerReport {
+/** A server that has a server list but is not a member yet. */
+export function configuredServer(
+  ip: string,
+  order: readonly string[],
+  overrides: Overrides<ServerReport> = {},
+): ServerReport {
   const desired = { order, clusterId: '', generation: 0, formed: false }
   const alone = asMaster({ replicas: [], minReplicas: 0, clusterId: '', generation: 0, servers: [] })
-  return member(ip, { desired, redis: alone, ...parts })
+  return member(ip, { desired, redis: alone, ...overrides })
 }
 
-/** What the first of the reports sees when the rest answer, and `away` do not. */
+/** The view of the first server, given the other reports. The servers in `away` are unreachable. */
 export function view(
   [mine, ...others]: readonly [ServerReport, ...ServerReport[]],
-  parts: Parts<ControlView> & { away?: readonly string[] } = {},
+  overrides: Overrides<ControlView> & { away?: readonly string[] } = {},
 ): ControlView {
-  const { away = [], ...rest } = parts
+  const { away = [], ...rest } = overrides
   const peers = new Map<string, PeerObservation>(others.map((report) => [report.ip, { report }]))
   for (const ip of away)
     peers.set(ip, { unreachable: unreachableReasons.create('not-running', { server: ip }) })
-  return put<ControlView>(
+  return withOverrides<ControlView>(
     {
       self: mine.ip,
       mine,
@@ -122,14 +127,14 @@ export function view(
   )
 }
 
-/** Three healthy members, `master` being the master; `changed` replaces what is not healthy. */
-export function healthy(master: string, changed: Record<string, Parts<ServerReport>> = {}) {
+/** Reports of three healthy members with this master, with per-server overrides. */
+export function healthy(master: string, changed: Record<string, Overrides<ServerReport>> = {}) {
   const reports = ORDER.map((ip) => {
-    const own =
+    const redisReport =
       ip === master
         ? asMaster({ replicas: online(...ORDER.filter((other) => other !== ip)) })
         : following(master)
-    return member(ip, { redis: own, sentinel: sentinel(master), ...changed[ip] })
+    return member(ip, { redis: redisReport, sentinel: sentinel(master), ...changed[ip] })
   })
   return (self: string): [ServerReport, ...ServerReport[]] => [
     reports.find(({ ip }) => ip === self)!,
@@ -137,7 +142,7 @@ export function healthy(master: string, changed: Record<string, Parts<ServerRepo
   ]
 }
 
-/** What a server does, in words that no code is known of. */
-export const said = (sentence: string) => controllerReasons.create('said', { sentence })
-/** Why another one has no report, the same. */
-export const silent = (sentence: string) => unreachableReasons.create('said', { sentence })
+/** A controller reason with free text instead of a code. */
+export const freeTextReason = (sentence: string) => controllerReasons.create('said', { sentence })
+/** An unreachable reason with free text instead of a code. */
+export const freeTextUnreachable = (sentence: string) => unreachableReasons.create('said', { sentence })

@@ -12,44 +12,44 @@ import { A, asMaster, B, C, D, healthy, member, ORDER } from '../../../support/s
 let root: string
 let state: ClusterState
 let logged: string[]
-/** What was done, in its order. */
-let acted: string[]
-/** How the next actions go. */
-let act: () => Promise<void>
+/** The executed actions, in order. */
+let executed: string[]
+/** Determines the outcome of the next actions. */
+let onAction: () => Promise<void>
 let rounds: number
-/** What this server sees: itself first. */
-let seen: readonly ServerReport[]
+/** The reports that this server sees, its own first. */
+let reports: readonly ServerReport[]
 let controller: ClusterController
 
-/** A server that is in no cluster, with a Redis or without. */
-const alone = (redis?: ServerReport['redis']) => [member(A, { desired: undefined, redis })]
-const lonely = asMaster({ replicas: [], minReplicas: 0, clusterId: '', generation: 0, servers: [] })
+/** A standalone server, with or without a running Redis. */
+const standalone = (redis?: ServerReport['redis']) => [member(A, { desired: undefined, redis })]
+const standaloneMaster = asMaster({ replicas: [], minReplicas: 0, clusterId: '', generation: 0, servers: [] })
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
   root = mkdtempSync(join(tmpdir(), 'loop-'))
   state = new ClusterState(resolvePaths(root))
   logged = []
-  acted = []
-  act = async () => {}
+  executed = []
+  onAction = async () => {}
   rounds = 0
-  seen = alone()
-  const tell = (line: string) => void logged.push(line)
+  reports = standalone()
+  const record = (line: string) => void logged.push(line)
   controller = new ClusterController({
     self: A,
     local: { address: A },
     state,
-    peers: { report: async (ip: string) => ({ report: seen.find((one) => one.ip === ip) }) },
-    actor: {
-      act: async (action: { do: string }) => {
-        acted.push(action.do)
-        await act()
+    peers: { report: async (ip: string) => ({ report: reports.find((report) => report.ip === ip) }) },
+    executor: {
+      execute: async (action: { do: string }) => {
+        executed.push(action.do)
+        await onAction()
       },
     },
-    log: { info: tell, warning: tell },
-    watch: { looked: () => {}, roundEnded: () => rounds++ },
+    log: { info: record, warning: record },
+    listener: { onObserved: () => {}, onRoundEnd: () => rounds++ },
   } as unknown as ConstructorParameters<typeof ClusterController>[0])
-  vi.spyOn(controller, 'report').mockImplementation(async () => seen[0]!)
+  vi.spyOn(controller, 'report').mockImplementation(async () => reports[0]!)
 })
 afterEach(async () => {
   await controller.stop()
@@ -57,87 +57,91 @@ afterEach(async () => {
   rmSync(root, { recursive: true, force: true })
 })
 
-const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms)
+const advance = (ms: number) => vi.advanceTimersByTimeAsync(ms)
 
-test('the loop does what is to be done, looks again soon after it, and marks the copy once a second', async () => {
+test('polls quickly after an action, and writes a heartbeat once a second', async () => {
   controller.start()
-  await pass(0)
-  expect(acted).toEqual(['start-redis'])
-  seen = alone(lonely)
-  await pass(100)
-  expect(acted).toEqual(['start-redis', 'settle', 'mark'])
-  await pass(10_000)
-  expect(acted.slice(3)).toEqual(Array(10).fill('mark'))
-  // At rest it looks twice a second, and says why it does something once.
+  await advance(0)
+  expect(executed).toEqual(['start-redis'])
+  reports = standalone(standaloneMaster)
+  await advance(100)
+  expect(executed).toEqual(['start-redis', 'settle', 'mark'])
+  await advance(10_000)
+  expect(executed.slice(3)).toEqual(Array(10).fill('mark'))
+  // When idle it polls twice a second, and logs each reason only once.
   expect(rounds).toBe(3 + 20)
   expect(logged).toHaveLength(3)
 })
 
-test('what keeps it from an action is said, once, until that works', async () => {
-  act = () => Promise.reject(new Error('the disk is full'))
+test('logs a failing action once, and logs the recovery', async () => {
+  onAction = () => Promise.reject(new Error('the disk is full'))
   controller.start()
-  await pass(2000)
-  expect(acted.length).toBeGreaterThan(2)
+  await advance(2000)
+  expect(executed.length).toBeGreaterThan(2)
   expect(controller.activity).toEqual(controllerReasons.create('failed', { problem: 'the disk is full' }))
   expect(logged.filter((line) => line === 'start-redis: the disk is full')).toHaveLength(1)
-  act = async () => {}
-  await pass(500)
+  onAction = async () => {}
+  await advance(500)
   expect(controller.activity).toEqual(controller.decision.reason)
-  expect(logged.at(-1)).toBe('that works again')
+  expect(logged.at(-1)).toBe('control loop recovered')
 })
 
-test('who is in a hurry is not waited with, also while a round goes on; after its stop there is none', async () => {
-  seen = alone(lonely)
+test('wakeUp starts a round at once, even during a round; stop waits for the last round', async () => {
+  reports = standalone(standaloneMaster)
   controller.start()
-  await pass(100)
+  await advance(100)
   const before = rounds
   controller.wakeUp()
-  await pass(0)
+  await advance(0)
   expect(rounds).toBe(before + 1)
-  seen = alone()
-  let end = () => {}
-  act = () => new Promise((resolve) => (end = resolve))
+  reports = standalone()
+  let finishAction = () => {}
+  onAction = () => new Promise((resolve) => (finishAction = resolve))
   controller.wakeUp()
-  await pass(0)
-  expect(acted.at(-1)).toBe('start-redis')
-  seen = alone(lonely)
+  await advance(0)
+  expect(executed.at(-1)).toBe('start-redis')
+  reports = standalone(standaloneMaster)
   controller.wakeUp()
-  act = async () => {}
-  end()
-  await pass(0)
+  onAction = async () => {}
+  finishAction()
+  await advance(0)
   expect(rounds).toBe(before + 3)
 
-  seen = alone()
-  act = () => new Promise((resolve) => (end = resolve))
+  reports = standalone()
+  onAction = () => new Promise((resolve) => (finishAction = resolve))
   controller.wakeUp()
-  await pass(0)
+  await advance(0)
   let stopped = false
   const stopping = controller.stop().then(() => {
     stopped = true
   })
-  await pass(1000)
+  await advance(1000)
   expect(stopped).toBe(false)
-  end()
+  finishAction()
   await stopping
   const last = rounds
-  await pass(10_000)
+  await advance(10_000)
   expect(rounds).toBe(last)
 })
 
-test('a change that was asked for here has its end kept, and is asked for no more', async () => {
+test('records the outcome of a local proposal and drops the proposal', async () => {
   state.setDesired({ order: ORDER, clusterId: 'cluster', generation: 1, formed: true })
   const proposal = { id: 'p', order: [A, B, D], base: 1, at: Date.now() }
   state.propose(proposal)
-  const reports = healthy(B)(A)
-  seen = [{ ...reports[0], proposal }, ...reports.slice(1), member(D, { desired: undefined })]
+  const healthyReports = healthy(B)(A)
+  reports = [
+    { ...healthyReports[0], proposal },
+    ...healthyReports.slice(1),
+    member(D, { desired: undefined }),
+  ]
   controller.start()
-  await pass(0)
-  // The new server is spoken with before it belongs to the cluster.
+  await advance(0)
+  // The new server is contacted before it is a member.
   expect(controller.candidates()).toContain(D)
   expect(controller.outcome('p')).toBeUndefined()
   const reason = controllerReasons.create('taken-back', { server: C })
-  seen = seen.map((one) => (one.ip === B ? { ...one, refusal: { id: 'p', reason } } : one))
-  await pass(500)
+  reports = reports.map((report) => (report.ip === B ? { ...report, refusal: { id: 'p', reason } } : report))
+  await advance(500)
   expect(controller.outcome('p')).toEqual(reason)
   expect(state.proposal).toBeUndefined()
   expect(logged).toContain(controllerReasons.format(reason))

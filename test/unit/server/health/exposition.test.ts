@@ -5,7 +5,7 @@ import { escapeUnprintable } from '../../../../src/text/format/json.ts'
 import { parseExposition } from '../../../support/server/health/exposition-parser.ts'
 
 describe('the text format', () => {
-  it('says what was meant, whatever the labels, the help and the values are', () => {
+  it('round-trips arbitrary labels, help texts and values', () => {
     fc.assert(
       fc.property(
         fc.string({ unit: 'binary' }),
@@ -25,7 +25,7 @@ describe('the text format', () => {
     )
   })
 
-  it('leaves out what has no samples', () => {
+  it('omits families without samples', () => {
     expect(formatExposition([{ name: 'a', type: 'gauge', help: 'A.', samples: [] }])).toBe('')
   })
 })
@@ -53,6 +53,6 @@ test.each([
   ['a bare quote', `${head}a_total{x="y"z"} 1\n`],
   ['a bad escape', `${head}a_total{x="\\t"} 1\n`],
   ['an empty line', `${head}\na_total 1\n`],
-])('the parser of these tests refuses %s', (_, text) => {
+])('the test parser rejects %s', (_, text) => {
   expect(() => parseExposition(text)).toThrow()
 })

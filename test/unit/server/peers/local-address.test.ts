@@ -2,25 +2,25 @@ import { expect, it } from 'vitest'
 import type { Log } from '../../../../src/platform/log.ts'
 import { waitForLocalAddress } from '../../../../src/server/peers/local-address.ts'
 
-const said: string[] = []
-const say = (sentence: string) => {
-  said.push(sentence)
+const logged: string[] = []
+const record = (message: string) => {
+  logged.push(message)
 }
-const log: Log = { debug: say, info: say, warning: say, error: say }
+const log: Log = { debug: record, info: record, warning: record, error: record }
 const list = (...order: string[]) => ({ clusterId: '', generation: 0, formed: false, order })
 
-it("a server's address is the one of its list that its machine has; without a list it has none", async () => {
+it('returns the local address from the server list, or undefined without a list', async () => {
   const desired = list('192.0.2.5', '127.0.0.1', '192.0.2.7')
   expect(await waitForLocalAddress({ desired, left: undefined }, log)).toBe('127.0.0.1')
   expect(await waitForLocalAddress({ desired: undefined, left: list('127.0.0.1') }, log)).toBe('127.0.0.1')
   expect(await waitForLocalAddress({ desired: undefined, left: undefined }, log)).toBeUndefined()
-  expect(said).toEqual([])
+  expect(logged).toEqual([])
 })
 
-it('a machine that has none of the addresses waits for its network, and then says so', async () => {
+it('waits for the network and then fails if no listed address is local', async () => {
   const desired = list('192.0.2.5', '192.0.2.6', '192.0.2.7')
   await expect(waitForLocalAddress({ desired, left: undefined }, log, 300)).rejects.toThrow(
     /^none of 192\.0\.2\.5, 192\.0\.2\.6, 192\.0\.2\.7 is an address of this machine \(.*127\.0\.0\.1.*\)\. Nothing was changed/,
   )
-  expect(said).toEqual([expect.stringMatching(/ yet; waiting for the network$/)])
+  expect(logged).toEqual([expect.stringMatching(/ yet; waiting for the network$/)])
 })

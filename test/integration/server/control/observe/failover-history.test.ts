@@ -16,9 +16,7 @@ afterAll(() => redis.stop())
 
 const T = 1_795_000_000_000
 
-/**
- * A change of master at T + `at` whose former master wrote its last mark at T + `last`, both in milliseconds.
- */
+/** Adds a master change at T + `at` ms, with the old master's last heartbeat at T + `last` ms. */
 const change = (at: number, why: string, last: number, from = '10.0.0.5') =>
   redis.admin.xadd(
     buildStoreKeys(redis.secrets.prefix).events,
@@ -32,7 +30,7 @@ const batch = (at: number) =>
     ...['h', 'leaf01', 'p', '1', 'q', '2', 't', String(T + at), 'd', ''],
   )
 
-test('a write gap is exact between two writes, an upper bound from the marks, and no part of it is a stop of all', async () => {
+test('a write gap is exact between two writes, an upper bound between heartbeats, and distinct from a full stop', async () => {
   await batch(1100)
   await batch(1700)
   await change(0, 'started as a single server', 0, '')
@@ -67,16 +65,16 @@ test('a write gap is exact between two writes, an upper bound from the marks, an
   ])
 })
 
-test('the same master again after a stop of all is written down once, and a new epoch alone is nothing', async () => {
+test('records a reelection after a full stop once, and ignores a mere epoch change', async () => {
   const prefix = redis.secrets.prefix
   const roles = ['10.0.0.5', 'replica', '10.0.0.6', 'master']
-  const mark = (epoch: number, why: string) =>
+  const heartbeat = (epoch: number, why: string) =>
     redis.admin.call('FCALL', 'netq_marker', 0, String(epoch), '0', '0', why, ...roles)
-  await mark(2, MASTER_CHANGE_CAUSES.failover)
+  await heartbeat(2, MASTER_CHANGE_CAUSES.failover)
   const before = (await readMasterChanges(redis.admin, prefix)).length
-  await mark(3, MASTER_CHANGE_CAUSES.failover)
-  await mark(4, MASTER_CHANGE_CAUSES.election)
-  await mark(4, MASTER_CHANGE_CAUSES.election)
+  await heartbeat(3, MASTER_CHANGE_CAUSES.failover)
+  await heartbeat(4, MASTER_CHANGE_CAUSES.election)
+  await heartbeat(4, MASTER_CHANGE_CAUSES.election)
   const [again, ...rest] = await readMasterChanges(redis.admin, prefix)
   expect(rest).toHaveLength(before)
   expect(again).toMatchObject({

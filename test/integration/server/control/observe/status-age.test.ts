@@ -9,11 +9,8 @@ import { A, B, C, D } from '../../../../support/server/model/reports.ts'
 const T = 1_795_000_000_000
 const SECOND = 1000
 
-/**
- * Three servers with A as the master; `since`: when the store says that the master or the list changed, in
- * seconds after T.
- */
-function lines(since: number, changed: Record<string, Partial<ServerRow>> = {}): ServerRow[] {
+/** Three rows with A as master. `since` is the stored time of the last change, in seconds after T. */
+function buildRows(since: number, changed: Record<string, Partial<ServerRow>> = {}): ServerRow[] {
   return [A, B, C].map((server) => ({
     server,
     role: server === A ? 'master' : 'replica',
@@ -26,50 +23,50 @@ function lines(since: number, changed: Record<string, Partial<ServerRow>> = {}):
   }))
 }
 
-/** The column Last Changed of the three, in seconds after T, when it is looked at `at`. */
-const shown = (times: StatusAges, at: number, of: readonly ServerRow[]) =>
-  times
+/** Returns the Last Changed column at time `at`, both in seconds after T. */
+const lastChanged = (ages: StatusAges, at: number, of: readonly ServerRow[]) =>
+  ages
     .update(of, T + at * SECOND)
     .map(({ since }) => (since === undefined ? undefined : (since - T) / SECOND))
 
 describe('Last Changed', () => {
-  test('is the same of all rows that are well after a change of master, whenever each was', () => {
-    const times = new StatusAges()
-    expect(shown(times, 3600, lines(0))).toEqual([0, 0, 0])
+  test('is the time of the master change for all rows that recover soon after it', () => {
+    const ages = new StatusAges()
+    expect(lastChanged(ages, 3600, buildRows(0))).toEqual([0, 0, 0])
     const moved = {
       [A]: { role: 'replica', master: B, replicas: [], status: decodeStatus({ status: 'link down' }) },
       [B]: { role: 'master', master: B, replicas: [C] },
     }
-    expect(shown(times, 3611, lines(3610, moved))).toEqual([3611, 3610, 3610])
-    const well = { ...moved, [A]: { role: 'replica', master: B, replicas: [] }, [C]: { master: B } }
-    expect(shown(times, 3620, lines(3610, well))).toEqual([3610, 3610, 3610])
-    expect(shown(times, 9000, lines(3610, well))).toEqual([3610, 3610, 3610])
+    expect(lastChanged(ages, 3611, buildRows(3610, moved))).toEqual([3611, 3610, 3610])
+    const recovered = { ...moved, [A]: { role: 'replica', master: B, replicas: [] }, [C]: { master: B } }
+    expect(lastChanged(ages, 3620, buildRows(3610, recovered))).toEqual([3610, 3610, 3610])
+    expect(lastChanged(ages, 9000, buildRows(3610, recovered))).toEqual([3610, 3610, 3610])
   })
 
-  test('counts what happens to one server later, in its row and in that of its master', () => {
-    const times = new StatusAges()
-    shown(times, 3600, lines(0))
+  test('reflects a later change of one server in its row and in the master row', () => {
+    const ages = new StatusAges()
+    lastChanged(ages, 3600, buildRows(0))
     const gone = {
       [A]: { replicas: [B] },
       [C]: { status: decodeStatus({ status: 'unreachable: no answer within 1.2 s' }) },
     }
-    expect(shown(times, 3700, lines(0, gone))).toEqual([3700, 0, 3700])
+    expect(lastChanged(ages, 3700, buildRows(0, gone))).toEqual([3700, 0, 3700])
     const refused = {
       ...gone,
       [C]: { status: decodeStatus({ status: 'unreachable: cts-auth is not running' }) },
     }
-    expect(shown(times, 3750, lines(0, refused))).toEqual([3700, 0, 3700])
-    expect(shown(times, 3800, lines(0))).toEqual([3800, 0, 3800])
+    expect(lastChanged(ages, 3750, buildRows(0, refused))).toEqual([3700, 0, 3700])
+    expect(lastChanged(ages, 3800, buildRows(0))).toEqual([3800, 0, 3800])
   })
 
-  test('of a server that was in trouble when this one began to look is no older than that', () => {
+  test('of a server that was already unhealthy at startup is the time of the first observation', () => {
     const down = { [C]: { status: decodeStatus({ status: 'Redis is down' }) } }
-    expect(shown(new StatusAges(), 3600, lines(0, down))).toEqual([0, 0, 3600])
+    expect(lastChanged(new StatusAges(), 3600, buildRows(0, down))).toEqual([0, 0, 3600])
   })
 
-  test('is not known where the store says nothing and no change was seen', () => {
-    const { since: _, ...line } = lines(0)[0]!
-    expect(shown(new StatusAges(), 5, [line])).toEqual([undefined])
+  test('is unknown if the store has no time and no change was observed', () => {
+    const { since: _, ...line } = buildRows(0)[0]!
+    expect(lastChanged(new StatusAges(), 5, [line])).toEqual([undefined])
   })
 })
 
@@ -80,7 +77,7 @@ describe('the store', () => {
   })
   afterAll(() => redis.stop())
 
-  test('says when the master or the list of servers changed last', async () => {
+  test('records the time of the last master or membership change', async () => {
     const keys = buildStoreKeys(redis.secrets.prefix)
     const past = '1000'
     const changedBy = async (roles: Record<string, string>) => {

@@ -11,26 +11,26 @@ import { A, B, C, healthy, ORDER, view } from '../../../../support/server/model/
 let root: string
 let calls: string[]
 let state: ClusterState
-/** What the Redis here answers to the command of this name. */
-let answers: Record<string, unknown>
-/** Who gives its vote. */
+/** The fake Redis's reply to each command. */
+let replies: Record<string, unknown>
+/** The peers that grant their vote. */
 let voters: readonly string[]
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'act-'))
   calls = []
-  answers = { WAIT: 1 }
+  replies = { WAIT: 1 }
   voters = []
   state = new ClusterState(resolvePaths(root))
   state.setDesired({ order: ORDER, clusterId: 'c', generation: 1, formed: true })
 })
 afterEach(() => rmSync(root, { recursive: true, force: true }))
 
-/** The hands of the server A, on a Redis that writes down what it is told. */
-function actor(): ActionExecutor {
+/** An executor for server A, on a fake Redis that records its commands. */
+function createExecutor(): ActionExecutor {
   const redis = {
-    call: async (...words: unknown[]) => {
-      calls.push(words.join(' '))
-      return answers[String(words[0])]
+    call: async (...args: unknown[]) => {
+      calls.push(args.join(' '))
+      return replies[String(args[0])]
     },
   }
   return new ActionExecutor({
@@ -43,68 +43,72 @@ function actor(): ActionExecutor {
     log: { info: () => {}, warning: () => {}, error: () => {} },
   } as unknown as ConstructorParameters<typeof ActionExecutor>[0])
 }
-const seen = view(healthy(A)(A))
+const healthyView = view(healthy(A)(A))
 
-test('what is refused is kept, with its reason', async () => {
-  const hands = actor()
+test('records a rejected proposal with its reason', async () => {
+  const executor = createExecutor()
   const reason = controllerReasons.create('taken-back', { server: B })
-  await hands.execute({ do: 'refuse', id: 'p', reason }, seen)
-  expect(hands.refusal).toEqual({ id: 'p', reason })
-  expect([...hands.outdated]).toEqual(['redis'])
+  await executor.execute({ do: 'refuse', id: 'p', reason }, healthyView)
+  expect(executor.refusal).toEqual({ id: 'p', reason })
+  expect([...executor.outdated]).toEqual(['redis'])
 })
 
 describe('a promotion', () => {
-  test('takes a majority of votes, and without one nothing is done', async () => {
-    await expect(actor().execute({ do: 'promote', epoch: 7 }, seen)).rejects.toThrow(
-      '1 of 2 votes for epoch 7',
+  test('requires a majority of votes', async () => {
+    await expect(createExecutor().execute({ do: 'promote', epoch: 7 }, healthyView)).rejects.toThrow(
+      '1 of the 2 votes required for epoch 7',
     )
     expect(calls).toEqual([])
     voters = [C]
-    await actor().execute({ do: 'promote', epoch: 7 }, seen)
+    await createExecutor().execute({ do: 'promote', epoch: 7 }, healthyView)
     expect(calls).toEqual(['REPLICAOF NO ONE'])
   })
 
-  test('is not for who has voted for another', async () => {
+  test('fails if this server has voted for another candidate', async () => {
     expect(state.voteFor(8, B)).toBe(true)
     voters = [B, C]
-    await expect(actor().execute({ do: 'promote', epoch: 8 }, seen)).rejects.toThrow('has voted for another')
+    await expect(createExecutor().execute({ do: 'promote', epoch: 8 }, healthyView)).rejects.toThrow(
+      'has already voted for another',
+    )
     expect(calls).toEqual([])
   })
 })
 
-describe('a failover that is asked for', () => {
-  const asked = (master: string, epoch: number) => {
-    answers = { SENTINEL: ['ip', master, 'config-epoch', '4'] }
-    return actor().failover(B, epoch)
+describe('a requested failover', () => {
+  const requestFailover = (master: string, epoch: number) => {
+    replies = { SENTINEL: ['ip', master, 'config-epoch', '4'] }
+    return createExecutor().failover(B, epoch)
   }
 
-  test('is in an epoch above the newest that the asker has seen', async () => {
-    await asked(B, 4)
+  test('uses an epoch above the highest that the requester has seen', async () => {
+    await requestFailover(B, 4)
     expect(calls).toEqual(['SENTINEL MASTER netq', 'SENTINEL FAILOVER netq'])
     calls = []
-    await asked(B, 6)
+    await requestFailover(B, 6)
     expect(calls[2]).toMatch(new RegExp(`^SENTINEL IS-MASTER-DOWN-BY-ADDR ${B} \\d+ 6 `))
     expect(calls[3]).toBe('SENTINEL FAILOVER netq')
   })
 
-  test('is refused where the Sentinel watches another master already', async () => {
-    await expect(asked(C, 6)).rejects.toThrow(`the Sentinel here does not name ${B} but ${C}`)
+  test('is rejected if the Sentinel already monitors a different master', async () => {
+    await expect(requestFailover(C, 6)).rejects.toThrow(`the local Sentinel monitors ${C}, not ${B}`)
     expect(calls).toEqual(['SENTINEL MASTER netq'])
   })
 })
 
-describe('a new list', () => {
+describe('a new server list', () => {
   const commit = { do: 'commit', order: [B, A, C], generation: 2 } as const
 
-  test('counts once a replica has it', async () => {
-    await actor().execute(commit, seen)
+  test('takes effect once a replica has it', async () => {
+    await createExecutor().execute(commit, healthyView)
     expect(calls[0]).toMatch(/^FCALL netq_cluster 0 c 2 /)
     expect(state.desired).toMatchObject({ order: [B, A, C], generation: 2 })
   })
 
-  test('does not count while none has confirmed it', async () => {
-    answers = { WAIT: 0 }
-    await expect(actor().execute(commit, seen)).rejects.toThrow('no replica confirmed the new list yet')
+  test("does not take effect without a replica's acknowledgment", async () => {
+    replies = { WAIT: 0 }
+    await expect(createExecutor().execute(commit, healthyView)).rejects.toThrow(
+      'no replica has acknowledged the new server list yet',
+    )
     expect(state.desired).toMatchObject({ order: ORDER, generation: 1 })
   })
 })

@@ -16,14 +16,11 @@ const RUNS = { numRuns: 8000, seed: 7 }
 const isLinked = (members: ReturnType<typeof collectMemberReports>, to: string) =>
   [...members.values()].some(({ redis }) => redis?.linkUp && !redis.lost && redis.follows === to)
 
-/** The same states for all rules: to make them takes ten times as long as to decide. */
+/** All properties share these samples, because generating them takes ten times as long as deciding. */
 const decisions = fc.sample(anyView, RUNS).map((view) => ({ view, action: decideNextAction(view).action }))
 
-/**
- * Holds the rule against what is decided in every state in which `which` is decided; there have to be such
- * states.
- */
-function everywhere<Kind extends ControlAction['do']>(
+/** Checks a rule for every sampled view that leads to the action `which`. Such views must exist. */
+function forAllDecisions<Kind extends ControlAction['do']>(
   which: Kind,
   rule: (view: ControlView, action: Extract<ControlAction, { do: Kind }>) => void,
 ): void {
@@ -34,7 +31,7 @@ function everywhere<Kind extends ControlAction['do']>(
   try {
     for (const { view, action } of cases) holds(view, action)
   } catch (error) {
-    // Once more, for the smallest such state.
+    // Run again to shrink the counterexample.
     fc.assert(
       fc.property(anyView, (view) => {
         const { action } = decideNextAction(view)
@@ -46,15 +43,15 @@ function everywhere<Kind extends ControlAction['do']>(
   }
 }
 
-test('from whatever is seen something is decided, the same again, and a sentence says why', () => {
+test('every view yields a deterministic decision with a readable reason', () => {
   const decided = new Set<string>()
   fc.assert(
     fc.property(anyView, (view) => {
       const decision = decideNextAction(view)
       decided.add(decision.action.do)
-      const sentence = controllerReasons.format(decision.reason)
-      expect(sentence.trim()).not.toBe('')
-      expect(sentence).not.toMatch(/undefined|\[object|NaN/)
+      const message = controllerReasons.format(decision.reason)
+      expect(message.trim()).not.toBe('')
+      expect(message).not.toMatch(/undefined|\[object|NaN/)
       expect(decideNextAction(view)).toEqual(decision)
     }),
     RUNS,
@@ -88,14 +85,14 @@ test('from whatever is seen something is decided, the same again, and a sentence
   )
 })
 
-test('only the newest copy is promoted, with a majority there, no master seen and no Sentinel left', () => {
-  everywhere('promote', (view, { epoch }) => {
+test('only the newest data is promoted, with a majority present and no master or Sentinel running', () => {
+  forAllDecisions('promote', (view, { epoch }) => {
     const members = collectMemberReports(view)
     const { order } = view.mine.desired!
     const present = [...members.values()].filter((r) => r.redis && !r.redis.loading)
     expect(listMasters(members)).toEqual([])
     expect(present.filter((r) => r.sentinel)).toEqual([])
-    // A link to a member that cannot be asked is one to a master that works.
+    // A live link to an unreachable member proves that it is a working master.
     const working = order.filter((ip) => !members.has(ip) && isLinked(members, ip))
     expect(working).toEqual([])
     expect(present.length).toBeGreaterThanOrEqual(2)
@@ -112,11 +109,11 @@ test('only the newest copy is promoted, with a majority there, no master seen an
   })
 })
 
-test('no two servers that see the same decide to be promoted', () => {
+test('two servers with the same view never both promote themselves', () => {
   fc.assert(
     fc.property(anyView, (view) => {
       const reports = collectReports(view)
-      const asSeenBy = (ip: string): ControlView => {
+      const viewFrom = (ip: string): ControlView => {
         const others = [...reports.values()].filter((r) => r.ip !== ip)
         return {
           ...view,
@@ -127,7 +124,7 @@ test('no two servers that see the same decide to be promoted', () => {
       }
       const lists = new Set([...reports.values()].map((r) => JSON.stringify(r.desired)))
       const promoted = [...reports.keys()].filter(
-        (ip) => decideNextAction(asSeenBy(ip)).action.do === 'promote',
+        (ip) => decideNextAction(viewFrom(ip)).action.do === 'promote',
       )
       if (lists.size === 1) expect(promoted.length).toBeLessThanOrEqual(1)
     }),
@@ -135,38 +132,38 @@ test('no two servers that see the same decide to be promoted', () => {
   )
 })
 
-test('a server promotes itself alone only where HA is off and its data are no cluster’s', () => {
-  everywhere('promote-alone', ({ mine }) => {
+test('a server promotes itself without an election only if HA is off and its data belongs to no cluster', () => {
+  forAllDecisions('promote-alone', ({ mine }) => {
     expect(mine.desired?.formed ?? false).toBe(false)
     expect(mine.redis).toMatchObject({ role: 'replica', clusterId: '' })
   })
 })
 
-test('a Sentinel of a member is stopped only with the master up and no failover, or for an election', () => {
-  everywhere('stop-sentinel', (view) => {
+test("a member's Sentinel is stopped only for an election, or with the master up and no failover running", () => {
+  forAllDecisions('stop-sentinel', (view) => {
     const election = view.leaderlessMs >= 4000
     if (!view.mine.desired?.formed || election) return
     const members = collectMemberReports(view)
     expect(listMasters(members)).not.toEqual([])
-    // One that watches another than the others do says that its own is down.
+    // A Sentinel that disagrees with the majority reports its own master as down.
     const named = findSentinelMaster(members)?.ip
     for (const { ip, sentinel } of members.values()) {
-      const astray = ip === view.self && named !== undefined && sentinel?.master !== named
-      expect(sentinel?.failover || (sentinel?.masterDown && !astray) || false).toBe(false)
+      const disagrees = ip === view.self && named !== undefined && sentinel?.master !== named
+      expect(sentinel?.failover || (sentinel?.masterDown && !disagrees) || false).toBe(false)
     }
   })
 })
 
-test('no Redis is started over one that runs, and none follows its own server', () => {
-  everywhere('start-redis', ({ mine, self }, { as }) => {
+test('Redis is never started twice or as a replica of itself', () => {
+  forAllDecisions('start-redis', ({ mine, self }, { as }) => {
     expect(mine.redis).toBeUndefined()
     expect(mine.redisProblem).toBeUndefined()
     expect(as).not.toEqual({ replicaOf: self })
   })
 })
 
-test('a Redis is sent to another server only, which is the master by what is seen, the Sentinels or a link', () => {
-  everywhere('follow', (view, { master }) => {
+test('Redis follows only another server that is master according to a report, the Sentinels or a live link', () => {
+  forAllDecisions('follow', (view, { master }) => {
     expect(master).not.toBe(view.self)
     const all = collectMemberReports(view)
     const members = [...all.values()]
@@ -179,8 +176,8 @@ test('a Redis is sent to another server only, which is the master by what is see
   })
 })
 
-test('the role is handed over by the master only, to a replica that is online, close and prepared', () => {
-  everywhere('switch-over', (view, { to }) => {
+test('only the master starts a switchover, and only to an online, caught-up and prepared replica', () => {
+  forAllDecisions('switch-over', (view, { to }) => {
     expect(to).not.toBe(view.self)
     expect(view.mine.redis!.role).toBe('master')
     expect(view.mine.redis!.replicas.find(({ ip }) => ip === to)!.lag).toBeLessThanOrEqual(2)
@@ -192,8 +189,8 @@ test('the role is handed over by the master only, to a replica that is online, c
   })
 })
 
-test('a new list is written by the master that it begins with, one generation on, one server replaced', () => {
-  everywhere('commit', ({ mine, self }, { order, generation }) => {
+test('only the master at the head of a new list commits it, with the next generation and at most one new server', () => {
+  forAllDecisions('commit', ({ mine, self }, { order, generation }) => {
     expect(mine.redis!.role).toBe('master')
     expect(order[0]).toBe(self)
     if (order.length > 1) expect(generation).toBe(mine.desired!.generation + 1)
@@ -201,29 +198,31 @@ test('a new list is written by the master that it begins with, one generation on
   })
 })
 
-test('a member marks, and takes writes without a replica, only as the master', () => {
-  everywhere('settle', ({ mine }, { minReplicas }) => {
+test('only a master writes heartbeats or applies master settings, and it never stops requiring a replica', () => {
+  forAllDecisions('settle', ({ mine }, { minReplicas }) => {
     expect(mine.redis!.role).toBe('master')
     if (mine.desired?.formed && mine.redis!.minReplicas > 0) expect(minReplicas).toBe(1)
   })
-  everywhere('mark', ({ mine }) => expect(mine.redis!.role).toBe('master'))
+  forAllDecisions('mark', ({ mine }) => expect(mine.redis!.role).toBe('master'))
 })
 
-test('no list but a newer one of the same cluster makes a member leave or change its own', () => {
-  everywhere('retire', (view) => {
+test('a member leaves or changes its list only for a newer list of the same cluster', () => {
+  forAllDecisions('retire', (view) => {
     const { generation, order } = view.mine.desired!
     const members = [...collectMemberReports(view).values()].map((r) => r.desired!)
     const store = view.mine.redis!
     const newer = members.some((d) => d.generation > generation && !d.order.includes(view.self))
     const stored = store?.generation >= generation && store.servers.join() !== order.join()
-    const told = [...view.peers.values()].some((seen) => (seen.newer?.generation ?? 0) > generation)
-    expect(told || newer || stored).toBe(true)
+    const reported = [...view.peers.values()].some(
+      (observation) => (observation.newer?.generation ?? 0) > generation,
+    )
+    expect(reported || newer || stored).toBe(true)
   })
-  everywhere('leave', ({ mine, peers, self }, { generation }) => {
+  forAllDecisions('leave', ({ mine, peers, self }, { generation }) => {
     expect(generation).toBeGreaterThan(mine.desired!.generation)
     expect([...peers.values()].some(({ newer }) => newer?.order.join() === self)).toBe(true)
   })
-  everywhere('adopt', ({ mine, self }, { generation, order }) => {
+  forAllDecisions('adopt', ({ mine, self }, { generation, order }) => {
     expect(generation).toBeGreaterThanOrEqual(mine.desired!.generation)
     expect(order).toContain(self)
   })

@@ -11,31 +11,31 @@ import {
   asMaster,
   B,
   C,
+  configuredServer,
   D,
   healthy,
   member,
   ORDER,
-  told,
 } from '../../../../support/server/model/reports.ts'
 
 const HOUR = 3_600_000
 const replaced = [A, B, D]
-const asked: Proposal = { id: 'p', order: replaced, base: 1, at: 0 }
-const reports = healthy(A, { [B]: { proposal: asked } })(A)
+const pending: Proposal = { id: 'p', order: replaced, base: 1, at: 0 }
+const reports = healthy(A, { [B]: { proposal: pending } })(A)
 const { desired } = reports[0]
 
-test('a server that a change takes in is spoken with, and is known once its own operator has told it', () => {
+test('a proposed server is contacted, and counts as joining once it has been given the same list', () => {
   expect(listProposedServers(reports)).toEqual(replaced)
   expect(listJoiningServers(reports, ORDER)).toEqual([])
-  expect(listJoiningServers([...reports, told(D, replaced)], ORDER)).toEqual([D])
-  expect(listJoiningServers([...reports, told(D, [D, B, C])], ORDER)).toEqual([])
-  // One that waits for its own cluster asks for nothing.
-  expect(listProposedServers([told(D, replaced, { proposal: asked })])).toEqual([])
+  expect(listJoiningServers([...reports, configuredServer(D, replaced)], ORDER)).toEqual([D])
+  expect(listJoiningServers([...reports, configuredServer(D, [D, B, C])], ORDER)).toEqual([])
+  // A proposal on a server that is not yet a member does not count.
+  expect(listProposedServers([configuredServer(D, replaced, { proposal: pending })])).toEqual([])
 })
 
-test('a change goes on until it is made, refused, overtaken, or an hour old', () => {
-  const outcome = (list = desired, seen: readonly ServerReport[] = reports, now = HOUR) =>
-    findProposalOutcome(asked, list, seen, now)
+test('a proposal is pending until it is applied, rejected, superseded or an hour old', () => {
+  const outcome = (list = desired, observed: readonly ServerReport[] = reports, now = HOUR) =>
+    findProposalOutcome(pending, list, observed, now)
   expect(outcome()).toBeUndefined()
   expect(outcome({ ...desired!, order: replaced, generation: 2 })).toBe('made')
   const refusal = { id: 'p', reason: controllerReasons.create('several-new') }
@@ -46,10 +46,10 @@ test('a change goes on until it is made, refused, overtaken, or an hour old', ()
   expect(outcome(desired, reports, HOUR + 1)).toEqual(controllerReasons.create('given-up'))
 })
 
-test('a restore is made once a single server has it', () => {
-  const restore: Proposal = { ...asked, order: [A], base: 0, restore: 'a backup' }
-  const alone = (parts = {}) => [
-    member(A, { desired: undefined, redis: asMaster({ replicas: [], ...parts }) }),
+test('a restore on a standalone server is complete once its store has it', () => {
+  const restore: Proposal = { ...pending, order: [A], base: 0, restore: 'a backup' }
+  const alone = (overrides = {}) => [
+    member(A, { desired: undefined, redis: asMaster({ replicas: [], ...overrides }) }),
   ]
   expect(findProposalOutcome(restore, undefined, alone(), 0)).toBeUndefined()
   const restored = { id: 'p', name: 'a backup', time: 1 }

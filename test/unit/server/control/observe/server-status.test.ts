@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { buildHealthSnapshot } from '../../../../../src/app/health-snapshot.ts'
 import type { PeerObservation } from '../../../../../src/model/cluster/report.ts'
-import { serverStatuses as vocabulary } from '../../../../../src/model/messages/server-status.ts'
+import { serverStatuses } from '../../../../../src/model/messages/server-status.ts'
 import { resolvePaths } from '../../../../../src/platform/paths.ts'
 import { formatPendingChanges, listPendingChanges } from '../../../../../src/server/api/core/pending.ts'
 import type { ControlView } from '../../../../../src/server/control/decide/types.ts'
@@ -23,86 +23,85 @@ import {
   B,
   C,
   following,
+  freeTextReason,
+  freeTextUnreachable,
   healthy,
   member,
   online,
-  said,
   sentinel,
-  silent,
 } from '../../../../support/server/model/reports.ts'
 
 const NOW = 1000
 
-/** What A shows of three members whose master it is, with these differences. */
-function lines(changed: Parameters<typeof healthy>[1] = {}, without: readonly string[] = []) {
-  const marked = {
+/** The rows that the master A shows for a three-server cluster with these changes. */
+function buildRows(changed: Parameters<typeof healthy>[1] = {}, without: readonly string[] = []) {
+  const withHeartbeats = {
     [A]: { redis: asMaster({ markerTime: NOW }) },
     [B]: { redis: following(A, { markerTime: NOW }) },
     [C]: { redis: following(A, { markerTime: NOW }) },
   }
-  const [mine, ...others] = healthy(A, { ...marked, ...changed })(A)
+  const [mine, ...others] = healthy(A, { ...withHeartbeats, ...changed })(A)
   const peers = new Map(
     others.map((report): [string, PeerObservation] => [
       report.ip,
-      without.includes(report.ip) ? { unreachable: silent('no answer within 1.2 s') } : { report },
+      without.includes(report.ip)
+        ? { unreachable: freeTextUnreachable('no answer within 1.2 s') }
+        : { report },
     ]),
   )
   return buildServerRows({ mine, peers, roles: new Map(), now: NOW })
 }
 
-const statuses = (of: ReturnType<typeof lines>) => of.map(({ status }) => vocabulary.format(status))
+const statuses = (of: ReturnType<typeof buildRows>) => of.map(({ status }) => serverStatuses.format(status))
 
-test('a Sentinel that has no majority for a moment is not called so, and is when it lasts', () => {
+test('reports a lack of quorum only when it lasts', () => {
   const shown = (noQuorumMs: number) =>
-    lines({
+    buildRows({
       [A]: {
         redis: asMaster({ markerTime: NOW }),
         sentinel: sentinel(A, { quorum: false, noQuorumMs }),
       },
-    }).map(({ status }) => vocabulary.format(status))[0]
+    }).map(({ status }) => serverStatuses.format(status))[0]
   expect(shown(0)).toBe('ok')
   expect(shown(699)).toBe('ok')
   expect(shown(700)).toBe('no quorum')
 })
 
-test('the detail of a server has the last day of its certificate, and bears one that is none', () => {
+test("the server detail shows the certificate's expiry, and tolerates an invalid certificate", () => {
   const folder = mkdtempSync(join(tmpdir(), 'sv-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const { certificate } = loadIdentity(resolvePaths(folder))
-  const said = (pem: string, now = Date.now()) => {
-    const [line] = lines()
+  const certificateCell = (pem: string, now = Date.now()) => {
+    const [row] = buildRows()
     const report = { ...member(A), certificate: pem }
-    return new Map(buildServerDetail(line!, { report }, now, undefined, undefined)).get('Certificate')
+    return new Map(buildServerDetail(row!, { report }, now, undefined, undefined)).get('Certificate')
   }
-  expect(said(certificate)).toMatch(/^valid until 21\d\d-\d\d-\d\d$/)
-  expect(said(certificate, 0)).toMatch(/^not valid before /)
-  expect(said(certificate, Date.UTC(2200, 1))).toMatch(/^has expired on 21/)
-  expect(said('x')).toBe('cannot be read')
+  expect(certificateCell(certificate)).toMatch(/^valid until 21\d\d-\d\d-\d\d$/)
+  expect(certificateCell(certificate, 0)).toMatch(/^not valid before /)
+  expect(certificateCell(certificate, Date.UTC(2200, 1))).toMatch(/^expired on 21/)
+  expect(certificateCell('x')).toBe('unreadable')
 })
 
-test('a server whose connections are all taken says so', () => {
-  const [first, ...others] = lines({
+test('shows a server that has reached its connection limit', () => {
+  const [first, ...others] = buildRows({
     [A]: { redis: asMaster({ markerTime: NOW }), refuses: 'redis' },
-  }).map(({ status }) => vocabulary.format(status))
+  }).map(({ status }) => serverStatuses.format(status))
   expect([first, ...others]).toEqual(['refuses connections', 'ok', 'ok'])
 })
 
-test('a Sentinel that knows more of them than there are servers is called stale', () => {
+test('a Sentinel that knows more Sentinels than there are servers is stale', () => {
   const shown = (others: number) =>
-    lines({ [A]: { redis: asMaster({ markerTime: NOW }), sentinel: sentinel(A, { others }) } }).map(
-      ({ status }) => vocabulary.format(status),
+    buildRows({ [A]: { redis: asMaster({ markerTime: NOW }), sentinel: sentinel(A, { others }) } }).map(
+      ({ status }) => serverStatuses.format(status),
     )[0]
   expect(shown(2)).toBe('ok')
   expect(shown(3)).toBe('stale sentinel')
 })
 
-describe('servers whose clocks are apart', () => {
+describe('with clock skew between the servers', () => {
   const HOUR = 3_600_000
-  /**
-   * The master's clock says `clock`, and `age` ms before that it wrote the mark that C has; A and B are heard
-   * as they should be.
-   */
-  const apart = (clock: number, age = 800) => {
+  /** The master B's clock reads `clock`, and C's last heartbeat is `age` ms older. A and B are up to date. */
+  const withSkew = (clock: number, age = 800) => {
     const markerTime = clock - age
     return {
       [A]: { clock: NOW, redis: following(B, { markerTime: clock - 800 }), sentinel: sentinel(B) },
@@ -115,56 +114,56 @@ describe('servers whose clocks are apart', () => {
     }
   }
 
-  test('are in order: a mark is as old as its writer says', () => {
+  test("servers are ok, because heartbeat age uses the master's clock", () => {
     for (const clock of [NOW - HOUR, NOW - 6000, NOW, NOW + HOUR])
-      expect(statuses(lines(apart(clock)))).toEqual(['ok', 'ok', 'ok'])
+      expect(statuses(buildRows(withSkew(clock)))).toEqual(['ok', 'ok', 'ok'])
   })
 
-  test('and one whose copy is old is stale, whatever its clock and that of who looks say', () => {
+  test("a lagging replica is stale, regardless of its clock and the observer's", () => {
     for (const clock of [NOW - HOUR, NOW, NOW + HOUR])
-      expect(statuses(lines(apart(clock, 5001)))).toEqual(['ok', 'ok', 'stale'])
+      expect(statuses(buildRows(withSkew(clock, 5001)))).toEqual(['ok', 'ok', 'stale'])
   })
 
-  test('a master that writes no mark takes no writes, although its clock is behind', () => {
-    const { [A]: replica, [B]: master, [C]: other } = apart(NOW - HOUR)
+  test('a master without a recent heartbeat shows no writes, even if its clock is behind', () => {
+    const { [A]: replica, [B]: master, [C]: other } = withSkew(NOW - HOUR)
     const silent = { ...master, redis: { ...master.redis, markerTime: NOW - HOUR - 5001 } }
-    expect(statuses(lines({ [A]: replica, [B]: silent, [C]: other }))[1]).toBe('no writes')
+    expect(statuses(buildRows({ [A]: replica, [B]: silent, [C]: other }))[1]).toBe('no writes')
   })
 
-  test('without a word of the master, a copy is as old as its own server says', () => {
-    const shown = lines(apart(NOW + HOUR), [B])
+  test("without the master's report, heartbeat age uses the replica's own clock", () => {
+    const shown = buildRows(withSkew(NOW + HOUR), [B])
     expect(shown[2]!.status.code).toBe('ok')
   })
 
-  test('the age of the last mark in the detail is by the master, too', () => {
-    const { [A]: mine, [B]: master } = apart(NOW - HOUR, 800)
-    const [line] = lines(apart(NOW - HOUR))
-    const detail = buildServerDetail(line!, { report: member(A, mine) }, NOW, undefined, member(B, master))
-    expect(Object.fromEntries(detail)).toMatchObject({ 'Age of the last mark': '0s' })
+  test("the server detail also uses the master's clock", () => {
+    const { [A]: mine, [B]: master } = withSkew(NOW - HOUR, 800)
+    const [row] = buildRows(withSkew(NOW - HOUR))
+    const detail = buildServerDetail(row!, { report: member(A, mine) }, NOW, undefined, member(B, master))
+    expect(Object.fromEntries(detail)).toMatchObject({ 'Last heartbeat age': '0s' })
   })
 
-  test('a change that waits is as old as the server says that it was asked for on', () => {
+  test("the age of a pending change uses the proposing server's clock", () => {
     const proposal = { id: 'x', order: [B, A, C], base: 1, at: NOW - HOUR - 5000 }
     const pending = listPendingChanges([member(A, { clock: NOW - HOUR, proposal })])
     expect(formatPendingChanges(pending, NOW)).toContain(`(on ${A}, 5s ago)`)
   })
 
-  test('health and check judge by the same clock', () => {
-    const seen = (age: number) => {
-      const [mine, ...others] = healthy(A, apart(NOW - HOUR))(A)
+  test("health probes and the cluster check use the master's clock", () => {
+    const buildSnapshot = (age: number) => {
+      const [mine, ...others] = healthy(A, withSkew(NOW - HOUR))(A)
       const redis = { ...mine.redis!, markerTime: NOW - HOUR - age }
       const peers = new Map(others.map((report) => [report.ip, { report }]))
       const view = { self: A, mine: { ...mine, redis }, peers } as unknown as ControlView
       const last = { view, ageMs: 100 }
       const loop = { last, rounds: 1, roundAgeMs: 100, gapMs: undefined }
-      return buildHealthSnapshot(loop, { activity: said('its work') }, {})
+      return buildHealthSnapshot(loop, { activity: freeTextReason('its work') }, {})
     }
-    expect(evaluateProbe('replica', seen(800))).toMatchObject({
+    expect(evaluateProbe('replica', buildSnapshot(800))).toMatchObject({
       ok: true,
-      why: { code: 'copy-in-time', facts: { seconds: 0.9 } },
+      reason: { code: 'copy-in-time', facts: { seconds: 0.9 } },
     })
-    expect(evaluateProbe('replica', seen(6000)).ok).toBe(false)
-    expect(checkClusterHealth(seen(800))).toMatchObject({
+    expect(evaluateProbe('replica', buildSnapshot(6000)).ok).toBe(false)
+    expect(checkClusterHealth(buildSnapshot(800))).toMatchObject({
       state: 'in order',
       exit: 0,
       writesTaken: true,
@@ -173,7 +172,7 @@ describe('servers whose clocks are apart', () => {
   })
 })
 
-describe('a replica that hangs', () => {
+describe('a hung replica', () => {
   const master = (...lags: [number, number]) => ({
     [A]: {
       sentinel: sentinel(A),
@@ -184,32 +183,32 @@ describe('a replica that hangs', () => {
     },
   })
 
-  test('is not among those that its master hears, and the age of its last word is shown', () => {
-    const shown = lines(master(0, 8), [C])
+  test('is listed separately, with the time since its last acknowledgment', () => {
+    const shown = buildRows(master(0, 8), [C])
     expect(shown[0]).toMatchObject({
-      status: vocabulary.create('ok'),
+      status: serverStatuses.create('ok'),
       replicas: [B],
       silentReplicas: [{ server: C, silentSeconds: 8 }],
     })
-    expect(formatServerTable(shown, NOW)).toContain(`${B}, ${C} (not heard for 8s)`)
+    expect(formatServerTable(shown, NOW)).toContain(`${B}, ${C} (unresponsive for 8s)`)
   })
 
-  test('for as long as a busy machine may hold it up, counts', () => {
-    expect(lines(master(0, 3))[0]).toMatchObject({
-      status: vocabulary.create('ok'),
+  test('still counts during a short stall', () => {
+    expect(buildRows(master(0, 3))[0]).toMatchObject({
+      status: serverStatuses.create('ok'),
       replicas: [B, C],
       silentReplicas: [],
     })
   })
 
-  test('and that itself takes its link for whole, is not ok', () => {
-    const shown = lines(master(0, 8))
+  test('is not ok even if it reports its link as up', () => {
+    const shown = buildRows(master(0, 8))
     expect(statuses(shown)).toEqual(['ok', 'ok', `not heard by ${A} for 8s`])
     const { servers } = toServersJson(shown) as { servers: object[] }
     expect(servers[2]).toMatchObject({ state: { code: 'not-heard', facts: { by: A, seconds: 8 } } })
   })
 
-  test('with the other one leaves a master that takes no writes', () => {
-    expect(statuses(lines(master(4, 8)))[0]).toBe('no writes: no replica')
+  test('leaves the master without writes if the other replica hangs too', () => {
+    expect(statuses(buildRows(master(4, 8)))[0]).toBe('no writes: no replica')
   })
 })

@@ -2,17 +2,17 @@ import { expect, it } from 'vitest'
 import { ConditionTimers } from '../../../../../src/server/control/observe/timers.ts'
 import { A, asMaster, healthy } from '../../../../support/server/model/reports.ts'
 
-/** What was staged by a master whose clock is this far from this server's, in milliseconds. */
+/** The cases are the offset of the staging master's clock, in milliseconds. */
 it.each([0, 3_600_000, -3_600_000])(
-  'a staging that nobody goes on with is found after seconds, with a clock %d ms off',
-  (apart) => {
+  'detects an abandoned staged backup within seconds, with a clock skew of %d ms',
+  (skewMs) => {
     let now = 0
-    const durations = new ConditionTimers(() => now)
-    const at = Date.now() + apart
-    const orphanMs = (said: number) => {
-      const staged = { id: 'x', ready: false, fenced: false, at: said }
+    const timers = new ConditionTimers(() => now)
+    const at = Date.now() + skewMs
+    const orphanMs = (progressAt: number) => {
+      const staged = { id: 'x', ready: false, fenced: false, at: progressAt }
       const [mine] = healthy(A, { [A]: { redis: asMaster({ staged }) } })(A)
-      return durations.buildView(A, mine!, new Map()).stagedOrphanMs
+      return timers.buildView(A, mine!, new Map()).stagedOrphanMs
     }
     expect(orphanMs(at)).toBeUndefined()
     now += 4000

@@ -1,20 +1,17 @@
 import type { ControlAction, ControlView } from '../../../../../src/server/control/decide/types.ts'
-import { type Copy, EMPTY, type ModelRedis } from './redis.ts'
+import { EMPTY, type ModelRedis, type StoreData } from './redis.ts'
 import { ModelSentinel } from './sentinel.ts'
 import type { ModelServer } from './server.ts'
 
-/**
- * One step of an action, done at one moment; anything may happen between two. Throws the sentence why it
- * failed.
- */
+/** One atomic step of an action; anything may happen between two steps. Throws if it fails. */
 export type Step = (server: ModelServer, view: ControlView) => 'again' | undefined
 
-/** How long writes may be paused, and how much of that the successor has to catch up; as in server/redis/switchover.ts. */
+/** The write pause and the catch-up timeout of a switchover; see server/redis/switchover.ts. */
 const PAUSE_MS = 1500
 const CATCH_UP_MS = 700
 
-/** What server/control/act/executor.ts does, as steps between which a server may die. */
-export function act(action: ControlAction): Step[] {
+/** Models server/control/act/executor.ts as steps between which a server may die. */
+export function planActionSteps(action: ControlAction): Step[] {
   const once = (step: (server: ModelServer, view: ControlView) => void): Step[] => [
     (server, view) => {
       step(server, view)
@@ -23,14 +20,14 @@ export function act(action: ControlAction): Step[] {
   ]
   switch (action.do) {
     case 'nothing':
-    // In the model a Redis takes no time to load, no file is damaged, and nobody restores a backup.
+    // The model has no load phase, corrupt files or restores.
     case 'open':
     case 'put-damaged-aside':
     case 'put-aside':
     case 'fence':
     case 'restore':
     case 'drop-restore':
-    // ... nor is there another version, TLS, or a Sentinel that cts-auth did not start.
+    // It also has no other releases, no TLS, and no Sentinel that cts-auth did not start.
     case 'refuse-clear-text':
     case 'stop-redis':
     case 'let-former-in':
@@ -41,7 +38,7 @@ export function act(action: ControlAction): Step[] {
       return once((s) => s.startRedis(as === 'fenced' ? undefined : as.replicaOf))
     }
     case 'follow':
-      return once((s) => running(s).follow(action.master))
+      return once((s) => requireRedis(s).follow(action.master))
     case 'form':
       return once((s) => {
         const { order } = s.disk.desired!
@@ -52,7 +49,7 @@ export function act(action: ControlAction): Step[] {
     case 'promote':
       return promote(action.epoch)
     case 'promote-alone':
-      return once((s) => running(s).promote(s.world))
+      return once((s) => requireRedis(s).promote(s.world))
     case 'settle':
       return once((s) => settle(s, action.minReplicas))
     case 'start-sentinel':
@@ -74,7 +71,7 @@ export function act(action: ControlAction): Step[] {
       })
     case 'prioritize':
       return once((s) => {
-        running(s).priority = action.priority
+        requireRedis(s).priority = action.priority
       })
     case 'switch-over':
       return switchOver(action.to)
@@ -90,7 +87,7 @@ export function act(action: ControlAction): Step[] {
         s.disk.desired = { ...s.disk.desired!, order: action.order, generation: action.generation }
       })
     case 'leave':
-      throw new Error('nobody turns HA off in this model')
+      throw new Error('the model never disables HA')
     case 'retire':
       return once((s) => retire(s))
     case 'refuse':
@@ -99,46 +96,43 @@ export function act(action: ControlAction): Step[] {
       })
     case 'mark':
       return once((s) => {
-        const epoch = Math.max(s.sentinel?.epoch ?? 0, s.disk.vote.epoch, running(s).copy.epoch)
-        write(s, { epoch, marker: running(s).copy.marker + 1 })
+        const epoch = Math.max(s.sentinel?.epoch ?? 0, s.disk.vote.epoch, requireRedis(s).data.epoch)
+        write(s, { epoch, marker: requireRedis(s).data.marker + 1 })
       })
   }
 }
 
-function running(server: ModelServer): ModelRedis {
+function requireRedis(server: ModelServer): ModelRedis {
   if (!server.redis?.answers(server.world.now)) throw new Error('Redis does not answer')
   return server.redis
 }
 
-function write(server: ModelServer, change: Partial<Copy>): void {
-  const redis = running(server)
-  if (!redis.writable(server.world.now)) throw new Error('Redis takes no writes')
+function write(server: ModelServer, change: Partial<StoreData>): void {
+  const redis = requireRedis(server)
+  if (!redis.writable(server.world.now)) throw new Error('Redis rejects writes')
   redis.write(change)
 }
 
-/**
- * What the server held is put aside and it starts empty; a power loss in between finds it as it was, or
- * joining again.
- */
+/** Archives the data and starts empty. After a power loss between the steps, the server joins again. */
 function join(member: string): Step[] {
   let key = ''
-  let theirs: NonNullable<ModelServer['disk']['desired']>
+  let clusterConfig: NonNullable<ModelServer['disk']['desired']>
   return [
     (s, view) => {
-      const seen = view.peers.get(member)
-      const desired = seen && 'report' in seen ? seen.report.desired : undefined
+      const observation = view.peers.get(member)
+      const desired = observation && 'report' in observation ? observation.report.desired : undefined
       if (!desired) throw new Error(`${member} does not answer any more`)
-      theirs = desired
-      const giver = s.peer(member)
-      if (!giver.disk.desired?.formed) throw new Error(`${member} has not begun the cluster`)
-      key = giver.disk.key
+      clusterConfig = desired
+      const peer = s.peer(member)
+      if (!peer.disk.desired?.formed) throw new Error(`${member} has not formed the cluster`)
+      key = peer.disk.key
       s.stopRedis()
       return undefined
     },
     (s) => {
       s.disk.data = EMPTY
       s.disk.key = key
-      s.disk.desired = { ...theirs, formed: true }
+      s.disk.desired = { ...clusterConfig, formed: true }
       return undefined
     },
   ]
@@ -161,17 +155,17 @@ function promote(epoch: number): Step[] {
       return undefined
     },
     (s) => {
-      running(s).promote(s.world)
+      requireRedis(s).promote(s.world)
       return undefined
     },
   ]
 }
 
 function settle(server: ModelServer, minReplicas: 0 | 1): void {
-  running(server).minReplicas = minReplicas
+  requireRedis(server).minReplicas = minReplicas
   const { desired } = server.disk
   const { clusterId, generation } = desired?.formed ? desired : { clusterId: '', generation: 0 }
-  if (generation < running(server).copy.generation) throw new Error('STALE')
+  if (generation < requireRedis(server).data.generation) throw new Error('STALE')
   const alone = desired?.formed ? [] : [server.ip]
   write(server, { clusterId, generation, servers: minReplicas === 1 && desired ? desired.order : alone })
 }
@@ -184,7 +178,7 @@ function startSentinel(server: ModelServer, master: string, epoch: number): void
 
 function switchOver(to: string): Step[] {
   let until = 0
-  const successor = (s: ModelServer): ModelRedis => {
+  const candidate = (s: ModelServer): ModelRedis => {
     const { redis } = s.world.server(to)
     if (!redis?.answers(s.world.now) || !s.world.reachable(s.ip, to)) throw new Error(`${to} does not answer`)
     return redis
@@ -192,26 +186,26 @@ function switchOver(to: string): Step[] {
   return [
     (s) => {
       until = s.world.now + CATCH_UP_MS
-      running(s).pausedUntil = s.world.now + PAUSE_MS
+      requireRedis(s).pausedUntil = s.world.now + PAUSE_MS
       return undefined
     },
     (s) => {
-      if (successor(s).copy === running(s).copy) return undefined
+      if (candidate(s).data === requireRedis(s).data) return undefined
       if (s.world.now <= until) return 'again'
-      running(s).pausedUntil = 0
+      requireRedis(s).pausedUntil = 0
       throw new Error(`${to} did not catch up`)
     },
     (s) => {
-      successor(s).promote(s.world)
+      candidate(s).promote(s.world)
       return undefined
     },
     (s) => {
-      running(s).follow(to)
-      running(s).pausedUntil = 0
+      requireRedis(s).follow(to)
+      requireRedis(s).pausedUntil = 0
       return undefined
     },
     (s) => {
-      s.peer(to).controller!.hurry()
+      s.peer(to).controller!.wakeUp()
       return undefined
     },
   ]
@@ -221,13 +215,13 @@ function commit(order: readonly string[], generation: number): Step[] {
   return [
     (s) => {
       const { clusterId } = s.disk.desired!
-      if (generation < running(s).copy.generation) throw new Error('STALE')
+      if (generation < requireRedis(s).data.generation) throw new Error('STALE')
       write(s, { clusterId, generation, servers: order })
       return undefined
     },
     (s) => {
-      const { copy, attached } = running(s)
-      const has = (ip: string) => s.world.reachable(s.ip, ip) && s.world.server(ip).redis?.copy === copy
+      const { data, attached } = requireRedis(s)
+      const has = (ip: string) => s.world.reachable(s.ip, ip) && s.world.server(ip).redis?.data === data
       if (![...attached.keys()].some(has)) throw new Error('no replica confirmed the new list yet')
       s.disk.desired = { ...s.disk.desired!, order, generation }
       return undefined

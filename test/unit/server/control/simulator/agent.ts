@@ -1,18 +1,16 @@
 import type { ModelRedis } from './redis.ts'
 import type { World } from './world.ts'
 
-/** At most so many batches are sent at once. */
-const AT_ONCE = 5
+const MAX_BATCHES_PER_PUSH = 5
 
 /**
- * An agent: makes numbered batches, pushes what is above the store's mark to the master that two Sentinels
- * name, takes a batch for acknowledged when a replica has it, and forgets it when two have it. It stays with
- * the cluster that it knows: a server that lost its disk, or left, is a master of its own while the Sentinels
- * may still name its address.
+ * An agent. It pushes numbered batches to the master that two Sentinels agree on. A batch is acknowledged
+ * once one replica has it, and trimmed once two have it. The agent sticks to its cluster ID, because a server
+ * that lost its disk or left is a standalone master while the Sentinels may still report its address.
  */
 export class ModelAgent {
   readonly ip: string
-  made = 0
+  produced = 0
   acknowledged = 0
   private readonly index: number
   private trimmed = 0
@@ -25,7 +23,7 @@ export class ModelAgent {
   }
 
   step(world: World): void {
-    this.made += 1
+    this.produced += 1
     if (!this.connected) {
       this.connect(world)
       return
@@ -37,18 +35,18 @@ export class ModelAgent {
       return
     }
     this.confirm(world, redis)
-    if (this.made <= this.mark(redis)) return
+    if (this.produced <= this.appliedSeq(redis)) return
     if (!redis.writable(world.now)) {
       this.connected = undefined
       return
     }
-    const marks = [...redis.copy.marks]
-    marks[this.index] = Math.min(this.made, this.mark(redis) + AT_ONCE)
-    redis.write({ marks })
+    const marks = [...redis.data.appliedSeqs]
+    marks[this.index] = Math.min(this.produced, this.appliedSeq(redis) + MAX_BATCHES_PER_PUSH)
+    redis.write({ appliedSeqs: marks })
   }
 
-  private mark(redis: ModelRedis): number {
-    return redis.copy.marks[this.index]!
+  private appliedSeq(redis: ModelRedis): number {
+    return redis.data.appliedSeqs[this.index]!
   }
 
   private connect(world: World): void {
@@ -59,7 +57,7 @@ export class ModelAgent {
     }
     const [named] = [...votes].find(([, count]) => count >= 2) ?? []
     if (named !== undefined && this.tryMaster(world, named, 0)) return
-    // In a failover one is the master before the Sentinels say so, and has a replica.
+    // During a failover, the new master has a replica before the Sentinels announce it.
     for (const { ip } of world.servers) if (ip !== named && this.tryMaster(world, ip, 1)) return
   }
 
@@ -68,30 +66,30 @@ export class ModelAgent {
     const { redis } = world.server(ip)
     if (!redis?.answers(world.now) || redis.role !== 'master' || redis.loading(world.now)) return false
     if (redis.attached.size < replicas) return false
-    if (this.cluster !== '' && redis.copy.clusterId !== this.cluster) return false
-    this.cluster = redis.copy.clusterId
-    if (this.mark(redis) < this.trimmed)
-      world.fault(`${this.ip} had forgotten ${this.trimmed}, and ${ip} holds ${this.mark(redis)} only`)
+    if (this.cluster !== '' && redis.data.clusterId !== this.cluster) return false
+    this.cluster = redis.data.clusterId
+    if (this.appliedSeq(redis) < this.trimmed)
+      world.fault(`${this.ip} had forgotten ${this.trimmed}, and ${ip} holds ${this.appliedSeq(redis)} only`)
     this.connected = { ip, redis, reign: redis.reign }
     return true
   }
 
-  /** WAIT: how many replicas have what was sent. */
+  /** Models WAIT, which counts the replicas that have the sent batches. */
   private confirm(world: World, redis: ModelRedis): void {
-    const held = [...redis.attached.keys()]
+    const replicaSeqs = [...redis.attached.keys()]
       .filter((ip) => world.reachable(redis.ip, ip) && world.server(ip).redis?.link?.run === redis.run)
-      .map((ip) => Math.min(this.mark(redis), this.mark(world.server(ip).redis!)))
+      .map((ip) => Math.min(this.appliedSeq(redis), this.appliedSeq(world.server(ip).redis!)))
       .sort((a, b) => b - a)
-    const [one, two] = held
-    if (one !== undefined && one > this.acknowledged) {
-      this.acknowledged = one
+    const [first, second] = replicaSeqs
+    if (first !== undefined && first > this.acknowledged) {
+      this.acknowledged = first
       world.acknowledged(redis)
     }
-    if (two !== undefined) this.trimmed = Math.max(this.trimmed, two)
+    if (second !== undefined) this.trimmed = Math.max(this.trimmed, second)
   }
 
-  /** Whether all that was acknowledged, and all that was made some steps ago, is in this copy. */
+  /** True if this store has every acknowledged batch and all but the most recent ones. */
   caughtUp(redis: ModelRedis): boolean {
-    return this.mark(redis) >= Math.max(this.acknowledged, this.made - AT_ONCE)
+    return this.appliedSeq(redis) >= Math.max(this.acknowledged, this.produced - MAX_BATCHES_PER_PUSH)
   }
 }

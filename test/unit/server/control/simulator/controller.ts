@@ -15,16 +15,16 @@ import {
 } from '../../../../../src/server/control/decide/proposal.ts'
 import type { ControlDecision, ControlView } from '../../../../../src/server/control/decide/types.ts'
 import { ConditionTimers } from '../../../../../src/server/control/observe/timers.ts'
-import { act, type Step } from './actions.ts'
+import { planActionSteps, type Step } from './actions.ts'
 import type { ModelServer } from './server.ts'
 
-const AT_REST_MS = 500
-const LEADERLESS_MS = 60
-const MARK_MS = 1000
+const IDLE_INTERVAL_MS = 500
+const FAST_POLL_INTERVAL_MS = 60
+const HEARTBEAT_INTERVAL_MS = 1000
 
 /**
- * The loop of cts-auth in the model: what test/unit/server/control/simulator/controller.ts keeps between two rounds, and its pace. A decision is
- * carried out up to three steps after what it was made from was seen, as a real one is late too.
+ * Models the state and timing of server/control/controller.ts. As in reality, a decision is executed up to
+ * three steps after the observation that it is based on.
  */
 export class ModelController {
   refusal: ProposalRejection | undefined
@@ -34,38 +34,38 @@ export class ModelController {
   private readonly server: ModelServer
   private nextAt: number
   private todo: { steps: Step[]; view: ControlView; after: () => void } | undefined
-  private late = 0
-  private readonly durations: ConditionTimers
-  private marked = 0
-  private candidatesSeen: readonly string[] = []
+  private delaySteps = 0
+  private readonly timers: ConditionTimers
+  private lastHeartbeatAt = 0
+  private proposedServers: readonly string[] = []
 
   constructor(server: ModelServer) {
     const { now, random } = server.world
     this.server = server
-    this.durations = new ConditionTimers(() => server.world.now)
-    this.nextAt = now + Math.floor(random() * AT_REST_MS)
+    this.timers = new ConditionTimers(() => server.world.now)
+    this.nextAt = now + Math.floor(random() * IDLE_INTERVAL_MS)
   }
 
-  hurry(): void {
+  wakeUp(): void {
     this.nextAt = this.server.world.now
   }
 
   candidates(): readonly string[] {
-    return [...(this.server.disk.proposal?.order ?? []), ...this.candidatesSeen]
+    return [...(this.server.disk.proposal?.order ?? []), ...this.proposedServers]
   }
 
   step(): void {
     const { now, random } = this.server.world
-    if (this.todo) this.carryOn()
+    if (this.todo) this.executeStep()
     else if (now >= this.nextAt) {
-      this.look()
-      this.late = Math.floor(random() * 3)
+      this.observeAndDecide()
+      this.delaySteps = Math.floor(random() * 3)
     }
   }
 
-  private carryOn(): void {
-    if (this.late > 0) {
-      this.late -= 1
+  private executeStep(): void {
+    if (this.delaySteps > 0) {
+      this.delaySteps -= 1
       return
     }
     const { steps, view, after } = this.todo!
@@ -79,7 +79,7 @@ export class ModelController {
       this.rest(100)
     } catch (error) {
       this.problem = controllerReasons.create('failed', { problem: (error as Error).message })
-      this.rest(AT_REST_MS)
+      this.rest(IDLE_INTERVAL_MS)
     }
     this.todo = undefined
   }
@@ -89,32 +89,40 @@ export class ModelController {
     this.nextAt = now + ms * (0.8 + random() * 0.4)
   }
 
-  private look(): void {
+  private observeAndDecide(): void {
     const { server } = this
     const { disk, world } = server
     const all = new Set([...(disk.desired?.order ?? []), ...this.candidates()])
-    const peers = new Map([...all].filter((ip) => ip !== server.ip).map((ip) => [ip, server.ask(ip)]))
+    const peers = new Map([...all].filter((ip) => ip !== server.ip).map((ip) => [ip, server.poll(ip)]))
     const mine = server.report()
-    this.settleProposal(mine, peers)
-    const view = this.durations.buildView(server.ip, mine, peers)
+    this.finalizeProposal(mine, peers)
+    const view = this.timers.buildView(server.ip, mine, peers)
     this.decision = world.decide(view)
-    world.decided(server.ip, this.decision)
+    world.recordDecision(server.ip, this.decision)
     const { action } = this.decision
-    this.rest(this.durations.needsFastPoll(disk.desired?.formed === true, false) ? LEADERLESS_MS : AT_REST_MS)
+    this.rest(
+      this.timers.needsFastPoll(disk.desired?.formed === true, false)
+        ? FAST_POLL_INTERVAL_MS
+        : IDLE_INTERVAL_MS,
+    )
     if (action.do === 'nothing') this.problem = undefined
-    if (action.do === 'nothing' || (action.do === 'mark' && world.now - this.marked < MARK_MS - 100)) return
+    if (
+      action.do === 'nothing' ||
+      (action.do === 'mark' && world.now - this.lastHeartbeatAt < HEARTBEAT_INTERVAL_MS - 100)
+    )
+      return
     const after = () => {
-      if (action.do === 'mark') this.marked = world.now
-      this.durations.recordAction(action, mine)
+      if (action.do === 'mark') this.lastHeartbeatAt = world.now
+      this.timers.recordAction(action, mine)
     }
-    this.todo = { steps: act(action), view, after }
+    this.todo = { steps: planActionSteps(action), view, after }
   }
 
-  private settleProposal(mine: ServerReport, peers: ReadonlyMap<string, PeerObservation>): void {
+  private finalizeProposal(mine: ServerReport, peers: ReadonlyMap<string, PeerObservation>): void {
     const reports = [...collectReports({ mine, peers }).values()]
     const { disk, world } = this.server
     const { proposal, desired } = disk
-    this.candidatesSeen = listProposedServers(reports)
+    this.proposedServers = listProposedServers(reports)
     this.greets = listJoiningServers(reports, desired?.order)
     if (proposal && findProposalOutcome(proposal, desired, reports, world.now) !== undefined)
       disk.proposal = undefined

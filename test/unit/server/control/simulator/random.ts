@@ -1,5 +1,5 @@
-/** A generator of numbers in [0, 1) that gives the same ones for the same seed. */
-export function randomFrom(seed: number): () => number {
+/** Returns a seeded generator of numbers in [0, 1). */
+export function createRandom(seed: number): () => number {
   let state = seed >>> 0
   return () => {
     state = (state + 0x9e3779b9) >>> 0

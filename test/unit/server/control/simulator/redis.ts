@@ -1,43 +1,44 @@
 import type { RedisReport } from '../../../../../src/model/cluster/report.ts'
 import type { World } from './world.ts'
 
-/** What a store holds. Never changed in place, so that a replica's copy is a reference. */
-export interface Copy {
+/** The contents of a store. Immutable, so a replica can share its master's value. */
+export interface StoreData {
   readonly epoch: number
   readonly marker: number
-  /**
-   * Per agent the last of its batches that was applied; batches follow each other, so this says all there is.
-   */
-  readonly marks: readonly number[]
+  /** Last applied sequence number per agent. Batches are consecutive, so this describes all data. */
+  readonly appliedSeqs: readonly number[]
   readonly clusterId: string
   readonly generation: number
   readonly servers: readonly string[]
 }
 
-export const EMPTY: Copy = { epoch: 0, marker: 0, marks: [0, 0], clusterId: '', generation: 0, servers: [] }
+export const EMPTY: StoreData = {
+  epoch: 0,
+  marker: 0,
+  appliedSeqs: [0, 0],
+  clusterId: '',
+  generation: 0,
+  servers: [],
+}
 
-/**
- * After this long without a word both ends of a replication link hold it for lost: repl-timeout, in
- * milliseconds.
- */
 const REPL_TIMEOUT_MS = 20_000
-/** min-replicas-max-lag, in milliseconds. */
+/** min-replicas-max-lag */
 const MAX_LAG_MS = 3000
 const LOADING_MS = 200
 
 let runs = 0
 
-/** One life of a Redis process: roles, links and offsets as Redis has them, with the data as one value. */
+/** One Redis process, with Redis's roles, links and offsets, and the data as a single value. */
 export class ModelRedis {
   readonly ip: string
   readonly key: string
   readonly run: number
   readonly loadedAt: number
-  copy: Copy
+  data: StoreData
   role: 'master' | 'replica' = 'replica'
-  /** undefined on a replica: fenced. */
+  /** Undefined on a fenced replica. */
   follows: string | undefined
-  /** The order in which masters began, over all servers. */
+  /** Global sequence number of this master's promotion. */
   reign = 0
   link: { readonly run: number; heard: number } | undefined
   everLinked = false
@@ -49,14 +50,17 @@ export class ModelRedis {
   pausedUntil = 0
   readonly attached = new Map<string, { heard: number; offset: number; run: number }>()
 
-  constructor(world: World, parts: { ip: string; key: string; copy: Copy; follows: string | undefined }) {
-    this.ip = parts.ip
-    this.key = parts.key
-    this.copy = parts.copy
+  constructor(
+    world: World,
+    options: { ip: string; key: string; data: StoreData; follows: string | undefined },
+  ) {
+    this.ip = options.ip
+    this.key = options.key
+    this.data = options.data
     runs += 1
     this.run = runs
     this.loadedAt = world.now + LOADING_MS
-    this.follows = parts.follows
+    this.follows = options.follows
   }
 
   answers(now: number): boolean {
@@ -67,7 +71,7 @@ export class ModelRedis {
     return now < this.loadedAt
   }
 
-  /** REPLICAOF NO ONE */
+  /** Models REPLICAOF NO ONE. */
   promote(world: World): void {
     if (this.role === 'master') return
     this.role = 'master'
@@ -77,7 +81,7 @@ export class ModelRedis {
     this.reign = world.nextReign()
   }
 
-  /** REPLICAOF ip */
+  /** Models REPLICAOF <ip>. */
   follow(ip: string): void {
     if (ip === this.ip) throw new Error(`${ip} was told to follow itself`)
     if (this.role === 'replica' && this.follows === ip) return
@@ -101,24 +105,27 @@ export class ModelRedis {
     return this.role === 'master' && !this.loading(now) && now >= this.pausedUntil && good >= this.minReplicas
   }
 
-  write(change: Partial<Copy>): void {
-    this.copy = { ...this.copy, ...change }
+  write(change: Partial<StoreData>): void {
+    this.data = { ...this.data, ...change }
     this.offset += 1
   }
 
-  /** Replication goes on by one step: a link is made, goes on, or is found to be lost. */
+  /** Advances replication by one step: establishes, continues or drops the link. */
   step(world: World): void {
     const { now } = world
     for (const [ip, { heard, run }] of this.attached) {
-      const there = world.reachable(this.ip, ip)
+      const isReachable = world.reachable(this.ip, ip)
       const replica = world.server(ip).redis
-      const gone = there && (replica?.run !== run || replica.link?.run !== this.run)
+      const gone = isReachable && (replica?.run !== run || replica.link?.run !== this.run)
       if (gone || now - heard > REPL_TIMEOUT_MS) this.attached.delete(ip)
     }
     if (this.role === 'master' || this.follows === undefined || !this.answers(now)) return
-    const there = world.reachable(this.ip, this.follows)
-    const upstream = there ? world.server(this.follows).redis : undefined
-    if (this.link && (now - this.link.heard > REPL_TIMEOUT_MS || (there && upstream?.run !== this.link.run)))
+    const isReachable = world.reachable(this.ip, this.follows)
+    const upstream = isReachable ? world.server(this.follows).redis : undefined
+    if (
+      this.link &&
+      (now - this.link.heard > REPL_TIMEOUT_MS || (isReachable && upstream?.run !== this.link.run))
+    )
       this.link = undefined
     if (!upstream?.answers(now) || upstream.loading(now) || upstream.key !== this.key) {
       this.syncedAt = undefined
@@ -132,14 +139,14 @@ export class ModelRedis {
       this.syncedAt = undefined
       this.everLinked = true
     } else if (world.random() < world.server(this.ip).lag) return
-    this.copy = upstream.copy
+    this.data = upstream.data
     this.offset = upstream.offset
     this.link.heard = now
     upstream.attached.set(this.ip, { heard: now, offset: this.offset, run: this.run })
   }
 
   report(now: number): RedisReport {
-    const { copy } = this
+    const { data } = this
     return {
       role: this.role,
       diskOk: true,
@@ -152,13 +159,13 @@ export class ModelRedis {
       replicas: this.online(now),
       minReplicas: this.minReplicas,
       priority: this.priority,
-      epoch: copy.epoch,
-      marker: copy.marker,
+      epoch: data.epoch,
+      marker: data.marker,
       markerTime: 0,
-      applied: copy.marks.reduce((sum, mark) => sum + mark, 0),
-      clusterId: copy.clusterId,
-      generation: copy.generation,
-      servers: copy.servers,
+      applied: data.appliedSeqs.reduce((sum, seq) => sum + seq, 0),
+      clusterId: data.clusterId,
+      generation: data.generation,
+      servers: data.servers,
     }
   }
 }

@@ -5,14 +5,14 @@ import type { World } from './world.ts'
 const DOWN_AFTER_MS = 3000
 const FAILOVER_TIMEOUT_MS = 4000
 const INFO_PERIOD_MS = 500
-/** How long a replica that says it is a master may do so before it is told otherwise. */
+/** Time before Sentinel demotes a replica that reports itself as master. */
 const ROLE_FIX_MS = 8000
 const QUORUM = 2
 
-/** What a Sentinel remembers of a Redis. */
+/** A Sentinel's last known state of a Redis. */
 interface Instance {
-  answered: number
-  asked: number
+  respondedAt: number
+  polledAt: number
   info: { role: 'master' | 'replica'; follows: string | undefined; priority: number; offset: number }
   roleSince: number
   followsSince: number
@@ -25,7 +25,7 @@ interface Failover {
   promoted: string | undefined
 }
 
-/** One life of a Sentinel: what it takes for down, votes, failovers, and what it learns from the others. */
+/** One Sentinel process: failure detection, votes, failovers and gossip. */
 export class ModelSentinel {
   readonly ip: string
   readonly key: string
@@ -40,7 +40,7 @@ export class ModelSentinel {
   private attempted = Number.NEGATIVE_INFINITY
   private readonly instances = new Map<string, Instance>()
 
-  constructor(parts: {
+  constructor(options: {
     ip: string
     key: string
     master: string
@@ -48,17 +48,19 @@ export class ModelSentinel {
     votedEpoch: number
     order: readonly string[]
   }) {
-    this.ip = parts.ip
-    this.key = parts.key
-    this.master = parts.master
-    this.epoch = parts.epoch
-    this.votedEpoch = Math.max(parts.epoch, parts.votedEpoch)
+    this.ip = options.ip
+    this.key = options.key
+    this.master = options.master
+    this.epoch = options.epoch
+    this.votedEpoch = Math.max(options.epoch, options.votedEpoch)
     this.currentEpoch = this.votedEpoch
-    this.others = new Set(parts.order.filter((ip) => ip !== parts.ip))
-    this.replicas = new Set(parts.order.filter((ip) => ip !== parts.master))
+    this.others = new Set(options.order.filter((ip) => ip !== options.ip))
+    this.replicas = new Set(options.order.filter((ip) => ip !== options.master))
   }
 
-  /** GET-MASTER-ADDR-BY-NAME: in a failover the promoted one as soon as it says that it is the master. */
+  /**
+   * Models GET-MASTER-ADDR-BY-NAME, which returns the promoted replica as soon as it reports the master role.
+   */
   get named(): string {
     const promoted = this.failover?.promoted
     return promoted !== undefined && this.instances.get(promoted)?.info.role === 'master'
@@ -79,7 +81,7 @@ export class ModelSentinel {
     })
   }
 
-  private look(world: World): void {
+  private pollInstances(world: World): void {
     const { now } = world
     for (const ip of [this.master, ...this.replicas]) {
       let known = this.instances.get(ip)
@@ -90,14 +92,20 @@ export class ModelSentinel {
           priority: 100,
           offset: 0,
         }
-        known = { answered: now, asked: 0, info: info as Instance['info'], roleSince: now, followsSince: now }
+        known = {
+          respondedAt: now,
+          polledAt: 0,
+          info: info as Instance['info'],
+          roleSince: now,
+          followsSince: now,
+        }
         this.instances.set(ip, known)
       }
       const redis = this.redis(world, ip)
       if (!redis) continue
-      known.answered = now
-      if (redis.loading(now) || now - known.asked < INFO_PERIOD_MS) continue
-      known.asked = now
+      known.respondedAt = now
+      if (redis.loading(now) || now - known.polledAt < INFO_PERIOD_MS) continue
+      known.polledAt = now
       if (known.info.role !== redis.role) known.roleSince = now
       if (known.info.follows !== redis.follows) known.followsSince = now
       known.info = {
@@ -114,7 +122,7 @@ export class ModelSentinel {
     if (!known) return false
     const demoted = ip === this.master && known.info.role === 'replica'
     return (
-      world.now - known.answered > DOWN_AFTER_MS ||
+      world.now - known.respondedAt > DOWN_AFTER_MS ||
       (demoted && world.now - known.roleSince > DOWN_AFTER_MS + 2 * INFO_PERIOD_MS)
     )
   }
@@ -124,11 +132,11 @@ export class ModelSentinel {
   }
 
   step(world: World): void {
-    this.look(world)
+    this.pollInstances(world)
     this.gossip(world)
-    if (this.failover) this.goOn(world, this.failover)
+    if (this.failover) this.advanceFailover(world, this.failover)
     else this.begin(world)
-    if (!this.failover && this.isSane(world)) this.putRight(world)
+    if (!this.failover && this.isSane(world)) this.fixReplicas(world)
   }
 
   private gossip(world: World): void {
@@ -138,11 +146,11 @@ export class ModelSentinel {
       const epoch = peer.named === peer.master ? peer.epoch : peer.failover!.epoch
       if (epoch <= this.epoch) continue
       this.epoch = epoch
-      if (peer.named !== this.master) this.turnTo(peer.named)
+      if (peer.named !== this.master) this.switchMaster(peer.named)
     }
   }
 
-  private turnTo(master: string): void {
+  private switchMaster(master: string): void {
     this.replicas.add(this.master)
     this.replicas.delete(master)
     this.master = master
@@ -163,7 +171,7 @@ export class ModelSentinel {
     this.failover = { epoch: this.currentEpoch, began: world.now, forced, promoted: undefined }
   }
 
-  /** SENTINEL FAILOVER */
+  /** Models SENTINEL FAILOVER. */
   force(world: World): void {
     if (this.failover) throw new Error('INPROG Failover already in progress')
     if (this.choose(world) === undefined) throw new Error('NOGOODSLAVE No suitable replica to promote')
@@ -184,7 +192,7 @@ export class ModelSentinel {
     return Math.max(QUORUM, Math.floor((this.others.size + 1) / 2) + 1)
   }
 
-  private goOn(world: World, failover: Failover): void {
+  private advanceFailover(world: World, failover: Failover): void {
     const { now } = world
     if (now - failover.began > FAILOVER_TIMEOUT_MS) {
       this.failover = undefined
@@ -192,8 +200,8 @@ export class ModelSentinel {
     }
     if (failover.promoted === undefined) {
       if (!failover.forced) {
-        const asked = [this, ...this.peers(world)]
-        const votes = asked.filter((s) => s.vote(failover.epoch, this.ip, now) === this.ip).length
+        const voters = [this, ...this.peers(world)]
+        const votes = voters.filter((s) => s.vote(failover.epoch, this.ip, now) === this.ip).length
         if (votes < this.majority) return
       }
       failover.promoted = this.choose(world)
@@ -210,10 +218,10 @@ export class ModelSentinel {
       if (ip !== failover.promoted) this.redis(world, ip)?.follow(failover.promoted)
     }
     this.epoch = failover.epoch
-    this.turnTo(failover.promoted)
+    this.switchMaster(failover.promoted)
   }
 
-  /** The replica to promote: the lowest priority, then the most data by offset. */
+  /** Picks the replica to promote: lowest priority value, then highest offset. */
   private choose(world: World): string | undefined {
     const good = [...this.replicas].filter((ip) => {
       const known = this.instances.get(ip)
@@ -223,23 +231,23 @@ export class ModelSentinel {
     return good.sort((a, b) => info(a).priority - info(b).priority || info(b).offset - info(a).offset)[0]
   }
 
-  private putRight(world: World): void {
+  private fixReplicas(world: World): void {
     for (const ip of this.replicas) {
       const known = this.instances.get(ip)
       const redis = this.redis(world, ip)
       if (!known || !redis || this.down(world, ip)) continue
       const rival = known.info.role === 'master' && world.now - known.roleSince > ROLE_FIX_MS
-      const stray =
+      const followsWrongMaster =
         known.info.role === 'replica' &&
         known.info.follows !== this.master &&
         world.now - known.followsSince > FAILOVER_TIMEOUT_MS
-      if (rival || stray) redis.follow(this.master)
+      if (rival || followsWrongMaster) redis.follow(this.master)
     }
   }
 
   report(world: World): SentinelReport {
     const quorum = this.peers(world).length + 1 >= this.majority
-    const own = this.replicas.has(this.ip) ? this.instances.get(this.ip)?.info.priority : undefined
+    const localPriority = this.replicas.has(this.ip) ? this.instances.get(this.ip)?.info.priority : undefined
     return {
       master: this.master,
       epoch: this.epoch,
@@ -248,7 +256,7 @@ export class ModelSentinel {
       knows: [...new Set([...this.replicas, ...this.others])],
       quorum,
       noQuorumMs: quorum ? 0 : 1000,
-      ...(own === undefined ? {} : { ownPriority: own }),
+      ...(localPriority === undefined ? {} : { ownPriority: localPriority }),
       tilt: false,
       failover: this.failover !== undefined,
       masterDown: this.down(world, this.master),

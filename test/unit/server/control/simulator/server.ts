@@ -6,35 +6,35 @@ import type {
   ServerReport,
 } from '../../../../../src/model/cluster/report.ts'
 import { PROTOCOL_VERSION } from '../../../../../src/model/protocol/version.ts'
-import { said, silent } from '../../../../support/server/model/reports.ts'
+import { freeTextReason, freeTextUnreachable } from '../../../../support/server/model/reports.ts'
 import { ModelController } from './controller.ts'
-import { type Copy, EMPTY, ModelRedis } from './redis.ts'
+import { EMPTY, ModelRedis, type StoreData } from './redis.ts'
 import type { ModelSentinel } from './sentinel.ts'
 import type { World } from './world.ts'
 
-/** As in master-probe.ts. */
+/** See server/control/observe/master-probe.ts. */
 const SILENT_MS = 600
 
-/** What is on a server's disk: all that outlives its processes. */
+/** A server's persistent state, which outlives its processes. */
 export interface Disk {
-  /** Which machine this is to the others; a new one after the disk was lost. */
+  /** Identifies the machine to its peers. Losing the disk creates a new one. */
   readonly identity: string
   key: string
   desired: DesiredConfig | undefined
   proposal: Proposal | undefined
   vote: { epoch: number; to: string }
   sentinelVoted: number
-  data: Copy
+  data: StoreData
   readonly pins: Map<string, string>
   readonly suspects: Map<string, string>
 }
 
-/** One server: its disk, its processes, and what it answers to the others. */
+/** One server: its disk, its processes and its peer API. */
 export class ModelServer {
   readonly ip: string
   readonly world: World
   up = true
-  /** How often a replication step of its Redis does not come about: 0 never, 1 always. */
+  /** Probability that its Redis skips a replication step. */
   lag = 0
   disk: Disk
   redis: ModelRedis | undefined
@@ -66,21 +66,21 @@ export class ModelServer {
     }
   }
 
-  /** As a replica: of `follows`, or of nobody. */
+  /** Starts Redis as a replica of `follows`, or fenced. */
   startRedis(follows: string | undefined): void {
     if (this.redis) return
     this.redis = new ModelRedis(this.world, {
       ip: this.ip,
       key: this.disk.key,
-      copy: this.disk.data,
+      data: this.disk.data,
       follows,
     })
     this.redis.minReplicas = this.disk.desired?.formed ? 1 : 0
   }
 
-  /** Redis writes before it answers, so that its own death loses nothing. */
+  /** Redis writes before it replies, so killing the process loses nothing. */
   stopRedis(): void {
-    if (this.redis) this.disk.data = this.redis.copy
+    if (this.redis) this.disk.data = this.redis.data
     this.redis = undefined
   }
 
@@ -116,7 +116,7 @@ export class ModelServer {
     this.controller?.step()
   }
 
-  /** What master-probe.ts finds out: a process that is frozen still accepts, one that is gone refuses. */
+  /** Models MasterProbe: a frozen process still accepts connections, and a dead one refuses them. */
   private get lost(): RedisReport['lost'] {
     const { redis, world } = this
     if (redis?.follows === undefined) return undefined
@@ -138,7 +138,7 @@ export class ModelServer {
       ...(controller?.refusal ? { refusal: controller.refusal } : {}),
       greets: controller?.greets ?? [],
       voted: disk.vote.epoch,
-      doing: controller?.problem ?? controller?.decision.reason ?? said(''),
+      doing: controller?.problem ?? controller?.decision.reason ?? freeTextReason(''),
       ...(redis && answers ? { redis: { ...redis.report(world.now), ...(lost ? { lost } : {}) } } : {}),
       ...(redis && !answers ? { redisProblem: 'redis runs, but it does not answer' } : {}),
       ...(sentinel ? { sentinel: sentinel.report(world) } : {}),
@@ -146,45 +146,45 @@ export class ModelServer {
   }
 
   /**
-   * Whether this server speaks with `other`, by the rules of trust.ts; else the sentence, and who replaced
-   * it.
+   * Models server/peers/pinning.ts. Returns undefined if `other` is trusted, or else the reason and any newer
+   * membership.
    */
-  private doubt(other: ModelServer): { sentence: string; replacedBy?: DesiredConfig } | undefined {
+  private checkTrust(other: ModelServer): { problem: string; replacedBy?: DesiredConfig } | undefined {
     const { desired, pins, suspects } = this.disk
     const pinned = pins.get(other.ip)
     const { identity } = other.disk
     if (!desired?.order.includes(other.ip) && !this.controller!.candidates().includes(other.ip)) {
-      if (desired?.formed && pinned === identity) return { sentence: 'it was replaced', replacedBy: desired }
-      return { sentence: `it was not told of ${other.ip} yet` }
+      if (desired?.formed && pinned === identity) return { problem: 'it was replaced', replacedBy: desired }
+      return { problem: `it was not told of ${other.ip} yet` }
     }
     if (pinned === undefined) pins.set(other.ip, identity)
     else if (pinned !== identity) {
       suspects.set(other.ip, identity)
-      return { sentence: `the certificate of ${other.ip} is not the known one` }
+      return { problem: `the certificate of ${other.ip} is not the known one` }
     }
     return undefined
   }
 
-  /** The server `ip`, if the two speak with each other; throws the sentence why not. */
+  /** Returns the server `ip`. Throws unless the two can communicate and trust each other. */
   peer(ip: string): ModelServer {
-    const seen = this.meet(ip)
-    if ('sentence' in seen) throw new Error(`${ip}: ${seen.sentence}`)
+    const seen = this.connect(ip)
+    if ('sentence' in seen) throw new Error(`${ip}: ${seen.problem}`)
     return seen.server
   }
 
-  private meet(ip: string): { server: ModelServer } | { sentence: string; replacedBy?: DesiredConfig } {
+  private connect(ip: string): { server: ModelServer } | { problem: string; replacedBy?: DesiredConfig } {
     const server = this.world.server(ip)
-    if (!this.world.reachable(this.ip, ip) || !server.controller) return { sentence: 'it does not answer' }
-    return server.doubt(this) ?? this.doubt(server) ?? { server }
+    if (!this.world.reachable(this.ip, ip) || !server.controller) return { problem: 'it does not answer' }
+    return server.checkTrust(this) ?? this.checkTrust(server) ?? { server }
   }
 
-  ask(ip: string): PeerObservation {
-    const seen = this.meet(ip)
+  poll(ip: string): PeerObservation {
+    const seen = this.connect(ip)
     if ('server' in seen) return { report: seen.server.report() }
     const { desired } = this.disk
     const by = seen.replacedBy
     const isNewer = by && by.clusterId === desired?.clusterId && by.generation > desired.generation
-    return { unreachable: silent(seen.sentence), ...(isNewer ? { newer: by } : {}) }
+    return { unreachable: freeTextUnreachable(seen.problem), ...(isNewer ? { newer: by } : {}) }
   }
 
   voteFor(epoch: number, candidate: string): boolean {
@@ -194,7 +194,7 @@ export class ModelServer {
     return true
   }
 
-  /** `netq config ts add server`, by the rules of api.ts; a list that it refuses changes nothing. */
+  /** Models `netq config ts add server`. A rejected list changes nothing. */
   addServers(order: readonly string[]): void {
     const { disk, controller, world } = this
     if (!controller || !order.includes(this.ip)) return
@@ -213,6 +213,6 @@ export class ModelServer {
       const id = `${this.ip} ${world.now} ${world.random()}`
       disk.proposal = { id, order, base: desired.generation, at: world.now }
     }
-    controller.hurry()
+    controller.wakeUp()
   }
 }

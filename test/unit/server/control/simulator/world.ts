@@ -1,35 +1,34 @@
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import type { ControlDecision, ControlView } from '../../../../../src/server/control/decide/types.ts'
 import { ModelAgent } from './agent.ts'
-import { randomFrom } from './random.ts'
+import { createRandom } from './random.ts'
 import type { ModelRedis } from './redis.ts'
 import { ModelServer } from './server.ts'
 
-/** One step of the world, in milliseconds. */
 const STEP_MS = 100
 
-/** Servers, agents and the network between them. The same seed and the same faults make the same story. */
+/** Simulates servers, agents and the network. A run is deterministic for a given seed and faults. */
 export class World {
   now = 1_000_000
   readonly random: () => number
-  /** The rule under test. */
+  /** The decision function under test. */
   readonly decide: (view: ControlView) => ControlDecision
   readonly servers: readonly ModelServer[]
   readonly agents: readonly ModelAgent[]
-  /** What must never happen and did. */
+  /** Violated invariants. */
   readonly faults: string[] = []
-  /** What the servers decided, as lines; the newest last. */
-  readonly story: string[] = []
+  /** Log of decisions and events, oldest first. */
+  readonly events: string[] = []
   private readonly cuts = new Set<string>()
   private readonly byIp: ReadonlyMap<string, ModelServer>
-  private readonly lastWhy = new Map<string, string>()
+  private readonly lastDecision = new Map<string, string>()
   private reigns = 0
   private acknowledging: ModelRedis | undefined
   private acknowledgedAt = 0
 
   constructor(seed: number, ips: readonly string[], decide: (view: ControlView) => ControlDecision) {
     this.decide = decide
-    this.random = randomFrom(seed)
+    this.random = createRandom(seed)
     this.servers = ips.map((ip) => new ModelServer(this, ip))
     this.byIp = new Map(this.servers.map((server) => [server.ip, server]))
     this.agents = ['agent1', 'agent2'].map((ip, index) => new ModelAgent(ip, index))
@@ -44,7 +43,7 @@ export class World {
     return this.reigns
   }
 
-  /** Whether a packet from `a` reaches `b` and comes back; agents are hosts too, and always up. */
+  /** True if `a` and `b` can exchange packets. Agents are hosts too, and always up. */
   reachable(a: string, b: string): boolean {
     const isUp = (ip: string) => this.byIp.get(ip)?.up ?? true
     return isUp(a) && isUp(b) && !this.cuts.has(cutBetween(a, b))
@@ -69,18 +68,16 @@ export class World {
     for (let passed = 0; passed < ms; passed += STEP_MS) this.step()
   }
 
-  fault(sentence: string): void {
-    this.tell(`FAULT ${sentence}`)
-    this.faults.push(sentence)
+  fault(message: string): void {
+    this.record(`FAULT ${message}`)
+    this.faults.push(message)
   }
 
-  tell(sentence: string): void {
-    this.story.push(`${((this.now - 1_000_000) / 1000).toFixed(1)} ${sentence}`)
+  record(message: string): void {
+    this.events.push(`${((this.now - 1_000_000) / 1000).toFixed(1)} ${message}`)
   }
 
-  /**
-   * A write was acknowledged: once a later master has done so, an earlier one must not while that one lives.
-   */
+  /** Records an acknowledged write. Once a later master has acknowledged one, an earlier master must not. */
   acknowledged(by: ModelRedis): void {
     const later = this.acknowledging
     if (later && by.reign < later.reign && later.role === 'master' && this.server(later.ip).redis === later)
@@ -91,16 +88,16 @@ export class World {
     this.acknowledgedAt = this.now
   }
 
-  decided(ip: string, { action, reason }: ControlDecision): void {
-    const sentence = controllerReasons.format(reason)
-    if (sentence === '') this.fault(`${ip} does not say why it does ${action.do}`)
-    const line = `${ip} ${JSON.stringify(action)}: ${sentence}`
-    if (this.lastWhy.get(ip) !== line && action.do !== 'mark') this.tell(line)
-    this.lastWhy.set(ip, line)
+  recordDecision(ip: string, { action, reason }: ControlDecision): void {
+    const message = controllerReasons.format(reason)
+    if (message === '') this.fault(`${ip} gives no reason for ${action.do}`)
+    const line = `${ip} ${JSON.stringify(action)}: ${message}`
+    if (this.lastDecision.get(ip) !== line && action.do !== 'mark') this.record(line)
+    this.lastDecision.set(ip, line)
   }
 
-  /** Why the servers `order` are not one healthy cluster now; undefined if they are. `absent` is down. */
-  incomplete(order: readonly string[], absent?: string): string | undefined {
+  /** Returns why the servers are not one healthy cluster, or undefined if they are. `absent` is down. */
+  findProblem(order: readonly string[], absent?: string): string | undefined {
     const present = order.filter((ip) => ip !== absent).map((ip) => this.server(ip))
     const masters = present.filter(({ redis }) => redis?.role === 'master')
     const [master] = masters
@@ -112,7 +109,7 @@ export class World {
       if (disk.desired.generation !== generation) return `${ip} has another generation`
       if (disk.proposal) return `${ip} still has a proposal`
       if (redis?.role !== 'master' && (redis?.follows !== master.ip || !redis.link))
-        return `${ip} follows not`
+        return `${ip} does not follow the master`
       if (redis.priority !== 100) return `${ip} has the priority ${redis.priority}`
       if (!sentinel || sentinel.master !== master.ip)
         return `the Sentinel of ${ip} does not name ${master.ip}`
@@ -124,15 +121,15 @@ export class World {
     return late ? `${late.ip} has not caught up` : undefined
   }
 
-  /** Steps until the cluster is whole. @returns what is still missing after `ms` milliseconds */
-  settle(ms: number, order: () => readonly string[], absent?: string): string | undefined {
-    const end = this.now + ms
-    let missing: string | undefined
-    for (let whole = 0; whole < 20; ) {
+  /** Steps until the cluster is healthy. @returns the remaining problem after `ms` milliseconds, if any */
+  runUntilHealthy(ms: number, order: () => readonly string[], absent?: string): string | undefined {
+    const deadline = this.now + ms
+    let problem: string | undefined
+    for (let healthySteps = 0; healthySteps < 20; ) {
       this.step()
-      missing = this.incomplete(order(), absent)
-      whole = missing === undefined ? whole + 1 : 0
-      if (this.now > end && missing !== undefined) return missing
+      problem = this.findProblem(order(), absent)
+      healthySteps = problem === undefined ? healthySteps + 1 : 0
+      if (this.now > deadline && problem !== undefined) return problem
     }
     return undefined
   }
