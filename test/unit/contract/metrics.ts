@@ -3,7 +3,7 @@ import { healthSnapshot, master, NOW, replica } from '../../support/server/healt
 import { describeJson } from './describe.ts'
 
 const FIGURES = {
-  ...{ memoryUsedBytes: 1, memoryMaxBytes: 2, logEntries: 1, reporting: 1, asking: 1 },
+  ...{ memoryUsedBytes: 1, memoryMaxBytes: 2, logEntries: 1, reporting: 1, pendingApproval: 1 },
   ...{ spooledSum: 1, spooledMax: 1, hellosRefused: 1 },
   agents: { fresh: 1, waiting: 1, rotten: 1 },
   unreadable: { bgp: 1 },
