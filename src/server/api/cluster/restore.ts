@@ -15,7 +15,7 @@ import { RedisInfo } from '../../../store/client/info.ts'
 import { formatSiUnits } from '../../../text/format/units.ts'
 import { resolveBackupPath } from '../../backup/files.ts'
 import { readBackupSummary, type StoreSummary } from '../../backup/inspect.ts'
-import { readAvailableMemory } from '../../backup/retention.ts'
+import { readAvailableMemoryBytes } from '../../backup/retention.ts'
 import { LocalStagingArea, stageBackup } from '../../backup/stage.ts'
 import { TempRedis } from '../../backup/temp-redis.ts'
 import { getHeartbeatClock } from '../../control/decide/cluster-facts.ts'
@@ -97,7 +97,7 @@ async function requireIdleMaster(deps: RestoreDeps): Promise<ServerReport> {
 async function loadBackup(tempRedis: TempRedis, path: string): Promise<Redis> {
   const bytes = await tempRedis.unpack(path)
   const needed = MEMORY_PER_UNPACKED_BYTE * bytes
-  const available = readAvailableMemory()
+  const available = readAvailableMemoryBytes()
   if (available < needed) {
     throw new Error(
       `This server has ${formatSiUnits(available, 'B')} of memory available, but loading ${path} to verify it may need ${formatSiUnits(needed, 'B')}`,
