@@ -11,7 +11,7 @@ import { loadIdentity, type ServerIdentity } from '../../../src/server/pki/ident
 import { shortenFingerprint } from '../../../src/text/net/fingerprint.ts'
 import { parseProblem } from '../../../src/text/parse/problem.ts'
 import { TestCluster } from '../../support/cluster.ts'
-import { told } from '../../support/server/model/reports.ts'
+import { configuredServer } from '../../support/server/model/reports.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: TestCluster
@@ -39,7 +39,7 @@ test('never trusts an impostor at the address of a failed server, even if add se
   await cluster.load()
   await lost.kill()
   const server = createServer({ key: rogue.key, cert: rogue.certificate }, (_, reply) =>
-    reply.end(JSON.stringify(encodeServerReport(told(c, [a, b, c])))),
+    reply.end(JSON.stringify(encodeServerReport(configuredServer(c, [a, b, c])))),
   )
   await new Promise<void>((resolve) => server.listen(PEER_PORT, c, resolve))
   const impostorClient = new PinnedHttpsClient({

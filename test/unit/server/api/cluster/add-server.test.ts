@@ -7,7 +7,17 @@ import { unreachableReasons } from '../../../../../src/model/messages/unreachabl
 import { applyServerList, type ServerListChange } from '../../../../../src/server/api/cluster/add-server.ts'
 import type { CommandDeps } from '../../../../../src/server/api/core/deps.ts'
 import type { ProposalOutcome } from '../../../../../src/server/control/decide/proposal.ts'
-import { A, B, C, D, healthy, member, ORDER, said, told } from '../../../../support/server/model/reports.ts'
+import {
+  A,
+  B,
+  C,
+  configuredServer,
+  D,
+  freeTextReason,
+  healthy,
+  member,
+  ORDER,
+} from '../../../../support/server/model/reports.ts'
 
 /** The cluster as A sees it: the reports, its own first, and the peers that it cannot reach. */
 let reports: readonly ServerReport[]
@@ -36,7 +46,7 @@ const deps = {
       ]),
     hurry: () => {},
     outcome: () => outcome,
-    doing: said('its work'),
+    doing: freeTextReason('its work'),
   },
   state: {
     get desired() {
@@ -67,7 +77,7 @@ describe('forming a cluster', () => {
   const formation: ServerListChange = { kind: 'formation', order: ORDER, self: A }
 
   test('tells the operator to run the command on the unconfigured servers', async () => {
-    reports = [told(A, ORDER), told(B, ORDER)]
+    reports = [configuredServer(A, ORDER), configuredServer(B, ORDER)]
     unreachablePeers = { [C]: { unreachable: unreachableReasons.create('not-told', { server: A }) } }
     const command = startCommand(formation)
     await advance(0)
@@ -81,7 +91,7 @@ describe('forming a cluster', () => {
   })
 
   test('waits for a slow server before reporting it as unconfigured', async () => {
-    reports = [told(A, ORDER), told(B, ORDER)]
+    reports = [configuredServer(A, ORDER), configuredServer(B, ORDER)]
     unreachablePeers = {
       [C]: { unreachable: unreachableReasons.create('no-answer', { server: C, ms: 1200 }) },
     }
@@ -94,11 +104,11 @@ describe('forming a cluster', () => {
   })
 
   test('fails if a server has a different list or an untrusted certificate', async () => {
-    reports = [told(A, ORDER), told(B, [B, A, D])]
+    reports = [configuredServer(A, ORDER), configuredServer(B, [B, A, D])]
     const other = startCommand(formation)
     await advance(0)
     expect(other.lines[1]).toMatch(new RegExp(`^${B} was given another list: ${B} ${A} ${D}\\.`))
-    reports = [told(A, ORDER), told(B, ORDER)]
+    reports = [configuredServer(A, ORDER), configuredServer(B, ORDER)]
     const reason = unreachableReasons.create('other-certificate', { server: C, pinned: 'AA', shown: 'BB' })
     unreachablePeers = { [C]: { unreachable: reason } }
     const untrusted = startCommand(formation)
@@ -108,7 +118,7 @@ describe('forming a cluster', () => {
   })
 
   test('reports progress until HA is on, and gives up after a minute without progress', async () => {
-    reports = ORDER.map((ip) => told(ip, ORDER))
+    reports = ORDER.map((ip) => configuredServer(ip, ORDER))
     const [command, second] = [startCommand(formation), startCommand(formation)]
     await advance(30_000)
     expect(command.lines[0]).toBe('3 of 3 servers are configured; forming the cluster.')
@@ -118,7 +128,7 @@ describe('forming a cluster', () => {
     expect(command.lines.at(-1)).toBe(`HA mode is on: ${A} is the master, ${B} and ${C} are its replicas.`)
     expect([command.exit, second.exit]).toEqual([EXIT.success, EXIT.success])
 
-    reports = ORDER.map((ip) => told(ip, ORDER))
+    reports = ORDER.map((ip) => configuredServer(ip, ORDER))
     const stuck = startCommand(formation)
     await advance(61_000)
     expect(stuck.lines.slice(-2)).toEqual([

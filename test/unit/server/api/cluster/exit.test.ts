@@ -21,11 +21,11 @@ import {
   B,
   C,
   following,
+  freeTextReason,
   healthy,
   member,
   ORDER,
   online,
-  said,
   sentinel,
 } from '../../../../support/server/model/reports.ts'
 
@@ -41,7 +41,7 @@ function createDeps(reports: readonly ServerReport[]): AdminApiDeps {
       askPeers: async () => peers,
       hurry: () => {},
       cancel: () => {},
-      doing: said('its work'),
+      doing: freeTextReason('its work'),
     },
     state: { desired: localReport!.desired },
     peers: { hurry: async () => {} },

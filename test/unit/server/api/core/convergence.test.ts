@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { ServerReport } from '../../../../../src/model/cluster/report.ts'
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import { findConvergenceGap } from '../../../../../src/server/api/core/convergence.ts'
-import { told } from '../../../../support/server/model/reports.ts'
+import { configuredServer } from '../../../../support/server/model/reports.ts'
 
 const order = ['10.0.0.5', '10.0.0.6', '10.0.0.7'] as const
 const [a, b, c] = order
@@ -10,7 +10,7 @@ const [a, b, c] = order
 /** Builds the reports of three healthy servers, the first as master, with per-server overrides. */
 function buildReports(changes: Partial<Record<string, (report: ServerReport) => ServerReport>> = {}) {
   return order.map((ip) => {
-    const base = told(ip, order)
+    const base = configuredServer(ip, order)
     const sentinel = {
       ...base.sentinel!,
       master: a,
