@@ -23,9 +23,7 @@ export const lenientEnum = <T extends string>(...values: readonly T[]) =>
 /** Requires a schema for every field of T. A field without one would be dropped silently. */
 export type SchemaShape<T> = Record<keyof T, z.ZodType>
 
-/**
- * Parses and validates untrusted JSON. The error starts with `description` and names the first invalid field.
- */
+/** Parses and validates untrusted JSON. An error has `description` and the first invalid field. */
 export function parseJsonWithSchema<T>(schema: z.ZodType<T>, text: string, description: string): T {
   let value: unknown
   try {

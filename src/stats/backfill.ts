@@ -9,9 +9,7 @@ const MINUTE_MS = 60_000
 const DAY_MS = 24 * 3600 * 1000
 const IDLE_INTERVAL_MS = 5000
 
-/**
- * The margin by which a sample's time may exceed that of its stream entry, to allow for agent clock error.
- */
+/** A sample's time may exceed that of its stream entry by this much, due to agent clock error. */
 const MAX_SAMPLE_SKEW_MS = MINUTE_MS
 
 export type MinuteCounts = readonly (readonly [minute: number, count: number])[]

@@ -38,9 +38,7 @@ export async function handleStatsPeerRequest(
   return { counts, upTo: parseEntryTime(checkpoint?.id ?? '0-0') } satisfies SampleInventory
 }
 
-/**
- * Queries the peers through the local cts-auth, the only process that has the key for peer authentication.
- */
+/** Queries the peers through the local cts-auth, the only process with the key to authenticate to them. */
 export function createStatsPeers(ctsAuthSocket: string): StatsPeers {
   const request = <T>(server: string, body: StatsPeerRequest, schema: z.ZodType<T>) =>
     callDaemon(ctsAuthSocket, '/v1/stats/ask', { server, ...body }, REQUEST_TIMEOUT_MS, {

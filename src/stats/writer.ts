@@ -15,38 +15,30 @@ const FAILOVER_REWIND_MS = 10 * 60 * 1000
 
 const INITIAL_CHECKPOINT: StatsCheckpoint = { id: '0-0', replid: '' }
 
+interface StatsWriterDeps {
+  readonly stream: StatsStream
+  readonly store: StatsStore
+  /** Returns the passwords of the InfluxDB users, generating them if necessary. */
+  passwords(): readonly [admin: string, reader: string]
+  readonly retentionDays: number
+  /** Called just before a gap is recorded. */
+  onGap(): void
+  readonly log: Log
+}
+
 /**
  * Copies the statistics stream from the local Redis to the local InfluxDB. Each step reads the checkpoint,
  * writes the next entries, and only then advances the checkpoint. After a crash samples may be written twice,
  * which is harmless because a series has one point per timestamp, but none are lost.
  */
 export class StatsWriter {
-  private readonly stream: StatsStream
-  private readonly store: StatsStore
-  private readonly passwords: () => readonly [admin: string, reader: string]
-  private readonly retentionDays: number
-  private readonly onGap: () => void
-  private readonly log: Log
+  private readonly deps: StatsWriterDeps
   private readonly limiter: CardinalityLimiter
   private ready = false
   private lastRejection: string | undefined
 
-  constructor(deps: {
-    stream: StatsStream
-    store: StatsStore
-    /** Returns the passwords of the InfluxDB users, generating them if necessary. */
-    passwords: () => readonly [admin: string, reader: string]
-    retentionDays: number
-    /** Called just before a gap is recorded. */
-    onGap: () => void
-    log: Log
-  }) {
-    this.stream = deps.stream
-    this.store = deps.store
-    this.passwords = deps.passwords
-    this.retentionDays = deps.retentionDays
-    this.onGap = deps.onGap
-    this.log = deps.log
+  constructor(deps: StatsWriterDeps) {
+    this.deps = deps
     this.limiter = new CardinalityLimiter(deps.log)
   }
 
@@ -62,41 +54,41 @@ export class StatsWriter {
   }
 
   private async copyNextPage(): Promise<number> {
+    const { stream, store, passwords, retentionDays, onGap, log } = this.deps
     if (!this.ready) {
-      await this.store.ensureUsers(...this.passwords())
-      await this.store.ensureDatabase(this.retentionDays)
+      await store.ensureUsers(...passwords())
+      await store.ensureDatabase(retentionDays)
     }
     this.ready = true
-    const previous = (await this.store.readCheckpoint()) ?? INITIAL_CHECKPOINT
-    const page = await this.stream.readAfter(previous.id)
+    const previous = (await store.readCheckpoint()) ?? INITIAL_CHECKPOINT
+    const page = await stream.readAfter(previous.id)
     const { replid, oldestRetainedId } = page
     const gap =
       oldestRetainedId !== undefined && isEntryBefore(previous.id, oldestRetainedId)
         ? oldestRetainedId
         : undefined
     const masterChanged = previous.replid !== '' && previous.replid !== replid
-    if (masterChanged)
-      this.log.info('the master changed; rewriting the last ten minutes of the statistics stream')
-    const { entries, isLastPage } = masterChanged ? await this.stream.readAfter(rewind(previous.id)) : page
+    if (masterChanged) log.info('the master changed; rewriting the last ten minutes of the statistics stream')
+    const { entries, isLastPage } = masterChanged ? await stream.readAfter(rewind(previous.id)) : page
     const last = entries.at(-1)
     if (last) await this.writeAll(entries.flatMap((entry) => entryToPoints(this.limiter.limit(entry))))
-    if (gap !== undefined) this.onGap()
+    if (gap !== undefined) onGap()
     const next: StatsCheckpoint = { replid, id: last?.id ?? gap ?? previous.id }
     if (next.id !== previous.id || replid !== previous.replid || gap !== undefined)
-      await this.store.saveCheckpoint(next, gap === undefined ? undefined : parseEntryTime(gap))
+      await store.saveCheckpoint(next, gap === undefined ? undefined : parseEntryTime(gap))
     if (gap !== undefined)
-      this.log.info(
+      log.info(
         `the statistics stream starts at ${formatEntryTime(gap)}; backfilling earlier samples from the other servers`,
       )
     return isLastPage ? IDLE_INTERVAL_MS : 0
   }
 
   private async writeAll(points: readonly string[]): Promise<void> {
-    const rejection = await this.store.write(points)
+    const rejection = await this.deps.store.write(points)
     // Ignore the numbers in the message, which vary between writes, so that it is logged only once.
     const pattern = rejection?.replace(/\d+/g, '')
     if (pattern !== undefined && pattern !== this.lastRejection)
-      this.log.warning(`dropped samples: ${rejection}`)
+      this.deps.log.warning(`dropped samples: ${rejection}`)
     this.lastRejection = pattern
   }
 }

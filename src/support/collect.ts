@@ -138,10 +138,7 @@ function listLogFiles(paths: Paths): string[] {
   )
 }
 
-/**
- * Reads the end of a file in a directory that the service user owns, without letting that user redirect the
- * read to a root-only file.
- */
+/** Reads the end of a file without letting the service user, who owns its directory, redirect the read. */
 function readTail(path: string): string {
   const file = openUntrustedFile(path)
   try {

@@ -45,10 +45,7 @@ export class Redactor {
     } else if (SECRET_KEY_PATTERN.test(key)) this.learn(String(value))
   }
 
-  /**
-   * Like learnFrom, for a file that cannot be parsed: registers the value of each `key: value` with a secret
-   * key.
-   */
+  /** Like learnFrom, for a file that cannot be parsed: scans it for `key: value` pairs. */
   learnFromText(text: string): void {
     const pairs = text.matchAll(/([\w-]+)["']?\s*:\s*(?:"([^"]*)"|'([^']*)'|([^\s,}]+))/g)
     for (const [, key = '', ...values] of pairs) if (SECRET_KEY_PATTERN.test(key)) this.learn(values.join(''))

@@ -29,10 +29,7 @@ export interface Proposal {
   readonly at: number
   /** For a restore, the name of the backup. Its data is already staged, and `order` is unchanged. */
   readonly restore?: string | undefined
-  /**
-   * The address of the server where the change was canceled. The master rejects it unless it is already
-   * applied.
-   */
+  /** The server where the change was canceled. The master rejects it unless it is already applied. */
   readonly cancelled?: string | undefined
 }
 
@@ -69,24 +66,16 @@ export interface RedisReport {
   /** The address of this replica's master. Undefined for a master and for a fenced replica. */
   readonly follows?: string
   readonly linkUp: boolean
-  /**
-   * True if the replica has connected to its master since it started. Otherwise it only has its on-disk data.
-   */
+  /** True once the replica has connected to its master. Until then it has only its on-disk data. */
   readonly everLinked: boolean
-  /**
-   * Time since the last traffic from the master, while the link is up. A master sends at least once a second.
-   */
+  /** Time since the master last sent anything, which it does every second. Set while the link is up. */
   readonly silentSeconds?: number
-  /**
-   * The way the master failed, if known: `refuses` if Redis is not running, `silent` if the machine is down.
-   */
+  /** The master's failure, if known: `refuses` if Redis is stopped, `silent` if the machine is down. */
   readonly lost?: 'refuses' | 'silent' | undefined
   readonly loading: boolean
   /** True while the default Redis user is disabled, which is from startup until the data is loaded. */
   readonly closed?: boolean
-  /**
-   * True if the legacy login is enabled, so that a master of build f0105f5 can switch over to this server.
-   */
+  /** True if the legacy login is enabled, which a master of build f0105f5 needs to switch over. */
   readonly letsFormerIn?: boolean
   /** Progress of a full sync, in percent. */
   readonly syncing?: number
@@ -122,10 +111,7 @@ export interface RedisReport {
   readonly clearText?: 'refused' | undefined
   /** The certificate pins published to the agents (netq_vouch). */
   readonly certificates?: string
-  /**
-   * The backup being staged: `ready` once it is complete, `fenced` while agent writes are paused, and the
-   * time of the last activity in epoch milliseconds.
-   */
+  /** The backup being staged. `fenced`: agent writes are paused. `at`: last activity, in epoch ms. */
   readonly staged?: {
     readonly id: string
     readonly ready: boolean
@@ -185,10 +171,7 @@ export interface ServerReport {
   readonly fingerprint: string
   /** The certificate with that fingerprint, as PEM. Absent if the server's Redis does not support TLS. */
   readonly certificate?: string
-  /**
-   * The fingerprint of the HTTPS certificate (ports 9002 and 9443). Absent in build f0105f5, which serves the
-   * peer certificate there.
-   */
+  /** The HTTPS certificate (9002, 9443). Absent in build f0105f5, which uses the peer certificate. */
   readonly doorFingerprint?: string
   /** The server's clock when it built the report, in epoch milliseconds. Absent in build f0105f5. */
   readonly clock?: number
@@ -203,9 +186,7 @@ export interface ServerReport {
    * target while the switchover is in progress.
    */
   readonly stepsDown?: { readonly to?: string }
-  /**
-   * Reachable joining servers that have the proposed server list. A departing master cannot see them itself.
-   */
+  /** Reachable joining servers that have the proposed list. A departing master cannot see them itself. */
   readonly greets: readonly string[]
   /** The cluster that `del server` dissolved on this server. */
   readonly left?: ClusterMembership
@@ -216,9 +197,7 @@ export interface ServerReport {
   readonly redisProblem?: string
   readonly sentinel?: SentinelReport
   readonly sentinelProblem?: string
-  /**
-   * Processes that run with the configuration of another netq version. They are restarted when that is safe.
-   */
+  /** Processes with the configuration of another netq version. They are restarted when that is safe. */
   readonly outdated?: readonly ('redis' | 'sentinel')[]
   /** Time since the notifier's last status update. Absent while it is responsive, or if it is disabled. */
   readonly notifierSilentSeconds?: number
@@ -240,10 +219,7 @@ export interface RevokedSession {
 /** A report includes at most this many revoked sessions, the most recent ones. */
 export const MAX_REVOKED_SESSIONS = 200
 
-/**
- * The server list of a cluster at one generation. A list of one means that the cluster was dissolved and that
- * server kept the data.
- */
+/** The server list at one generation. In a dissolved cluster it has only the server that kept the data. */
 export interface ClusterMembership {
   readonly clusterId: string
   readonly generation: number
@@ -253,10 +229,7 @@ export interface ClusterMembership {
 /** The result of polling a peer: its report, or the reason that there is none. */
 export type PeerObservation = (
   | { readonly report: ServerReport }
-  /**
-   * `stranger`: the peer responds but rejects this server, which is not in its list or has a different pinned
-   * certificate.
-   */
+  /** `stranger`: the peer rejects this server as unlisted, or for a certificate mismatch. */
   | { readonly unreachable: UnreachableReason; readonly stranger?: true }
 ) & {
   /** The peer sent a newer server list for this server's cluster. */

@@ -22,10 +22,7 @@ export function computeFreeFractions(room: NonNullable<ClusterView['servers'][nu
   return { memory: 1 - room.memoryUsed / room.memoryMax, disk: room.diskFree / room.diskTotal }
 }
 
-/**
- * The cluster view that cts-auth serves to the other local daemons. They may be different versions, so
- * unknown fields are dropped.
- */
+/** The cluster view for the other local daemons. Their version may differ, so unknown fields are dropped. */
 export const clusterViewSchema = z.object({
   self: shortText,
   formed: z.boolean(),

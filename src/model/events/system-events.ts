@@ -262,9 +262,7 @@ function describeServerChange(ip: string, { before, after }: TableChange): Descr
   return { severity: 'ERROR', text: `${text}; ${describeImpact(role, fieldText(after, 'role'))}` }
 }
 
-/**
- * Describes the impact of losing a server, claiming only what follows from its previous and current roles.
- */
+/** Describes only the impact that follows from a failed server's previous and current roles. */
 function describeImpact(role: string, currentRole: string | undefined): string {
   if (role === 'master' && currentRole === 'replica') return 'another server is the master now'
   if (role === 'master')

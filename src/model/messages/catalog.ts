@@ -20,10 +20,7 @@ type CodedValue<K extends Templates> = {
   [C in keyof K & string]: { readonly code: C; readonly facts: Facts<K, C> }
 }[keyof K & string]
 
-/**
- * The value type of a catalog. It is inferred from one method, because inferring it from the whole interface
- * adds seconds to type checking.
- */
+/** The value type of a catalog. Inferring it from more than one method adds seconds to type checking. */
 export type CatalogValue<V> = V extends { format(value: infer T): string } ? T : never
 
 /** The facts argument is omitted if a code has no facts, and optional if all of them are. */
@@ -38,10 +35,7 @@ export interface Message {
 }
 
 export interface Catalog<K extends Templates> {
-  /**
-   * Creates a value. The return type is the whole union, because narrower types cost ten CPU seconds of type
-   * checking in total.
-   */
+  /** Returns the whole union, because narrower types cost ten CPU seconds of type checking in total. */
   create<C extends keyof K & string>(code: C, ...facts: FactsArgument<Facts<K, C>>): CodedValue<K>
   format(value: CodedValue<K>): string
   toMessage(value: CodedValue<K>): Message

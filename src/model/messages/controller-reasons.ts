@@ -62,25 +62,25 @@ export const controllerReasons = defineCatalog({
 
   // Cluster formation.
   'own-data': template(
-    { server: safeName, self: safeName },
+    { ...server, self: safeName },
     (f) =>
       `${f.server} has already formed a cluster with this server list, but ${f.self} has its own data: put ${f.server} first in the list`,
   ),
   joining: template(server, (f) => `joining the cluster that ${f.server} already belongs to`),
   'waiting-for-server': template(
-    { server: safeName, why: unreachableReasons.schema },
+    { ...server, why: unreachableReasons.schema },
     (f) => `waiting for ${f.server}: ${unreachableReasons.format(f.why)}`,
   ),
   'waiting-for-operator': template(
-    { server: safeName, order: nameList },
+    { ...server, order: nameList },
     (f) => `waiting for ${f.server}: run netq config ts add server ${f.order.join(' ')} there too`,
   ),
   'other-list': template(
-    { server: safeName, theirs: nameList, ours: nameList },
+    { ...server, theirs: nameList, ours: nameList },
     (f) => `server lists differ: ${f.server} has ${f.theirs.join(' ')}, this server has ${f.ours.join(' ')}`,
   ),
   'data-elsewhere': template(
-    { server: safeName, self: safeName },
+    { ...server, self: safeName },
     (f) => `${f.server} holds data and ${f.self} is empty: put ${f.server} first in the list`,
   ),
   forming: fixedText('all three servers have the same server list; forming the cluster'),
@@ -158,11 +158,11 @@ export const controllerReasons = defineCatalog({
     'this server has the newest data among the reachable servers; running for election',
   ),
   'replacing-there': template(
-    { server: safeName, by: safeName },
+    { ...server, by: safeName },
     (f) => `the master ${f.server} is down; the Sentinel on ${f.by} is failing over`,
   ),
   'replacing-here': template(
-    { server: safeName, seenBy: nameList },
+    { ...server, seenBy: nameList },
     (f) => `the master ${f.server} is unreachable from ${f.seenBy.join(' and ')}; starting a failover`,
   ),
   promoted: template(server, (f) => `the Sentinels have promoted ${f.server}`),
@@ -203,17 +203,17 @@ export const controllerReasons = defineCatalog({
   'list-not-everywhere': template(server, (f) => `${f.server} has not received the server list yet`),
   'no-master-yet': fixedText('no master has been elected yet'),
   'not-following': template(
-    { server: safeName, master: safeName },
+    { ...server, master: safeName },
     (f) => `${f.server} is not replicating from ${f.master} yet`,
   ),
   'not-settled': template(server, (f) => `${f.server} has not applied the master configuration yet`),
   'no-sentinel': template(server, (f) => `the Sentinel on ${f.server} is not responding yet`),
   'sentinel-elsewhere': template(
-    { server: safeName, watches: safeName },
+    { ...server, watches: safeName },
     (f) => `the Sentinel on ${f.server} still monitors ${f.watches}`,
   ),
   'sentinel-knows': template(
-    { server: safeName, sentinels: numberFact, replicas: numberFact, strangers: nameList },
+    { ...server, sentinels: numberFact, replicas: numberFact, strangers: nameList },
     (f) =>
       `the Sentinel on ${f.server} sees ${pluralize(f.sentinels, 'other Sentinel')} and ${pluralize(f.replicas, 'replica')}${f.strangers.length > 0 ? `, and still tracks ${f.strangers.join(' and ')} (removed)` : ''}`,
   ),
@@ -236,7 +236,7 @@ export const controllerReasons = defineCatalog({
   ),
   fencing: template({ name: safeText }, (f) => `restoring ${f.name}: pausing agent writes`),
   'aside-failed': template(
-    { server: safeName, problem: safeText },
+    { ...server, problem: safeText },
     (f) =>
       `${f.server} could not archive its current data: ${stripPeriod(f.problem)}. Nothing was changed. Run the command again`,
   ),

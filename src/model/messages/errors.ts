@@ -16,6 +16,22 @@ import {
 import { UserError } from './exit.ts'
 import { HTTP_RETRY_STATUS } from './problem.ts'
 
+const listHint = (plural: string, keyword: string) =>
+  `Nothing was changed. To list the ${plural}: netq config ts show ${keyword}`
+const unknownSetting = (noun: string, plural: string, keyword: string) =>
+  template({ name: safeText }, (f) => `Unknown ${noun} ${f.name}. ${listHint(plural, keyword)}`)
+const duplicateSetting = (noun: string, plural: string, keyword: string) =>
+  template({ name: safeText }, (f) => `${noun} ${f.name} already exists. ${listHint(plural, keyword)}`)
+const tooManySettings = (plural: string, keyword: string) =>
+  fixedText(
+    `The limit of 100 ${plural} has been reached. Nothing was changed. To delete one: netq config ts del ${keyword} <name>`,
+  )
+/** The message for an action that needs a master when there is none. */
+export const noMasterMessage = (action: string) =>
+  fixedText(
+    `Cannot ${action}: the cluster has no master. Nothing was changed. To check the servers: netq config ts show server`,
+  )
+
 const badRequest = {
   /** `problem` is the parser's own message. */
   malformed: template({ problem: safeText }, (f) => f.problem),
@@ -203,25 +219,13 @@ const notFound = {
     (f) =>
       `Unknown ${f.what} ${f.name}. Nothing was changed. ${f.known.length === 0 ? `No ${f.what} is configured` : `Configured: ${f.known.join(', ')}`}`,
   ),
-  'no-token': template(
-    { name: safeText },
-    (f) =>
-      `Unknown API token ${f.name}. Nothing was changed. To list the tokens: netq config ts show api-token`,
-  ),
-  'no-moment': template(
-    { name: safeText },
-    (f) =>
-      `Unknown snapshot ${f.name}. Nothing was changed. To list the snapshots: netq config ts show snapshot`,
-  ),
+  'no-token': unknownSetting('API token', 'tokens', 'api-token'),
+  'no-moment': unknownSetting('snapshot', 'snapshots', 'snapshot'),
   'no-check': template(
     { check: safeText, known: textList },
     (f) => `Unknown check ${f.check}. Nothing was changed. Available checks: ${f.known.join(', ')}`,
   ),
-  'no-suppression': template(
-    { name: safeText },
-    (f) =>
-      `Unknown suppression ${f.name}. Nothing was changed. To list the suppressions: netq config ts show suppression`,
-  ),
+  'no-suppression': unknownSetting('suppression', 'suppressions', 'suppression'),
   'no-validation': template(
     { name: safeText },
     (f) =>
@@ -230,11 +234,7 @@ const notFound = {
   'large-blueprint': fixedText(
     'The blueprint exceeds the limit of one million characters. Nothing was changed.',
   ),
-  'no-enrolment-token': template(
-    { name: safeText },
-    (f) =>
-      `Unknown enrollment token ${f.name}. Nothing was changed. To list the tokens: netq config ts show enrollment`,
-  ),
+  'no-enrolment-token': unknownSetting('enrollment token', 'tokens', 'enrollment'),
   'no-log-level': fixedText('No log level is set. Nothing was changed'),
   'no-syslog-server': fixedText('No syslog server is set. Nothing was changed'),
   'unknown-question': template(
@@ -271,46 +271,20 @@ const conflicts = {
     (f) =>
       `${f.name} is still used by ${f.filters.length === 1 ? 'filter' : 'filters'} ${f.filters.join(', ')}. Nothing was changed. Change or delete ${f.filters.length === 1 ? 'it' : 'them'} first, for example: netq config ts del notifier filter ${f.filters[0]}`,
   ),
-  'token-taken': template(
-    { name: safeText },
-    (f) =>
-      `API token ${f.name} already exists. Nothing was changed. To list the tokens: netq config ts show api-token`,
-  ),
-  'many-tokens': fixedText(
-    'The limit of 100 API tokens has been reached. Nothing was changed. To delete one: netq config ts del api-token <name>',
-  ),
+  'token-taken': duplicateSetting('API token', 'tokens', 'api-token'),
+  'many-tokens': tooManySettings('API tokens', 'api-token'),
   'moment-taken': template(
     { name: safeText },
     (f) =>
       `Snapshot ${f.name} already exists. Nothing was changed. To reuse the name, delete it first: netq config ts del snapshot ${f.name}`,
   ),
-  'many-moments': fixedText(
-    'The limit of 100 snapshots has been reached. Nothing was changed. To delete one: netq config ts del snapshot <name>',
-  ),
-  'suppression-taken': template(
-    { name: safeText },
-    (f) =>
-      `Suppression ${f.name} already exists. Nothing was changed. To list the suppressions: netq config ts show suppression`,
-  ),
-  'many-suppressions': fixedText(
-    'The limit of 100 suppressions has been reached. Nothing was changed. To delete one: netq config ts del suppression <name>',
-  ),
-  'validation-taken': template(
-    { name: safeText },
-    (f) =>
-      `Validation ${f.name} already exists. Nothing was changed. To list the validations: netq config ts show validation`,
-  ),
-  'many-validations': fixedText(
-    'The limit of 100 validations has been reached. Nothing was changed. To delete one: netq config ts del validation <name>',
-  ),
-  'enrolment-token-taken': template(
-    { name: safeText },
-    (f) =>
-      `Enrollment token ${f.name} already exists. Nothing was changed. To list the tokens: netq config ts show enrollment`,
-  ),
-  'many-enrolment-tokens': fixedText(
-    'The limit of 100 enrollment tokens has been reached. Nothing was changed. To delete one: netq config ts del enrollment-token <name>',
-  ),
+  'many-moments': tooManySettings('snapshots', 'snapshot'),
+  'suppression-taken': duplicateSetting('Suppression', 'suppressions', 'suppression'),
+  'many-suppressions': tooManySettings('suppressions', 'suppression'),
+  'validation-taken': duplicateSetting('Validation', 'validations', 'validation'),
+  'many-validations': tooManySettings('validations', 'validation'),
+  'enrolment-token-taken': duplicateSetting('Enrollment token', 'tokens', 'enrollment'),
+  'many-enrolment-tokens': tooManySettings('enrollment tokens', 'enrollment-token'),
   'test-not-taken': template(
     { name: safeText, problem: safeText },
     (f) => `The test notification to ${f.name} failed: ${f.problem}`,
@@ -334,12 +308,8 @@ const retryRequired = {
 
 /** Something that the request depends on is unavailable. */
 const unavailable = {
-  'no-master': fixedText(
-    'Cannot restore: the cluster has no master. Nothing was changed. To check the servers: netq config ts show server',
-  ),
-  'nobody-to-keep-it': fixedText(
-    'Cannot save the setting: the cluster has no master. Nothing was changed. To check the servers: netq config ts show server',
-  ),
+  'no-master': noMasterMessage('restore'),
+  'nobody-to-keep-it': noMasterMessage('save the setting'),
   'no-writes': template(
     { why: safeText },
     (f) =>

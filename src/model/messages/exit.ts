@@ -1,7 +1,4 @@
-/**
- * The exit statuses of all netq commands. They are documented in docs/operations.md, the man page and `netq
- * help`.
- */
+/** The exit statuses of all commands, as documented in docs/operations.md, the man page and `netq help`. */
 export const EXIT = {
   success: 0,
   /** The request was rejected, its subject was not found, or a check failed. Nothing was changed. */

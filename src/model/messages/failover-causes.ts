@@ -1,7 +1,4 @@
-/**
- * The reasons that a server became the master. These strings are stored permanently and shown verbatim in the
- * failover history, so they must not change.
- */
+/** The reasons that a server became the master. These strings are stored and shown, so must not change. */
 export const MASTER_CHANGE_CAUSES = {
   failover: 'failover: the master was lost',
   switchover: 'switchover',

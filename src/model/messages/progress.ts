@@ -17,7 +17,7 @@ import {
   textList,
 } from './catalog.ts'
 import { controllerReasons } from './controller-reasons.ts'
-import { apiErrors } from './errors.ts'
+import { apiErrors, noMasterMessage } from './errors.ts'
 import { unreachableReasons } from './unreachable.ts'
 
 const server = { server: safeName }
@@ -39,14 +39,12 @@ const inflect = ({ hosts, more }: HostSample, singular: string, plural: string) 
   hosts.length + more === 1 ? singular : plural
 const addServerCommand = (order: readonly string[]) => `netq config ts add server ${order.join(' ')}`
 
-/**
- * The output of long-running commands: the plan, the progress and the outcome. Progress lines are indented.
- */
+/** The output of long-running commands: the plan, the progress (indented) and the outcome. */
 export const progressSteps = defineCatalog({
   // All commands.
   /** The latest decision of the master or the local server. */
   doing: template(
-    { server: safeName, ...reason, seconds },
+    { ...server, ...reason, seconds },
     (f) => `  ${f.server}: ${controllerReasons.format(f.reason)}${elapsed(f)}`,
   ),
   'waiting-for-master': template({ seconds }, (f) => `  waiting for a master to be elected${elapsed(f)}`),
@@ -75,17 +73,17 @@ export const progressSteps = defineCatalog({
     (f) => `${f.told} of ${f.servers} servers are configured.`,
   ),
   'in-another-cluster': template(
-    { server: safeName, order: nameList },
+    { ...server, order: nameList },
     (f) =>
       `${f.server} belongs to the cluster ${f.order.join(' ')}. Run the same command there; this server then joins automatically.`,
   ),
   'other-list': template(
-    { server: safeName, order: nameList },
+    { ...server, order: nameList },
     (f) =>
       `${f.server} has a different server list: ${f.order.join(' ')}. The cluster forms once all three lists match.`,
   ),
   'not-believed': template(
-    { server: safeName, why: unreachableReasons.schema },
+    { ...server, why: unreachableReasons.schema },
     (f) => `${f.server}: ${unreachableReasons.format(f.why)}`,
   ),
   'run-on-others': template(
@@ -98,10 +96,7 @@ export const progressSteps = defineCatalog({
     (f) => `${f.servers} of ${f.servers} servers are configured; forming the cluster.`,
   ),
   unformable: template(reason, (f) => `${controllerReasons.format(f.reason)}. Nothing was changed.`),
-  follows: template(
-    { server: safeName, master: safeName },
-    (f) => `  ${f.server} is replicating from ${f.master}`,
-  ),
+  follows: template({ ...server, master: safeName }, (f) => `  ${f.server} is replicating from ${f.master}`),
   copies: template(server, (f) => `  ${f.server} is syncing`),
   'ha-on': template(
     { master: safeName, replicas: nameList },
@@ -130,7 +125,7 @@ export const progressSteps = defineCatalog({
     (f) =>
       `${f.from === undefined ? 'There is no master' : `The current master is ${f.from}`}; the new master will be ${f.to}${f.lagSeconds === undefined ? '' : ` (replication lag: ${f.lagSeconds} s)`}.`,
   ),
-  'takes-place': template({ server: safeName, of: safeName }, (f) => `${f.server} replaces ${f.of}.`),
+  'takes-place': template({ ...server, of: safeName }, (f) => `${f.server} replaces ${f.of}.`),
   'keeps-data': template(
     server,
     (f) => `${f.server} has its own data, which will be archived in var/lib/cts/archive.`,
@@ -140,7 +135,7 @@ export const progressSteps = defineCatalog({
     (f) => `${f.master} remains the master; only the order of the server list changes.`,
   ),
   'run-there': template(
-    { server: safeName, order: nameList },
+    { ...server, order: nameList },
     (f) => `Now run the same command on ${f.server}: ${addServerCommand(f.order)}`,
   ),
   'made-later': fixedText('The change is then applied automatically. There is no need to wait here.'),
@@ -180,9 +175,7 @@ export const progressSteps = defineCatalog({
       `${formatHosts(f)} would be removed, with all of ${inflect(f, 'its', 'their')} current data. The history is retained.`,
   ),
   'hosts-gone': template(hosts, (f) => `Decommissioned ${formatHosts(f)}.`),
-  'none-to-remove-at': fixedText(
-    'Cannot decommission: the cluster has no master. Nothing was changed. To check the servers: netq config ts show server',
-  ),
+  'none-to-remove-at': noMasterMessage('decommission'),
 
   // Approving agents.
   'nobody-asks': template(
@@ -209,27 +202,22 @@ export const progressSteps = defineCatalog({
     (f) =>
       `The pending agent for ${formatHosts(f)} has changed or is gone. Nothing was changed for ${inflect(f, 'this host', 'these hosts')}. To list pending agents: netq config ts show enrollment`,
   ),
-  'none-to-accept-at': fixedText(
-    'Cannot approve agents: the cluster has no master. Nothing was changed. To check the servers: netq config ts show server',
-  ),
+  'none-to-accept-at': noMasterMessage('approve agents'),
 
   // Trusting a new server certificate.
   'certificate-unseen': template(
-    { server: safeName, why: unreachableReasons.schema },
+    { ...server, why: unreachableReasons.schema },
     (f) =>
       `Cannot retrieve the certificate of ${f.server}: ${unreachableReasons.format(f.why)}. Nothing was changed. Run the command again when the server is reachable.`,
   ),
   'certificate-differs': template(
-    { server: safeName, shown: safeName, typed: safeName },
+    { ...server, shown: safeName, typed: safeName },
     (f) =>
       `Fingerprint mismatch: ${f.server} presents ${f.shown}, which does not start with ${f.typed}. Nothing was changed.`,
   ),
   'certificate-known': template(server, (f) => `The certificate of ${f.server} is already trusted.`),
   'certificate-believed': template(server, (f) => `The new certificate of ${f.server} is now trusted.`),
-  'believed-there': template(
-    { server: safeName, on: nameList },
-    (f) => `It is also trusted on ${joinAnd(f.on)}.`,
-  ),
+  'believed-there': template({ ...server, on: nameList }, (f) => `It is also trusted on ${joinAnd(f.on)}.`),
   'untold-there': template(
     { on: safeName, problem: safeText },
     (f) => `Could not update ${f.on}: ${stripPeriod(f.problem)}. Run the same command there.`,
@@ -246,29 +234,29 @@ export const progressSteps = defineCatalog({
     (f) => `Cannot contact ${f.server}: this server has no address configured yet.`,
   ),
   unreachable: template(
-    { server: safeName, why: unreachableReasons.schema },
+    { ...server, why: unreachableReasons.schema },
     (f) => `Cannot contact ${f.server}: ${unreachableReasons.format(f.why)}.`,
   ),
   'member-away': template(
-    { server: safeName, why: unreachableReasons.schema },
+    { ...server, why: unreachableReasons.schema },
     (f) =>
       `${f.server} is unreachable and will apply the change when it returns: ${unreachableReasons.format(f.why)}.`,
   ),
   'reachable-stranger': template(
-    { server: safeName, order: nameList },
+    { ...server, order: nameList },
     (f) =>
       `${f.server} is reachable, but its server list does not include this server: run ${addServerCommand(f.order)} there too.`,
   ),
   reachable: template(
-    { server: safeName, version: safeName },
+    { ...server, version: safeName },
     (f) => `${f.server} is reachable and runs version ${f.version}.`,
   ),
   'reachable-told': template(
-    { server: safeName, version: safeName },
+    { ...server, version: safeName },
     (f) => `${f.server} is reachable, runs version ${f.version} and has this server list.`,
   ),
   'reachable-untold': template(
-    { server: safeName, version: safeName, order: nameList },
+    { ...server, version: safeName, order: nameList },
     (f) =>
       `${f.server} is reachable and runs version ${f.version}, but does not have this server list: run ${addServerCommand(f.order)} there too.`,
   ),
@@ -279,9 +267,7 @@ export const progressSteps = defineCatalog({
     (f) =>
       `HA is already off on this server. ${f.waited ? 'It is no longer waiting to form a cluster.' : 'Nothing was changed.'}`,
   ),
-  'none-to-go-on': fixedText(
-    'Cannot turn HA off: the cluster has no master. Nothing was changed. To check the servers: netq config ts show server',
-  ),
+  'none-to-go-on': noMasterMessage('turn HA off'),
   'goes-on-alone': template(server, (f) => `${f.server} continues as a standalone server with all the data.`),
   'become-single': template(
     { servers: nameList },
@@ -308,13 +294,13 @@ export const progressSteps = defineCatalog({
     (f) => `Could not cancel the change: ${stripPeriod(f.problem)}. Nothing was changed.`,
   ),
   'taking-back-unconfirmed': template(
-    { server: safeName, problem: safeText },
+    { ...server, problem: safeText },
     (f) =>
       `${f.server} has not confirmed the cancellation: ${stripPeriod(f.problem)}. To check: netq config ts show server`,
   ),
   'waiting-for-refusal': template({ seconds }, (f) => `  waiting for the master${elapsed(f)}`),
   'waiting-for-origin': template(
-    { server: safeName, seconds },
+    { ...server, seconds },
     (f) => `  waiting for ${f.server}, which is unreachable${elapsed(f)}`,
   ),
   'made-already': template(
@@ -336,12 +322,9 @@ export const progressSteps = defineCatalog({
   'not-the-master': template(server, (f) => `${f.server} is not the master, so no switchover is needed.`),
   'none-in-step': fixedText('Cannot step down: no replica is in sync with this server. Nothing was changed.'),
   'no-quorum': fixedText('Cannot step down: the Sentinels have no quorum. Nothing was changed.'),
-  'hands-over': template(
-    { server: safeName, to: safeName },
-    (f) => `Switching over from ${f.server} to ${f.to}.`,
-  ),
+  'hands-over': template({ ...server, to: safeName }, (f) => `Switching over from ${f.server} to ${f.to}.`),
   'handed-over': template(
-    { server: safeName, to: safeName },
+    { ...server, to: safeName },
     (f) => `${f.to} is the master; ${f.server} can now be stopped.`,
   ),
   'not-all-agree': template(
@@ -357,16 +340,16 @@ export const progressSteps = defineCatalog({
   // Resetting the Sentinels (reset-cluster).
   'no-cluster': fixedText('Cannot reset the cluster: HA is off on this server. Nothing was changed.'),
   'left-out': template(server, (f) => `${f.server}: unreachable, skipped`),
-  'redis-ill': template({ server: safeName, problem: safeText }, (f) => `${f.server}: ${f.problem}`),
+  'redis-ill': template({ ...server, problem: safeText }, (f) => `${f.server}: ${f.problem}`),
   'redis-stopped': template(server, (f) => `${f.server}: Redis is not running`),
-  'sentinel-ill': template({ server: safeName, problem: safeText }, (f) => `${f.server}: ${f.problem}`),
+  'sentinel-ill': template({ ...server, problem: safeText }, (f) => `${f.server}: ${f.problem}`),
   'sentinel-stopped': template(server, (f) => `${f.server}: Sentinel is not running`),
   'knows-strangers': template(
-    { server: safeName, strangers: nameList },
+    { ...server, strangers: nameList },
     (f) => `${f.server}: Sentinel tracks servers that are not cluster members: ${f.strangers.join(', ')}`,
   ),
   'watches-another': template(
-    { server: safeName, watches: safeName },
+    { ...server, watches: safeName },
     (f) => `${f.server}: Sentinel monitors ${f.watches}`,
   ),
   'sentinel-alone': template(server, (f) => `${f.server}: Sentinel has no quorum`),
@@ -386,11 +369,11 @@ export const progressSteps = defineCatalog({
       `The Sentinels on ${f.servers.join(', ')} ${f.planned ? 'would' : 'will'} be restarted one at a time, in epoch ${f.epoch}.`,
   ),
   renewed: template(
-    { server: safeName, master: safeName },
+    { ...server, master: safeName },
     (f) => `  ${f.server}: Sentinel restarted and monitors ${f.master}`,
   ),
   'others-not-known': template(
-    { server: safeName, seconds: numberFact },
+    { ...server, seconds: numberFact },
     (f) =>
       `The Sentinel on ${f.server} did not discover the other Sentinels within ${f.seconds} s. Run the command again once all servers are up.`,
   ),
@@ -451,16 +434,16 @@ export const progressSteps = defineCatalog({
     (f) => `Warning: skipping an incomplete history backup: ${ensurePeriod(f.problem)}`,
   ),
   'history-imported': template(
-    { server: safeName },
+    server,
     (f) => `  ${f.server} has imported the history; any other servers copy it from there`,
   ),
   'history-importing': template(
-    { server: safeName },
+    server,
     (f) =>
       `  netq-history on ${f.server} is importing the history in the background. To follow it: netq show storage`,
   ),
   'history-not-imported': template(
-    { server: safeName },
+    server,
     (f) =>
       `The history was not imported on ${f.server}. The log of netq-history has the reason; fix it and restore again.`,
   ),

@@ -60,9 +60,7 @@ export const serverStatuses = defineCatalog({
 export type ServerStatus = CatalogValue<typeof serverStatuses>
 type StatusCode = ServerStatus['code']
 
-/**
- * Removes the facts that change while the status stays the same: the cause, the percentage and the duration.
- */
+/** Removes the facts that vary within one status: the cause, the percentage and the duration. */
 export function stripVolatileFacts(status: ServerStatus): ServerStatus {
   switch (status.code) {
     case 'unreachable':

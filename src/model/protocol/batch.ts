@@ -55,9 +55,7 @@ export const batchLines = {
   gap: (from: number, to: number, reason: string) => `G\t${from}\t${to}\t${reason}`,
 }
 
-/**
- * Creates the batch that stands in for lost batches. `time` is when they were lost, in epoch milliseconds.
- */
+/** Creates the batch that stands in for batches lost at `time`, in epoch milliseconds. */
 export function createGapBatch(from: number, to: number, time: number, reason: string): Batch {
   return { prev: from - 1, seq: to, time, payload: batchLines.gap(from, to, reason) }
 }

@@ -19,10 +19,7 @@ export interface ConsoleSession {
   readonly version: string
 }
 
-/**
- * Request of POST /console/command: the arguments after `netq`. The response streams one ConsoleOutput per
- * line and ends with the exit status.
- */
+/** POST /console/command: the arguments after `netq`. Streams ConsoleOutput lines, the exit status last. */
 export interface ConsoleCommand {
   readonly words: readonly string[]
 }

@@ -29,9 +29,7 @@ export interface LegacyShowRequest {
   readonly show: number
 }
 
-/**
- * Converts a request from build f0105f5. An unrecognized query gets its table's name and fails as unknown.
- */
+/** Converts a request from build f0105f5. An unrecognized query is named after its table, and fails. */
 export function fromLegacyRequest<T extends Pick<ShowRequest, 'args'>>(
   { table, show }: LegacyShowRequest,
   request: T,

@@ -1,9 +1,6 @@
 /* The login messages from the console to cts-auth, and from cts-auth to netq-pam. */
 
-/**
- * POST /v1/log-in on cts-auth: authenticates a local account. Only the console and administrators may call
- * it.
- */
+/** POST /v1/log-in on cts-auth: authenticates a local account. For the console and administrators only. */
 export interface LoginRequest {
   readonly user: string
   readonly password: string

@@ -27,9 +27,7 @@ export interface AgentRecord {
 
 export interface AgentInfo {
   readonly version: string
-  /**
-   * See protocol/version.ts. Undefined before the first heartbeat, and in history from before release 0.2.0.
-   */
+  /** See protocol/version.ts. Undefined before the first heartbeat, and in history from before 0.2.0. */
   readonly protocol?: number
   /** The node's boot time and the agent's start time, in epoch milliseconds by the agent's clock. */
   readonly systemStart: number
@@ -49,10 +47,7 @@ export interface AgentInfo {
   readonly leftOut?: Readonly<Record<string, number>>
 }
 
-/**
- * A table that an agent cannot collect, so that its stored rows are stale. Times are in epoch milliseconds by
- * the agent's clock.
- */
+/** A table that an agent cannot collect, so its rows are stale. Times are epoch ms by the agent's clock. */
 export interface CollectionFailure {
   /** The start of the first consecutive failed poll, or the agent's start if no poll has succeeded. */
   readonly since: number
@@ -68,10 +63,7 @@ export interface CollectionFailure {
 export interface StoreHealth {
   /** The time of the latest master heartbeat replicated here, in epoch milliseconds by the master's clock. */
   readonly markerTime: number
-  /**
-   * The start of the current period of write availability, in epoch milliseconds. Agent silence before this
-   * time does not count toward Rotten.
-   */
+  /** The time when writes last resumed, in epoch ms. Earlier silence does not count toward Rotten. */
   readonly writableSince: number
   /** The number of master heartbeats so far, one per second. */
   readonly marks?: number
@@ -90,10 +82,7 @@ export interface HistoryGap {
   readonly why: string
 }
 
-/**
- * Called for data omitted from a result: `no-row` for each invalid row, and `no-room` for a host whose rows
- * exceed the size limit.
- */
+/** Reports omitted data: `no-row` for each invalid row, `no-room` for a host that exceeds the size limit. */
 export type MissingRowsCallback = (hostname: string, reason: 'no-row' | 'no-room') => void
 
 /** Read access to the network state, for queries. Methods reject if the store is unavailable. */

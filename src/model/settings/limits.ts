@@ -18,10 +18,7 @@ export const LIMITS = {
   'log-minutes': { amount: 30, of: 'all', unit: '' },
   /** The retention of the history on each server, if disk space allows. */
   'past-days': { amount: 30, of: 'all', unit: '' },
-  /**
-   * The size of the history. It is also capped at a third of the disk, which is usually lower than this
-   * default.
-   */
+  /** The size of the history. It is also capped at a third of the disk, which is usually less. */
   'past-gigabytes': { amount: 3000, of: 'all', unit: '' },
 } as const
 
@@ -51,10 +48,7 @@ export const historyTableNames = visibleTableTitles
 
 export const PER_TABLE_LIMITS = ['past-days', 'past-gigabytes'] as const satisfies readonly LimitName[]
 
-/**
- * A limit change, sent to the master. Without `amount` it restores the default, or for a table the global
- * value.
- */
+/** A limit change. Without `amount` it restores the default, or for a table the global value. */
 export interface LimitEdit {
   readonly name: LimitName
   readonly amount?: number

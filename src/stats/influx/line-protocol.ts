@@ -33,10 +33,7 @@ export function entryToPoints({ host, time, lines }: StatsEntry): string[] {
   })
 }
 
-/**
- * Converts a CSV query result to line protocol. Its columns must be name, tags, time, hostname, interface and
- * the counters.
- */
+/** Converts CSV with the columns name, tags, time, hostname, interface and the counters to line protocol. */
 export function csvToPoints(csv: string): string[] {
   const [, ...rows] = csv.split('\n').filter((row) => row !== '')
   return rows.map((row) => {
