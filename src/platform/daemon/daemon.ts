@@ -1,4 +1,4 @@
-import { errorMessage, type Log } from '../log.ts'
+import { describeUnexpectedError, errorMessage, type Log } from '../log.ts'
 import { type Paths, resolvePaths } from '../paths.ts'
 import { createSystemdNotifier, type SystemdNotifier } from './sd-notify.ts'
 import { onStopSignal, ShutdownHooks } from './shutdown-hooks.ts'
@@ -6,8 +6,7 @@ import { onStopSignal, ShutdownHooks } from './shutdown-hooks.ts'
 /** Node's own crash output has no journal priority, so the exception is also logged as an error. */
 function logUncaughtExceptions(log: Log): void {
   process.on('uncaughtExceptionMonitor', (error) => {
-    const [topFrame = ''] = /^ {4}at .*$/m.exec((error as Partial<Error> | undefined)?.stack ?? '') ?? []
-    log.error(`exiting on an uncaught exception: ${errorMessage(error)} ${topFrame.trim()}`)
+    log.error(`exiting on an uncaught exception: ${describeUnexpectedError(error)}`)
   })
 }
 

@@ -78,7 +78,7 @@ test('76: refuses a cloned machine with the same hostname and ignores its rows',
   await expect.poll(() => first.status()!.state, FAST_POLL).toBe('connected')
   // An occasional slow response from the store is unrelated.
   const warnings = first.log.lines.filter((line) => line.startsWith('WARNING'))
-  expect(warnings.filter((line) => !line.includes('did not answer'))).toEqual([])
+  expect(warnings.filter((line) => !line.includes('did not respond'))).toEqual([])
 })
 
 test('does not reserve a default hostname for any agent', async () => {

@@ -151,7 +151,7 @@ test('a hung bgpd is reported with time and reason in all outputs, marks its row
   await expect.poll(() => text(), FAST_POLL).toContain('UNREADABLE')
   const reason = `${vtysh} timed out after 5 s and was killed`
   const warning = new RegExp(
-    `^UNREADABLE: bgp of ${host} \\(for \\d+s\\): .*; its rows \\(marked \\?\\) are from before, and newer ones are missing\\.$`,
+    `^UNREADABLE: cannot collect bgp on ${host} \\(for \\d+s\\): .*\\. Rows marked \\? are stale, and newer rows are missing\\.$`,
   )
   const [first, second, , , ...rows] = (await text()).trimEnd().split('\n')
   expect(first).toMatch(warning)
@@ -159,7 +159,7 @@ test('a hung bgpd is reported with time and reason in all outputs, marks its row
   expect(second).toBe('Matching bgp records:')
   expect(rows).toHaveLength(5)
   for (const row of rows) expect(row).toMatch(/ \?$/)
-  expect(await text('agents')).toMatch(new RegExp(`^UNREADABLE: bgp of ${host} `))
+  expect(await text('agents')).toMatch(new RegExp(`^UNREADABLE: cannot collect bgp on ${host} `))
 
   const bad = await json()
   expect(bad.notes).toMatchObject([
@@ -177,7 +177,7 @@ test('a hung bgpd is reported with time and reason in all outputs, marks its row
   ])
 
   expect(await metric()).toBe('netq_agents_unreadable{table="bgp"} 1')
-  const eventMessage = `AGENT: ${host}: bgp cannot be read: ${reason}; what is shown of it is from before`
+  const eventMessage = `AGENT: ${host}: bgp cannot be read: ${reason}; the data shown for this table is stale`
   const event = { severity: 'ERROR', message: eventMessage, subject: `Agent ${host} bgp`, recovers: false }
   expect(await events()).toMatchObject([event])
   expect(await events()).toHaveLength(1)
@@ -198,14 +198,14 @@ test.each([
     'echo "connect: Permission denied" >&2; exit 1',
     /exited with status 1: connect: Permission denied/,
   ],
-  ['prints unparsable output', 'echo "% Unknown command"', /printed no JSON/],
+  ['prints unparsable output', 'echo "% Unknown command"', /cannot parse the output of/],
 ])('a program that %s makes its table unreadable', async (_, lines, reason) => {
   const { answers: setScript, start, text } = createNode()
   setScript(WORKING_SCRIPT)
   start()
   await expect.poll(() => text(), FAST_POLL).toMatch(/^Matching bgp records:\n/)
   setScript(lines)
-  await expect.poll(() => text(), FAST_POLL).toMatch(/^UNREADABLE: bgp of /)
+  await expect.poll(() => text(), FAST_POLL).toMatch(/^UNREADABLE: cannot collect bgp on /)
   await expect.poll(() => text(), FAST_POLL).toMatch(reason)
 })
 
@@ -229,7 +229,7 @@ test('if bgpd hangs at agent startup, the table is reported as unreadable, not a
   await expect.poll(() => text(), FAST_POLL).toContain('was killed')
   expect(await text()).toMatch(
     new RegExp(
-      `^UNREADABLE: bgp of ${host} \\(not since its agent was started \\d+s ago\\): .*\nNo matching`,
+      `^UNREADABLE: cannot collect bgp on ${host} \\(since the agent started \\d+s ago\\): .*\nNo matching`,
     ),
   )
   expect((await json()).unreadable[0].lastRead).toBeNull()

@@ -141,7 +141,7 @@ describe('replaceFile', () => {
 
 describe('openUntrustedFile', () => {
   it('rejects FIFOs and symlinks', () => {
-    const [trusted, untrusted] = [join(directory, 'own'), join(directory, 'theirs')]
+    const [trusted, untrusted] = [join(directory, 'trusted'), join(directory, 'untrusted')]
     for (const path of [trusted, untrusted]) mkdirSync(path)
     writeFileSync(join(trusted, 'secret'), 'secret')
     writeFileSync(join(untrusted, 'file'), 'text')
@@ -155,7 +155,7 @@ describe('openUntrustedFile', () => {
     expect(() => openUntrustedFile(join(directory, 'linked', 'secret'), true)).toThrow(/ENOTDIR|ELOOP/)
     for (const call of [openUntrustedFile, readFileIfExists]) {
       expect(() => call(join(untrusted, 'pipe'))).toThrow(/pipe is not a regular file/)
-      expect(() => call(untrusted)).toThrow(/theirs is not a regular file/)
+      expect(() => call(untrusted)).toThrow(/untrusted is not a regular file/)
     }
   })
 })

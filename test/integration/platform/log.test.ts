@@ -46,7 +46,9 @@ it('adds a priority prefix to journal lines but not to file lines', () => {
 
 it('logs an uncaught exception as one error line with its stack', () => {
   const { err } = runTestDaemon(({ dev, ino }) => `${dev}:${ino}`)
-  expect(err).toMatch(new RegExp(`^<3>${line('ERROR')}ends by a fault of its own: two; lines at \\S.*$`, 'm'))
+  expect(err).toMatch(
+    new RegExp(`^<3>${line('ERROR')}exiting on an uncaught exception: two; lines \\[at \\S.*\\]$`, 'm'),
+  )
 })
 
 it('omits the priority prefix if stderr is redirected away from the journal', () => {

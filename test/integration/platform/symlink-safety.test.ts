@@ -110,7 +110,7 @@ test('does not unpack a backup that is a symlink', async () => {
   symlinkSync(secret, backup)
   mkdirSync(paths.restoreTempDir)
   const tempRedis = TempRedis.create(paths)
-  await expect(tempRedis.unpack(backup)).rejects.toThrow(`${backup} is a link, which is not followed`)
+  await expect(tempRedis.unpack(backup)).rejects.toThrow(`${backup} is a symbolic link`)
   await tempRedis.close()
 })
 

@@ -55,7 +55,9 @@ export class FakeStore {
 
   apply(batch: Batch): void {
     if (batch.prev !== this.appliedSeq)
-      throw new Error(`batch ${batch.seq} follows ${batch.prev}, the mark is ${this.appliedSeq}`)
+      throw new Error(
+        `batch ${batch.seq} follows ${batch.prev}, but the last applied batch is ${this.appliedSeq}`,
+      )
     this.appliedSeq = batch.seq
     this.applied.push(batch)
   }

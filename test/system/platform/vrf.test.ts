@@ -82,6 +82,6 @@ test('Redis and netqd connections use the configured VRF, and a missing VRF is r
   const missing = 'cannot be reached: VRF nowhere does not exist on this node'
   expect(ask('nowhere')).toEqual([
     `${ADDRESS}:${REDIS_PORT} ${missing}`,
-    expect.stringContaining(`${ADDRESS} does not answer: ${missing}`),
+    expect.stringContaining(`Query to ${ADDRESS} failed: ${missing}`),
   ])
 })

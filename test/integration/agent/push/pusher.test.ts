@@ -85,7 +85,7 @@ test('delivers each batch once and in order across a dropped connection', async 
 test('replaces a rejected batch with a gap and continues with the next one', async () => {
   const { pusher, seen, log, change, arrived: waitForAcknowledgment } = createPusher('leaf02')
   change('a')
-  change('', 'this is no change')
+  change('', 'not a valid batch line')
   change('b')
   pusher.start()
   await waitForAcknowledgment()

@@ -50,7 +50,9 @@ if (random(4) > 0) {
     for (const batch of spool.after(appliedSeq, random(12), 3000)) {
       appendFileSync(toPath('sent'), `${JSON.stringify(batch)}\n`)
       if (batch.prev !== appliedSeq)
-        throw new Error(`batch ${batch.seq} follows ${batch.prev}, the mark is ${appliedSeq}`)
+        throw new Error(
+          `batch ${batch.seq} follows ${batch.prev}, but the last applied batch is ${appliedSeq}`,
+        )
       appendFileSync(toPath('store'), `${JSON.stringify(batch)}\n`)
       appliedSeq = batch.seq
     }

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { createSystemdNotifier, takeActivationSockets } from '../../../../src/platform/daemon/sd-notify.ts'
 import { createSupervisor } from '../../../../src/platform/daemon/supervisor.ts'
+import { replaceFile } from '../../../../src/platform/files.ts'
 import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
@@ -97,6 +98,8 @@ describe('daemon notifications to systemd', () => {
       NOTIFY_SOCKET: socket.path,
       WATCHDOG_USEC: '400000',
     }
+    // Keeps the agent away from a Redis that may run on this machine's 127.0.0.1.
+    replaceFile(paths().netqConfig, `netq-agent:\n  servers: [${address}]\n`)
     program = new RunningProgram(name, env)
     return program
   }
@@ -107,11 +110,11 @@ describe('daemon notifications to systemd', () => {
     await callDaemon(paths().netqdSocket, '/v1/alive')
     await until('the watchdog is pinged', () => socket.count('WATCHDOG') >= 2)
     rmSync(paths().netqdSocket)
-    await until('the self-check fails', () => netqd.log.includes('WARNING: a question to myself:'))
+    await until('the self-check fails', () => netqd.log.includes('WARNING: self-check:'))
     const last = socket.count('WATCHDOG')
     // A different error proves that the self-check kept running without pinging the watchdog.
     mkdirSync(paths().netqdSocket)
-    await until('the self-check fails again', () => netqd.log.split('a question to myself').length > 2)
+    await until('the self-check fails again', () => netqd.log.split('WARNING: self-check:').length > 2)
     expect(socket.count('WATCHDOG')).toBe(last)
     expect(await netqd.stop()).toBe(0)
     expect(socket.count('STOPPING')).toBe(1)
@@ -122,7 +125,7 @@ describe('daemon notifications to systemd', () => {
     await until('the daemon is ready', () => socket.count('READY') === 1)
     await callDaemon(paths().ctsAuthSocket, '/v1/servers/show', { json: true })
     await until('the watchdog is pinged', () => socket.count('WATCHDOG') >= 3)
-    await until('the status is reported', () => socket.count('STATUS=a single server, and in order') === 1)
+    await until('the status is reported', () => socket.count('STATUS=running as a standalone server') === 1)
     expect(await ctsAuth.stop()).toBe(0)
     expect(socket.count('STOPPING')).toBe(1)
   })

@@ -46,7 +46,7 @@ it('cts-auth serves on socket-activated sockets and does not remove them', async
     )
     expect(servers).toHaveLength(1)
     const change = (on: string) => callDaemon(on, '/v1/notifier/service', { do: 'stop' }, 20_000)
-    await expect(change(socket)).rejects.toThrow('needs root or the group netq')
+    await expect(change(socket)).rejects.toThrow('requires root or membership in the netq group')
     // The request was authorized: its response is plain text, which callDaemon rejects.
     await expect(change(admin)).rejects.toThrow('not valid JSON')
     const { ctsAuthSocket, ctsAdminSocket } = resolvePaths(root)

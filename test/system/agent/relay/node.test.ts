@@ -67,7 +67,7 @@ it('netq on a node queries the configured servers and cannot change them', async
   expect(await netq('show', 'agents')).toEqual({
     status: 3,
     out: '',
-    err: 'This node was told of no telemetry server. To tell it: sudo netq config add server <ip>, or the three of a cluster.\n',
+    err: 'No telemetry server is configured on this node. Run: sudo netq config add server <ip> (for a cluster, list all three addresses).\n',
   })
 
   // The node pins the first server it reaches and stays with the first that responds; make them the same.
@@ -100,7 +100,7 @@ it('netq on a node queries the configured servers and cannot change them', async
   expect(await netq('leaf9', 'show', 'interfaces')).toEqual({
     status: 1,
     out: 'No matching link records found\n',
-    err: 'UNKNOWN: no agent called leaf9 has ever reported to these servers.\n',
+    err: 'UNKNOWN: no agent named leaf9 has ever reported to these servers.\n',
   })
 
   // The pinned fingerprint is the one that `show server <ip>` prints on the server.
@@ -127,8 +127,8 @@ it('netq on a node queries the configured servers and cannot change them', async
 
   const { status, err } = await netq('config', 'ts', 'add', 'server', ...addresses)
   expect(status).toBe(3)
-  expect(err).toContain('netq: cts-auth on this server does not answer (not running: there is no ')
-  expect(err).toContain('Nothing was changed.\nType it on a telemetry server')
+  expect(err).toContain('netq: cts-auth on this server is not responding (not running: ')
+  expect(err).toContain('Nothing was changed.\nRun this command on a telemetry server')
 })
 
 it('a server accepts only queries over the network, and presents its current certificate', async () => {
@@ -139,7 +139,7 @@ it('a server accepts only queries over the network, and presents its current cer
   expect(await send('/v1/show', 'x')).toBe('400 The query is malformed.\n')
   expect(await send('/v1/show', '{"question":"interfaces","args":{"state":{}}}')).toContain('400 ')
   expect(await send('/v1/show', '{"question":"../x","args":{}}')).toContain(
-    '404 this server has nothing called',
+    '404 This server does not support the query',
   )
   expect(await send('/v1/show', `{"table":"${'x'.repeat(70_000)}"`)).toBe('413 The query is too large.\n')
 

@@ -6,6 +6,7 @@ import { Agent } from '../../../../src/agent/agent.ts'
 import { isPhysicalInterface, toCounterSampleLines } from '../../../../src/agent/collect/counters.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
+import { freshAddresses } from '../../../support/addresses.ts'
 import { until } from '../../../support/until.ts'
 
 const procNetDev = `Inter-|   Receive                                                |  Transmit
@@ -47,7 +48,7 @@ test('skips samples, but not changes, while the spool is half full', async () =>
   const agent = new Agent({
     paths: resolvePaths(root),
     host: 'leaf01',
-    servers: ['127.0.0.1'],
+    servers: [freshAddresses()[0]],
     port: 1,
     heartbeatMs: 1000,
     spoolCapBytes: 8000,

@@ -27,7 +27,7 @@ function createDialer(
 ): Dialer {
   return async ({ host }) => {
     const [mark, certificate] = responses[host] ?? []
-    if (mark === undefined) throw new Error('it does not answer')
+    if (mark === undefined) throw new Error('no response')
     const response = ['OK', String(mark), `${A} ${B} ${C}`, 'id', 'push', `${C} ${certificate}`]
     return { redis: { call: async () => response, disconnect() {} } as never, secure: true }
   }
@@ -37,12 +37,12 @@ const refresh = (dial: Dialer) =>
 
 test("pins a reinstalled server's certificate only if the most recent replica confirms it", async () => {
   certificates.verifyOrPin(C, OLD)
-  expect(() => certificates.verifyOrPin(C, NEW)).toThrow('is not the one of the first time')
+  expect(() => certificates.verifyOrPin(C, NEW)).toThrow('certificate mismatch')
   expect(await refresh(createDialer({ [A]: [7, OLD] }))).toBe(false)
   expect(await refresh(createDialer({ [A]: [7, OLD], [B]: [9, NEW] }))).toBe(true)
   certificates.verifyOrPin(C, NEW)
   // A partitioned replica still lists the old certificate, which may have been stolen.
-  expect(() => certificates.verifyOrPin(C, OLD)).toThrow('is not the one of the first time')
+  expect(() => certificates.verifyOrPin(C, OLD)).toThrow('certificate mismatch')
   expect(await refresh(createDialer({ [A]: [7, OLD], [B]: [9, NEW] }))).toBe(false)
-  expect(() => certificates.verifyOrPin(C, OLD)).toThrow('is not the one of the first time')
+  expect(() => certificates.verifyOrPin(C, OLD)).toThrow('certificate mismatch')
 })
