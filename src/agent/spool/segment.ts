@@ -175,7 +175,7 @@ export class Segment {
    * system errors.
    */
   finalize(shift: number): void {
-    const header = { ...this.header, shift, settled: true }
+    const header: SegmentHeader = { ...this.header, shift, finalized: true }
     const fd = openSync(this.path, 'r+')
     try {
       writeFully(fd, encodeSegmentHeader(header), 0)
