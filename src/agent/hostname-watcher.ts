@@ -1,4 +1,4 @@
-import { errorMessage, type Log } from '../platform/log.ts'
+import { describeError, type Log } from '../platform/log.ts'
 import { normalizeHostname } from '../text/net/hostname.ts'
 
 /** Hostnames of machines that DHCP or an administrator has not named yet. */
@@ -67,7 +67,7 @@ export class HostnameWatcher {
         this.startAgent(name)
       })
       .catch((error: unknown) => {
-        log.error(`cannot restart the agent as ${name}: ${errorMessage(error)}`)
+        log.error(`cannot restart the agent as ${name}: ${describeError(error)}`)
         this.current = { name: previous.name, agent: undefined }
       })
   }

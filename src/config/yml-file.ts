@@ -37,8 +37,8 @@ export interface ConfigIssue {
 export class ConfigError extends Error {
   readonly issues: readonly ConfigIssue[]
 
-  constructor(issues: readonly ConfigIssue[]) {
-    super(issues.map(formatIssue).join('\n'))
+  constructor(issues: readonly ConfigIssue[], options?: ErrorOptions) {
+    super(issues.map(formatIssue).join('\n'), options)
     this.issues = issues
   }
 
@@ -82,9 +82,8 @@ export async function parseYamlFile(path: string, text: string): Promise<ParsedY
     return { path, document, lines, value: document.toJS() ?? {} }
   } catch (error) {
     // An unresolved alias, or alias expansion beyond the library's limit.
-    throw new ConfigError([
-      createIssueAtOffset(path, lines, 0, `not valid YAML (${(error as Error).message})`),
-    ])
+    const issue = createIssueAtOffset(path, lines, 0, `not valid YAML (${(error as Error).message})`)
+    throw new ConfigError([issue], { cause: error })
   }
 }
 

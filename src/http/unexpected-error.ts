@@ -1,18 +1,15 @@
 import { createProblem, type ProblemDetails } from '../model/messages/problem.ts'
-import { describeUnexpectedError, type Log } from '../platform/log.ts'
+import { describeUnexpectedError, isProgrammingError, type Log } from '../platform/log.ts'
 
 /** Marks a failure as a bug when its type does not, such as one that a worker thread reported. */
 export class UnexpectedError extends Error {}
-
-const BUG_TYPES = [UnexpectedError, TypeError, RangeError, ReferenceError, SyntaxError]
 
 /**
  * Returns true if the error indicates a bug rather than an outage. Outages are thrown as Error or as a netq
  * or library subclass of it, never as one of the types that the JavaScript runtime itself throws.
  */
 export function isUnexpectedError(error: unknown): boolean {
-  if (!(error instanceof Error) || BUG_TYPES.some((type) => error instanceof type)) return true
-  return (error as NodeJS.ErrnoException).code === 'ERR_ASSERTION'
+  return error instanceof UnexpectedError || isProgrammingError(error)
 }
 
 /**

@@ -59,6 +59,19 @@ export function errorMessage(error: unknown): string {
   return (error instanceof Error ? error.message : String(error)).replace(/\s*\n\s*/g, '; ')
 }
 
+const RUNTIME_ERROR_TYPES = [TypeError, RangeError, ReferenceError, SyntaxError]
+
+/** Returns true for errors from the JavaScript runtime. Operational failures never have these types. */
+export function isProgrammingError(error: unknown): boolean {
+  if (!(error instanceof Error) || RUNTIME_ERROR_TYPES.some((type) => error instanceof type)) return true
+  return (error as NodeJS.ErrnoException).code === 'ERR_ASSERTION'
+}
+
+/** Formats an error for the log: with its stack and causes if it indicates a bug, else only its message. */
+export function describeError(error: unknown): string {
+  return isProgrammingError(error) ? describeUnexpectedError(error) : errorMessage(error)
+}
+
 /** Bounds the log line, and ends a cause chain that is circular. */
 const MAX_CAUSES = 5
 

@@ -305,7 +305,7 @@ export class Spool {
           const message = `cannot send batches because ${segment.path} is not writable: ${errorMessage(error)}`
           return { ready: false, needsFullSync: false, message: message }
         }
-        segment.header = { ...segment.header, finalized: true, shift: shift }
+        segment.header = { ...segment.header, finalized: true, shift }
       }
     }
     const base = this.base
@@ -472,6 +472,7 @@ function lockSpoolDirectory(directory: string, log: Log): () => void {
   } catch (error) {
     throw new Error(
       `cannot create the spool directory ${directory}: ${errorMessage(error)}; the agent needs it to start`,
+      { cause: error },
     )
   }
   return lockDirectory(directory, log, {

@@ -1,4 +1,4 @@
-import { describeUnexpectedError, errorMessage, type Log } from '../log.ts'
+import { describeError, describeUnexpectedError, type Log } from '../log.ts'
 import { type Paths, resolvePaths } from '../paths.ts'
 import { createSystemdNotifier, type SystemdNotifier } from './sd-notify.ts'
 import { onStopSignal, ShutdownHooks } from './shutdown-hooks.ts'
@@ -59,7 +59,7 @@ export function runDaemon(
     return daemon.stop()
   })
   daemon.start().catch(async (error: unknown) => {
-    log.error(`cannot start: ${errorMessage(error)}`)
+    log.error(`cannot start: ${describeError(error)}`)
     await daemon.stop()
     process.exit(1)
   })

@@ -1,4 +1,4 @@
-import { errorMessage, type Log } from '../log.ts'
+import { describeError, type Log } from '../log.ts'
 
 const RETRY_DELAY_MS = 1000
 
@@ -41,7 +41,7 @@ export class BackgroundLoop {
         if (lastFailure !== undefined) log.info(`${name}: recovered`)
         lastFailure = undefined
       } catch (error) {
-        const message = errorMessage(error)
+        const message = describeError(error)
         if (message !== lastFailure && !signal.aborted) log.warning(`${name}: ${message}`)
         lastFailure = message
       }

@@ -1,5 +1,5 @@
 import type { Log } from '../log.ts'
-import { errorMessage } from '../log.ts'
+import { describeError } from '../log.ts'
 
 /**
  * Cleanup callbacks, run in reverse order of registration under one deadline. A hook that fails or hangs is
@@ -19,7 +19,7 @@ export class ShutdownHooks {
       try {
         await withTimeout(Math.max(50, deadline - performance.now()), Promise.resolve(hook.release()))
       } catch (error) {
-        log.warning(`shutdown hook failed (${hook.name}): ${errorMessage(error)}`)
+        log.warning(`shutdown hook failed (${hook.name}): ${describeError(error)}`)
       }
     }
   }
@@ -42,10 +42,8 @@ export function onStopSignal(stop: () => Promise<void>): void {
     process.on(signal, () => {
       if (stopping) process.exit(1)
       stopping = true
-      stop().then(
-        () => process.exit(0),
-        () => process.exit(1),
-      )
+      // A rejection is a bug. It ends the process with status 1 as an uncaught exception, which is logged.
+      void stop().then(() => process.exit(0))
     })
   }
 }

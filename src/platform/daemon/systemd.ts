@@ -93,7 +93,7 @@ function systemctl(...argv: string[]): Promise<string> {
   return new Promise((resolve, reject) => {
     execFile('systemctl', argv, { env: { ...process.env, LC_ALL: 'C' } }, (error, stdout, stderr) => {
       const reason = stderr.trim().replace(/\s*\n\s*/g, ' ') || error?.message
-      if (error) reject(new Error(`systemctl ${argv.join(' ')}: ${reason}`))
+      if (error) reject(new Error(`systemctl ${argv.join(' ')}: ${reason}`, { cause: error }))
       else resolve(stdout)
     })
   })
