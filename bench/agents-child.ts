@@ -69,7 +69,7 @@ class CountingAgent {
       root: join(folder, 'agents', host),
       servers,
       heartbeatMs,
-      createSource: (onRows) => {
+      createSource: ({ onRows }) => {
         const source = createSyntheticSource(profile, onRows, () => this.countInFlight())
         this.pause = () => void source.stop()
         return source

@@ -1,5 +1,6 @@
 import { mkdirSync } from 'node:fs'
-import { Agent, type AgentOptions, type RowSource } from '../../src/agent/agent.ts'
+import { Agent, type AgentOptions } from '../../src/agent/agent.ts'
+import type { RowSource } from '../../src/agent/pipeline.ts'
 import { createLog, type LogLevel } from '../../src/platform/log.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../src/store/client/constants.ts'
@@ -78,7 +79,7 @@ export function createSyntheticAgent({
     servers,
     heartbeatMs: 1000,
     ...(logLevel === undefined ? {} : { logLevel }),
-    createSource: (onRows) => {
+    createSource: ({ onRows }) => {
       interfaces = new FakeInterfaces(node, onRows)
       return interfaces
     },

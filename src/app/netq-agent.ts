@@ -8,7 +8,6 @@ import { UserCommandRunner } from '../agent/user-commands.ts'
 import { readNetqConfig } from '../config/netq-yml.ts'
 import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
 import { errorMessage, type LogLevel } from '../platform/log.ts'
-import { forgetCode } from '../platform/native/trim-rss.ts'
 import { toVrfDevice } from '../platform/native/vrf.ts'
 import { requireSupportedFiles } from '../platform/versioned-files.ts'
 import { tables } from '../tables/index.ts'
@@ -20,8 +19,6 @@ interface AgentDaemonDeps extends Omit<DaemonDeps, 'address'> {
 }
 
 const CONFIG_POLL_INTERVAL_MS = 2000
-/** Time after startup by which every table has been collected once. */
-const STARTED_MS = 10_000
 
 /** netq-agent: collects this node's tables and pushes the changes to the master. */
 export class AgentDaemon extends Daemon<AgentDaemonDeps> {
@@ -31,14 +28,6 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
     const { agent: config, userCommands } = await readNetqConfig(paths)
     logLevel(config.logLevel)
     const vrf = toVrfDevice(config.vrf)
-    // Every poll feeds systemd's watchdog, at least every 15 s. An unreachable server must not cause a
-    // restart.
-    const withWatchdog =
-      <Rows extends unknown[]>(onRows: (...rows: Rows) => void) =>
-      (...rows: Rows) => {
-        onRows(...rows)
-        systemd.alive()
-      }
     const createAgent = (host: string) =>
       new Agent({
         paths,
@@ -48,15 +37,17 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
         ...(vrf === undefined ? {} : { vrf }),
         heartbeatMs: config.heartbeatSeconds * 1000,
         log,
-        createSource: (onRows, onHealthChange, sink) =>
+        createSource: (sink) =>
           new Collector({
             tables,
-            onRows: withWatchdog(onRows),
-            onHealthChange,
             sink,
+            onRows: sink.onRows,
+            onHealthChange: () => sink.onHealthChange(),
             log,
             maxRows: config.rowsPerTable,
           }),
+        // Polls feed systemd's watchdog, at least every 15 s. An unreachable server must not cause a restart.
+        observer: { collected: () => systemd.alive() },
         ...(config.stats ? { sample: { lines: readCounterSample } } : {}),
       })
     const readHostname = () => config.hostname ?? hostname()
@@ -77,7 +68,6 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
     commands.start()
     shutdownHooks.add('user commands', () => commands.stop())
     this.watchLogLevel()
-    setTimeout(() => void forgetCode().catch(() => {}), STARTED_MS).unref()
     await systemd.ready()
     log.info(`started, version ${VERSION}; servers: ${config.servers.join(' ')}`)
   }

@@ -49,7 +49,7 @@ export class TestConsoles {
       root: join(cluster.folder, 'agents', host),
       servers: cluster.addresses,
       heartbeatMs: 1000,
-      createSource: (onRows) => {
+      createSource: ({ onRows }) => {
         const readAll = () => onRows(table, fullRows)
         return { start: readAll, readAll, stop: async () => {} }
       },

@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { Agent, type RowSource } from '../../src/agent/agent.ts'
+import { Agent } from '../../src/agent/agent.ts'
+import type { RowSource } from '../../src/agent/pipeline.ts'
 import { createLog } from '../../src/platform/log.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
 import type { Row, Table } from '../../src/tables/core/table.ts'
@@ -59,7 +60,7 @@ export class FakeNodes {
         port: 6379,
         heartbeatMs: 1000,
         log: createLog(host, 'error'),
-        createSource: (onRows) => {
+        createSource: ({ onRows }) => {
           const node = new FakeNode(interfaces, onRows)
           made.nodes.push(node)
           return node

@@ -4,7 +4,7 @@
  * continues. The process exits with its parent.
  */
 import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs'
-import { RowDiffer } from '../../../src/agent/collect/differ.ts'
+import { RowDiffer } from '../../../src/agent/diff/differ.ts'
 import { parsePayload } from '../../../src/model/protocol/batch.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { createSyntheticAgent, FINE_GRAINED } from '../../cluster/synthetic-agent.ts'

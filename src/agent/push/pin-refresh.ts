@@ -1,15 +1,6 @@
-import type { KnownServers } from '../../http/known-servers.ts'
-import { type ClusterInfo, fetchClusterInfo } from '../../store/ingest/cluster-info.ts'
+import { fetchClusterInfo } from '../../store/ingest/cluster-info.ts'
 import type { Dialer } from '../../store/ingest/dial.ts'
-
-interface PinRefreshDeps {
-  readonly certificates: Pick<KnownServers, 'isPinned' | 'hasRejectedAny' | 'acceptConfirmedPins'>
-  readonly dial: Dialer
-  /** Redis port of the servers. */
-  readonly port: number
-  /** Throws if the server does not belong to the agent's cluster. */
-  requireOwnCluster(clusterInfo: ClusterInfo): void
-}
+import type { AgentState } from '../identity/agent-state.ts'
 
 /**
  * Asks the pinned servers whether the cluster trusts a certificate that the agent has rejected. The master
@@ -19,8 +10,11 @@ interface PinRefreshDeps {
  */
 export async function refreshCertificatePins(
   servers: readonly string[],
-  { certificates, dial, port, requireOwnCluster }: PinRefreshDeps,
+  state: Pick<AgentState, 'certificates' | 'requireOwnCluster'>,
+  dial: Dialer,
+  port: number,
 ): Promise<boolean> {
+  const { certificates } = state
   if (!certificates.hasRejectedAny(servers)) return false
   const responses = await Promise.all(
     servers.map(async (host) => {
@@ -29,7 +23,7 @@ export async function refreshCertificatePins(
         const connection = await dial({ host, port })
         try {
           const clusterInfo = await fetchClusterInfo(connection)
-          requireOwnCluster(clusterInfo)
+          state.requireOwnCluster(clusterInfo)
           return clusterInfo
         } finally {
           connection.redis.disconnect()

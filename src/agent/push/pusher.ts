@@ -1,9 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { KnownServers } from '../../http/known-servers.ts'
+import type { Batch } from '../../model/protocol/batch.ts'
 import { HEALTHY_PROBE_INTERVAL_MS } from '../../model/protocol/heartbeat.ts'
-import type { AgentInfo } from '../../model/queries/store-reader.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
-import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
+import { describeUnexpectedError, errorMessage, isProgrammingError, type Log } from '../../platform/log.ts'
 import { createAgentDialer, type Dialer, probeTlsSupport } from '../../store/ingest/dial.ts'
 import {
   type DiscoveryAttempts,
@@ -12,7 +10,6 @@ import {
   MasterNotFoundError,
 } from '../../store/ingest/master-discovery.ts'
 import {
-  type AgentCredentials,
   ApprovalRequiredError,
   BatchRejectedError,
   HostnameConflictError,
@@ -20,122 +17,83 @@ import {
   RestoreInProgressError,
   RetryLaterError,
 } from '../../store/ingest/session.ts'
-import type { BatchClock } from '../identity/clock.ts'
-import type { Spool } from '../spool/spool.ts'
+import { ThrottledLog } from '../collect/throttled-log.ts'
+import type { AgentState } from '../identity/agent-state.ts'
+import type { DeliveryListener, HeartbeatSource } from '../pipeline.ts'
+import type { Outbox } from '../spool/outbox.ts'
 import { AckTracker } from './ack-tracker.ts'
 import { refreshCertificatePins } from './pin-refresh.ts'
-import { type PushStatus, PushStatusReporter } from './status.ts'
+import { PushStatusReporter } from './status.ts'
 
 /**
- * Batches and bytes sent in one write: enough to fill a round trip, and no more than a master that many
- * agents flood at once carries out within the time that its answer may take (with 1 MiB agents looked for
- * another master, measured on two cores).
+ * Enough to fill a round trip, yet small enough for a master that many agents flood to respond in time. With
+ * 1 MiB on two cores, agents time out and search for another master.
  */
-const BATCHES_AT_ONCE = 64
-const BYTES_AT_ONCE = 256 * 1024
-/**
- * Between two attempts to find the master, in milliseconds: soon at first, as a failover takes a second or
- * two.
- */
-const SEARCH_MS = 40
-const SEARCH_AT_MOST_MS = 1000
-/** Between two heartbeats at least, in milliseconds, whatever there is to say. */
-const BEAT_AGAIN_MS = 100
-/** How often the spool is relieved of what the replicas have, in milliseconds. */
-const TRIM_EVERY_MS = 1000
-/** A master that takes nothing of this agent is asked again after this at the latest, in milliseconds. */
-const HELD_MS = 10_000
-/** How long to leave it when another agent has this host name, in milliseconds. */
-const NAME_TAKEN_MS = 10_000
+const MAX_BATCHES_PER_PUSH = 64
+const MAX_BYTES_PER_PUSH = 256 * 1024
+/** The master search retries quickly at first, because a failover takes only a second or two. */
+const MIN_SEARCH_DELAY_MS = 40
+const MAX_SEARCH_DELAY_MS = 1000
+const MIN_HEARTBEAT_INTERVAL_MS = 100
+const TRIM_INTERVAL_MS = 1000
+/** Longest pause before retrying a master that throttles this agent. */
+const MAX_THROTTLE_MS = 10_000
+const HOSTNAME_CONFLICT_RETRY_MS = 10_000
+/** The other servers are probed while connected, so that the status shows a recovery within seconds. */
+const PROBE_INTERVAL_MS = 10_000
 
-/**
- * How often the other servers are asked how they are while there is a master, in milliseconds: whoever looks
- * why a server is not used has to see within seconds that it is back.
- */
-const LOOK_MS = 10_000
-/**
- * A time in milliseconds that goes on evenly: with the time of day, a clock set back by an hour was an hour
- * without a heartbeat.
- */
-const elapsed = () => performance.now()
-
-export interface PusherOptions {
+interface PusherOptions {
   readonly host: string
-  readonly id: string
   readonly port: number
-  readonly heartbeatMs: number
-  readonly spool: Spool
-  readonly times: BatchClock
-  readonly log: Log
   readonly vrf?: string
-  readonly certificates: KnownServers
-  /** Where to look for the master now; asked before every search. */
-  servers(): readonly string[]
-  /** Those that the operator named: they are looked at where none of the others is left. */
-  readonly configured: readonly string[]
-  /** What it presents of itself; asked at every hello. */
-  credentials(): AgentCredentials
-  /** Whether the agent knows its cluster, and so refuses servers that are not of it. */
-  inCluster(): boolean
-  info(): AgentInfo
-  /** Throws if a server that says this is not of this agent's cluster. */
-  requireOwnCluster(standing: ClusterInfo): void
-  /**
-   * What the store said of itself and its cluster; throws if it is not this agent's. Asked before anything is
-   * sent.
-   */
-  onStanding(standing: ClusterInfo): void
-  onStatus(status: PushStatus): void
-  /**
-   * The store's picture of this node cannot be believed any more: everything has to be read and sent again.
-   */
-  onFullReadingDue(): void
-  /** All that was spooled is with the store. */
-  onCaughtUp(): void
-  /**
-   * Everything up to this batch is acknowledged by this master: applied, and on a replica where there are
-   * any.
-   */
-  onAcknowledged?(seq: number, ip: string): void
+  readonly heartbeatMs: number
+  readonly statusFile: string
+  /** Shown in the status file. */
+  readonly hasStats: boolean
+  readonly log: Log
+}
+
+interface PusherDeps {
+  readonly outbox: Outbox
+  readonly state: AgentState
+  readonly listener: DeliveryListener
+  readonly heartbeat: HeartbeatSource
 }
 
 /**
- * Carries the spool to the master. It lives through:
+ * The push stage: delivers the spool to the master.
  *
- * searching -> (a master is found and takes the host name) -> connected -> (anything fails) -> searching ...
+ * It is `searching` until a master accepts the hostname, then `connected` until anything fails. It is
+ * `refused` while another agent owns the hostname or the store throttles this one. On each connection, the
+ * spool is reconciled with the store's last applied batch, and everything after that is sent again. A batch
+ * is acknowledged once the master has applied it and a replica confirms it. It leaves the spool when both
+ * replicas have it, or after ten minutes.
  *
- * and, while another agent has the host name or the store takes nothing of this one, refused. On every
- * connection the store's mark is what counts: the spool is reconciled with it first, and everything above it
- * is sent again. A batch is acknowledged when the store has applied it and a replica confirms; it leaves the
- * spool when both replicas have it, or after ten minutes.
+ * Deadlines use performance.now(), so that stepping the wall clock back cannot suspend heartbeats.
  */
 export class Pusher {
-  private readonly parts: PusherOptions
+  private readonly options: PusherOptions
+  private readonly deps: PusherDeps
   private readonly dial: Dialer
-  private readonly stopping = new AbortController()
-  private running: Promise<void> = Promise.resolve()
-  private wake: () => void = () => {}
+  private readonly acks: AckTracker
   private readonly status: PushStatusReporter
-  private readonly acknowledged: AckTracker
-  private beatDue = false
-  private clockSet = false
-  private everSent = 0
-  /** When the master is asked again (see `elapsed`), while it takes nothing of this agent. */
-  private heldUntil: number | undefined
-  /** How many batches were sent a second time because an answer to the first was not seen. */
+  private readonly bugLog: ThrottledLog
+  private readonly abortController = new AbortController()
+  private running: Promise<void> = Promise.resolve()
+  private highestSentSeq = 0
+  /** Time of the next attempt while the master throttles this agent. */
+  private throttledUntil: number | undefined
+  /** Number of batches that were sent again because the response to the first attempt was lost. */
   replayed = 0
 
-  constructor(parts: PusherOptions) {
-    this.parts = parts
-    this.dial = createAgentDialer(parts.certificates, parts.port, parts.vrf)
-    this.acknowledged = new AckTracker(parts.spool)
-    this.status = new PushStatusReporter({
-      log: parts.log,
-      servers: () => parts.servers(),
-      inCluster: () => parts.inCluster(),
-      waiting: () => parts.spool.countAfter(this.acknowledged.acknowledgedSeq),
-      onStatus: (status) => parts.onStatus(status),
-    })
+  constructor(options: PusherOptions, deps: PusherDeps) {
+    const { state, outbox } = deps
+    this.options = options
+    this.deps = deps
+    this.dial = createAgentDialer(state.certificates, options.port, options.vrf)
+    this.acks = new AckTracker(outbox.spool)
+    this.status = new PushStatusReporter({ ...options, state, spool: outbox.spool, acks: this.acks })
+    this.bugLog = new ThrottledLog(options.log)
   }
 
   start(): void {
@@ -143,87 +101,79 @@ export class Pusher {
   }
 
   async stop(): Promise<void> {
-    this.stopping.abort()
-    this.wake()
+    this.abortController.abort()
+    this.deps.outbox.wake()
     await this.running
   }
 
-  /** There is something new in the spool. */
-  notify(): void {
-    this.wake()
-  }
-
-  /** There is something to say with a heartbeat now, once all that was spooled is with the store. */
-  requestHeartbeat(): void {
-    this.beatDue = true
-    this.wake()
-  }
-
-  /** The clock of this node was set: the store is told before it gets another batch. */
-  onClockStep(): void {
-    this.clockSet = true
-    this.wake()
-  }
-
-  private get stopped(): boolean {
-    return this.stopping.signal.aborted
+  private get isStopped(): boolean {
+    return this.abortController.signal.aborted
   }
 
   private async run(): Promise<void> {
-    while (!this.stopped) {
-      const found = await this.search()
-      if (!found) return
-      const session = new IngestSession(found.ip, found.redis, this.parts.host, this.parts.id, found.secure)
+    while (!this.isStopped) {
+      const master = await this.findMaster()
+      if (!master) return
+      const { ip, redis, secure } = master
+      const session = new IngestSession(ip, redis, this.options.host, this.deps.state.id, secure)
       try {
-        await this.converse(session, found)
+        await this.handshake(session, master)
+        await this.runSession(session, master)
       } catch (error) {
-        if (this.stopped) return
-        if (error instanceof HostnameConflictError) {
-          const asks = error instanceof ApprovalRequiredError
-          this.status.report('refused', errorMessage(error), tried(found.ip, error), asks ? { asks } : {})
-          await this.pause(NAME_TAKEN_MS)
-        } else if (error instanceof RetryLaterError) {
-          this.status.report('refused', errorMessage(error), tried(found.ip, error))
-          // Not all that were sent away are to come again at once.
-          await this.pause(error.waitMs * (0.5 + Math.random()))
-        } else {
-          this.status.report(
-            'searching',
-            `lost the connection to the master ${found.ip}: ${errorMessage(error)}`,
-            tried(found.ip, error),
-          )
-          await this.pause(error instanceof RestoreInProgressError ? SEARCH_AT_MOST_MS : SEARCH_MS)
-        }
+        if (this.isStopped) return
+        await this.sleep(this.reportSessionError(ip, error))
       } finally {
         session.close()
       }
     }
   }
 
-  /** Until a master is found; undefined only when stopped. */
-  private async search(): Promise<MasterConnection | undefined> {
-    let wait = SEARCH_MS
+  /** Returns the delay before the next connection attempt, in milliseconds. */
+  private reportSessionError(ip: string, error: unknown): number {
+    const [message, tried] = [errorMessage(error), toFailedAttempt(ip, error)]
+    if (error instanceof HostnameConflictError) {
+      this.status.report(
+        'refused',
+        message,
+        tried,
+        error instanceof ApprovalRequiredError ? { asks: true } : {},
+      )
+      return HOSTNAME_CONFLICT_RETRY_MS
+    }
+    if (error instanceof RetryLaterError) {
+      this.status.report('refused', message, tried)
+      return withJitter(error.waitMs)
+    }
+    this.logIfUnexpected(error)
+    this.status.report('searching', `lost the connection to the master ${ip}: ${message}`, tried)
+    return error instanceof RestoreInProgressError ? MAX_SEARCH_DELAY_MS : MIN_SEARCH_DELAY_MS
+  }
+
+  /** Retries until a master is found. Returns undefined only when stopped. */
+  private async findMaster(): Promise<MasterConnection | undefined> {
+    const { state } = this.deps
+    let delayMs = MIN_SEARCH_DELAY_MS
     let servers: readonly string[] = []
     let finder: MasterFinder | undefined
     try {
-      while (!this.stopped) {
-        if (servers.join() !== this.parts.servers().join()) {
+      while (!this.isStopped) {
+        if (servers.join() !== state.servers.join()) {
           finder?.close()
-          servers = this.parts.servers()
-          finder = this.finder()
+          servers = state.servers
+          finder = this.createFinder()
         }
         try {
           return await finder!.find()
         } catch (error) {
-          const learned = error instanceof MasterNotFoundError ? error.tried : {}
-          this.status.report('searching', `no writable server: ${errorMessage(error)}`, learned)
+          this.logIfUnexpected(error)
+          const tried = error instanceof MasterNotFoundError ? error.tried : {}
+          this.status.report('searching', `no writable server: ${errorMessage(error)}`, tried)
         }
-        const formed = await this.formedSince(servers)
-        if (formed) return formed
-        if (await refreshCertificatePins(servers, { ...this.parts, dial: this.dial })) continue
-        // Jitter, so that the agents of a fabric do not all ask in the same millisecond.
-        await this.pause(wait * (0.5 + Math.random()))
-        wait = Math.min(SEARCH_AT_MOST_MS, wait * 1.2)
+        const master = await this.findNewClusterMaster(servers)
+        if (master) return master
+        if (await refreshCertificatePins(servers, state, this.dial, this.options.port)) continue
+        await this.sleep(withJitter(delayMs))
+        delayMs = Math.min(MAX_SEARCH_DELAY_MS, delayMs * 1.2)
       }
     } finally {
       finder?.close()
@@ -232,171 +182,168 @@ export class Pusher {
   }
 
   /**
-   * The master of a cluster that the configured servers have formed since this agent was told of servers: the
-   * one that it knows may be lost. Only Sentinels are believed: each server that is alone says that it is the
-   * master. An agent of a cluster has its servers: in a failover it must not wait for a replaced one, which
-   * its configuration still names.
+   * Looks for a cluster that the configured servers have formed since this agent last learned its servers, in
+   * case the one it knows is gone. Only Sentinels are trusted, because every standalone server claims to be
+   * the master. An agent that is already in a cluster skips this, so that a failover is not delayed by a
+   * replaced server that is still in its configuration.
    */
-  private async formedSince(known: readonly string[]): Promise<MasterConnection | undefined> {
-    const { configured, port, inCluster } = this.parts
-    if (inCluster() || configured.length < 2 || configured.every((server) => known.includes(server)))
+  private async findNewClusterMaster(known: readonly string[]): Promise<MasterConnection | undefined> {
+    const { configuredServers: configured, isInCluster } = this.deps.state
+    if (isInCluster || configured.length < 2 || configured.every((server) => known.includes(server)))
       return undefined
-    const finder = new MasterFinder(configured, port, this.dial)
+    const finder = new MasterFinder(configured, this.options.port, this.dial)
     try {
       return await finder.find()
-    } catch {
+    } catch (error) {
+      this.logIfUnexpected(error)
       return undefined
     } finally {
       finder.close()
     }
   }
 
-  private async converse(session: IngestSession, found: MasterConnection): Promise<void> {
-    const { spool, log, certificates, port, vrf } = this.parts
-    this.heldUntil = undefined
-    this.begin(await session.hello(Date.now(), this.parts.credentials()), session, found)
-    let nextBeat = 0
-    let lastBeat = 0
-    let nextLook = elapsed() + LOOK_MS
-    let asked = this.parts.servers().join()
-    let nextTrim = elapsed() + TRIM_EVERY_MS
-    let sent = this.acknowledged.acknowledgedSeq
-    let over = false
-    let hasTlsNow = false
+  /** Verifies the cluster and reconciles the spool. Nothing is sent unless this succeeds. */
+  private async handshake(session: IngestSession, master: MasterConnection): Promise<void> {
+    const { outbox, state, listener } = this.deps
+    this.throttledUntil = undefined
+    const info = await session.hello(Date.now(), state.credentials())
+    state.update(info)
+    const { ready, needsFullSync, message } = outbox.spool.reconcile(info.lastAppliedSeq)
+    if (!ready) throw new Error(message)
+    this.acks.resetTo(info.lastAppliedSeq)
+    if (needsFullSync) listener.requestFullSync()
+    this.status.reportConnected(master, master.tried)
+    listener.onAcknowledged(info.lastAppliedSeq, session.ip)
+  }
+
+  /** Sends heartbeats and batches. Returns when stopped, or to reconnect with TLS; throws on failure. */
+  private async runSession(session: IngestSession, master: MasterConnection): Promise<void> {
+    const { outbox, state, listener, heartbeat } = this.deps
+    const { port, vrf, heartbeatMs } = this.options
+    let nextHeartbeat = 0
+    let lastHeartbeat = 0
+    let nextProbe = performance.now() + PROBE_INTERVAL_MS
+    let nextTrim = performance.now() + TRIM_INTERVAL_MS
+    let probedServers = state.servers.join()
+    let isClosed = false
+    let canUpgradeToTls = false
     void session.waitForClose().then(() => {
-      over = true
-      this.wake()
+      isClosed = true
+      outbox.wake()
     })
-    while (!this.stopped && !hasTlsNow) {
-      if (over) throw new Error('the connection was closed')
-      const now = elapsed()
-      // Before the batches: the store corrects them by what it was told last of the clock.
-      this.parts.times.detectStep()
-      if (now >= nextBeat || this.clockSet) {
-        this.clockSet = false
-        nextBeat = now + this.parts.heartbeatMs
-        lastBeat = now
-        this.beatDue = false
-        // An agent that nothing happens to learns by this alone which servers there are now.
-        this.parts.onStanding(await session.sendHeartbeat(Date.now(), this.parts.info()))
-        if (this.heldUntil !== undefined) this.status.recordResponse()
-        else this.status.reportConnected(found, this.status.last?.tried ?? found.tried)
+    while (!this.isStopped && !canUpgradeToTls) {
+      if (isClosed) throw new Error('the connection was closed')
+      const now = performance.now()
+      // The heartbeat goes first, because the store corrects batch times by the last reported clock.
+      outbox.clock.detectStep()
+      if (now >= nextHeartbeat || outbox.hasClockStepped) {
+        outbox.hasClockStepped = outbox.isHeartbeatRequested = false
+        nextHeartbeat = now + heartbeatMs
+        lastHeartbeat = now
+        // An idle agent learns about server changes only from this response.
+        state.update(await session.sendHeartbeat(Date.now(), heartbeat.getAgentInfo()))
+        if (this.throttledUntil !== undefined) this.status.recordResponse()
+        else this.status.reportConnected(master, this.status.current?.tried ?? master.tried)
       }
-      if (now >= nextLook || asked !== this.parts.servers().join()) {
-        nextLook = now + LOOK_MS
-        asked = this.parts.servers().join()
-        void this.lookAround(session).then(async (isWell) => {
-          // A connection lasts for months: what kept it from TLS at its beginning may be over.
-          if (!found.secure) hasTlsNow ||= await probeTlsSupport(certificates, { host: found.ip, port }, vrf)
-          else if (isWell) nextLook = now + HEALTHY_PROBE_INTERVAL_MS
+      if (now >= nextProbe || probedServers !== state.servers.join()) {
+        nextProbe = now + PROBE_INTERVAL_MS
+        probedServers = state.servers.join()
+        void this.probeOtherServers(session.ip).then(async (allAgree) => {
+          // A connection can last for months, and TLS may have become available since it was opened.
+          if (!master.secure)
+            canUpgradeToTls ||= await probeTlsSupport(state.certificates, { host: master.ip, port }, vrf)
+          else if (allAgree) nextProbe = now + HEALTHY_PROBE_INTERVAL_MS
         })
       }
       if (now >= nextTrim) {
-        nextTrim = now + TRIM_EVERY_MS
-        if (await this.acknowledged.trim(session)) this.status.publish(this.status.last!)
+        nextTrim = now + TRIM_INTERVAL_MS
+        if (await this.acks.trim(session)) this.status.publish(this.status.current!)
       }
-      if (this.heldUntil !== undefined && now < this.heldUntil) {
-        await this.sleepUntil(Math.min(this.heldUntil, nextBeat, nextTrim, nextLook))
+      if (this.throttledUntil !== undefined && now < this.throttledUntil) {
+        await outbox.waitUntil(Math.min(this.throttledUntil, nextHeartbeat, nextTrim, nextProbe))
         continue
       }
-      const batches = spool.after(sent, BATCHES_AT_ONCE, BYTES_AT_ONCE)
-      if (batches.length === 0) {
-        this.parts.onCaughtUp()
-        // A table that could be read again says so after its rows, so that no row from before passes for one
-        // of now.
-        if (this.beatDue) nextBeat = Math.min(nextBeat, lastBeat + BEAT_AGAIN_MS)
-        await this.sleepUntil(Math.min(nextBeat, nextTrim, nextLook))
+      const batches = outbox.spool.after(this.acks.acknowledgedSeq, MAX_BATCHES_PER_PUSH, MAX_BYTES_PER_PUSH)
+      if (batches.length > 0) {
+        await this.push(session, master, batches)
         continue
       }
-      const last = batches.at(-1)!.seq
-      const resentUpTo = this.everSent
-      const again = batches.filter((batch) => batch.seq <= resentUpTo).length
-      this.replayed += again
-      this.everSent = Math.max(this.everSent, last)
-      try {
-        const standing = await session.push(this.parts.times.correctTimes(batches, spool), resentUpTo)
-        // The store may have left some of them for another time: those were not taken by anybody, unless
-        // before.
-        sent = standing.lastAppliedSeq
-        this.everSent = Math.max(resentUpTo, sent)
-        this.status.recordResponse()
-        this.acknowledged.acknowledgedSeq = sent
-        this.parts.onAcknowledged?.(sent, session.ip)
-        this.parts.onStanding(standing)
-        if (this.heldUntil !== undefined) {
-          this.heldUntil = undefined
-          this.status.reportConnected(found, found.tried)
-        }
-      } catch (error) {
-        if (error instanceof RetryLaterError) {
-          // Nothing of it was taken, and nothing is wrong with it: it stays where it is.
-          this.everSent = resentUpTo
-          this.replayed -= again
-          this.heldUntil = elapsed() + Math.min(error.waitMs, HELD_MS)
-          this.status.report(
-            'refused',
-            errorMessage(error),
-            { ...found.tried, ...tried(found.ip, error) },
-            { master: found.ip },
-          )
-          continue
-        }
-        if (!(error instanceof BatchRejectedError)) throw error
-        // It would be refused for ever, and hold up all behind it: its loss is written down, and the state
-        // read again.
-        log.error(`${errorMessage(error)}; recording a gap and resending the full state`)
-        spool.replaceWithGap(error.seq, `rejected: ${error.reason}`)
-        this.parts.onFullReadingDue()
-        throw new Error('a batch was rejected')
-      }
+      listener.onCaughtUp()
+      // A recovered table is reported only after its rows, so that stale rows never look current.
+      if (outbox.isHeartbeatRequested)
+        nextHeartbeat = Math.min(nextHeartbeat, lastHeartbeat + MIN_HEARTBEAT_INTERVAL_MS)
+      await outbox.waitUntil(Math.min(nextHeartbeat, nextTrim, nextProbe))
     }
   }
 
-  private begin(standing: ClusterInfo, session: IngestSession, found: MasterConnection): void {
-    const { spool } = this.parts
-    this.parts.onStanding(standing)
-    const { ready, needsFullSync, message } = spool.reconcile(standing.lastAppliedSeq)
-    if (!ready) throw new Error(message)
-    this.acknowledged.resetTo(standing.lastAppliedSeq)
-    if (needsFullSync) this.parts.onFullReadingDue()
-    this.status.reportConnected(found, found.tried)
-    this.parts.onAcknowledged?.(standing.lastAppliedSeq, session.ip)
+  private async push(
+    session: IngestSession,
+    master: MasterConnection,
+    batches: readonly Batch[],
+  ): Promise<void> {
+    const { outbox, state, listener } = this.deps
+    const resentUpTo = this.highestSentSeq
+    const resentCount = batches.filter((batch) => batch.seq <= resentUpTo).length
+    this.replayed += resentCount
+    this.highestSentSeq = Math.max(resentUpTo, batches.at(-1)!.seq)
+    try {
+      const info = await session.push(outbox.clock.correctTimes(batches, outbox.spool), resentUpTo)
+      // The store may have deferred some batches. Those do not count as sent, unless they were sent before.
+      this.highestSentSeq = Math.max(resentUpTo, info.lastAppliedSeq)
+      this.status.recordResponse()
+      this.acks.acknowledgedSeq = info.lastAppliedSeq
+      listener.onAcknowledged(info.lastAppliedSeq, session.ip)
+      state.update(info)
+      if (this.throttledUntil === undefined) return
+      this.throttledUntil = undefined
+      this.status.reportConnected(master, master.tried)
+    } catch (error) {
+      if (error instanceof RetryLaterError) {
+        // Nothing was applied, and the batches are valid, so they stay in the spool.
+        this.highestSentSeq = resentUpTo
+        this.replayed -= resentCount
+        this.throttledUntil = performance.now() + Math.min(error.waitMs, MAX_THROTTLE_MS)
+        const tried = { ...master.tried, ...toFailedAttempt(master.ip, error) }
+        this.status.report('refused', errorMessage(error), tried, { master: master.ip })
+        return
+      }
+      if (!(error instanceof BatchRejectedError)) throw error
+      // The batch would be rejected forever and block all later ones.
+      this.options.log.error(`${errorMessage(error)}; recording a gap and resending the full state`)
+      outbox.spool.replaceWithGap(error.seq, `rejected: ${error.reason}`)
+      listener.requestFullSync()
+      throw new Error('a batch was rejected', { cause: error })
+    }
   }
 
-  /**
-   * Asks the other servers how they are, beside the work: nothing waits for it.
-   * @returns whether all of them name this master
-   */
-  private async lookAround({ ip }: IngestSession): Promise<boolean> {
-    const { tried, agree } = await this.finder().checkOtherSentinels(ip)
-    const { last } = this.status
-    // A server that is not asked any more, of a list that was changed meanwhile, is not spoken of.
-    if (last?.state === 'connected' && last.master === ip && !this.stopped)
-      this.status.publish({ ...last, servers: this.parts.servers(), tried })
+  /** Updates the status of the other servers. Returns true if all of them name this master. */
+  private async probeOtherServers(masterIp: string): Promise<boolean> {
+    const { tried, agree } = await this.createFinder().checkOtherSentinels(masterIp)
+    const { current } = this.status
+    // The list is replaced as a whole, so that servers that were removed disappear from the status.
+    if (current?.state === 'connected' && current.master === masterIp && !this.isStopped)
+      this.status.publish({ ...current, servers: this.deps.state.servers, tried })
     return agree
   }
 
-  private finder(): MasterFinder {
-    const { servers, port, inCluster } = this.parts
-    return new MasterFinder(servers(), port, this.dial, inCluster)
+  private createFinder(): MasterFinder {
+    const { state } = this.deps
+    return new MasterFinder(state.servers, this.options.port, this.dial, () => state.isInCluster)
   }
 
-  private sleepUntil(time: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = setTimeout(resolve, Math.max(0, time - elapsed()))
-      this.wake = () => {
-        clearTimeout(timer)
-        resolve()
-      }
-    })
+  private logIfUnexpected(error: unknown): void {
+    if (isProgrammingError(error))
+      this.bugLog.warn(`unexpected error while pushing: ${describeUnexpectedError(error)}`)
   }
 
-  private async pause(ms: number): Promise<void> {
-    await delay(ms, undefined, { signal: this.stopping.signal }).catch(() => {})
+  private async sleep(ms: number): Promise<void> {
+    await delay(ms, undefined, { signal: this.abortController.signal }).catch(() => {})
   }
 }
 
-/** A server that failed just now, and why. */
-function tried(ip: string, error: unknown): DiscoveryAttempts {
+/** Spreads out retries, so that the agents of a fabric do not all reconnect at the same instant. */
+const withJitter = (ms: number) => ms * (0.5 + Math.random())
+
+function toFailedAttempt(ip: string, error: unknown): DiscoveryAttempts {
   return { [ip]: { why: errorMessage(error), at: Date.now() } }
 }

@@ -1,92 +1,95 @@
 import type { AgentStatus } from '../../model/protocol/local-api.ts'
-import type { Log } from '../../platform/log.ts'
+import { replaceFile } from '../../platform/files.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 import type { DiscoveryAttempts, MasterConnection } from '../../store/ingest/master-discovery.ts'
+import type { AgentState } from '../identity/agent-state.ts'
 import { StartTime } from '../identity/clock.ts'
+import type { Spool } from '../spool/spool.ts'
+import type { AckTracker } from './ack-tracker.ts'
 
-/**
- * How old the status that was told may get while nothing changes, in milliseconds: the spool grows meanwhile.
- */
-const TELL_AGAIN_MS = 2000
+/** An unchanged status is rewritten at most this often, to refresh the spool size. */
+const REFRESH_INTERVAL_MS = 2000
 
-/** What the pusher tells of itself whenever it changes; the agent adds the rest. */
-export type PushStatus = Pick<
-  AgentStatus,
-  | 'state'
-  | 'master'
-  | 'secure'
-  | 'since'
-  | 'sentence'
-  | 'servers'
-  | 'tried'
-  | 'heard'
-  | 'asks'
-  | 'inCluster'
-  | 'waitingBatches'
->
+type ConnectionDetails = Pick<AgentStatus, 'master' | 'secure' | 'asks'>
+type ConnectionStatus = ConnectionDetails & Pick<AgentStatus, 'state' | 'sentence' | 'servers' | 'tried'>
 
-interface Parts {
+interface StatusReporterDeps {
+  readonly statusFile: string
+  readonly hasStats: boolean
+  readonly state: AgentState
+  readonly spool: Spool
+  readonly acks: AckTracker
   readonly log: Log
-  servers(): readonly string[]
-  inCluster(): boolean
-  /** How many batches the store has not taken yet. */
-  waiting(): number
-  onStatus(status: PushStatus): void
 }
 
-/** Says how the agent gets on with the servers: to the log when it is another thing, to operators always. */
+/** Writes the connection state to the status file for `netq config show server`, and logs its changes. */
 export class PushStatusReporter {
-  private readonly parts: Parts
-  /** What was told last. */
-  last: PushStatus | undefined
-  private told = Number.NEGATIVE_INFINITY
-  /** When the state of the status began, by the clock of now. */
-  private began: StartTime | undefined
-  /** When the master answered last, ms since the epoch. */
-  private heardAt = 0
+  private readonly deps: StatusReporterDeps
+  current: ConnectionStatus | undefined
+  private reportedAt = Number.NEGATIVE_INFINITY
+  private stateSince: StartTime | undefined
+  /** In milliseconds since the Unix epoch. */
+  private lastResponseAt = 0
 
-  constructor(parts: Parts) {
-    this.parts = parts
+  constructor(deps: StatusReporterDeps) {
+    this.deps = deps
   }
 
-  /** The master has just answered. */
   recordResponse(): void {
-    this.heardAt = Date.now()
+    this.lastResponseAt = Date.now()
   }
 
-  /** The master has just answered, and takes what it is sent. */
+  /** Reports that the master has just responded and accepts batches. */
   reportConnected({ ip, secure }: MasterConnection, tried: DiscoveryAttempts): void {
     this.recordResponse()
-    const sentence = `connected to the master ${ip}${secure ? '' : ' in clear text'}`
-    this.report('connected', sentence, tried, { master: ip, secure })
+    const message = `connected to the master ${ip}${secure ? '' : ' in clear text'}`
+    this.report('connected', message, tried, { master: ip, secure })
   }
 
-  /** @param tried the other servers, and what is known of each */
+  /** @param tried the result of the latest attempt to reach each server */
   report(
-    state: PushStatus['state'],
-    sentence: string,
+    state: AgentStatus['state'],
+    message: string,
     tried: DiscoveryAttempts,
-    more: Partial<Pick<PushStatus, 'master' | 'asks' | 'secure'>> = {},
+    details: ConnectionDetails = {},
   ): void {
-    const { last, parts } = this
+    const { current, deps } = this
     const now = performance.now()
-    const same = last?.state === state && last.master === more.master && last.secure === more.secure
-    if (same && last.sentence === sentence && now - this.told < TELL_AGAIN_MS) return
-    this.told = now
-    if (!same) this.began = new StartTime(() => performance.now() - now)
-    if (!same || (state === 'refused' && sentence !== last.sentence))
-      parts.log[state === 'connected' ? 'info' : 'warning'](sentence)
-    this.publish({ state, sentence, servers: parts.servers(), tried, ...more })
+    const isSameState =
+      current?.state === state && current.master === details.master && current.secure === details.secure
+    if (isSameState && current.sentence === message && now - this.reportedAt < REFRESH_INTERVAL_MS) return
+    this.reportedAt = now
+    if (!isSameState) this.stateSince = new StartTime(() => performance.now() - now)
+    if (!isSameState || (state === 'refused' && message !== current.sentence))
+      deps.log[state === 'connected' ? 'info' : 'warning'](message)
+    this.publish({ state, sentence: message, servers: deps.state.servers, tried, ...details })
   }
 
-  /** The same as before, but for what has changed of it. */
-  publish(status: Omit<PushStatus, 'since' | 'inCluster' | 'waitingBatches' | 'heard'>): void {
-    this.last = {
-      ...status,
-      since: this.began!.time,
-      inCluster: this.parts.inCluster(),
-      waitingBatches: this.parts.waiting(),
-      ...(status.master === undefined ? {} : { heard: this.heardAt }),
+  /** Writes the status file without logging or changing the `since` time. */
+  publish(connection: ConnectionStatus): void {
+    const { statusFile, hasStats, state, spool, acks, log } = this.deps
+    const fingerprint = connection.asks && state.secret.fingerprint
+    this.current = connection
+    const status: AgentStatus = {
+      pid: process.pid,
+      updated: Date.now(),
+      configured: state.configuredServers,
+      ...connection,
+      since: this.stateSince!.time,
+      inCluster: state.isInCluster,
+      waitingBatches: spool.countAfter(acks.acknowledgedSeq),
+      ...(connection.master === undefined ? {} : { heard: this.lastResponseAt }),
+      ...(fingerprint ? { fingerprint } : {}),
+      spooledBatches: spool.count,
+      spooledBytes: spool.bytes,
+      stats: hasStats,
+      ...(spool.problem === undefined ? {} : { spoolProblem: spool.problem }),
     }
-    this.parts.onStatus(this.last)
+    try {
+      replaceFile(statusFile, `${JSON.stringify(status)}\n`)
+    } catch (error) {
+      // A full disk must not stop the agent from pushing.
+      log.debug(errorMessage(error))
+    }
   }
 }

@@ -47,7 +47,7 @@ function startNode(): void {
   node = createLabAgent({
     ...{ host: 'leaf01', root: join(cluster.folder, 'agents', 'leaf01'), heartbeatMs: 1000, observer: {} },
     servers: cluster.addresses.slice(0, 3),
-    createSource: (onRows) => {
+    createSource: ({ onRows }) => {
       let ntpSync = 'yes'
       const readAll = () => {
         const known: Row = { ntpSync, ntpApp: 'chrony' }

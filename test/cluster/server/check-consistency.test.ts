@@ -29,7 +29,7 @@ const collectors: (() => void)[] = []
 function createAgent(host: string, { folder, addresses }: TestCluster): Agent {
   return createLabAgent({
     ...{ host, root: join(folder, 'agents', host), servers: addresses, heartbeatMs: 1000, observer: {} },
-    createSource: (onRows) => {
+    createSource: ({ onRows }) => {
       const readAll = () => {
         for (const table of tables) {
           const hostRows = network.rows(table.name).filter(({ hostname }) => hostname === host)

@@ -37,7 +37,7 @@ function startNode(host: string, directory: string, ifname: string) {
     root,
     servers: cluster.addresses.slice(0, 3),
     heartbeatMs: 1000,
-    createSource: (onRows) => {
+    createSource: ({ onRows }) => {
       const readAll = () => onRows(link, [row])
       return { start: readAll, readAll, stop: async () => {} }
     },

@@ -39,7 +39,7 @@ test('79: row timestamps stay correct when NTP steps the clock by decades', asyn
     port: REDIS_PORT,
     heartbeatMs: 300_000,
     log,
-    createSource: (onRows) => {
+    createSource: ({ onRows }) => {
       emitRows = onRows
       return { start: () => {}, readAll: () => {}, stop: async () => {} }
     },

@@ -34,7 +34,7 @@ function startAgent(
     port: REDIS_PORT,
     heartbeatMs: 1000,
     log,
-    createSource: (onRows) => {
+    createSource: ({ onRows }) => {
       const readAll = () => onRows(table, [{ name: port, size: 1 }])
       return { start: readAll, readAll, stop: async () => {} }
     },

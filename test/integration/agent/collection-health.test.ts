@@ -61,12 +61,12 @@ function createNode() {
       port: REDIS_PORT,
       heartbeatMs: 30_000,
       log: createLog(host, 'error'),
-      createSource: (onRows, onHealthChange, sink) =>
+      createSource: (sink) =>
         new Collector({
           tables: [withFakeVtysh(bgpTable), withFakeVtysh(bgpPrefixesTable)],
-          onRows,
-          onHealthChange: onHealthChange,
-          sink: sink,
+          onRows: sink.onRows,
+          onHealthChange: () => sink.onHealthChange(),
+          sink,
           log: { ...createLog(host, 'error'), warning: () => {} },
           periodMs: 100,
           timeoutMs,
@@ -122,7 +122,7 @@ function createNode() {
   }
   /** Formats as the CLI does: warnings first, then the result. */
   const text = async (table = 'bgp') => {
-    const { warnings: warnings, body } = await query(table)
+    const { warnings, body } = await query(table)
     return `${warnings.map((warning) => `${queryWarnings.format(warning)}\n`).join('')}${body}`
   }
   const json = async (table = 'bgp') => JSON.parse((await query(table, { json: true })).body)

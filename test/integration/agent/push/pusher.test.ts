@@ -1,11 +1,10 @@
-import { randomUUID } from 'node:crypto'
-import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { BatchClock } from '../../../../src/agent/identity/clock.ts'
+import { AgentState } from '../../../../src/agent/identity/agent-state.ts'
+import type { DeliveryListener, HeartbeatSource } from '../../../../src/agent/pipeline.ts'
 import { Pusher } from '../../../../src/agent/push/pusher.ts'
-import { Spool } from '../../../../src/agent/spool/spool.ts'
-import { KnownServers } from '../../../../src/http/known-servers.ts'
+import { Outbox } from '../../../../src/agent/spool/outbox.ts'
 import { batchLines, parseLogEntry, type RawStreamEntry } from '../../../../src/model/protocol/batch.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { createTempDir, LARGE_SPOOL, recordingLog } from '../../../support/agent/helpers.ts'
@@ -18,43 +17,39 @@ beforeAll(async () => {
 })
 afterAll(() => store.stop())
 
-function createPusher(host: string) {
-  const directory = createTempDir()
+function createPusher(host: string, beforeHeartbeat: () => void = () => {}) {
+  const paths = resolvePaths(createTempDir())
   const log = recordingLog()
-  const spool = Spool.open(join(directory, 'spool'), LARGE_SPOOL, log)
-  const seen = { acknowledged: 0, readings: 0, states: [] as string[] }
-  const servers = [store.address!]
-  const pusher = new Pusher({
-    ...{ host, id: randomUUID(), port: REDIS_PORT, heartbeatMs: 1000, spool, log, configured: servers },
-    times: new BatchClock(() => {}),
-    certificates: new KnownServers(join(directory, 'known'), log),
-    servers: () => servers,
-    credentials: () => ({}),
-    inCluster: () => false,
-    info: () => ({
-      ...{ version: '1', systemStart: 0, agentStart: 0, heartbeatMs: 1000 },
-      ...{ spooledBatches: spool.count, spooledBytes: spool.bytes },
-    }),
-    requireOwnCluster: () => {},
-    onStanding: () => {},
-    onStatus: ({ state }) => void (seen.states.at(-1) === state || seen.states.push(state)),
-    onFullReadingDue: () => void seen.readings++,
+  const outbox = new Outbox(paths.spool, LARGE_SPOOL.capBytes, log)
+  const { spool } = outbox
+  const seen = { acknowledged: 0, fullSyncs: 0 }
+  const listener: DeliveryListener = {
+    requestFullSync: () => void seen.fullSyncs++,
     onCaughtUp: () => {},
     onAcknowledged: (seq) => {
       seen.acknowledged = seq
     },
-  })
+  }
+  const heartbeat: HeartbeatSource = {
+    getAgentInfo: () => {
+      beforeHeartbeat()
+      const queued = { spooledBatches: spool.count, spooledBytes: spool.bytes }
+      return { version: '1', systemStart: 0, agentStart: 0, heartbeatMs: 1000, ...queued }
+    },
+  }
+  const state = new AgentState({ paths, host, servers: [store.address!], log })
+  const pusher = new Pusher(
+    { host, port: REDIS_PORT, heartbeatMs: 1000, statusFile: paths.agentStatus, hasStats: false, log },
+    { outbox, state, listener, heartbeat },
+  )
   onTestFinished(async () => {
     await pusher.stop()
     spool.close()
   })
-  const change = (key: string, payload = batchLines.put('port', key, '{"size":1}')) => {
-    spool.append(Date.now(), payload)
-    pusher.notify()
-  }
-  const waitForAcknowledgment = () =>
+  const change = (key: string, payload = batchLines.put('port', key, '{"size":1}')) => outbox.append(payload)
+  const waitForAcks = () =>
     until('all batches are acknowledged', () => seen.acknowledged === spool.last && spool.last > 0)
-  return { pusher, seen, log, change, arrived: waitForAcknowledgment }
+  return { pusher, seen, log, change, waitForAcks }
 }
 
 /** Returns the payloads of a host's batches in the store's log. */
@@ -68,30 +63,45 @@ async function readLoggedPayloads(host: string): Promise<string[]> {
 }
 
 test('delivers each batch once and in order across a dropped connection', async () => {
-  const { pusher, seen, change, arrived: waitForAcknowledgment } = createPusher('leaf01')
+  const { pusher, log, change, waitForAcks } = createPusher('leaf01')
   for (const key of ['a', 'b', 'c']) change(key)
   pusher.start()
-  await waitForAcknowledgment()
-  seen.states.length = 0
+  await waitForAcks()
+  log.lines.length = 0
   await store.admin.call('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes')
-  await until('the pusher notices the disconnect', () => seen.states.includes('searching'))
+  await until('the pusher notices the disconnect', () =>
+    log.lines.some((line) => line.includes('lost the connection')),
+  )
   for (const key of ['d', 'e']) change(key)
-  await waitForAcknowledgment()
+  await waitForAcks()
   expect(await readLoggedPayloads('leaf01')).toEqual(
     ['a', 'b', 'c', 'd', 'e'].map((key) => batchLines.put('port', key, '{"size":1}')),
   )
 })
 
 test('replaces a rejected batch with a gap and continues with the next one', async () => {
-  const { pusher, seen, log, change, arrived: waitForAcknowledgment } = createPusher('leaf02')
+  const { pusher, seen, log, change, waitForAcks } = createPusher('leaf02')
   change('a')
   change('', 'not a valid batch line')
   change('b')
   pusher.start()
-  await waitForAcknowledgment()
-  expect(seen.readings).toBeGreaterThan(0)
+  await waitForAcks()
+  expect(seen.fullSyncs).toBeGreaterThan(0)
   expect(log.lines.join('\n')).toMatch(/ERROR: .*recording a gap/)
   const lines = await readLoggedPayloads('leaf02')
   expect(lines[0]).toBe(batchLines.put('port', 'a', '{"size":1}'))
   expect(lines.slice(1).join('\n')).toMatch(/^G\t2\t2\trejected: .*\nP\tport\tb\t/)
+})
+
+test('logs a bug once with its stack and keeps delivering', async () => {
+  let failures = 2
+  const { pusher, log, change, waitForAcks } = createPusher('leaf03', () => {
+    if (failures-- > 0) throw new TypeError('simulated bug')
+  })
+  change('a')
+  pusher.start()
+  await waitForAcks()
+  expect(log.lines.filter((line) => line.includes('unexpected error'))).toEqual([
+    expect.stringMatching(/^WARNING: unexpected error while pushing: simulated bug \[at .*pusher\.test\.ts/),
+  ])
 })

@@ -423,7 +423,7 @@ it("polls immediately on an event from a daemon's socket, also after the daemon 
   }
   const { argv } = socketSource({ name: 'docker', path: '/all', socket, pidFile })
   const table = sampleTable('all', argv)
-  const source = { ...table.sources[0]!, newsPath: '/events' }
+  const source = { ...table.sources[0]!, eventsPath: '/events' }
   // Periodic polls are disabled, so every poll is caused by an event.
   const { collector, last } = collect([{ ...table, sources: [{ ...source, pollEvery: 1e9 }] }], 20)
   const stop = start()

@@ -53,7 +53,7 @@ test('skips samples, but not changes, while the spool is half full', async () =>
     heartbeatMs: 1000,
     spoolCapBytes: 8000,
     log,
-    createSource: (onRows) => {
+    createSource: ({ onRows }) => {
       push = (mtu) => onRows({ ...table, parse: () => [] }, [{ interface: 'swp1', mtu }])
       return { start() {}, readAll() {}, async stop() {} }
     },

@@ -33,7 +33,7 @@ function createDialer(
   }
 }
 const refresh = (dial: Dialer) =>
-  refreshCertificatePins([A, B, C], { certificates, dial, port: 6379, requireOwnCluster: () => {} })
+  refreshCertificatePins([A, B, C], { certificates, requireOwnCluster: () => {} }, dial, 6379)
 
 test("pins a reinstalled server's certificate only if the most recent replica confirms it", async () => {
   certificates.verifyOrPin(C, OLD)

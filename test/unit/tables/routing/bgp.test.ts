@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { RowDiffer } from '../../../../src/agent/collect/differ.ts'
+import { RowDiffer } from '../../../../src/agent/diff/differ.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { bgpPrefixesTable, bgpTable } from '../../../../src/tables/routing/bgp.ts'
 import { bgpDetailsTable } from '../../../../src/tables/routing/bgp-details.ts'

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { createLabAgent } from '../../../../lab/cluster/synthetic-agent.ts'
 import { readLog } from '../../../../lab/verify/read-log.ts'
-import { Backlog } from '../../../../src/agent/collect/backlog.ts'
+import { Backlog } from '../../../../src/agent/diff/backlog.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { Table } from '../../../../src/tables/core/table.ts'
 import { findTable } from '../../../../src/tables/index.ts'
@@ -27,7 +27,7 @@ test('a link change overtakes most of 20,000 queued routes, which stay unreadabl
         if (seq > 0) firstAgentRecord ??= store.admin.hgetall(keys.agent('exit01'))
       },
     },
-    createSource: (onRows) => ({
+    createSource: ({ onRows }) => ({
       unreadable: { route: { since: 1, why: 'not read yet' }, link: { since: 1, why: 'ip hung' } },
       start() {
         onRows(

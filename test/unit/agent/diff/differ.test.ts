@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { RowDiffer } from '../../../../src/agent/collect/differ.ts'
+import { RowDiffer } from '../../../../src/agent/diff/differ.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { sampleTable } from '../../../support/agent/helpers.ts'
 

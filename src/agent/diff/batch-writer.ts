@@ -1,0 +1,152 @@
+import { PayloadBuilder } from '../../model/protocol/batch.ts'
+import type { AgentInfo, CollectionFailure } from '../../model/queries/store-reader.ts'
+import { describeError, type Log } from '../../platform/log.ts'
+import type { Row, Table } from '../../tables/core/table.ts'
+import { getTableTitle } from '../../tables/index.ts'
+import { truncateToFitHeartbeat } from '../collect/collection-health.ts'
+import { ThrottledLog } from '../collect/throttled-log.ts'
+import { NtpSyncState } from '../identity/clock.ts'
+import type { DeliveryListener, PipelineObserver, RowSink, RowSource } from '../pipeline.ts'
+import type { Outbox } from '../spool/outbox.ts'
+import { Backlog } from './backlog.ts'
+import { RowDiffer } from './differ.ts'
+
+/** Samples are skipped once the spool is fuller than this, because state changes matter more. */
+const MAX_SPOOL_FRACTION_FOR_SAMPLES = 0.5
+
+/** The diff stage: turns collected rows into batches and appends them to the outbox. */
+export class BatchWriter implements RowSink, DeliveryListener {
+  private readonly outbox: Outbox
+  private readonly log: ThrottledLog
+  private readonly observer: PipelineObserver
+  private readonly ntp = new NtpSyncState()
+  private readonly differ = new RowDiffer()
+  private readonly backlog = new Backlog((payload, ageMs) => this.append(payload, ageMs))
+  /** Tables whose next snapshot is sent in full. */
+  private readonly fullSyncTables = new Set<string>()
+  /**
+   * Recovered tables whose rows the store does not have yet. They are still reported as unreadable, or their
+   * stale rows would look current. `lastSeq` is the batch that completes the table, once it is spooled.
+   */
+  private readonly recovering = new Map<string, { readonly failure: CollectionFailure; lastSeq?: number }>()
+  private source: RowSource | undefined
+
+  constructor(outbox: Outbox, log: Log, observer: PipelineObserver = {}) {
+    this.outbox = outbox
+    this.log = new ThrottledLog(log)
+    this.observer = observer
+  }
+
+  /** Sets the source whose health is reported and that serves full syncs. */
+  attach(source: RowSource): void {
+    this.source = source
+  }
+
+  readonly onRows = (table: Table, rows: readonly Row[]): void => {
+    this.ntp.update(table, rows)
+    const snapshot = this.beginSnapshot(table)
+    snapshot.add(rows)
+    snapshot.end()
+    this.observer.collected?.()
+  }
+
+  beginSnapshot(table: Table): ReturnType<RowSink['beginSnapshot']> {
+    const { add, full, changes } = this.differ.beginSnapshot(table)
+    return { add, end: () => this.write(table, this.fullSyncTables.delete(table.name) ? full() : changes()) }
+  }
+
+  update(table: Table, before: readonly Row[], after: readonly Row[]): void {
+    this.write(table, this.differ.diffRows(table, before, after))
+  }
+
+  onHealthChange(): void {
+    this.outbox.requestHeartbeat()
+  }
+
+  writeSample(sampler: { lines(): string[] }): void {
+    const { spool } = this.outbox
+    if (spool.problem !== undefined || spool.bytes > MAX_SPOOL_FRACTION_FOR_SAMPLES * spool.capBytes) {
+      this.log.warn(
+        'skipping interface statistics while the spool is low on space, to leave room for state changes',
+      )
+      return
+    }
+    const payloads = new PayloadBuilder()
+    try {
+      for (const line of sampler.lines()) payloads.add(line)
+    } catch (error) {
+      this.log.warn(`cannot read the interface counters: ${describeError(error)}`)
+      return
+    }
+    for (const payload of payloads.finish()) this.append(payload)
+  }
+
+  /** Moves everything that is queued in memory to the spool. */
+  flush(): void {
+    this.backlog.flush()
+  }
+
+  onAcknowledged(seq: number, ip: string): void {
+    this.observer.acknowledged?.(seq, ip)
+    if (this.backlog.count > 0) this.backlog.onAcknowledged(this.outbox.spool.countAfter(seq))
+    this.completeRecoveries(seq)
+  }
+
+  onCaughtUp(): void {
+    // Not earlier: while nothing could be sent, a full sync would have evicted more data from the full spool.
+    if (this.outbox.hasLostBatches) this.requestFullSync()
+    this.outbox.hasLostBatches = false
+    this.completeRecoveries(this.outbox.spool.last)
+  }
+
+  requestFullSync(): void {
+    for (const name of this.differ.tables()) this.fullSyncTables.add(name)
+    this.source?.readAll()
+  }
+
+  /** The heartbeat fields that describe the collected and queued data. */
+  getHealth(): Pick<AgentInfo, 'spooledBatches' | 'spooledBytes' | 'unreadable' | 'leftOut' | 'ntpSync'> {
+    const { spool } = this.outbox
+    const { isSynchronized } = this.ntp
+    const { unreadable, leftOut = {} } = this.source ?? {}
+    const recovering = [...this.recovering].map(
+      ([name, { failure }]) => [getTableTitle(name), failure] as const,
+    )
+    return {
+      spooledBatches: spool.count + this.backlog.count,
+      spooledBytes: spool.bytes + this.backlog.size,
+      ...(unreadable === undefined
+        ? {}
+        : { unreadable: truncateToFitHeartbeat({ ...Object.fromEntries(recovering), ...unreadable }) }),
+      ...(Object.keys(leftOut).length === 0 ? {} : { leftOut }),
+      ...(isSynchronized === undefined ? {} : { ntpSync: isSynchronized }),
+    }
+  }
+
+  private write({ name, incremental }: Table, payloads: readonly string[]): void {
+    if (payloads.length === 0) return
+    const failure = this.source?.unreadable?.[getTableTitle(name)]
+    if (failure) this.recovering.set(name, { failure })
+    if (incremental) this.backlog.add(name, payloads)
+    else for (const payload of payloads) this.append(payload)
+  }
+
+  private append(payload: string, ageMs = 0): void {
+    const batch = this.outbox.append(payload, ageMs)
+    this.observer.spooled?.(batch)
+  }
+
+  /** Reports as readable the recovering tables whose rows are all in batches up to `deliveredSeq`. */
+  private completeRecoveries(deliveredSeq: number): void {
+    const { outbox, fullSyncTables, backlog } = this
+    for (const [name, recovery] of this.recovering) {
+      const hasUnspooledRows =
+        outbox.hasLostBatches || fullSyncTables.has(name) || backlog.tables.includes(name)
+      if (hasUnspooledRows) delete recovery.lastSeq
+      else recovery.lastSeq = Math.min(recovery.lastSeq ?? Infinity, outbox.spool.last)
+      if (deliveredSeq < (recovery.lastSeq ?? Infinity)) continue
+      this.recovering.delete(name)
+      outbox.requestHeartbeat()
+    }
+  }
+}

@@ -1,0 +1,123 @@
+import { z } from 'zod'
+import { KnownServers } from '../../http/known-servers.ts'
+import { readFileIfExists, replaceFile } from '../../platform/files.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
+import type { Paths } from '../../platform/paths.ts'
+import { parseJsonObject } from '../../platform/versioned-files.ts'
+import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
+import type { AgentCredentials } from '../../store/ingest/session.ts'
+import { isDefaultHostname } from '../hostname-watcher.ts'
+import { deriveAgentId, readMachineId } from './machine-id.ts'
+import { AgentSecret } from './secret.ts'
+
+/** The state file. Keys added by a later release are preserved. */
+const stateSchema = z.looseObject({
+  id: z.string(),
+  /** The configured servers at the time. A different configuration invalidates `learned` and `cluster`. */
+  configured: z.array(z.string()),
+  learned: z.array(z.string()),
+  /** Cluster ID; '' while the agent reports to a standalone server. */
+  cluster: z.string(),
+  /** ID of the machine on which `id` was created; '' matches any machine. */
+  machine: z.string().default(''),
+})
+
+interface AgentStateOptions {
+  readonly paths: Paths
+  readonly host: string
+  readonly servers: readonly string[]
+  readonly machineId?: string
+  readonly log: Log
+}
+
+/** The agent's persistent identity and cluster membership: its ID, secret, servers and their certificates. */
+export class AgentState {
+  readonly configuredServers: readonly string[]
+  readonly secret: AgentSecret
+  readonly certificates: KnownServers
+  private readonly options: AgentStateOptions
+  private stored: z.infer<typeof stateSchema>
+
+  /** Loads the state file, or creates it. State that was cloned from another machine gets a new identity. */
+  constructor(options: AgentStateOptions) {
+    const { paths, servers, log, machineId = readMachineId() } = options
+    this.options = options
+    this.configuredServers = servers
+    this.secret = new AgentSecret(paths, log)
+    this.certificates = new KnownServers(paths.agentServers, log)
+    const text = readFileIfExists(paths.agentState)
+    const parsed = text === undefined ? undefined : stateSchema.safeParse(parseJsonObject(text))
+    if (parsed?.success === false) log.warning(`${paths.agentState} is corrupt; recreating it`)
+    const noCluster = { configured: [...servers], learned: [], cluster: '' }
+    const previous = parsed?.data ?? { id: '', ...noCluster, machine: '' }
+    const isClone = previous.machine !== '' && machineId !== '' && previous.machine !== machineId
+    if (isClone) {
+      log.warning('the agent state was copied from another machine; generating a new identity')
+      this.secret.discard()
+    }
+    this.stored = {
+      ...previous,
+      ...(previous.configured.join() === servers.join() ? {} : noCluster),
+      id: previous.id === '' || isClone ? deriveAgentId(paths.root, machineId) : previous.id,
+      machine: machineId || previous.machine,
+    }
+    // A clone saves its state only after replacing the secret, or it would later use the original's secret.
+    if (!isClone || this.secret.credentials().secret !== undefined) this.save()
+  }
+
+  get id(): string {
+    return this.stored.id
+  }
+
+  /** The servers that the cluster last reported, or else the configured ones. */
+  get servers(): readonly string[] {
+    return this.stored.learned.length > 0 ? this.stored.learned : this.configuredServers
+  }
+
+  get isInCluster(): boolean {
+    return this.stored.cluster !== ''
+  }
+
+  /** Empty for a default hostname, or the first unnamed ZTP switch would lock out all later ones. */
+  credentials(): AgentCredentials {
+    return isDefaultHostname(this.options.host) ? {} : this.secret.credentials()
+  }
+
+  /** Adopts the server list and certificates that a store reports. Throws if it is of another cluster. */
+  update(info: ClusterInfo): void {
+    this.requireOwnCluster(info)
+    const { servers, clusterId, certificates } = info
+    if (certificates) this.certificates.applyClusterPins(certificates)
+    const cluster = servers.length > 1 ? clusterId : ''
+    const hasSameServers = servers.join() === this.stored.learned.join()
+    if (servers.length === 0 || (hasSameServers && cluster === this.stored.cluster)) return
+    if (!hasSameServers) this.options.log.info(`server list updated: ${servers.join(' ')}`)
+    this.stored = { ...this.stored, learned: [...servers], cluster }
+    this.save()
+  }
+
+  /**
+   * Throws if a store does not belong to this agent's cluster. A server that was replaced or lost its disk
+   * may briefly be named as the master, and any data sent to it would be lost.
+   */
+  requireOwnCluster({ servers, clusterId, previousClusterIds = [] }: ClusterInfo): void {
+    const { cluster, learned } = this.stored
+    const advice = 'to use it anyway, run: netq config add server'
+    // The same servers may have turned HA off and on again while this agent was offline.
+    if (cluster !== '' && clusterId !== cluster && !previousClusterIds.includes(cluster))
+      throw new Error(`the server does not belong to this agent's cluster ${cluster}; ${advice}`)
+    // The agent of a standalone server follows it into whichever cluster it joins.
+    const isUnrelated = servers.length > 1 && !servers.some((server) => learned.includes(server))
+    if (cluster === '' && learned.length > 0 && isUnrelated)
+      throw new Error(`the server is not in a cluster with ${learned.join(', ')}; ${advice}`)
+  }
+
+  private save(): void {
+    try {
+      replaceFile(this.options.paths.agentState, `${JSON.stringify(this.stored)}\n`)
+    } catch (error) {
+      // A full disk must not stop the agent from pushing.
+      this.options.log.debug(errorMessage(error))
+    }
+  }
+}

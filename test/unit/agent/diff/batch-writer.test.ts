@@ -1,0 +1,65 @@
+import { expect, it, onTestFinished } from 'vitest'
+import { BatchWriter } from '../../../../src/agent/diff/batch-writer.ts'
+import { Outbox } from '../../../../src/agent/spool/outbox.ts'
+import type { CollectionFailure } from '../../../../src/model/queries/store-reader.ts'
+import { createTempDir, recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
+
+const table = sampleTable('port', [])
+const rows = (size: number) => [{ name: 'swp1', size }]
+
+function createWriter(capBytes = 1 << 20) {
+  const log = recordingLog()
+  const outbox = new Outbox(createTempDir(), capBytes, log)
+  onTestFinished(() => outbox.spool.close())
+  const payloads: string[] = []
+  const writer = new BatchWriter(outbox, log, { spooled: ({ payload }) => void payloads.push(payload) })
+  const source = {
+    unreadable: {} as Record<string, CollectionFailure>,
+    polls: 0,
+    start() {},
+    readAll: () => void source.polls++,
+    async stop() {},
+  }
+  writer.attach(source)
+  return { outbox, writer, source, payloads }
+}
+
+it('spools only changes, and the whole table after a full sync request', () => {
+  const { writer, source, payloads } = createWriter()
+  for (const size of [1, 1, 2]) writer.onRows(table, rows(size))
+  writer.requestFullSync()
+  expect(source.polls).toBe(1)
+  for (const size of [2, 2]) writer.onRows(table, rows(size))
+  expect(payloads.map((payload) => payload[0])).toEqual(['B', 'P', 'B'])
+})
+
+it('starts one full sync after a spool overflow, but only when the store has caught up', () => {
+  const { outbox, writer, source } = createWriter(2000)
+  for (let size = 0; size < 100; size++) writer.onRows(table, rows(size))
+  writer.onAcknowledged(outbox.spool.last - 1, '192.0.2.1')
+  expect(source.polls).toBe(0)
+  writer.onCaughtUp()
+  writer.onCaughtUp()
+  expect(source.polls).toBe(1)
+})
+
+it('reports a recovered table as unreadable until the store has its rows', () => {
+  const { outbox, writer, source } = createWriter()
+  const failure = { since: 1, why: 'timed out' }
+  source.unreadable = { port: failure }
+  writer.onRows(table, rows(1))
+  source.unreadable = {}
+  writer.onAcknowledged(0, '192.0.2.1')
+  expect(writer.getHealth().unreadable).toEqual({ port: failure })
+  expect(outbox.isHeartbeatRequested).toBe(false)
+  writer.onAcknowledged(1, '192.0.2.1')
+  expect(writer.getHealth().unreadable).toEqual({})
+  expect(outbox.isHeartbeatRequested).toBe(true)
+})
+
+it('wakes a waiting pusher when it spools a batch', async () => {
+  const { outbox, writer } = createWriter()
+  const waiting = outbox.waitUntil(performance.now() + 3_600_000)
+  writer.onRows(table, rows(1))
+  await expect(waiting).resolves.toBeUndefined()
+})
