@@ -45,7 +45,7 @@ export async function runEmbeddedCli(
     if (!parsed) return EXIT.failed
     const { command, args } = parsed
     parsedArgs = args
-    const context = { io, targets: targets, commands, session: caller.session }
+    const context = { io, targets, commands, session: caller.session }
     return await ('run' in command ? command.run(args, context) : runRemoteCommand(command, args, context))
   } catch (error) {
     const failure = { code: 'said', facts: {}, sentence: ensurePeriod(errorMessage(error)) }

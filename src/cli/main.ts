@@ -48,7 +48,7 @@ export async function runCommandLine(
     const runOnce = async (output: CommandIo) => {
       const context: CommandContext = {
         io: output,
-        targets: targets,
+        targets,
         commands,
         ...(on === undefined ? {} : { on }),
       }

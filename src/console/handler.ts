@@ -78,7 +78,7 @@ class ConsoleHandler {
   private readonly deps: ConsoleHandlerDeps
   private readonly statusCache = new Map<
     string,
-    { readonly fetchedAt: number; readonly handle: Promise<object> }
+    { readonly fetchedAt: number; readonly result: Promise<object> }
   >()
   private readonly loginRate = new TokenBucket(LOGIN_RATE.burst, LOGIN_RATE.perSecond)
   private readonly commands = new ConsoleCommandRunner()
@@ -148,9 +148,9 @@ class ConsoleHandler {
   private fetchStatus(path: string): Promise<object> {
     const now = performance.now()
     const cached = this.statusCache.get(path)
-    if (cached && now - cached.fetchedAt < STATUS_CACHE_TTL_MS) return cached.handle
+    if (cached && now - cached.fetchedAt < STATUS_CACHE_TTL_MS) return cached.result
     const result = callCtsAuth<object>(this.deps.paths, path, { json: true })
-    this.statusCache.set(path, { fetchedAt: now, handle: result })
+    this.statusCache.set(path, { fetchedAt: now, result })
     return result
   }
 

@@ -70,7 +70,7 @@ function parseUsage(usage: string): GrammarNode {
       if (tokens[position++] !== (token === '(' ? ')' : ']')) throw malformed()
       return token === '(' ? inner : { kind: 'any', nodes: [inner] }
     }
-    if (!token.startsWith('<')) return { kind: 'word', word: token, setsFlag: setsFlag }
+    if (!token.startsWith('<')) return { kind: 'word', word: token, setsFlag }
     const name = token.slice(1, token.indexOf('>'))
     return { kind: 'value', name, variadic: token.endsWith('...') }
   }

@@ -146,7 +146,7 @@ export function matchUsage(
   })
   return {
     parses: [...parses.values()],
-    consumed: consumed,
+    consumed,
     expectedKeywords: [...expected],
     expectedValues: [...values],
     typeErrors: [...typeErrors],

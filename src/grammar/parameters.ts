@@ -133,7 +133,7 @@ function toParameter(name: string, slots: readonly Slot[]): UsageParameter {
   const descriptions = values.flatMap((value) => findValueHelp(value)?.description ?? [])
   const words = choices.length > 0 ? choices.join(', ') : `same as \`${name}\` on the command line`
   const description = [...(choices.length > 0 ? [words] : []), ...descriptions].join('; or ') || words
-  return { name, required: slots.some(({ required }) => required), values, choices, description: description }
+  return { name, required: slots.some(({ required }) => required), values, choices, description }
 }
 
 /** Throws if a parameter is unknown, has an invalid value, or is required and missing. */

@@ -79,7 +79,7 @@ export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
   const [run, setRun] = useState<ActionRun>()
   const words = action.toWords(values)
   const start = async (isPreview: boolean) => {
-    setRun({ isPreview: isPreview, steps: [] })
+    setRun({ isPreview, steps: [] })
     const extraWords = preview && isPreview === (preview === 'dry-run') ? [preview] : []
     const addStep = (step: Step) =>
       setRun((previous) => previous && { ...previous, steps: appendStep(previous.steps, step) })

@@ -64,7 +64,7 @@ const formatValue = (value: unknown): string => {
  */
 export function toTableData(fields: FieldSchemas, rows: readonly ApiRow[], now: number) {
   const headers = chooseColumns(fields, rows)
-  return { headers: headers, rows: toLazyRows(fields, headers, rows, now) }
+  return { headers, rows: toLazyRows(fields, headers, rows, now) }
 }
 
 export const listNonEmptyFields = (fields: FieldSchemas, rows: readonly ApiRow[]) =>
@@ -106,7 +106,7 @@ export function toLazyRows(
     return {
       text,
       sortKey: typeof value === 'number' ? value : text,
-      ...(level ? { level: level } : {}),
+      ...(level ? { level } : {}),
       isHost,
     }
   }

@@ -13,6 +13,7 @@ import {
   LIMITS_HELP_TEXT,
   limitNames,
   MAX_LIMIT_VALUE,
+  toLimitLabel,
 } from '../../model/settings/limits.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { isGlobPattern } from '../../text/parse/glob.ts'
@@ -111,30 +112,34 @@ export const clusterCommands: readonly AdminCommandSpec[] = [
     request: () => ({ path: '/v1/clear-text/show' }),
   },
   {
-    usage: 'config ts set enrolment (open|token|approve)',
+    usage: 'config ts set enrollment (open|token|approve)',
+    aliases: { enrolment: 'enrollment' },
     summary:
       'Set how new hosts enroll: automatically, by token or by approval. Enrolled hosts are unaffected',
-    examples: ['netq config ts set enrolment approve'],
+    examples: ['netq config ts set enrollment approve'],
     mutates: true,
     request(args) {
       return { path: '/v1/enrolment/set', body: { choice: ENROLLMENT_MODES.find((choice) => args[choice]) } }
     },
   },
   {
-    usage: 'config ts show enrolment',
+    usage: 'config ts show enrollment',
+    aliases: { enrolment: 'enrollment' },
     summary: 'Show the enrollment mode and the agents pending approval',
     request: () => ({ path: '/v1/enrolment/show' }),
   },
   {
-    usage: 'config ts add enrolment-token <name>',
+    usage: 'config ts add enrollment-token <name>',
+    aliases: { 'enrolment-token': 'enrollment-token' },
     summary: 'Create an enrollment token for new hosts. The token is shown only once',
     values: { name: { description: 'token name: 1 to 64 letters, digits, dots, dashes or underscores' } },
-    examples: ['netq config ts add enrolment-token rack7'],
+    examples: ['netq config ts add enrollment-token rack7'],
     mutates: true,
     request: (args) => ({ path: '/v1/enrolment/tokens/add', body: { name: args.name } }),
   },
   {
-    usage: 'config ts del enrolment-token <name>',
+    usage: 'config ts del enrollment-token <name>',
+    aliases: { 'enrolment-token': 'enrollment-token' },
     summary: 'Delete an enrollment token. Hosts that enrolled with it stay enrolled',
     values: { name: { description: 'token name', completeFrom: 'enrolmentTokens' } },
     mutates: true,
@@ -162,15 +167,16 @@ export const clusterCommands: readonly AdminCommandSpec[] = [
     },
   },
   {
-    usage: `config ts set limit (${limitNames.join('|')}) (<1-${MAX_LIMIT_VALUE}>|default) [${historyTableNames.join('|')}]`,
+    usage: `config ts set limit (${limitNames.map(toLimitLabel).join('|')}) (<1-${MAX_LIMIT_VALUE}>|default) [${historyTableNames.join('|')}]`,
+    aliases: { 'past-days': 'history-days', 'past-gigabytes': 'history-gigabytes' },
     summary: 'Set a per-host or cluster-wide limit. Agents spool the updates that exceed it',
     values: { [`1-${MAX_LIMIT_VALUE}`]: { description: LIMITS_HELP_TEXT } },
-    examples: ['netq config ts set limit rows 2000000', 'netq config ts set limit past-days 7 route'],
+    examples: ['netq config ts set limit rows 2000000', 'netq config ts set limit history-days 7 route'],
     mutates: true,
     request(args) {
       const amount = args[`1-${MAX_LIMIT_VALUE}`]
       const body = {
-        name: limitNames.find((name) => args[name]),
+        name: limitNames.find((name) => args[toLimitLabel(name)]),
         ...(amount ? { amount: Number(amount) } : {}),
         table: historyTableNames.find((name) => args[name]),
       }

@@ -4,6 +4,7 @@ import { checkSpecs, toCheckName } from '../../model/queries/check-specs.ts'
 import { builtinQueries, listQuerySpecs } from '../../model/queries/specs.ts'
 import type { QueryArguments, QuerySpec, Table } from '../../tables/core/table.ts'
 import { type CliCommand, type CommandContext, toAdminCommand } from '../core/command.ts'
+import { replaceKeywords } from '../parse/aliases.ts'
 import { COMPLETION_SCRIPTS } from '../parse/completion.ts'
 import { EXAMPLE_USAGE, printExample } from '../parse/examples.ts'
 import { printHelp, printHelpList, printVerboseHelp } from '../parse/help.ts'
@@ -40,9 +41,18 @@ function withSynonym(spec: QuerySpec): QuerySpec[] {
   return synonym ? [spec, { ...spec, usage: spec.usage.replace(toCheckName(spec), synonym) }] : [spec]
 }
 
-function toQueryCommand({ name: question, usage, summary }: QuerySpec): CliCommand {
+/** Queries whose CLI keyword has been renamed, while their name in the API has not. */
+const QUERY_ALIASES = new Map<QuerySpec, Readonly<Record<string, string>>>([
+  [builtinQueries.past, { past: 'storage' }],
+  [checkSpecs.own, { own: 'custom' }],
+])
+
+function toQueryCommand(spec: QuerySpec): CliCommand {
+  const { name: question, usage, summary } = spec
+  const aliases = QUERY_ALIASES.get(spec)
   return {
-    usage: `[<hostname>] ${usage}`,
+    usage: `[<hostname>] ${aliases ? replaceKeywords(usage, aliases) : usage}`,
+    ...(aliases && { aliases }),
     summary,
     handledBy: 'netqd',
     queryName: question,
@@ -178,6 +188,7 @@ const helpCommands: readonly CliCommand[] = [
   },
   {
     usage: EXAMPLE_USAGE,
+    aliases: { past: 'history' },
     summary: 'Show step-by-step examples of common tasks',
     handledBy: 'here',
     run: printExample,

@@ -5,7 +5,16 @@ import { errorMessage } from '../../platform/log.ts'
 import { parseDuration, parseTime } from '../../text/parse/time.ts'
 import type { AdminCommandSpec } from '../core/command.ts'
 
-const toCanonicalCheck = (word: unknown) => (word === 'mlag' ? 'clag' : word)
+/** Check names that the CLI accepts, and the names under which the servers know them. */
+const WIRE_CHECK_NAMES = new Map([
+  ['mlag', 'clag'],
+  ['custom', 'own'],
+])
+const toWireCheckName = (word: unknown) => WIRE_CHECK_NAMES.get(String(word)) ?? word
+const checkValue = {
+  description: 'check name',
+  choices: checkNames.map((name) => (name === 'own' ? 'custom' : name)),
+}
 
 /**
  * Commands for the replicated settings: API tokens, snapshots, suppressions, validations and the blueprint.
@@ -34,12 +43,13 @@ export const settingCommands: readonly AdminCommandSpec[] = [
     request: (args) => ({ path: '/v1/tokens/delete', body: { name: args.name } }),
   },
   {
-    usage: 'config ts add moment <name> [<time>]',
+    usage: 'config ts add snapshot <name> [<time>]',
+    aliases: { moment: 'snapshot' },
     summary: 'Save the current or an earlier time as a snapshot. Its name is accepted wherever a time is',
     values: {
       name: { description: 'up to 64 letters, digits, dots, dashes or underscores, starting with a letter' },
     },
-    examples: ['netq config ts add moment before-upgrade', 'netq config ts add moment outage 2h'],
+    examples: ['netq config ts add snapshot before-upgrade', 'netq config ts add snapshot outage 2h'],
     mutates: true,
     request({ name, time }) {
       const at = typeof time === 'string' ? { time: parseTime(time, Date.now()) } : {}
@@ -58,12 +68,14 @@ export const settingCommands: readonly AdminCommandSpec[] = [
     request: ({ name }) => ({ path: '/v1/moments/add', body: { name } }),
   },
   {
-    usage: 'config ts show moment',
+    usage: 'config ts show snapshot',
+    aliases: { moment: 'snapshot' },
     summary: 'List the snapshots, oldest first',
     request: () => ({ path: '/v1/moments/show' }),
   },
   {
-    usage: 'config ts del moment <name>',
+    usage: 'config ts del snapshot <name>',
+    aliases: { moment: 'snapshot' },
     summary: 'Delete a snapshot. History is not affected',
     values: { name: { description: 'snapshot name', completeFrom: 'moments' } },
     mutates: true,
@@ -75,7 +87,7 @@ export const settingCommands: readonly AdminCommandSpec[] = [
     summary: 'Suppress known failures of a check, for a set time or until they change',
     values: {
       name: { description: 'a descriptive name: 1 to 64 letters, digits, dots, dashes or underscores' },
-      check: { description: 'check name', choices: checkNames },
+      check: checkValue,
       text: {
         description:
           "pattern or /regex/ for the failing object or reason, optionally for one column: swp51, 'peerName=swp5*'",
@@ -90,7 +102,7 @@ export const settingCommands: readonly AdminCommandSpec[] = [
       path: '/v1/suppressions/add',
       body: {
         name,
-        check: toCanonicalCheck(check),
+        check: toWireCheckName(check),
         tests,
         hostname,
         about: text,
@@ -116,7 +128,7 @@ export const settingCommands: readonly AdminCommandSpec[] = [
     summary: 'Schedule a check, with a notification when it fails',
     values: {
       name: { description: 'a descriptive name: 1 to 64 letters, digits, dots, dashes or underscores' },
-      check: { description: 'check name', choices: checkNames },
+      check: checkValue,
     },
     examples: [
       'netq config ts add validation peering type bgp every 5m',
@@ -127,7 +139,7 @@ export const settingCommands: readonly AdminCommandSpec[] = [
       path: '/v1/validations/add',
       body: {
         name,
-        check: toCanonicalCheck(check),
+        check: toWireCheckName(check),
         every: parseDuration(String(span)),
         args: { include, exclude, tests, hostnames },
       },

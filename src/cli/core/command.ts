@@ -26,6 +26,8 @@ interface CommandHelp {
   readonly usage: string
   /** Shown in help instead of `usage`, for commands that parse loosely in order to give better errors. */
   readonly displayUsage?: readonly string[]
+  /** Maps the earlier spelling of a keyword to the one in `usage`; see parse/aliases.ts. */
+  readonly aliases?: Readonly<Record<string, string>>
   readonly summary: string
   /** Help for values whose names are not described in grammar/values.ts. */
   readonly values?: Readonly<Record<string, ValueHelp>>

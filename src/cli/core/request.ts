@@ -165,7 +165,7 @@ async function sendCommand(
       )
     } catch (error) {
       if (!(error instanceof DaemonConnectError)) throw error
-      failures.push({ target: target, reason: error.message, notRunning: error.notRunning })
+      failures.push({ target, reason: error.message, notRunning: error.notRunning })
       continue
     }
     if (response.status < 400) {
@@ -182,7 +182,7 @@ async function sendCommand(
         { ...apiError, sentence: ensurePeriod(apiError.sentence) },
         response.exit ?? (response.status < 500 ? EXIT.negative : EXIT.failed),
       )
-    failures.push({ target: target, reason: apiError.sentence, notRunning: false })
+    failures.push({ target, reason: apiError.sentence, notRunning: false })
   }
   const problem = formatFailures(command, failures)
   const fallback = command.onUnreachable?.(problem, args)
@@ -276,10 +276,10 @@ function formatDemoHint(target: CliTarget | undefined): string {
 /** The command that shows whether a change was applied, where findVerifyCommand cannot derive it. */
 const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
   decommission: 'show agents',
-  'check all save': 'config ts show moment',
-  'config ts accept agent': 'config ts show enrolment',
-  'config ts add enrolment-token': 'config ts show enrolment',
-  'config ts del enrolment-token': 'config ts show enrolment',
+  'check all save': 'config ts show snapshot',
+  'config ts accept agent': 'config ts show enrollment',
+  'config ts add enrollment-token': 'config ts show enrollment',
+  'config ts del enrollment-token': 'config ts show enrollment',
   'config ts restore': 'config ts show backups',
   // Matches `config ts (start|stop|status|restart) notifier`.
   'config ts': 'config ts show notifier',

@@ -47,8 +47,7 @@ export async function watchCommand(
   let last: RunOutput = { text: '', status: EXIT.success, at: performance.now() }
   let startedAt = 0
   const draw = () => {
-    if (isTerminal && !stopped)
-      stdout.write(renderScreen({ title, lastGood: lastGood, last, startedAt: startedAt }, stdout))
+    if (isTerminal && !stopped) stdout.write(renderScreen({ title, lastGood, last, startedAt }, stdout))
   }
   const redrawTimer = setInterval(() => {
     if (startedAt > 0 && performance.now() - startedAt > SLOW_RESPONSE_MS) draw()

@@ -132,7 +132,7 @@ function planLookup({ command, name, before, typed }: ValuePosition): NameLookup
   // Snapshot names are valid wherever a time is, including on nodes, which have no cts-auth.
   if (names === 'moments') return toNetqdLookup({ prefix: typed, argument: SNAPSHOT_ARGUMENT })
   const list = serverNameLists.find((candidate) => candidate === names)
-  if (list) return { daemon: 'cts-auth', path: '/v1/names', list: list }
+  if (list) return { daemon: 'cts-auth', path: '/v1/names', list }
   const path = '/v1/notifier/names'
   if (names === 'chosen') return { daemon: 'cts-auth', path, list: before.at(-1)! }
   if (names) return { daemon: 'cts-auth', path, list: names }

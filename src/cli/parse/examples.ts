@@ -116,7 +116,7 @@ export const EXAMPLE_TOPICS: Readonly<Record<string, Example>> = {
       ['leaf01 show ip routes 10.1.13.101', 'show the route that one hop uses'],
     ],
   },
-  past: {
+  history: {
     title: 'Look at earlier network state and see what changed',
     steps: [
       [
@@ -127,7 +127,7 @@ export const EXAMPLE_TOPICS: Readonly<Record<string, Example>> = {
       ['leaf01 show changes between 2h and now', 'list all changes on a node, newest first'],
       ['show bgp changes', 'list the BGP session changes of the last hour'],
       ['diff 2h now', 'show the net difference between 2 hours ago and now'],
-      ['config ts add moment before-upgrade', 'on a server: save the current time as a snapshot'],
+      ['config ts add snapshot before-upgrade', 'on a server: save the current time as a snapshot'],
       ['diff before-upgrade now', 'use the snapshot name wherever a time is accepted'],
     ],
   },

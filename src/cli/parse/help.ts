@@ -8,6 +8,7 @@ import {
   getGrammar,
   getValueHelp,
 } from '../core/command.ts'
+import { listAllSpellings } from './aliases.ts'
 import { findCommand, findContinuations, formatUsageProblem, joinAlternatives, quoteWords } from './match.ts'
 
 const DEMO_LINE = '  netq demo                           run three servers and an agent locally\n'
@@ -54,7 +55,9 @@ export async function printHelp(args: QueryArguments, { io, commands }: CommandC
       const text = getText(command).toLowerCase()
       return keywords.every((keyword) => text.includes(keyword))
     })
-  const byUsage = search((command) => formatUsageLines(command).join(' '))
+  const byUsage = search((command) =>
+    [...formatUsageLines(command), ...Object.keys(command.aliases ?? {})].join(' '),
+  )
   // Fall back to the summaries, for users who know the task but not the command name.
   const found = byUsage.length > 0 ? byUsage : search(({ summary }) => summary)
   if (found.length > 0) return printCommands(found, io)
@@ -69,7 +72,7 @@ export async function printHelpList(
   _args: QueryArguments,
   { io, commands }: CommandContext,
 ): Promise<number> {
-  await io.out(`${listDocumented(commands).flatMap(formatUsageLines).join('\n')}\n`)
+  await io.out(`${listAllSpellings(listDocumented(commands)).flatMap(formatUsageLines).join('\n')}\n`)
   return EXIT.success
 }
 
@@ -116,6 +119,7 @@ function formatCommandHelp(command: CliCommand): string {
     ...formatUsageLines(command),
     `    ${command.summary}`,
     ...values.map(([name, description]) => `    ${name.padEnd(width)}  ${description}`),
+    ...Object.entries(command.aliases ?? {}).map(([alias, word]) => `    ${alias} is an alias for ${word}`),
     ...(command.examples ?? []).map((example) => `    e.g. ${example}`),
   ]
   return lines.map((line) => `${line}\n`).join('')

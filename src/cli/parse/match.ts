@@ -10,6 +10,7 @@ import {
   getGrammar,
   mayMatchCommand,
 } from '../core/command.ts'
+import { containsAlias, spellWithAliases, toCanonicalArgs, toCanonicalCommand } from './aliases.ts'
 import { findNearestWord, measureCommandDistance, suggestOmittedWords, suggestWord } from './suggest.ts'
 
 /** The matched command and its arguments, or a usage error. */
@@ -33,31 +34,53 @@ const MAX_USAGE_LINES = 6
 
 /** Matches words (without `netq`) to a command. Exact keywords take precedence over abbreviations. */
 export function findCommand(commands: readonly CliCommand[], words: readonly string[]): CommandMatch {
-  return matchCommand(commands, words) ?? diagnoseUnknown(commands, words)
+  return matchCommand(commands, words) ?? diagnoseUnknown(selectSpelling(commands, words), words)
 }
+
+const hasAliases = ({ aliases }: CliCommand) => aliases !== undefined
+
+/** Usage errors refer to the current keywords, unless the user has typed an alias. */
+const selectSpelling = (commands: readonly CliCommand[], words: readonly string[]) =>
+  containsAlias(commands, words) ? spellWithAliases(commands) : commands
 
 /** Returns undefined if no command matches. */
 function matchCommand(commands: readonly CliCommand[], words: readonly string[]): CommandMatch | undefined {
+  const aliased = spellWithAliases(commands)
+  const exact = matchSpelling(commands, words, false) ?? matchSpelling(aliased, words, false)
+  if (exact) return exact
+  // The aliases are the older keywords, so their abbreviations take precedence.
+  const established = matchSpelling(aliased, words, true)
+  if (established && 'command' in established) return established
+  if (established) return matchSpelling(commands, words, true) ?? established
+  return matchSpelling(commands, words, true, commands.filter(hasAliases))
+}
+
+function matchSpelling(
+  commands: readonly CliCommand[],
+  words: readonly string[],
+  abbreviate: boolean,
+  candidates = abbreviate ? commands : commands.filter((command) => mayMatchCommand(command, words)),
+): CommandMatch | undefined {
   const isCommandPrefix = createPrefixTest(commands)
-  for (const abbreviate of [false, true]) {
-    const candidates = abbreviate ? commands : commands.filter((command) => mayMatchCommand(command, words))
-    const hits = candidates.flatMap((command) =>
-      matchUsage(getGrammar(command), words, isCommandPrefix, abbreviate).parses.map((parse) => ({
-        command,
-        parse,
-      })),
-    )
-    const fewestAbbreviations = Math.min(...hits.map((hit) => hit.parse.abbreviated))
-    const best = preferUnhyphenated(
-      hits.filter((hit) => hit.parse.abbreviated === fewestAbbreviations),
-      words,
-    )
-    if (best.length === 0) continue
-    const ambiguity = findAmbiguity(commands, words, best)
-    if (ambiguity) return ambiguity
-    return { command: best[0]!.command, args: best[0]!.parse.args }
-  }
-  return undefined
+  const hits = candidates.flatMap((command) =>
+    matchUsage(getGrammar(command), words, isCommandPrefix, abbreviate).parses.map((parse) => ({
+      command,
+      parse,
+    })),
+  )
+  const fewestAbbreviations = Math.min(...hits.map((hit) => hit.parse.abbreviated))
+  const best = preferUnhyphenated(
+    hits.filter((hit) => hit.parse.abbreviated === fewestAbbreviations),
+    words,
+  )
+  if (best.length === 0) return undefined
+  const { command, parse } = best[0]!
+  return (
+    findAmbiguity(commands, words, best) ?? {
+      command: toCanonicalCommand(command),
+      args: toCanonicalArgs(command, parse.args),
+    }
+  )
 }
 
 /** Lists the keywords that may follow the words, which may be abbreviated. */
@@ -80,7 +103,7 @@ export function findContinuations(
       .filter(isFirst)
       .sort()
   return {
-    matching: matches.map(({ command }) => command),
+    matching: matches.map(({ command }) => toCanonicalCommand(command)),
     next: [...next((match) => match.expectedKeywords), ...next((match) => match.expectedValues)],
   }
 }
@@ -95,18 +118,20 @@ interface PartialMatch {
 export function findPartialMatches(
   commands: readonly CliCommand[],
   words: readonly string[],
-  isUseful: (matches: PartialMatch) => boolean,
+  isUseful: (partial: PartialMatch) => boolean,
 ): PartialMatch[] {
-  const isCommandPrefix = createPrefixTest(commands)
   for (const abbreviate of [false, true]) {
-    const matches = commands
-      .filter((command) => abbreviate || mayMatchCommand(command, words))
-      .map((command) => ({
-        command,
-        match: matchUsage(getGrammar(command), words, isCommandPrefix, abbreviate),
-      }))
-      .filter(({ match }) => match.consumed === words.length)
-    if (matches.some(isUseful)) return matches
+    for (const spelling of [commands, spellWithAliases(commands)]) {
+      const isCommandPrefix = createPrefixTest(spelling)
+      const matches = (spelling === commands ? spelling : spelling.filter(hasAliases))
+        .filter((command) => abbreviate || mayMatchCommand(command, words))
+        .map((command) => ({
+          command,
+          match: matchUsage(getGrammar(command), words, isCommandPrefix, abbreviate),
+        }))
+        .filter(({ match }) => match.consumed === words.length)
+      if (matches.some(isUseful)) return matches
+    }
   }
   return []
 }
@@ -164,9 +189,9 @@ function diagnoseUnknown(commands: readonly CliCommand[], words: readonly string
     // The caller can ask the servers whether this is really a host.
     const host = findValueType('hostname')!.accepts(word) ? { host: word } : {}
     const allPrefixes = new Set(commands.flatMap((command) => getGrammar(command).prefixes))
-    const closeMatches = suggestWord(word, [...allPrefixes], (text) => text.split(' ').at(-1)!)
+    const suggestion = suggestWord(word, [...allPrefixes], (text) => text.split(' ').at(-1)!)
     return {
-      problem: `unknown command ${quoteWords(words)}.${formatSuggestion(closeMatches)}`,
+      problem: `unknown command ${quoteWords(words)}.${formatSuggestion(suggestion)}`,
       usage: [],
       ...host,
     }
@@ -206,7 +231,7 @@ function diagnoseUnknown(commands: readonly CliCommand[], words: readonly string
       // Otherwise the typo would be parsed as a hostname.
       const match =
         mistyped && takesHostname
-          ? { ...NO_MATCH, words: prefixes.slice(0, 1) }
+          ? { ...NO_MATCH, expectedKeywords: prefixes.slice(0, 1) }
           : matchUsage(getGrammar(command), words, isCommandPrefix)
       const cost = measureCommandDistance(command, words, mistyped ? 3 : 0.25)
       return { command, match, rank: cost - 1.5 * match.consumed }
@@ -239,9 +264,9 @@ function suggestFullCommands(
   isCommandPrefix: CommandPrefixTest,
 ): string[] {
   const [host = '', ...rest] = words
-  const unhyphenated = isCommandPrefix(words.slice(0, 2)) ? [] : suggestOmittedWords(commands, words)
+  const direct = isCommandPrefix(words.slice(0, 2)) ? [] : suggestOmittedWords(commands, words)
   const isHost = !isCommandPrefix([host]) && findValueType('hostname')!.accepts(host)
-  if (unhyphenated.length > 0 || !isHost || isCommandPrefix(rest.slice(0, 2))) return unhyphenated
+  if (direct.length > 0 || !isHost || isCommandPrefix(rest.slice(0, 2))) return direct
   const hostCommands = commands.filter((command) => getGrammar(command).takesHostname)
   return suggestOmittedWords(hostCommands, rest).map((text) => `${host} ${text}`)
 }
@@ -267,18 +292,18 @@ function describeMismatch(
   if (typed === undefined) {
     return `${quoteWords(words)} is incomplete${next.length > 0 ? `: expected ${joinAlternatives(next)}` : ''}.`
   }
-  const closeMatches = suggestWord(
+  const suggestion = suggestWord(
     typed,
     unique((match) => match.expectedKeywords),
   )
   const typeErrors = unique((match) => match.typeErrors)
   if (typeErrors.length > 0)
-    return `${quoteWords([typed])} is not ${joinAlternatives(typeErrors)}.${formatSuggestion(closeMatches)}`
-  if (consumed < 2) return `unknown command ${quoteWords(words)}.${formatSuggestion(closeMatches)}`
+    return `${quoteWords([typed])} is not ${joinAlternatives(typeErrors)}.${formatSuggestion(suggestion)}`
+  if (consumed < 2) return `unknown command ${quoteWords(words)}.${formatSuggestion(suggestion)}`
   // The typo may have been parsed as a value: in `show bgp arround 1h`, as a peer name.
   const before = words[consumed - 1]!
   const corrected = suggestWord(before, listExpected(consumed - 1))
-  const intended = closeMatches ?? (corrected === before ? undefined : corrected)
+  const intended = suggestion ?? (corrected === before ? undefined : corrected)
   const [firstExpected, secondExpected] = listExpected(consumed)
   const expectation =
     intended === undefined && firstExpected && !secondExpected ? `: expected ${firstExpected}` : ''

@@ -41,7 +41,7 @@ export function measureCommandDistance(
   words: readonly string[],
   hostnameCost: number,
 ): number {
-  const { prefixes: prefixes, takesHostname } = getGrammar(command)
+  const { prefixes, takesHostname } = getGrammar(command)
   const longest = Math.max(...prefixes.map((text) => text.split(' ').length))
   const costs = prefixes
     .map((text) => text.split(' '))

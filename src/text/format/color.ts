@@ -9,7 +9,7 @@ const buildCellPattern = (words: readonly string[]) =>
 
 const ERROR_PATTERN = buildCellPattern([
   ...['down', 'failed', 'dropped', 'Rotten', 'critical', 'error', 'bad', 'unreachable', 'no writes'],
-  ...['no quorum', 'link down', 'fenced', 'refuses', 'not running', 'ERROR', 'CRITICAL'],
+  ...['no quorum', 'link down', 'fenced', 'refuses', 'rejected', 'not running', 'ERROR', 'CRITICAL'],
 ])
 const WARNING_PATTERN = buildCellPattern([
   ...['unknown', 'Waiting', 'skipped', 'syncing \\d+%', 'loading', 'warning', 'WARNING', 'degraded'],

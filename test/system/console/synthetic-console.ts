@@ -58,7 +58,7 @@ export class SyntheticConsole {
       logOut: async () => {},
     }
     const staticFiles = new StaticFiles(join(import.meta.dirname, '../../../dist/web'))
-    const listener = createConsoleListener({ paths, sessions: sessions, staticFiles: staticFiles, log })
+    const listener = createConsoleListener({ paths, sessions, staticFiles, log })
     for (const socket of [paths.netqdSocket, paths.ctsAuthSocket])
       mkdirSync(dirname(socket), { recursive: true })
     await this.listen(createServer(netqd), { path: paths.netqdSocket })

@@ -1,6 +1,7 @@
 import { demoCommand } from '../../../src/cli/commands/demo.ts'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { getGrammar } from '../../../src/cli/core/command.ts'
+import { listAllSpellings } from '../../../src/cli/parse/aliases.ts'
 import { parseGlobalOptions } from '../../../src/cli/parse/parse.ts'
 import type { GrammarNode } from '../../../src/grammar/grammar.ts'
 import { CLUSTER_HEALTH_STATES } from '../../../src/model/cluster/health.ts'
@@ -20,7 +21,7 @@ const EXIT_STATUSES = {
 /** Lists the commands with their options, the flags and the exit statuses. */
 export function listCommandFacts(): string[] {
   return [
-    ...[...buildCommands(tables), demoCommand].flatMap((command) =>
+    ...[...listAllSpellings(buildCommands(tables)), demoCommand].flatMap((command) =>
       describeCommand(getGrammar(command).root),
     ),
     ...FLAGS.filter((flag) => parseGlobalOptions(flag.split(' ')).rest.length === 0).map(

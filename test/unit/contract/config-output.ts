@@ -5,6 +5,7 @@ import { expect } from 'vitest'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { getGrammar } from '../../../src/cli/core/command.ts'
 import { runCommandLine } from '../../../src/cli/main.ts'
+import { listAllSpellings } from '../../../src/cli/parse/aliases.ts'
 import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { A, B, C } from '../../support/server/model/reports.ts'
@@ -52,7 +53,7 @@ export async function listConfigFacts(): Promise<string[]> {
 }
 
 function listShowCommands(): string[] {
-  return buildCommands(tables)
+  return listAllSpellings(buildCommands(tables))
     .filter(({ handledBy, usage }) => handledBy !== 'netqd' && /^config (ts )?show /.test(usage))
     .flatMap((command) => expandRequired(getGrammar(command).root))
 }

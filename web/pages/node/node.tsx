@@ -42,7 +42,7 @@ export function NodePage() {
       ? formatIsoSeconds(responseTime)
       : around
   const shownWarningCodes = agents.data?.notes?.map(({ code }) => code) ?? []
-  const sectionProps = { name, around: time, shownWarningCodes: shownWarningCodes }
+  const sectionProps = { name, around: time, shownWarningCodes }
   return (
     <>
       <div class="title">

@@ -125,7 +125,7 @@ export function buildTopologyGraph({
   const nodes = [...names].sort(naturalCompare).map((name): [string, TopologyNode] => {
     return [name, { name, agentStatus: status.get(name), failedSessions: unattachedFailures.get(name) ?? [] }]
   })
-  return { nodes: new Map(nodes), bundles, truncatedHosts: truncatedHosts }
+  return { nodes: new Map(nodes), bundles, truncatedHosts }
 }
 
 const cablePairKey = ({ ends: [first, second] }: TopologyCable) => pairKey(first.hostname, second.hostname)
@@ -246,7 +246,7 @@ function applyFailedSessions(
       if (cable.state !== 'up' || items.length === 0) return cable
       const { since } = items[0]!
       const reason = items.map((session) => session.reason).join('; ')
-      return { ...cable, state: 'failed', reason: reason, ...(since === undefined ? {} : { since }) }
+      return { ...cable, state: 'failed', reason, ...(since === undefined ? {} : { since }) }
     }),
     unattachedFailures: new Map(
       [...unattachedByHost].map(([name, items]) => [

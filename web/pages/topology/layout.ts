@@ -168,9 +168,9 @@ function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Ra
   }
   const isFlat = bands.length < 2 && !isDense && sized.every((rack) => rack.leaves.length <= rack.columns)
   return {
-    positions: positions,
-    bendY: bendY,
-    nodeWidth: nodeWidth,
+    positions,
+    bendY,
+    nodeWidth,
     racks: areas,
     isDense,
     isFlat,

@@ -87,7 +87,7 @@ async function fetchLostNeighbors(
   const changes = await fetchLldpChanges(lldp)
   const isComplete = !changes.notes?.some(({ code }) => code === 'stale' || code === 'no-changes')
   const expiresAt = isComplete ? Number.POSITIVE_INFINITY : Date.now() + INCOMPLETE_HISTORY_TTL_MS
-  return { lldpKey: lldpKey, changes, expiresAt: previous?.lldpKey === lldpKey ? expiresAt : 0 }
+  return { lldpKey, changes, expiresAt: previous?.lldpKey === lldpKey ? expiresAt : 0 }
 }
 
 /** Fetches the LLDP changes of the preceding day. On failure, returns a response with only a warning. */

@@ -102,7 +102,7 @@ export function layOutPaths(paths: readonly TracedPathJson[], width: number): Pa
     ...position,
     ...describeNode(name, paths),
   }))
-  return { nodes, edges: edges, nodeWidth: nodeWidth, height: Math.max(0, height) }
+  return { nodes, edges, nodeWidth, height: Math.max(0, height) }
 }
 
 /** Groups the nodes by their greatest hop index on any path. */

@@ -495,7 +495,7 @@ describe('in a demo with several servers', () => {
     child.stdout.on('data', (chunk) => (out += chunk))
     await new Promise((resolve) => child.on('close', resolve))
     expect(out).toBe(
-      'declare -a COMPREPLY=([0]="api-token" [1]="blueprint" [2]="enrolment-token" [3]="moment" [4]="notifier" [5]="server" [6]="suppression" [7]="validation")\n',
+      'declare -a COMPREPLY=([0]="api-token" [1]="blueprint" [2]="enrollment-token" [3]="notifier" [4]="server" [5]="snapshot" [6]="suppression" [7]="validation")\n',
     )
   })
 })

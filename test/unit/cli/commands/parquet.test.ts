@@ -52,7 +52,7 @@ it('writes typed columns, and the warnings as metadata', async () => {
   const sql = `select interface, mtuBefore, mtuAfter / 1000.0 as k, membersAfter, learningAfter, lastChanged
     from link_changes order by lastChanged`
   const warning =
-    'PAST: this is what changed in the last hour, as ts01 has it. Another while: between 3h and 2h'
+    'PAST: changes in the last hour (source: ts01). For another time range, add for example: between 3h and 2h'
   expect(await exportTo(sql)).toEqual({ status: 0, out: `Wrote 2 rows to ${path}.\n`, err: `${warning}\n` })
   const same = { interface: 'swp1', membersAfter: ['a', 'b'], learningAfter: true }
   expect(await parquetReadObjects({ file: file() })).toEqual([

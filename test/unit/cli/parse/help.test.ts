@@ -87,7 +87,7 @@ describe('-h and --help after a partial command', () => {
 
   it('list the limits with their scope', async () => {
     const { out } = await netq('config ts set limit --help')
-    expect(out).toContain('of a host: rows, tables, mebibytes, changes a second; of all: hosts, ')
+    expect(out).toContain('per host: rows, tables, mebibytes, changes a second; cluster-wide: hosts, ')
   })
 
   it('report a usage error for words that start no command', async () => {

@@ -127,7 +127,7 @@ describe('usage errors', () => {
     ['config ts shwo server', 'unexpected `shwo` after `config ts`. Did you mean `show`?'],
     [
       'show interface-stats between 2x and now',
-      '`2x` is not a time: now, how long ago (90s, 30m, 2h, 1d12h or 1w), 2026-11-23T15:00:00Z, or the name of a moment.',
+      '`2x` is not a time: now, a relative time (90s, 30m, 2h, 1d12h or 1w), a timestamp such as 2026-11-23T15:00:00Z, or a snapshot name.',
     ],
     [
       'config ts add notifier silence hostname leaf01 for 2',
