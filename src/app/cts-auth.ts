@@ -39,16 +39,14 @@ import { requireSupportedFiles } from '../platform/versioned-files.ts'
 import { CustomCheckLoader } from '../query/checks/custom/loader.ts'
 import { evaluateLiveness } from '../query/core/agent-liveness.ts'
 import { handleStageRequest } from '../server/api/cluster/remote-staging.ts'
+import { writeSettingLocally } from '../server/api/core/master-forward.ts'
 import { createAdminApi } from '../server/api/routes.ts'
-import { applySettingEditLocally, registerApiTokenRoutes } from '../server/api/settings/api-tokens.ts'
 import { CustomCheckPublisher, registerCheckInputRoutes } from '../server/api/settings/check-inputs.ts'
 import { removeHostsLocally } from '../server/api/settings/decommission.ts'
-import { applyEnrollmentEditLocally, registerEnrollmentRoutes } from '../server/api/settings/enrollment.ts'
-import { registerLimitRoutes, writeLimitLocally } from '../server/api/settings/limits.ts'
-import { registerSnapshotRoutes } from '../server/api/settings/named-snapshots.ts'
-import { registerSuppressionRoutes } from '../server/api/settings/suppressions.ts'
-import { registerClearTextRoutes, writeClearTextModeLocally } from '../server/api/settings/tls-mode.ts'
-import { registerValidationRoutes } from '../server/api/settings/validations.ts'
+import { registerEnrollmentRoutes } from '../server/api/settings/enrollment.ts'
+import { registerLimitRoutes } from '../server/api/settings/limits.ts'
+import { registerNamedSettingRoutes } from '../server/api/settings/named-settings.ts'
+import { registerClearTextRoutes } from '../server/api/settings/tls-mode.ts'
 import { fetchClusterView } from '../server/api/status/cluster-view.ts'
 import type { AgentSummary } from '../server/api/status/show-servers.ts'
 import { requireAdminForWrites } from '../server/auth/authorize.ts'
@@ -233,12 +231,9 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   })
   registerLoginRoutes(api, paths, sessions)
   const callers = new CallerResolver({ paths, sessions, log, peerOf: await loadPeerCredentialsReader() })
-  const userOf = callers.resolveUser.bind(callers)
-  const settingsDeps = { self, controller, local, peers, view, userOf }
-  registerApiTokenRoutes(api, settingsDeps)
-  registerSnapshotRoutes(api, settingsDeps)
-  registerSuppressionRoutes(api, settingsDeps)
-  registerValidationRoutes(api, settingsDeps)
+  const resolveUser = callers.resolveUser.bind(callers)
+  const settingsDeps = { self, controller, local, peers, view, resolveUser }
+  registerNamedSettingRoutes(api, settingsDeps)
   const checkLoader = new CustomCheckLoader(paths.checks)
   const customChecks = new CustomCheckPublisher(settingsDeps, () => checkLoader.load(), log)
   registerCheckInputRoutes(api, settingsDeps, customChecks)
@@ -280,21 +275,9 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
       state.requireMember()
       return removeHostsLocally({ local, controller }, removal)
     },
-    token: async (edit) => {
+    writeSetting: async (kind, edit) => {
       state.requireMember()
-      return applySettingEditLocally({ local, controller }, edit)
-    },
-    clearText: async (isRefused) => {
-      state.requireMember()
-      await writeClearTextModeLocally({ local, controller }, isRefused)
-    },
-    enrolment: async (edit) => {
-      state.requireMember()
-      return applyEnrollmentEditLocally({ local, controller }, edit)
-    },
-    limit: async (edit) => {
-      state.requireMember()
-      await writeLimitLocally({ local, controller }, edit)
+      return writeSettingLocally({ local, controller }, kind, edit)
     },
     stats: (request) => handleStatsPeerRequest(statsStore, request),
     past: (request) =>

@@ -10,7 +10,7 @@ import {
 import { errorMessage } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { Paths } from '../platform/paths.ts'
-import { formatValidationResultField } from '../store/settings/validations.ts'
+import { formatValidationResultField } from '../store/settings/read.ts'
 import { CLUSTER_PSEUDO_HOST } from './observer.ts'
 import type { NotifierConnections, Observation } from './store/notifier-store.ts'
 

@@ -86,32 +86,11 @@ export interface JsonRequest {
   readonly json?: boolean
 }
 
-/** POST /v1/suppressions/add on cts-auth: `netq config ts add suppression`. cts-auth validates. */
-export interface SuppressionRequest extends JsonRequest {
-  readonly name: string
-  readonly check: string
-  readonly tests?: string
-  readonly hostname?: string
-  readonly about?: string
-  /** The duration. If absent, the suppression lasts until the failure changes. */
-  readonly forMs?: number
-}
-
 /** POST /v1/blueprint/add on cts-auth: `netq config ts add blueprint`. cts-auth validates. */
 export interface BlueprintRequest extends JsonRequest {
   /** The file name, for error messages. */
   readonly file?: string
   readonly text: string
-}
-
-/** POST /v1/validations/add on cts-auth: `netq config ts add validation`. cts-auth validates. */
-export interface ValidationRequest extends JsonRequest {
-  readonly name: string
-  readonly check: string
-  /** The interval in milliseconds. */
-  readonly every: number
-  /** Additional arguments for the check. */
-  readonly args?: Readonly<Record<string, string | true>>
 }
 
 /**

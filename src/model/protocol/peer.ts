@@ -3,10 +3,6 @@ import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import { type DeliveryRecord, type Event, SEVERITIES } from '../events/notifications.ts'
 import { safeName, safeText as sentence } from '../messages/catalog.ts'
 import { counterSchema, idSchema, ipv4Schema, type SchemaShape } from '../schemas.ts'
-import { TOKEN_NAME_PATTERN, TOKEN_OUTCOMES, type TokenEdit } from '../settings/api-token.ts'
-import { ENROLLMENT_MODES, type EnrollmentEdit, type EnrollmentOutcome } from '../settings/enrollment.ts'
-import { type LimitEdit, type LimitName, limitNames, MAX_LIMIT_VALUE } from '../settings/limits.ts'
-import { MIN_VALIDATION_INTERVAL_MS } from '../settings/validation.ts'
 import { serverReportSchema } from './peer-report.ts'
 import { STAGE_STEPS, STAGE_WRITE_COMMANDS } from './restore-stage.ts'
 
@@ -61,9 +57,6 @@ export const MAX_PEER_RESPONSE_BYTES = 256_000
 /** One minute of samples from 1,000 agents with 48 interfaces each is 40 MB. */
 export const MAX_SAMPLES_BODY_BYTES = 128_000_000
 
-/** The size limit of a blueprint, or of one server's custom checks. */
-export const MAX_CHECK_INPUT_CHARS = 1_000_000
-
 /** A page of history is about 1.5 MB, and larger only if a host has very many rows. */
 export const MAX_HISTORY_BODY_BYTES = 64_000_000
 const MAX_CHUNKS_PER_RESPONSE = 20_000
@@ -80,13 +73,6 @@ const historyCursor = hostTable.extend({ ms: z.exactOptional(timestamp) })
 
 const hostNames = z.array(z.string().max(253)).max(MAX_HOSTS_PER_REQUEST)
 
-/** The metadata stored with a token or another named setting. */
-const storedToken = z.object({
-  name: z.string().regex(TOKEN_NAME_PATTERN),
-  created: z.number(),
-  by: sentence,
-})
-
 export const peerResponseSchemas = {
   report: serverReportSchema,
   join: z.object({ key: z.string().regex(/^[0-9a-f]{64}$/) }),
@@ -100,11 +86,6 @@ export const peerResponseSchemas = {
   ]),
   /** `gone` were removed; `heard` were kept because their agents reported in the meantime. */
   decommission: z.object({ gone: hostNames, heard: hostNames }),
-  token: z.object({ outcome: z.enum(TOKEN_OUTCOMES) }),
-  enrolment: z.object({
-    outcome: z.enum(TOKEN_OUTCOMES),
-    changed: hostNames,
-  }) satisfies z.ZodType<EnrollmentOutcome>,
   stats: z.union([
     z.object({
       points: z
@@ -182,58 +163,6 @@ export const peerRequestSchemas = {
     z.object({ do: z.literal('record'), records: z.array(deliveryRecord).max(MAX_RECORDS_PER_REQUEST) }),
   ]),
   decommission: z.object({ hosts: hostNames, thoughHeard: z.exactOptional(z.boolean()) }),
-  limit: z.object({
-    name: z.enum(limitNames as [LimitName, ...LimitName[]]),
-    amount: z.exactOptional(z.int().min(1).max(MAX_LIMIT_VALUE)),
-    table: z.exactOptional(z.string().regex(/^[a-z-]{1,40}$/)),
-  }) satisfies z.ZodType<LimitEdit>,
-  clearText: z.object({ refused: z.boolean() }),
-  token: z.union([
-    z.object({
-      do: z.literal('add'),
-      digest: z.string().regex(/^[0-9a-f]{64}$/),
-      token: storedToken,
-    }),
-    z.object({ do: z.literal('del'), name: z.string().max(100) }),
-    z.object({ do: z.literal('add-moment'), moment: storedToken.extend({ time: z.int() }) }),
-    z.object({ do: z.literal('del-moment'), name: z.string().max(100) }),
-    z.object({
-      do: z.literal('add-suppression'),
-      suppression: storedToken.extend({
-        check: z.string().max(40),
-        tests: z.exactOptional(z.string().max(253)),
-        hostname: z.exactOptional(z.string().max(253)),
-        about: z.exactOptional(z.string().max(253)),
-        until: z.exactOptional(z.int()),
-      }),
-    }),
-    z.object({ do: z.literal('del-suppression'), name: z.string().max(100) }),
-    z.object({
-      do: z.literal('add-validation'),
-      validation: storedToken.extend({
-        check: z.string().max(40),
-        every: z.int().min(MIN_VALIDATION_INTERVAL_MS),
-        args: z.record(z.string().max(40), z.union([z.literal(true), z.string().max(1000)])),
-      }),
-    }),
-    z.object({ do: z.literal('del-validation'), name: z.string().max(100) }),
-    z.object({
-      do: z.literal('set-basis'),
-      name: z.string().max(100),
-      text: z.string().max(MAX_CHECK_INPUT_CHARS),
-    }),
-  ]) satisfies z.ZodType<TokenEdit>,
-  enrolment: z.discriminatedUnion('do', [
-    z.object({ do: z.literal('choose'), choice: z.enum(ENROLLMENT_MODES) }),
-    z.object({
-      do: z.literal('accept'),
-      agents: z
-        .array(z.object({ host: z.string().max(253), digest: z.string().regex(/^(-|[0-9a-f]{16,40})$/) }))
-        .max(MAX_HOSTS_PER_REQUEST),
-    }),
-    z.object({ do: z.literal('add'), digest: z.string().regex(/^[0-9a-f]{40}$/), token: storedToken }),
-    z.object({ do: z.literal('del'), name: z.string().max(100) }),
-  ]) satisfies z.ZodType<EnrollmentEdit>,
   stats: z.object({ what: z.enum(['holding', 'points']), from: z.int(), to: z.int() }),
   past: z.discriminatedUnion('what', [
     z.object({ what: z.literal('span') }),

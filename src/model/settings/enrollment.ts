@@ -1,5 +1,3 @@
-import type { ApiToken, TokenOutcome } from './api-token.ts'
-
 /** New hosts are admitted automatically, with a token, or only after operator approval. */
 export const ENROLLMENT_MODES = ['open', 'token', 'approve'] as const
 export type EnrollmentMode = (typeof ENROLLMENT_MODES)[number]
@@ -30,18 +28,3 @@ export const PENDING_AGENT_TTL_MS = 600_000
 export const MAX_PENDING_AGENTS = 1000
 /** A pending agent counts as active for this long after its last attempt. */
 export const PENDING_AGENT_ACTIVE_MS = 60_000
-
-/** An enrollment change, sent to the master. */
-export type EnrollmentEdit =
-  | { readonly do: 'choose'; readonly choice: EnrollmentMode }
-  /** `digest` is the digest of the agent's secret, a prefix of it, or `-` for an agent without a secret. */
-  | { readonly do: 'accept'; readonly agents: readonly { readonly host: string; readonly digest: string }[] }
-  /** `digest` is the SHA-1 of the token, in hex. */
-  | { readonly do: 'add'; readonly digest: string; readonly token: ApiToken }
-  | { readonly do: 'del'; readonly name: string }
-
-/** `changed` lists the hosts whose pending agent was replaced or has gone away in the meantime. */
-export interface EnrollmentOutcome {
-  readonly outcome: TokenOutcome
-  readonly changed: readonly string[]
-}

@@ -1,9 +1,38 @@
-/** A point in time that an operator has named. Times are in epoch milliseconds. */
-export interface NamedSnapshot {
-  readonly name: string
+import { z } from 'zod'
+import { formatAge } from '../../text/format/duration.ts'
+import { formatIsoSeconds, isSnapshotName } from '../../text/parse/time.ts'
+import { ApiError, apiErrors } from '../messages/errors.ts'
+import { commandResults } from '../messages/results.ts'
+import { type NamedRecord, type NamedSetting, namedRecordSchema } from './named-setting.ts'
+
+/** A point in time that an operator has named. */
+export interface NamedSnapshot extends NamedRecord {
+  /** In epoch milliseconds. */
   readonly time: number
-  /** By the clock of the server that created it. */
-  readonly created: number
-  /** The user and server that created it: `alice on 10.0.0.5`. */
-  readonly by: string
+}
+
+export const snapshotSetting: NamedSetting<NamedSnapshot> = {
+  noun: 'snapshot',
+  key: 'moments',
+  peer: { add: 'add-moment', delete: 'del-moment', property: 'moment' },
+  schema: namedRecordSchema.extend({ time: z.int() }),
+  maxRecords: 100,
+  readAccess: 'everyone',
+  codes: { taken: 'moment-taken', full: 'many-moments', unknown: 'no-moment', deleted: 'moment-deleted' },
+  parseRequest(base, { time = base.created }: { time?: unknown }) {
+    if (!isSnapshotName(base.name)) throw new ApiError(apiErrors.create('bad-moment-name'))
+    if (!Number.isInteger(time) || Number(time) > base.created)
+      throw new ApiError(apiErrors.create('bad-moment'))
+    return { ...base, time: Number(time) }
+  },
+  describeAdded: ({ name, time }) => commandResults.create('moment-named', { name, time }),
+  compare: (a, b) => a.time - b.time,
+  toJson: ({ name, time, created, by }) => ({ name, time: time / 1000, created: created / 1000, by }),
+  columns: [
+    { header: 'Name', cell: ({ name }) => name },
+    { header: 'Time', cell: ({ time }) => formatIsoSeconds(time) },
+    { header: 'That Is', cell: ({ time }, now) => `${formatAge(now - time)} ago` },
+    { header: 'By', cell: ({ by }) => by },
+  ],
+  emptyText: 'No snapshots exist. To save the current time as one, run: netq config ts add snapshot <name>',
 }

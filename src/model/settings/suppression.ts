@@ -1,13 +1,21 @@
+import { z } from 'zod'
+import { formatAge } from '../../text/format/duration.ts'
+import { toPrintable } from '../../text/format/table.ts'
 import { compileGlob } from '../../text/parse/glob.ts'
 import { isFullMatch, validateRegex } from '../../text/parse/regex.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { ApiError, apiErrors } from '../messages/errors.ts'
+import { commandResults } from '../messages/results.ts'
+import { checkNames } from '../queries/check-specs.ts'
+import {
+  type NamedRecord,
+  type NamedSetting,
+  namedRecordSchema,
+  SETTING_NAME_PATTERN,
+} from './named-setting.ts'
 
 /** A rule that makes a check ignore matching failures. */
-export interface Suppression {
-  readonly name: string
-  /** In epoch milliseconds, by the clock of the server that created it. */
-  readonly created: number
-  /** The user and server that created it: `alice on 10.0.0.5`. */
-  readonly by: string
+export interface Suppression extends NamedRecord {
   /** The name of the check, such as `bgp`. */
   readonly check: string
   /** Test numbers, such as `0,2-4`. Absent means all tests. */
@@ -34,4 +42,83 @@ export function compileFailureMatcher(about: string): (columns: Readonly<Record<
   const matches = expression ? (text: string) => isFullMatch(expression, text) : compileGlob(pattern)
   return (columns) =>
     column === undefined ? Object.values(columns).some(matches) : matches(columns[column] ?? '')
+}
+
+interface SuppressionRequest extends Pick<Suppression, 'check' | 'tests' | 'hostname' | 'about'> {
+  /** The duration. If absent, the suppression lasts until the failure changes. */
+  readonly forMs?: number
+}
+
+const patternSchema = z.string().max(253)
+
+const formatExpiry = ({ until }: Suppression) =>
+  until === undefined ? 'the failure changes' : formatIsoSeconds(until)
+
+export const suppressionSetting: NamedSetting<Suppression> = {
+  noun: 'suppression',
+  key: 'suppressions',
+  peer: { add: 'add-suppression', delete: 'del-suppression', property: 'suppression' },
+  schema: namedRecordSchema.extend({
+    check: z.string().max(40),
+    tests: z.exactOptional(patternSchema),
+    hostname: z.exactOptional(patternSchema),
+    about: z.exactOptional(patternSchema),
+    until: z.exactOptional(z.int()),
+  }),
+  maxRecords: 100,
+  readAccess: 'everyone',
+  codes: {
+    taken: 'suppression-taken',
+    full: 'many-suppressions',
+    unknown: 'no-suppression',
+    deleted: 'suppression-deleted',
+  },
+  parseRequest(base, { check, tests, hostname, about, forMs }: SuppressionRequest) {
+    if (!checkNames.some((name) => name === check))
+      throw new ApiError(apiErrors.create('no-check', { check: String(check), known: checkNames }))
+    const isValid =
+      SETTING_NAME_PATTERN.test(base.name) &&
+      [tests, hostname, about].every((text) => text === undefined || patternSchema.safeParse(text).success) &&
+      (forMs === undefined || (Number.isSafeInteger(forMs) && forMs > 0))
+    if (!isValid) throw new ApiError(apiErrors.create('bad-suppression'))
+    try {
+      compileFailureMatcher(about ?? '')
+    } catch (error) {
+      const problem = `${toPrintable((error as Error).message)}. Nothing was changed.`
+      throw new ApiError(apiErrors.create('bad-argument', { problem }))
+    }
+    return {
+      ...base,
+      check,
+      ...(tests === undefined ? {} : { tests }),
+      ...(hostname === undefined ? {} : { hostname }),
+      ...(about === undefined ? {} : { about }),
+      ...(forMs === undefined ? {} : { until: base.created + forMs }),
+    }
+  },
+  describeAdded: (rule) =>
+    commandResults.create('suppression-added', {
+      name: rule.name,
+      check: rule.check,
+      end: formatExpiry(rule),
+    }),
+  compare: (a, b) => a.created - b.created,
+  toJson: ({ name, check, tests = null, hostname = null, about = null, by, created, until }) => ({
+    ...{ name, check, tests, hostname, about, by, created: created / 1000 },
+    until: until === undefined ? null : until / 1000,
+  }),
+  columns: [
+    { header: 'Name', cell: ({ name }) => name },
+    { header: 'Check', cell: ({ check }) => check },
+    { header: 'Tests', cell: ({ tests }) => tests ?? '*' },
+    { header: 'Hostname', cell: ({ hostname }) => hostname ?? '*' },
+    { header: 'About', cell: ({ about }) => about ?? '*' },
+    {
+      header: 'Until',
+      cell: (rule, now) => ((rule.until ?? Infinity) <= now ? 'expired' : formatExpiry(rule)),
+    },
+    { header: 'Made', cell: ({ created }, now) => `${formatAge(now - created)} ago` },
+    { header: 'By', cell: ({ by }) => by },
+  ],
+  emptyText: 'No suppressions exist: checks report all failures.',
 }

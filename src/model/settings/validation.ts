@@ -1,12 +1,17 @@
+import { z } from 'zod'
+import { formatDuration } from '../../text/format/duration.ts'
+import { ApiError, apiErrors } from '../messages/errors.ts'
+import { commandResults } from '../messages/results.ts'
 import { checkNames } from '../queries/check-specs.ts'
+import {
+  type NamedRecord,
+  type NamedSetting,
+  namedRecordSchema,
+  SETTING_NAME_PATTERN,
+} from './named-setting.ts'
 
 /** A check that the master runs on a schedule. */
-export interface Validation {
-  readonly name: string
-  /** In epoch milliseconds, by the clock of the server that created it. */
-  readonly created: number
-  /** The user and server that created it: `alice on 10.0.0.5`. */
-  readonly by: string
+export interface Validation extends NamedRecord {
   /** The name of the check, such as `bgp`. */
   readonly check: string
   /** The interval in milliseconds. */
@@ -79,4 +84,64 @@ export function isValidationDue(
   const slot = (time: number) => Math.floor((time - created) / every)
   // A last run in the future means that the clock was ahead. Do not wait for it.
   return last === undefined || slot(now) > slot(last) || last - now > every
+}
+
+type ValidationRequest = Pick<Validation, 'check' | 'every'> & Partial<Pick<Validation, 'args'>>
+
+const ARGUMENT_NAMES = ['include', 'exclude', 'tests', 'hostnames']
+const argumentSchema = z.union([z.literal(true), z.string().max(1000)])
+
+/** Formats the check's arguments as they were typed: `include 0,2 hostnames leaf*`. */
+const formatArguments = ({ args }: Validation) =>
+  ARGUMENT_NAMES.flatMap((name) => {
+    const value = args[name]
+    return value === undefined ? [] : value === true ? [name] : [...(name === 'tests' ? [] : [name]), value]
+  }).join(' ')
+
+export const validationSetting: NamedSetting<Validation> = {
+  noun: 'validation',
+  key: 'validations',
+  peer: { add: 'add-validation', delete: 'del-validation', property: 'validation' },
+  schema: namedRecordSchema.extend({
+    check: z.string().max(40),
+    every: z.int().min(MIN_VALIDATION_INTERVAL_MS),
+    args: z.record(z.string().max(40), argumentSchema),
+  }),
+  maxRecords: 100,
+  readAccess: 'everyone',
+  codes: {
+    taken: 'validation-taken',
+    full: 'many-validations',
+    unknown: 'no-validation',
+    deleted: 'validation-deleted',
+  },
+  parseRequest(base, { check, every, args = {} }: ValidationRequest) {
+    if (!checkNames.some((name) => name === check))
+      throw new ApiError(apiErrors.create('no-check', { check: String(check), known: checkNames }))
+    if (!(every >= MIN_VALIDATION_INTERVAL_MS)) throw new ApiError(apiErrors.create('often-validation'))
+    const isValid =
+      SETTING_NAME_PATTERN.test(base.name) &&
+      Number.isSafeInteger(every) &&
+      Object.entries(args).every(
+        ([name, value]) => ARGUMENT_NAMES.includes(name) && argumentSchema.safeParse(value).success,
+      )
+    if (!isValid) throw new ApiError(apiErrors.create('bad-validation'))
+    return { ...base, check, every, args }
+  },
+  describeAdded: ({ name, check, every }) =>
+    commandResults.create('validation-added', { name, check, every: formatDuration(every) }),
+  compare: (a, b) => a.created - b.created,
+  withBuiltins: withBuiltinValidations,
+  toJson(validation) {
+    const { name, check, every, by, created } = validation
+    const asked = formatArguments(validation)
+    return { name, check, every: every / 1000, asked, by, created: created === 0 ? null : created / 1000 }
+  },
+  columns: [
+    { header: 'Name', cell: ({ name }) => name },
+    { header: 'Type', cell: ({ check }) => check },
+    { header: 'Every', cell: ({ every }) => formatDuration(every) },
+    { header: 'Asked', cell: (validation) => formatArguments(validation) || '-' },
+    { header: 'By', cell: ({ by }) => by },
+  ],
 }

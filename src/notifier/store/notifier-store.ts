@@ -4,11 +4,12 @@ import type { DeliveryRecord } from '../../model/events/notifications.ts'
 import { type LogEntry, parseLogEntry, type RawStreamEntry } from '../../model/protocol/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../model/protocol/entry-id.ts'
 import type { Validation } from '../../model/settings/validation.ts'
+import { validationSetting } from '../../model/settings/validation.ts'
 import type { Paths } from '../../platform/paths.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
-import { readValidations } from '../../store/settings/validations.ts'
+import { readNamedRecords } from '../../store/settings/read.ts'
 import { parseCursor } from '../dispatch/cursor.ts'
 
 /** A row of state observed by the servers. `row` is undefined for a deletion. */
@@ -142,7 +143,7 @@ export class NotifierStore {
 
   /** Returns the validations that operators have scheduled. */
   validations(): Promise<Validation[]> {
-    return readValidations({ redis: this.redis, keys: this.keys })
+    return readNamedRecords({ redis: this.redis, keys: this.keys }, validationSetting)
   }
 
   async settings(): Promise<VersionedSettings> {

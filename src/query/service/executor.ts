@@ -6,6 +6,8 @@ import { CORRUPT_CHUNK_PATH } from '../../model/protocol/history-stats.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
 import { classifyQuery } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
+import { snapshotSetting } from '../../model/settings/named-snapshot.ts'
+import { suppressionSetting } from '../../model/settings/suppression.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { toInfluxEndpoint } from '../../stats/influx/credentials.ts'
@@ -17,10 +19,13 @@ import {
   type StoreHandle,
 } from '../../store/client/local-connection.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
-import { readApiToken } from '../../store/settings/api-tokens.ts'
-import { readBlueprint, readCustomChecks } from '../../store/settings/checks.ts'
-import { readNamedSnapshot, readNamedSnapshots } from '../../store/settings/named-snapshots.ts'
-import { readSuppressions } from '../../store/settings/suppressions.ts'
+import {
+  readBlueprint,
+  readCustomChecks,
+  readNamedRecord,
+  readNamedRecords,
+} from '../../store/settings/read.ts'
+import { readApiToken } from '../../store/settings/tokens.ts'
 import { ensurePeriod } from '../../text/format/prose.ts'
 import { isSnapshotName } from '../../text/parse/time.ts'
 import type { QueryResponse, QuerySources } from '../core/handler.ts'
@@ -94,8 +99,8 @@ export class QueryExecutor {
       history: history,
       statistics,
       servers,
-      suppressions: () => this.read(readSuppressions),
-      snapshots: () => this.read(readNamedSnapshots),
+      suppressions: () => this.read((handle) => readNamedRecords(handle, suppressionSetting)),
+      snapshots: () => this.read((handle) => readNamedRecords(handle, snapshotSetting)),
       blueprint: () => this.read(readBlueprint),
       customChecks: () => this.read(readCustomChecks),
     }
@@ -110,7 +115,7 @@ export class QueryExecutor {
     for (const name of ['text-time', 'text-endtime']) {
       const value = args[name]
       if (typeof value !== 'string' || !isSnapshotName(value)) continue
-      const snapshot = await this.read((handle) => readNamedSnapshot(handle, value))
+      const snapshot = await this.read((handle) => readNamedRecord(handle, snapshotSetting, value))
       if (snapshot) times[name] = new Date(snapshot.time).toISOString()
     }
     return { ...rest, args: { ...args, ...times } }

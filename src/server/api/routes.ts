@@ -52,12 +52,10 @@ import type { ClientConnectedCheck } from './core/deps.ts'
 import { replyFromLocalStore } from './core/master-forward.ts'
 import { formatPendingChanges, listPendingChanges, toPendingChangesJson } from './core/pending.ts'
 import { pollCluster } from './core/poll.ts'
-import { listApiTokens } from './settings/api-tokens.ts'
 import { acceptAgents, parseAcceptRequest } from './settings/approve-agent.ts'
 import { decommissionHosts } from './settings/decommission.ts'
 import { readEnrollmentStatus } from './settings/enrollment.ts'
-import { listSuppressions } from './settings/suppressions.ts'
-import { listValidations } from './settings/validations.ts'
+import { listSettingNames } from './settings/named-settings.ts'
 import { fetchClusterView, serializeClusterView } from './status/cluster-view.ts'
 import { buildServerConfigRows, formatServerConfigTable } from './status/config-view.ts'
 import { fetchConsoleOverview } from './status/console-view.ts'
@@ -195,9 +193,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
       backups: listBackups(deps.paths).map(({ name }) => name),
       enrolmentTokens: (enrollment?.tokens ?? []).map(({ name }) => name),
       asking: (enrollment?.pending ?? []).map(({ hostname }) => hostname),
-      tokens: (await listApiTokens(deps).catch(() => [])).map(({ name }) => name),
-      suppressions: (await listSuppressions(deps).catch(() => [])).map(({ name }) => name),
-      validations: (await listValidations(deps).catch(() => [])).map(({ name }) => name),
+      ...(await listSettingNames(deps)),
     }
   })
   server.post('/v1/console', async () => fetchConsoleOverview(deps))

@@ -1,6 +1,7 @@
 import type { Server, Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { NAMED_SETTINGS } from '../../model/settings/registry.ts'
 import type { Log } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import type { CallerResolver } from './callers.ts'
@@ -16,9 +17,6 @@ const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
   '/v1/clear-text/show': () => true,
   '/v1/history': () => true,
   '/v1/limits/show': () => true,
-  '/v1/moments/show': () => true,
-  '/v1/suppressions/show': () => true,
-  '/v1/validations/show': () => true,
   '/v1/names': () => true,
   '/v1/notifier/explain': () => true,
   '/v1/notifier/service': (body) => (body as { do?: unknown } | null)?.do === 'status',
@@ -27,8 +25,10 @@ const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
   '/v1/others': () => true,
   '/v1/servers/config': () => true,
   '/v1/servers/show': () => true,
-  '/v1/tokens/show': () => true,
   '/v1/view': () => true,
+  ...Object.fromEntries(
+    NAMED_SETTINGS.map(({ key, readAccess }) => [`/v1/${key}/show`, () => readAccess === 'everyone']),
+  ),
 }
 
 /**
@@ -58,8 +58,6 @@ export const AUDIT_NAMES: Readonly<Record<string, string>> = {
   '/v1/log-in': 'console login',
   '/v1/log-in/end': 'console logout',
   '/v1/log-in/session': 'console session lookup',
-  '/v1/moments/add': 'netq config ts add snapshot',
-  '/v1/moments/delete': 'netq config ts del snapshot',
   '/v1/notifier/edit': 'netq config ts add|del notifier',
   '/v1/notifier/service': 'netq config ts start|stop|restart notifier',
   '/v1/notifier/test': 'netq config ts notifier test',
@@ -70,12 +68,12 @@ export const AUDIT_NAMES: Readonly<Record<string, string>> = {
   '/v1/servers': 'netq config ts add server',
   '/v1/servers/delete': 'netq config ts del server',
   '/v1/step-down': 'netq config ts step-down',
-  '/v1/suppressions/add': 'netq config ts add suppression',
-  '/v1/suppressions/delete': 'netq config ts del suppression',
-  '/v1/tokens/add': 'netq config ts add api-token',
-  '/v1/tokens/delete': 'netq config ts del api-token',
-  '/v1/validations/add': 'netq config ts add validation',
-  '/v1/validations/delete': 'netq config ts del validation',
+  ...Object.fromEntries(
+    NAMED_SETTINGS.flatMap(({ key, noun }) => [
+      [`/v1/${key}/add`, `netq config ts add ${noun}`],
+      [`/v1/${key}/delete`, `netq config ts del ${noun}`],
+    ]),
+  ),
 }
 
 /**

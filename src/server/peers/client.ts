@@ -14,9 +14,12 @@ import {
   peerResponseSchemas,
   type StagePeerRequest,
 } from '../../model/protocol/peer.ts'
-import type { TokenEdit, TokenOutcome } from '../../model/settings/api-token.ts'
-import type { EnrollmentEdit, EnrollmentOutcome } from '../../model/settings/enrollment.ts'
-import type { LimitEdit } from '../../model/settings/limits.ts'
+import {
+  SETTING_WRITES,
+  type SettingEdit,
+  type SettingKind,
+  type SettingWriteResult,
+} from '../../model/protocol/setting-writes.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { ServerIdentity } from '../pki/identity.ts'
 import { PROMOTE_TIMEOUT_MS } from '../redis/switchover.ts'
@@ -218,37 +221,20 @@ export class PeerClient {
     })
   }
 
-  /** Saves or deletes a REST API token on the master `ip`. */
-  async token(ip: string, edit: TokenEdit): Promise<TokenOutcome> {
-    const request = {
-      path: '/v1/token',
-      body: edit,
-      timeoutMs: SETTING_TIMEOUT_MS,
-      schema: peerResponseSchemas.token,
-      description: 'response',
-    }
-    return (await this.transport.request(ip, request)).outcome
-  }
-
-  /** Sets on the master `ip` whether clear text is refused. */
-  async clearText(ip: string, refused: boolean): Promise<void> {
-    await this.post(ip, '/v1/clear-text', { refused }, SETTING_TIMEOUT_MS)
-  }
-
-  /** Changes the enrollment settings on the master `ip`. */
-  async enrolment(ip: string, edit: EnrollmentEdit): Promise<EnrollmentOutcome> {
+  /** Changes a replicated setting on the master `ip`. */
+  async writeSetting<K extends SettingKind>(
+    ip: string,
+    kind: K,
+    edit: SettingEdit<K>,
+  ): Promise<SettingWriteResult<K>> {
+    const { path, response: schema } = SETTING_WRITES[kind]
     return this.transport.request(ip, {
-      path: '/v1/enrolment',
+      path,
       body: edit,
       timeoutMs: SETTING_TIMEOUT_MS,
-      schema: peerResponseSchemas.enrolment,
+      schema,
       description: 'response',
     })
-  }
-
-  /** Sets a limit on the master `ip`. */
-  async limit(ip: string, edit: LimitEdit): Promise<void> {
-    await this.post(ip, '/v1/limit', edit, SETTING_TIMEOUT_MS)
   }
 
   /** Removes decommissioned hosts on the master `ip`. */

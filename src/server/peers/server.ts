@@ -11,7 +11,6 @@ import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,
   type HistoryPeerRequest,
-  MAX_CHECK_INPUT_CHARS,
   MAX_NOTIFIER_BODY_BYTES,
   MAX_STAGE_BODY_BYTES,
   MEMBERSHIPS_HEADER,
@@ -21,9 +20,12 @@ import {
   type StagePeerRequest,
 } from '../../model/protocol/peer.ts'
 import { encodeServerReport } from '../../model/protocol/peer-report.ts'
-import type { TokenEdit, TokenOutcome } from '../../model/settings/api-token.ts'
-import type { EnrollmentEdit, EnrollmentOutcome } from '../../model/settings/enrollment.ts'
-import type { LimitEdit } from '../../model/settings/limits.ts'
+import {
+  SETTING_WRITES,
+  type SettingEdit,
+  type SettingKind,
+  type SettingWriteResult,
+} from '../../model/protocol/setting-writes.ts'
 import { getPeerFingerprint } from '../../platform/net/tls-connect.ts'
 import type { ServerIdentity } from '../pki/identity.ts'
 import type { ClusterState } from './cluster-state.ts'
@@ -64,14 +66,8 @@ export interface PeerHandlers {
   notifier(request: NotifierPeerRequest): Promise<NotifierPeerResponse>
   /** Master only: removes decommissioned hosts. */
   decommission(removal: DecommissionPeerRequest): Promise<DecommissionPeerResponse>
-  /** Master only: saves or deletes a REST API token. */
-  token(edit: TokenEdit): Promise<TokenOutcome>
-  /** Master only: changes the enrollment settings. */
-  enrolment(edit: EnrollmentEdit): Promise<EnrollmentOutcome>
-  /** Master only: sets a limit. */
-  limit(edit: LimitEdit): Promise<void>
-  /** Master only: sets whether clear text is refused. */
-  clearText(refused: boolean): Promise<void>
+  /** Master only: changes a replicated setting. */
+  writeSetting(kind: SettingKind, edit: SettingEdit<SettingKind>): Promise<SettingWriteResult<SettingKind>>
   /** Reads interface statistics from the local InfluxDB. */
   stats(request: z.infer<typeof peerRequestSchemas.stats>): Promise<object>
   /** Reads from the local netq-history. */
@@ -170,22 +166,15 @@ export function createPeerServer(
   server.post('/v1/decommission', async (request) =>
     handlers.decommission(validateRequest(peerRequestSchemas.decommission, request.body, INVALID_REQUEST)),
   )
-  server.post('/v1/token', { bodyLimit: 2 * MAX_CHECK_INPUT_CHARS }, async (request) => ({
-    outcome: await handlers.token(validateRequest(peerRequestSchemas.token, request.body, INVALID_REQUEST)),
-  }))
-  server.post('/v1/clear-text', async (request) => {
-    await handlers.clearText(
-      validateRequest(peerRequestSchemas.clearText, request.body, INVALID_REQUEST).refused,
+  for (const kind of Object.keys(SETTING_WRITES) as SettingKind[]) {
+    const { path, request: schema, bodyLimit } = SETTING_WRITES[kind]
+    server.post(path, bodyLimit === undefined ? {} : { bodyLimit }, async (request) =>
+      handlers.writeSetting(
+        kind,
+        validateRequest<SettingEdit<SettingKind>>(schema, request.body, INVALID_REQUEST),
+      ),
     )
-    return {}
-  })
-  server.post('/v1/enrolment', async (request) =>
-    handlers.enrolment(validateRequest(peerRequestSchemas.enrolment, request.body, INVALID_REQUEST)),
-  )
-  server.post('/v1/limit', async (request) => {
-    await handlers.limit(validateRequest(peerRequestSchemas.limit, request.body, INVALID_REQUEST))
-    return {}
-  })
+  }
   server.post('/v1/stats', async (request) =>
     handlers.stats(validateRequest(peerRequestSchemas.stats, request.body, INVALID_REQUEST)),
   )

@@ -2,12 +2,12 @@
 -- on the master.
 
 -- Per kind of setting. Operators could not keep track of more.
-local MAX_ENTRIES = 100
+local DEFAULT_MAX_RECORDS = 100
 
--- netq_token <hash> add name field record
+-- netq_token <hash> add name field record [max-records]
 -- netq_token <hash> del name
--- Adds or deletes a named JSON record in one of the hashes tokens, enrolment-tokens, moments, suppressions
--- and validations. `field` is a token's digest, or otherwise the name. Returns OK, TAKEN (the name exists),
+-- Adds or deletes a named JSON record in a setting's hash (model/settings/registry.ts) or in
+-- enrolment-tokens. `field` is a token's digest, or otherwise the name. Returns OK, TAKEN (the name exists),
 -- FULL or UNKNOWN (no such name).
 -- netq_token checks set field text
 -- Replaces the blueprint or a server's custom checks. Empty text deletes the field.
@@ -33,7 +33,7 @@ local function edit_setting(_, args)
     return 'OK'
   end
   if field and field ~= expired then return 'TAKEN' end
-  if #fields >= 2 * MAX_ENTRIES then
+  if #fields >= 2 * (tonumber(args[6]) or DEFAULT_MAX_RECORDS) then
     if not expired then return 'FULL' end
     call('HDEL', hash, expired)
   end

@@ -19,7 +19,7 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { requireSupportedStore } from '../client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../client/local-connection.ts'
 import { scanHash } from '../client/paging.ts'
-import { readValidationResults } from '../settings/validations.ts'
+import { readValidationResults } from '../settings/read.ts'
 import { RowBuffer } from './row-buffer.ts'
 import { parseUntrustedObject } from './stored-row.ts'
 

@@ -11,14 +11,11 @@ import type { NotifierStatus } from '../../../src/notifier/status.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import type { Paths } from '../../../src/platform/paths.ts'
 import { createAdminApi } from '../../../src/server/api/routes.ts'
-import { registerApiTokenRoutes } from '../../../src/server/api/settings/api-tokens.ts'
 import { registerCheckInputRoutes } from '../../../src/server/api/settings/check-inputs.ts'
 import { registerEnrollmentRoutes } from '../../../src/server/api/settings/enrollment.ts'
 import { registerLimitRoutes } from '../../../src/server/api/settings/limits.ts'
-import { registerSnapshotRoutes } from '../../../src/server/api/settings/named-snapshots.ts'
-import { registerSuppressionRoutes } from '../../../src/server/api/settings/suppressions.ts'
+import { registerNamedSettingRoutes } from '../../../src/server/api/settings/named-settings.ts'
 import { registerClearTextRoutes } from '../../../src/server/api/settings/tls-mode.ts'
-import { registerValidationRoutes } from '../../../src/server/api/settings/validations.ts'
 import { registerLoginRoutes } from '../../../src/server/auth/login.ts'
 import { formatBackupName } from '../../../src/server/backup/files.ts'
 import { checkClusterHealth } from '../../../src/server/health/cluster-check.ts'
@@ -86,14 +83,7 @@ export function createSampleApi(paths: Paths): FastifyInstance {
     check: () => checkClusterHealth(healthSnapshot(master)),
   } as never
   const api = createAdminApi(parts)
-  const modules = [
-    registerNotifierRoutes,
-    registerApiTokenRoutes,
-    registerSnapshotRoutes,
-    registerSuppressionRoutes,
-    registerValidationRoutes,
-    registerEnrollmentRoutes,
-  ]
+  const modules = [registerNotifierRoutes, registerNamedSettingRoutes, registerEnrollmentRoutes]
   for (const addRoutes of [...modules, registerLimitRoutes, registerClearTextRoutes]) addRoutes(api, parts)
   registerCheckInputRoutes(api, parts, { mistakes: MISTAKES } as never)
   registerLoginRoutes(api, paths, parts)
@@ -177,14 +167,18 @@ function createSampleStore(now: number): object {
   const digest = 'a'.repeat(40)
   const hashes: Record<string, Record<string, string>> = {
     [keys.roles]: { [A]: `master ${now}` },
-    [keys.tokens]: named('dashboard'),
+    [keys.namedSetting({ key: 'tokens' })]: named('dashboard'),
     [keys.enrolmentTokens]: named('rack7'),
-    [keys.moments]: named('before', { time: now }),
-    [keys.suppressions]: {
+    [keys.namedSetting({ key: 'moments' })]: named('before', { time: now }),
+    [keys.namedSetting({ key: 'suppressions' })]: {
       ...named('all', { check: 'bgp' }),
       ...named('one', { check: 'bgp', tests: '0', hostname: 'leaf01', about: 'swp1', until: now }),
     },
-    [keys.validations]: named('peering', { check: 'bgp', every: SAMPLE_DURATION_MS, args: {} }),
+    [keys.namedSetting({ key: 'validations' })]: named('peering', {
+      check: 'bgp',
+      every: SAMPLE_DURATION_MS,
+      args: {},
+    }),
     [keys.checks]: {
       blueprint: JSON.stringify([['leaf01', 'swp51', 'spine01', 'swp1']]),
       [`own ${A}`]: JSON.stringify([

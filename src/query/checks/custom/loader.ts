@@ -9,8 +9,8 @@ import {
   sectionSchema,
   toConfigIssues,
 } from '../../../config/yml-file.ts'
-import { TOKEN_NAME_PATTERN } from '../../../model/settings/api-token.ts'
 import type { CustomCheck } from '../../../model/settings/custom-check.ts'
+import { SETTING_NAME_PATTERN } from '../../../model/settings/named-setting.ts'
 import { readFileIfExists } from '../../../platform/files.ts'
 import { findTable, tables } from '../../../tables/index.ts'
 import { formatConditionValue, validateCondition } from '../../../text/parse/condition.ts'
@@ -80,7 +80,7 @@ async function parseCheck(path: string, text: string): Promise<CustomCheck> {
   const isQuery = Object.hasOwn(file.value, 'query')
   const parsed = (await loadSchemas())[isQuery ? 'sqlCheck' : 'tableCheck'].safeParse(file.value)
   const errors = [
-    ...(TOKEN_NAME_PATTERN.test(name)
+    ...(SETTING_NAME_PATTERN.test(name)
       ? []
       : [
           { path, message: 'the check name must be at most 64 letters, digits, dots, dashes or underscores' },

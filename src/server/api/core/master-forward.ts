@@ -1,11 +1,13 @@
 import type { FastifyReply } from 'fastify'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { type CommandResult, formatCommandResults } from '../../../model/messages/results.ts'
 import { formatWarnings, queryWarnings } from '../../../model/messages/warnings.ts'
 import { type ClusterView, type JsonRequest, WARNING_HEADER } from '../../../model/protocol/local-api.ts'
+import type { SettingEdit, SettingKind, SettingWriteResult } from '../../../model/protocol/setting-writes.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { buildReplicaWarnings } from '../../../store/read/staleness.ts'
-import type { PeerClient } from '../../peers/client.ts'
+import { applySettingEdit } from '../../../store/settings/write.ts'
 import type { CommandDeps } from './deps.ts'
 
 /**
@@ -20,26 +22,42 @@ export interface MasterForwardDeps extends LocalStoreDeps, Pick<CommandDeps, 'se
   view(): Promise<ClusterView>
 }
 
-/** Runs an operation on `master`: directly if it is this server, otherwise through its cts-auth. */
-export function runOnServer<T>(
-  { self, peers }: Pick<MasterForwardDeps, 'self' | 'peers'>,
-  master: string,
-  runLocally: () => Promise<T>,
-  runRemotely: (peers: PeerClient, master: string) => Promise<T>,
-): Promise<T> {
-  return master === self || !peers ? runLocally() : runRemotely(peers, master)
-}
-
-/** Runs an operation on the current master. Throws ApiError if there is none. */
-export async function runOnMaster<T>(
+/** Changes a setting on the current master. Throws ApiError if there is none. */
+export async function writeSetting<K extends SettingKind>(
   deps: MasterForwardDeps,
-  runLocally: () => Promise<T>,
-  runRemotely: (peers: PeerClient, master: string) => Promise<T>,
-): Promise<T> {
+  kind: K,
+  edit: SettingEdit<K>,
+): Promise<SettingWriteResult<K>> {
   const { self, formed, servers } = await deps.view()
   const master = formed ? servers.find(({ role }) => role === 'master')?.server : self
   if (master === undefined) throw new ApiError(apiErrors.create('nobody-to-keep-it'))
-  return runOnServer(deps, master, runLocally, runRemotely)
+  return writeSettingOn(deps, master, kind, edit)
+}
+
+/** Changes a setting on `master`: directly if it is this server, otherwise through its cts-auth. */
+export function writeSettingOn<K extends SettingKind>(
+  deps: Omit<MasterForwardDeps, 'view'>,
+  master: string,
+  kind: K,
+  edit: SettingEdit<K>,
+): Promise<SettingWriteResult<K>> {
+  const { self, peers } = deps
+  return master === self || !peers
+    ? writeSettingLocally(deps, kind, edit)
+    : peers.writeSetting(master, kind, edit)
+}
+
+/** Changes a setting on this server, which must be the master. */
+export async function writeSettingLocally<K extends SettingKind>(
+  deps: LocalStoreDeps,
+  kind: K,
+  edit: SettingEdit<K>,
+): Promise<SettingWriteResult<K>> {
+  const redis = await deps.local.redisWithLongTimeout()
+  const result = await applySettingEdit(redis, await fetchClusterSize(deps), kind, edit)
+  // The control loop applies this mode to Redis and Sentinel.
+  if (kind === 'clearText') deps.controller.wakeUp()
+  return result
 }
 
 /** Returns the number of servers in the cluster, or 1 with HA off. */
@@ -52,6 +70,13 @@ export async function fetchClusterSize({ controller }: Pick<LocalStoreDeps, 'con
 export async function openLocalStore({ local, controller }: LocalStoreDeps): Promise<StoreHandle> {
   return { redis: await local.redis(), keys: buildStoreKeys(controller.secrets.prefix) }
 }
+
+/** Sends the results of a command that changed a setting, as JSON lines or text. */
+export const replyWithResults = (
+  reply: FastifyReply,
+  body: JsonRequest | undefined,
+  ...results: CommandResult[]
+): FastifyReply => reply.type('text/plain').send(formatCommandResults(body, results))
 
 /** Sends a result read from the local replica as JSON or text, with a warning if the replica is stale. */
 export async function replyFromLocalStore(

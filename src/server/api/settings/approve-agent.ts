@@ -3,16 +3,15 @@ import { EXIT } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { type AcceptAgentRequest, EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
 import { MAX_HOSTS_PER_REQUEST } from '../../../model/protocol/peer.ts'
-import type { EnrollmentOutcome } from '../../../model/settings/enrollment.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { formatAgentFingerprint, parseAgentFingerprint } from '../../../text/net/fingerprint.ts'
 import { createHostMatcher, normalizeHostname } from '../../../text/net/hostname.ts'
 import { isGlobPattern } from '../../../text/parse/glob.ts'
 import type { CommandDeps } from '../core/deps.ts'
-import { runOnServer } from '../core/master-forward.ts'
+import { writeSettingOn } from '../core/master-forward.ts'
 import { findWritableServer, pollCluster } from '../core/poll.ts'
 import { truncateHostList } from './decommission.ts'
-import { applyEnrollmentEditLocally, readEnrollmentStatus } from './enrollment.ts'
+import { readEnrollmentStatus } from './enrollment.ts'
 
 interface ApprovalRequest {
   /** A hostname or a glob pattern. */
@@ -84,8 +83,10 @@ export async function acceptAgents(
     return EXIT_NEEDS_CONFIRMATION
   }
   const changed: string[] = []
-  for (let i = 0; i < agents.length; i += MAX_HOSTS_PER_REQUEST)
-    changed.push(...(await approveOnMaster(deps, master, agents.slice(i, i + MAX_HOSTS_PER_REQUEST))).changed)
+  for (let i = 0; i < agents.length; i += MAX_HOSTS_PER_REQUEST) {
+    const edit = { do: 'accept', agents: agents.slice(i, i + MAX_HOSTS_PER_REQUEST) } as const
+    changed.push(...(await writeSettingOn(deps, master, 'enrollment', edit)).changed)
+  }
   const accepted = agents.map(({ host }) => host).filter((host) => !changed.includes(host))
   if (changed.length > 0) emit(progressSteps.create('asker-changed', truncateHostList(changed)))
   if (accepted.length > 0) emit(progressSteps.create('agents-accepted', truncateHostList(accepted)))
@@ -94,20 +95,6 @@ export async function acceptAgents(
 
 /** The maximum number of hostname takeovers that the plan lists individually. */
 const MAX_PLAN_LINES = 20
-
-function approveOnMaster(
-  deps: CommandDeps,
-  master: string,
-  agents: readonly { readonly host: string; readonly digest: string }[],
-): Promise<EnrollmentOutcome> {
-  const edit = { do: 'accept', agents } as const
-  return runOnServer(
-    deps,
-    master,
-    () => applyEnrollmentEditLocally(deps, edit),
-    (peers) => peers.enrolment(master, edit),
-  )
-}
 
 async function isKnownHost({ local, controller }: CommandDeps, hostname: string): Promise<boolean> {
   const { hosts } = buildStoreKeys(controller.secrets.prefix)

@@ -2,9 +2,9 @@ import type { FastifyInstance } from 'fastify'
 import { parseBlueprint } from '../../../config/blueprint.ts'
 import { ConfigError } from '../../../config/yml-file.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { commandResults, formatCommandResults } from '../../../model/messages/results.ts'
+import { commandResults } from '../../../model/messages/results.ts'
 import type { BlueprintRequest, JsonRequest } from '../../../model/protocol/local-api.ts'
-import { MAX_CHECK_INPUT_CHARS } from '../../../model/protocol/peer.ts'
+import { MAX_CHECK_INPUT_CHARS } from '../../../model/protocol/setting-writes.ts'
 import type { CustomCheck } from '../../../model/settings/custom-check.ts'
 import type { Log } from '../../../platform/log.ts'
 import {
@@ -12,11 +12,16 @@ import {
   formatCustomChecksField,
   readBlueprint,
   readCustomChecks,
-} from '../../../store/settings/checks.ts'
+} from '../../../store/settings/read.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import type { ExpectedCable } from '../../../text/net/cable.ts'
-import { type MasterForwardDeps, openLocalStore, replyFromLocalStore } from '../core/master-forward.ts'
-import { writeSetting } from './api-tokens.ts'
+import {
+  type MasterForwardDeps,
+  openLocalStore,
+  replyFromLocalStore,
+  replyWithResults,
+  writeSetting,
+} from '../core/master-forward.ts'
 
 /** How often the custom checks directory is read. */
 const POLL_INTERVAL_MS = 5000
@@ -34,16 +39,14 @@ export function registerCheckInputRoutes(
       const cables = await parseBlueprintRequest(request.body)
       const text = JSON.stringify(cables)
       if (text.length > MAX_CHECK_INPUT_CHARS) throw new ApiError(apiErrors.create('large-blueprint'))
-      await writeSetting(deps, { do: 'set-basis', name: BLUEPRINT_FIELD, text })
+      await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text })
       const result = commandResults.create('blueprint-added', { cables: cables.length })
-      return reply.type('text/plain').send(formatCommandResults(request.body, [result]))
+      return replyWithResults(reply, request.body, result)
     },
   )
   server.post<{ Body: JsonRequest }>('/v1/blueprint/delete', async (request, reply) => {
-    await writeSetting(deps, { do: 'set-basis', name: BLUEPRINT_FIELD, text: '' })
-    return reply
-      .type('text/plain')
-      .send(formatCommandResults(request.body, [commandResults.create('blueprint-deleted')]))
+    await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text: '' })
+    return replyWithResults(reply, request.body, commandResults.create('blueprint-deleted'))
   })
   server.post<{ Body: JsonRequest }>('/v1/blueprint/show', async (request, reply) => {
     const cables = (await readBlueprint(await openLocalStore(deps))) ?? []
@@ -90,7 +93,7 @@ export class CustomCheckPublisher {
     const name = formatCustomChecksField(this.deps.self)
     const text = checks.length === 0 ? '' : JSON.stringify(checks)
     if (((await store.redis.hget(store.keys.checks, name)) ?? '') === text) return POLL_INTERVAL_MS
-    await writeSetting(this.deps, { do: 'set-basis', name, text })
+    await writeSetting(this.deps, 'named', { do: 'set-basis', name, text })
     this.log.info(`published this server's custom checks to all servers (${checks.length} in total)`)
     return POLL_INTERVAL_MS
   }

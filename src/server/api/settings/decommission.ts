@@ -16,7 +16,7 @@ import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { isGlobPattern } from '../../../text/parse/glob.ts'
 import type { CommandDeps } from '../core/deps.ts'
-import { runOnServer } from '../core/master-forward.ts'
+import { fetchClusterSize, type LocalStoreDeps } from '../core/master-forward.ts'
 import { findWritableServer, pollCluster } from '../core/poll.ts'
 
 const MAX_LISTED_HOSTS = 20
@@ -76,11 +76,10 @@ export async function decommissionHosts(
 
 /** Removes hosts on this server, which must be the master. */
 export async function removeHostsLocally(
-  { local, controller }: Pick<CommandDeps, 'local' | 'controller'>,
+  { local, controller }: LocalStoreDeps,
   { hosts, thoughHeard = false }: DecommissionPeerRequest,
 ): Promise<DecommissionPeerResponse> {
-  const { desired } = await controller.report()
-  const clusterSize = desired?.formed ? desired.order.length : 1
+  const clusterSize = await fetchClusterSize({ controller })
   return removeHosts(await local.redisWithLongTimeout(), controller.secrets.prefix, clusterSize, hosts, {
     thoughHeard,
   })
@@ -91,12 +90,8 @@ function removeOnMaster(
   master: string,
   removal: DecommissionPeerRequest,
 ): Promise<DecommissionPeerResponse> {
-  return runOnServer(
-    deps,
-    master,
-    () => removeHostsLocally(deps, removal),
-    (peers) => peers.decommission(master, removal),
-  )
+  const { self, peers } = deps
+  return master === self || !peers ? removeHostsLocally(deps, removal) : peers.decommission(master, removal)
 }
 
 /** Reads the records of the agents whose hostnames match. */

@@ -1,43 +1,36 @@
 import type { FastifyInstance } from 'fastify'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { commandResults, formatCommandResults } from '../../../model/messages/results.ts'
+import { commandResults } from '../../../model/messages/results.ts'
 import type { JsonRequest } from '../../../model/protocol/local-api.ts'
+import { apiTokenSetting } from '../../../model/settings/api-token.ts'
 import {
   ENROLLMENT_MODE_DESCRIPTIONS,
   ENROLLMENT_MODES,
-  type EnrollmentEdit,
-  type EnrollmentOutcome,
   MAX_PENDING_AGENTS,
   PENDING_AGENT_TTL_MS,
   type PendingAgent,
 } from '../../../model/settings/enrollment.ts'
 import { parsePendingAgents } from '../../../store/read/reader.ts'
-import {
-  applyEnrollmentEdit,
-  generateEnrollmentToken,
-  hashEnrollmentToken,
-  readEnrollmentSettings,
-} from '../../../store/settings/enrollment.ts'
+import { readEnrollmentSettings } from '../../../store/settings/read.ts'
+import { generateEnrollmentToken, hashEnrollmentToken } from '../../../store/settings/tokens.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { formatAgentFingerprint } from '../../../text/net/fingerprint.ts'
 import {
-  fetchClusterSize,
   type LocalStoreDeps,
-  type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
-  runOnMaster,
+  replyWithResults,
+  writeSetting,
 } from '../core/master-forward.ts'
 import {
+  buildNamedRecord,
   type NamedSettingRoute,
-  parseTokenRequest,
   replyWithToken,
   requireSettingName,
   type SettingsDeps,
-  toTokensJson,
-} from './api-tokens.ts'
+} from './named-settings.ts'
 
 const SHA1_HEX_LENGTH = 40
 
@@ -53,25 +46,31 @@ export function registerEnrollmentRoutes(server: FastifyInstance, deps: Settings
   server.post<{ Body: JsonRequest & { choice?: unknown } }>('/v1/enrolment/set', async (request, reply) => {
     const choice = ENROLLMENT_MODES.find((item) => item === request.body?.choice)
     if (choice === undefined) throw new ApiError(apiErrors.create('bad-choice'))
-    await writeEnrollment(deps, { do: 'choose', choice })
+    await writeSetting(deps, 'enrollment', { do: 'choose', choice })
     const result = commandResults.create('enrolment-set', { enrolment: choice })
-    return reply.type('text/plain').send(formatCommandResults(request.body, [result]))
+    return replyWithResults(reply, request.body, result)
   })
   server.post<NamedSettingRoute>('/v1/enrolment/tokens/add', async (request, reply) => {
-    const token = parseTokenRequest(deps, request)
+    // Enrollment tokens have the same metadata and naming rules as API tokens.
+    const token = apiTokenSetting.parseRequest(buildNamedRecord(deps, request), request.body)
     const { name } = token
     const text = generateEnrollmentToken()
-    const { outcome } = await writeEnrollment(deps, { do: 'add', digest: hashEnrollmentToken(text), token })
+    const { outcome } = await writeSetting(deps, 'enrollment', {
+      do: 'add',
+      digest: hashEnrollmentToken(text),
+      token,
+    })
     if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('enrolment-token-taken', { name }))
     if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-enrolment-tokens'))
-    return replyWithToken(reply, request.body, 'enrolment-token-made', { name, token: text })
+    const result = commandResults.create('enrolment-token-made', { name, token: text })
+    return replyWithToken(reply, request.body, result, text)
   })
   server.post<NamedSettingRoute>('/v1/enrolment/tokens/delete', async (request, reply) => {
     const name = requireSettingName(request.body)
-    const { outcome } = await writeEnrollment(deps, { do: 'del', name })
+    const { outcome } = await writeSetting(deps, 'enrollment', { do: 'del', name })
     if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-enrolment-token', { name }))
     const result = commandResults.create('enrolment-token-deleted', { name })
-    return reply.type('text/plain').send(formatCommandResults(request.body, [result]))
+    return replyWithResults(reply, request.body, result)
   })
   server.post<{ Body: JsonRequest }>('/v1/enrolment/show', async (request, reply) => {
     const now = Date.now()
@@ -100,31 +99,16 @@ export async function readEnrollmentStatus(deps: LocalStoreDeps, now: number): P
     .map(([hostname, digest]) => ({ hostname, digest }))
   return {
     choice,
-    tokens: tokens.sort((a, b) => naturalCompare(a.name, b.name)),
+    tokens: tokens.sort(apiTokenSetting.compare),
     pending: pending.map((agent) => ({ ...agent, known: known.has(agent.hostname) })),
     expected: expected.sort((a, b) => naturalCompare(a.hostname, b.hostname)),
   }
 }
 
-/** Applies an edit on this server, which must be the master. */
-export async function applyEnrollmentEditLocally(
-  deps: LocalStoreDeps,
-  edit: EnrollmentEdit,
-): Promise<EnrollmentOutcome> {
-  return applyEnrollmentEdit(await deps.local.redisWithLongTimeout(), await fetchClusterSize(deps), edit)
-}
-
-const writeEnrollment = (deps: MasterForwardDeps, edit: EnrollmentEdit) =>
-  runOnMaster(
-    deps,
-    () => applyEnrollmentEditLocally(deps, edit),
-    (peers, master) => peers.enrolment(master, edit),
-  )
-
 function toEnrollmentJson({ choice, tokens, pending, expected }: EnrollmentStatus) {
   return {
     enrolment: choice,
-    ...toTokensJson(tokens),
+    tokens: tokens.map(apiTokenSetting.toJson),
     asking: pending.map(({ hostname, known, since, asked: lastAttempt, digest, address }) => ({
       hostname,
       known,

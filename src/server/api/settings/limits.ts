@@ -1,12 +1,11 @@
 import type { FastifyInstance } from 'fastify'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { commandResults, formatCommandResults } from '../../../model/messages/results.ts'
+import { commandResults } from '../../../model/messages/results.ts'
 import type { JsonRequest } from '../../../model/protocol/local-api.ts'
 import {
   formatLimitUnit,
   historyTableNames,
   LIMITS,
-  type LimitEdit,
   type LimitName,
   type LimitOverrides,
   limitNames,
@@ -15,15 +14,13 @@ import {
   parseTableLimits,
   resolveLimits,
 } from '../../../model/settings/limits.ts'
-import { writeLimit } from '../../../store/settings/limits.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import {
-  fetchClusterSize,
-  type LocalStoreDeps,
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
-  runOnMaster,
+  replyWithResults,
+  writeSetting,
 } from '../core/master-forward.ts'
 
 /** Registers the routes of `netq config ts set limit` and `netq config ts show limits`. */
@@ -37,12 +34,8 @@ export function registerLimitRoutes(server: FastifyInstance, deps: MasterForward
       if (amount !== undefined && !isValidAmount(amount)) throw new ApiError(apiErrors.create('bad-limit'))
       const tableScope = table === undefined ? {} : { table: requireLimitTable(name, table) }
       const edit = { name, ...(amount === undefined ? {} : { amount }), ...tableScope }
-      await runOnMaster(
-        deps,
-        () => writeLimitLocally(deps, edit),
-        (peers, master) => peers.limit(master, edit),
-      )
-      const set =
+      await writeSetting(deps, 'limit', edit)
+      const result =
         tableScope.table === undefined || amount !== undefined
           ? commandResults.create('limit-set', {
               limit: name,
@@ -50,20 +43,15 @@ export function registerLimitRoutes(server: FastifyInstance, deps: MasterForward
               ...tableScope,
             })
           : commandResults.create('limit-of-all', { limit: name, table: tableScope.table })
-      return reply.type('text/plain').send(formatCommandResults(request.body, [set]))
+      return replyWithResults(reply, request.body, result)
     },
   )
   server.post<{ Body: JsonRequest }>('/v1/limits/show', async (request, reply) => {
     const { redis, keys } = await openLocalStore(deps)
-    const set = await redis.hgetall(keys.limits)
-    const view = { json: () => ({ limits: toLimitsJson(set) }), text: () => formatLimits(set) }
+    const overrides = await redis.hgetall(keys.limits)
+    const view = { json: () => ({ limits: toLimitsJson(overrides) }), text: () => formatLimits(overrides) }
     return replyFromLocalStore(deps, reply, request.body, view)
   })
-}
-
-/** Sets a limit on this server, which must be the master. */
-export async function writeLimitLocally(deps: LocalStoreDeps, edit: LimitEdit): Promise<void> {
-  await writeLimit(await deps.local.redisWithLongTimeout(), await fetchClusterSize(deps), edit)
 }
 
 /** Throws ApiError if the limit cannot be set per table, or the table does not exist. */

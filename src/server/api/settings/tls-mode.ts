@@ -1,18 +1,16 @@
 import type { FastifyInstance } from 'fastify'
 import type { ServerReport } from '../../../model/cluster/report.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { commandResults, formatCommandResults } from '../../../model/messages/results.ts'
+import { commandResults } from '../../../model/messages/results.ts'
 import type { JsonRequest } from '../../../model/protocol/local-api.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
-import { waitForReplicaAck } from '../../../store/client/replication.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { parseAnonymousClients } from '../../redis/client-list.ts'
 import {
-  fetchClusterSize,
-  type LocalStoreDeps,
   type MasterForwardDeps,
   replyFromLocalStore,
-  runOnMaster,
+  replyWithResults,
+  writeSetting,
 } from '../core/master-forward.ts'
 import { pollCluster } from '../core/poll.ts'
 
@@ -24,16 +22,10 @@ export function registerClearTextRoutes(server: FastifyInstance, deps: MasterFor
     const refused = request.body?.refused
     if (typeof refused !== 'boolean') throw new ApiError(apiErrors.create('bad-clear-text'))
     if (refused) await requireTlsReady(deps)
-    await runOnMaster(
-      deps,
-      () => writeClearTextModeLocally(deps, refused),
-      (peers, master) => peers.clearText(master, refused),
-    )
+    await writeSetting(deps, 'clearText', { refused })
     deps.controller.wakeUp()
     const result = commandResults.create(refused ? 'clear-text-refused' : 'clear-text-allowed')
-    return reply
-      .type('text/plain')
-      .send(formatCommandResults(request.body, [result, commandResults.create('look-at-clear-text')]))
+    return replyWithResults(reply, request.body, result, commandResults.create('look-at-clear-text'))
   })
   server.post<{ Body: JsonRequest }>('/v1/clear-text/show', async (request, reply) => {
     const tlsStatus = await fetchClearTextStatus(deps)
@@ -42,17 +34,6 @@ export function registerClearTextRoutes(server: FastifyInstance, deps: MasterFor
       text: () => formatClearTextStatus(tlsStatus),
     })
   })
-}
-
-/** Stores the clear-text mode on this server, which must be the master. */
-export async function writeClearTextModeLocally(deps: LocalStoreDeps, refused: boolean): Promise<void> {
-  const redis = await deps.local.redisWithLongTimeout()
-  await redis.call('FCALL', 'netq_clear_text', 0, refused ? 'refused' : 'allowed')
-  if (!(await waitForReplicaAck(redis, await fetchClusterSize(deps))))
-    throw new Error(
-      'no replica acknowledged the change within 1 s, so it may not have been saved. To check, run: netq config ts show clear-text',
-    )
-  deps.controller.wakeUp()
 }
 
 /** Throws ApiError if any server is unhealthy or lacks TLS support, because it would be locked out. */

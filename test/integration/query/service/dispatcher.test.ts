@@ -9,7 +9,7 @@ import { ensureSecrets, writeSecrets } from '../../../../src/config/secrets.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { QueryDispatcher } from '../../../../src/query/service/dispatcher.ts'
 import { ADMIN_USER } from '../../../../src/store/client/constants.ts'
-import { generateApiToken } from '../../../../src/store/settings/api-tokens.ts'
+import { generateApiToken } from '../../../../src/store/settings/tokens.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { startStore } from '../../../support/redis.ts'
 

@@ -49,10 +49,13 @@ beforeEach(async () => {
     stage: vi.fn(async () => {}),
     notifier: vi.fn(async () => ({ version: 3, text: 'x' })),
     decommission: vi.fn(async () => ({ gone: ['leaf01'], heard: [] })),
-    token: vi.fn(async () => 'TAKEN' as const),
-    clearText: vi.fn(async () => {}),
-    enrolment: vi.fn(async () => ({ outcome: 'OK' as const, changed: ['leaf02'] })),
-    limit: vi.fn(async () => {}),
+    writeSetting: vi.fn(async (kind: string) =>
+      kind === 'named'
+        ? { outcome: 'TAKEN' as const }
+        : kind === 'enrollment'
+          ? { outcome: 'OK' as const, changed: ['leaf02'] }
+          : {},
+    ),
     stats: vi.fn(async () => ({ counts: [], upTo: 0 })),
     past: vi.fn(async () => span),
     candidates: vi.fn(() => []),
@@ -108,12 +111,12 @@ test("passes each member request to its handler, with the caller's address", asy
     await client.wakeUp(a)
     await client.restartSentinel(a, c, 5)
     await client.trust(a, c, serverIdentity.fingerprint)
-    expect(await client.token(a, edit)).toBe('TAKEN')
+    expect(await client.writeSetting(a, 'named', edit)).toEqual({ outcome: 'TAKEN' })
     expect(await client.decommission(a, { hosts: ['leaf01'] })).toEqual({ gone: ['leaf01'], heard: [] })
     const accept = { do: 'accept', agents: [{ host: 'leaf02', digest: '-' }] } as const
-    await client.limit(a, { name: 'rows', amount: 5 })
-    expect(await client.enrolment(a, accept)).toEqual({ outcome: 'OK', changed: ['leaf02'] })
-    await client.clearText(a, true)
+    await client.writeSetting(a, 'limit', { name: 'rows', amount: 5 })
+    expect(await client.writeSetting(a, 'enrollment', accept)).toEqual({ outcome: 'OK', changed: ['leaf02'] })
+    await client.writeSetting(a, 'clearText', { refused: true })
     await client.stage(a, { step: 'begin', id: 'id2' }, 5000)
     expect(await client.notifier(a, { do: 'settings' })).toEqual({ version: 3, text: 'x' })
     expect(await client.stats(a, { what: 'holding', from: 1, to: 2 })).toEqual({ counts: [], upTo: 0 })
@@ -129,8 +132,8 @@ test("passes each member request to its handler, with the caller's address", asy
   expect(handlers.wakeUp).toHaveBeenCalledOnce()
   expect(handlers.restartSentinel).toHaveBeenCalledWith(c, 5)
   expect(handlers.trust).toHaveBeenCalledWith(c, serverIdentity.fingerprint, b)
-  expect(handlers.token).toHaveBeenCalledWith(edit)
-  expect(handlers.limit).toHaveBeenCalledWith({ name: 'rows', amount: 5 })
+  expect(handlers.writeSetting).toHaveBeenCalledWith('named', edit)
+  expect(handlers.writeSetting).toHaveBeenCalledWith('limit', { name: 'rows', amount: 5 })
   expect(handlers.stage).toHaveBeenCalledWith({ step: 'begin', id: 'id2' })
   expect(handlers.stats).toHaveBeenCalledWith({ what: 'holding', from: 1, to: 2 })
   expect(state.pin(b)).toBe(clientIdentity.fingerprint)
@@ -197,13 +200,12 @@ test("returns a handler's error message, and never passes invalid requests to a 
     { do: 'all' },
   ])
     expect((await send('/v1/token', wrong)).text).toMatch(/^invalid peer request/)
-  expect(handlers.token).not.toHaveBeenCalled()
   for (const wrong of [
     { name: 'cows', amount: 5 },
     { name: 'rows', amount: 0 },
   ])
     expect((await send('/v1/limit', wrong)).text).toMatch(/^invalid peer request/)
-  expect(handlers.limit).not.toHaveBeenCalled()
+  expect(handlers.writeSetting).not.toHaveBeenCalled()
   expect(handlers.vote).not.toHaveBeenCalled()
   expect(handlers.restartSentinel).not.toHaveBeenCalled()
 })

@@ -2,15 +2,15 @@ import { createHash, randomBytes, randomUUID } from 'node:crypto'
 import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { batchLines } from '../../../../src/model/protocol/batch.ts'
-import type { PendingAgent } from '../../../../src/model/settings/enrollment.ts'
+import type { PendingAgent } from '../../../../src/model/settings/tokens.ts'
 import { NOTIFIER_USER } from '../../../../src/store/client/constants.ts'
 import { buildLuaLibrary, loadLuaLibrary } from '../../../../src/store/client/functions.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import {
-  applyEnrollmentEdit,
   generateEnrollmentToken,
   hashEnrollmentToken,
-} from '../../../../src/store/settings/enrollment.ts'
+} from '../../../../src/store/settings/tokens.ts'
+import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
@@ -76,9 +76,9 @@ async function push(host: string, session: string, prev: number, ifname: string)
 
 const listPending = async (): Promise<readonly PendingAgent[]> => (await store.reader()).asking()
 const accept = (host: string, digest: string) =>
-  applyEnrollmentEdit(store.admin, 1, { do: 'accept', agents: [{ host, digest }] })
+  applySettingEdit(store.admin, 1, 'enrollment', { do: 'accept', agents: [{ host, digest }] })
 const setMode = (choice: 'open' | 'token' | 'approve') =>
-  applyEnrollmentEdit(store.admin, 1, { do: 'choose', choice })
+  applySettingEdit(store.admin, 1, 'enrollment', { do: 'choose', choice })
 
 test("the reply to a hello lists the store's ten most recent previous cluster IDs", async () => {
   const ids = Array.from({ length: 13 }, (_, i) => `c${i}`)
@@ -287,7 +287,7 @@ describe('enrollment', () => {
     const token = generateEnrollmentToken()
     const digest = hashEnrollmentToken(token)
     const fixture = { name: 'rack7', created: 7, by: 'alice on 10.0.0.5' }
-    expect(await applyEnrollmentEdit(store.admin, 1, { do: 'add', digest, token: fixture })).toMatchObject({
+    expect(await applySettingEdit(store.admin, 1, 'enrollment', { do: 'add', digest, token: fixture })).toMatchObject({
       outcome: 'OK',
     })
     const fresh = newAgent()
@@ -296,7 +296,7 @@ describe('enrollment', () => {
     expect(await hello('leaf01', { ...fresh, token })).toBe('OK 0')
     expect(await listPending()).toEqual([])
     expect(await hello('leaf01', fresh)).toBe('OK 0')
-    await applyEnrollmentEdit(store.admin, 1, { do: 'del', name: 'rack7' })
+    await applySettingEdit(store.admin, 1, 'enrollment', { do: 'del', name: 'rack7' })
     expect(await hello('leaf02', { ...newAgent(), token })).toBe('NOTADMITTED')
     expect(await hello('leaf01', fresh)).toBe('OK 0')
   })

@@ -1,17 +1,14 @@
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import type { TokenEdit } from '../../../../src/model/settings/api-token.ts'
+import { apiTokenSetting } from '../../../../src/model/settings/api-token.ts'
+import { snapshotSetting } from '../../../../src/model/settings/named-snapshot.ts'
+import type { NamedSettingEdit } from '../../../../src/model/settings/registry.ts'
+import { suppressionSetting } from '../../../../src/model/settings/suppression.ts'
 import { NOTIFIER_USER, READER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
-import {
-  applySettingEdit,
-  generateApiToken,
-  hashApiToken,
-  readApiToken,
-  readApiTokens,
-} from '../../../../src/store/settings/api-tokens.ts'
-import { readNamedSnapshot, readNamedSnapshots } from '../../../../src/store/settings/named-snapshots.ts'
-import { readSuppressions } from '../../../../src/store/settings/suppressions.ts'
+import { readNamedRecord, readNamedRecords } from '../../../../src/store/settings/read.ts'
+import { generateApiToken, hashApiToken, readApiToken } from '../../../../src/store/settings/tokens.ts'
+import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
@@ -22,15 +19,16 @@ beforeAll(async () => {
 })
 afterAll(() => store.stop())
 beforeEach(async () => {
-  await store.admin.del(keys.tokens)
+  await store.admin.del(keys.namedSetting(apiTokenSetting))
 })
 
-const add = (name: string, text: string): TokenEdit => ({
+const add = (name: string, text: string): NamedSettingEdit => ({
   do: 'add',
   digest: hashApiToken(text),
   token: { name, created: 7, by: 'alice on 10.0.0.5' },
 })
-const edit = (item: TokenEdit) => applySettingEdit(store.admin, 1, item)
+const edit = async (change: NamedSettingEdit) =>
+  (await applySettingEdit(store.admin, 1, 'named', change)).outcome
 /** Connects as the read-only user, like netqd. */
 async function asReader() {
   const redis = await store.as({ username: READER_USER, password: store.secrets.reader })
@@ -44,7 +42,9 @@ test('an API token is found only by its exact value, until it is deleted', async
   expect(await readApiToken(reader, text)).toEqual({ name: 'dashboard', created: 7, by: 'alice on 10.0.0.5' })
   for (const wrong of [generateApiToken(), hashApiToken(text), '', `${text} `, text.toUpperCase()])
     expect(await readApiToken(reader, wrong)).toBeUndefined()
-  expect(JSON.stringify(await store.admin.hgetall(keys.tokens))).not.toContain(text.slice(5))
+  expect(JSON.stringify(await store.admin.hgetall(keys.namedSetting(apiTokenSetting)))).not.toContain(
+    text.slice(5),
+  )
   expect(await edit({ do: 'del', name: 'dashboard' })).toBe('OK')
   expect(await readApiToken(reader, text)).toBeUndefined()
   expect(await edit({ do: 'del', name: 'dashboard' })).toBe('UNKNOWN')
@@ -55,7 +55,7 @@ test('token names are unique, and there are at most 100 tokens', async () => {
   expect(await edit(add('a', generateApiToken()))).toBe('TAKEN')
   for (let i = 1; i < 100; i++) await edit(add(`t${i}`, generateApiToken()))
   expect(await edit(add('b', generateApiToken()))).toBe('FULL')
-  expect(await readApiTokens(await asReader())).toHaveLength(100)
+  expect(await readNamedRecords(await asReader(), apiTokenSetting)).toHaveLength(100)
 })
 
 test('a snapshot has a unique name, and is found by it', async () => {
@@ -65,21 +65,21 @@ test('a snapshot has a unique name, and is found by it', async () => {
   expect(await edit({ do: 'add-moment', moment: buildSnapshot('before-upgrade', 6) })).toBe('TAKEN')
   expect(await edit({ do: 'add-moment', moment: buildSnapshot('outage', 4) })).toBe('OK')
   const reader = await asReader()
-  expect(await readNamedSnapshot(reader, 'before-upgrade')).toEqual(snapshot)
-  expect(await readNamedSnapshots(reader)).toMatchObject([{ name: 'outage' }, snapshot])
-  expect(await readApiTokens(reader)).toEqual([])
+  expect(await readNamedRecord(reader, snapshotSetting, 'before-upgrade')).toEqual(snapshot)
+  expect(await readNamedRecords(reader, snapshotSetting)).toMatchObject([{ name: 'outage' }, snapshot])
+  expect(await readNamedRecords(reader, apiTokenSetting)).toEqual([])
   expect(await edit({ do: 'del-moment', name: 'before-upgrade' })).toBe('OK')
   expect(await edit({ do: 'del-moment', name: 'before-upgrade' })).toBe('UNKNOWN')
-  expect(await readNamedSnapshot(reader, 'before-upgrade')).toBeUndefined()
+  expect(await readNamedRecord(reader, snapshotSetting, 'before-upgrade')).toBeUndefined()
 })
 
 test('a suppression is stored in full and is visible to readers', async () => {
   const suppression = { name: 'spare', created: 7, by: 'alice on 10.0.0.5', check: 'bgp', about: 'swp3*' }
   expect(await edit({ do: 'add-suppression', suppression })).toBe('OK')
   expect(await edit({ do: 'add-suppression', suppression })).toBe('TAKEN')
-  expect(await readSuppressions(await asReader())).toEqual([suppression])
+  expect(await readNamedRecords(await asReader(), suppressionSetting)).toEqual([suppression])
   expect(await edit({ do: 'del-suppression', name: 'spare' })).toBe('OK')
-  expect(await readSuppressions(await asReader())).toEqual([])
+  expect(await readNamedRecords(await asReader(), suppressionSetting)).toEqual([])
 })
 
 test('neither a network client nor a service can create a token', async () => {
@@ -89,9 +89,9 @@ test('neither a network client nor a service can create a token', async () => {
   for (const login of [undefined, notifier, reader]) {
     const redis = await store.as(login)
     await expect(redis.call('FCALL', 'netq_token', 0, ...args)).rejects.toThrow()
-    await expect(redis.hset(keys.tokens, 'x', 'y')).rejects.toThrow()
+    await expect(redis.hset(keys.namedSetting(apiTokenSetting), 'x', 'y')).rejects.toThrow()
   }
-  expect(await store.admin.exists(keys.tokens)).toBe(0)
+  expect(await store.admin.exists(keys.namedSetting(apiTokenSetting))).toBe(0)
 })
 
 test('a restore neither revives nor removes tokens', async () => {
@@ -102,7 +102,7 @@ test('a restore neither revives nor removes tokens', async () => {
     await store.admin.hset(`${keys.staged}c:tokens`, hashApiToken(old), '{"name":"old"}')
     await call('ready', 'id1')
     await call('swap', 'id1', 'a backup')
-    return readApiTokens(await asReader())
+    return readNamedRecords(await asReader(), apiTokenSetting)
   }
   // The token was deleted after the backup was made.
   expect(await restore()).toEqual([])
@@ -111,7 +111,7 @@ test('a restore neither revives nor removes tokens', async () => {
 })
 
 test('an expired suppression frees its name and its slot', async () => {
-  await store.admin.del(keys.suppressions)
+  await store.admin.del(keys.namedSetting(suppressionSetting))
   const suppress = (name: string, until = Date.now() + 3_600_000) =>
     edit({ do: 'add-suppression', suppression: { name, check: 'bgp', created: 7, by: 'alice', until } })
   for (const name of ['monday', 'tuesday']) await suppress(name, 8)

@@ -1,0 +1,79 @@
+import { z } from 'zod'
+import { ENROLLMENT_MODES } from '../settings/enrollment.ts'
+import { type LimitEdit, type LimitName, limitNames, MAX_LIMIT_VALUE } from '../settings/limits.ts'
+import { namedRecordSchema } from '../settings/named-setting.ts'
+import { namedSettingEditSchema } from '../settings/registry.ts'
+import { MAX_HOSTS_PER_REQUEST } from './peer.ts'
+
+/** The size limit of a blueprint, or of one server's custom checks. */
+export const MAX_CHECK_INPUT_CHARS = 1_000_000
+
+/** TAKEN: the name already exists. UNKNOWN: the name does not exist. FULL: the limit is reached. */
+const outcome = z.enum(['OK', 'TAKEN', 'UNKNOWN', 'FULL'])
+export type SettingOutcome = z.infer<typeof outcome>
+
+const hostname = z.string().max(253)
+
+const writes = {
+  named: {
+    // The path predates the other named settings, and peers of older releases use it.
+    path: '/v1/token',
+    request: z.union([
+      namedSettingEditSchema,
+      // Replaces the blueprint or a server's custom checks. Empty text deletes them.
+      z.object({
+        do: z.literal('set-basis'),
+        name: z.string().max(100),
+        text: z.string().max(MAX_CHECK_INPUT_CHARS),
+      }),
+    ]),
+    response: z.object({ outcome }),
+    bodyLimit: 2 * MAX_CHECK_INPUT_CHARS,
+  },
+  enrollment: {
+    path: '/v1/enrolment',
+    request: z.discriminatedUnion('do', [
+      z.object({ do: z.literal('choose'), choice: z.enum(ENROLLMENT_MODES) }),
+      z.object({
+        do: z.literal('accept'),
+        // `digest` is the SHA-1 of the agent's secret, a prefix of it, or `-` for an agent without a secret.
+        agents: z
+          .array(z.object({ host: hostname, digest: z.string().regex(/^(-|[0-9a-f]{16,40})$/) }))
+          .max(MAX_HOSTS_PER_REQUEST)
+          .readonly(),
+      }),
+      z.object({
+        do: z.literal('add'),
+        digest: z.string().regex(/^[0-9a-f]{40}$/),
+        token: namedRecordSchema,
+      }),
+      z.object({ do: z.literal('del'), name: z.string().max(100) }),
+    ]),
+    // `changed` lists the hosts whose pending agent was replaced or has gone away in the meantime.
+    response: z.object({ outcome, changed: z.array(hostname).max(MAX_HOSTS_PER_REQUEST) }),
+  },
+  limit: {
+    path: '/v1/limit',
+    request: z.object({
+      name: z.enum(limitNames as [LimitName, ...LimitName[]]),
+      amount: z.exactOptional(z.int().min(1).max(MAX_LIMIT_VALUE)),
+      table: z.exactOptional(z.string().regex(/^[a-z-]{1,40}$/)),
+    }) satisfies z.ZodType<LimitEdit>,
+    response: z.object({}),
+  },
+  clearText: { path: '/v1/clear-text', request: z.object({ refused: z.boolean() }), response: z.object({}) },
+}
+
+export type SettingKind = keyof typeof writes
+export type SettingEdit<K extends SettingKind> = z.infer<(typeof writes)[K]['request']>
+export type SettingWriteResult<K extends SettingKind> = z.infer<(typeof writes)[K]['response']>
+
+/** The peer calls with which a server forwards a change of settings to the master. */
+export const SETTING_WRITES = writes as {
+  readonly [K in SettingKind]: {
+    readonly path: string
+    readonly request: z.ZodType<SettingEdit<K>>
+    readonly response: z.ZodType<SettingWriteResult<K>>
+    readonly bodyLimit?: number
+  }
+}

@@ -1,0 +1,62 @@
+import { z } from 'zod'
+import { safeText } from '../messages/catalog.ts'
+import type { ErrorValue } from '../messages/errors.ts'
+import type { CommandResult } from '../messages/results.ts'
+
+export const SETTING_NAME_PATTERN = /^[A-Za-z0-9][\w.-]{0,63}$/
+
+/** The fields that every record of a named setting has. */
+export interface NamedRecord {
+  readonly name: string
+  /** In epoch milliseconds, by the clock of the server that created it. */
+  readonly created: number
+  /** The user and server that created it: `alice on 10.0.0.5`. */
+  readonly by: string
+}
+
+export const namedRecordSchema = z.object({
+  name: z.string().regex(SETTING_NAME_PATTERN),
+  created: z.number(),
+  by: safeText,
+})
+
+type CodeWithName<Value extends { code: string }> = Extract<Value, { facts: { name: string } }>['code']
+
+/**
+ * Declares a replicated setting whose records operators add, list and delete by name. Its store access, admin
+ * routes, peer messages and access rules all derive from this declaration, once registry.ts lists it.
+ */
+export interface NamedSetting<T extends NamedRecord = NamedRecord> {
+  /** The word in `netq config ts add|show|del <noun>`. */
+  readonly noun: string
+  /** Names the Redis hash `c:<key>`, the routes `/v1/<key>/add|show|delete` and the list in JSON output. */
+  readonly key: string
+  /** The `do` values of the peer messages, and the property that carries the record. */
+  readonly peer: { readonly add: string; readonly delete: string; readonly property: string }
+  /** Validates a record that a peer forwards to the master. */
+  readonly schema: z.ZodType<T>
+  /** The message of `codes.full` states this number too. */
+  readonly maxRecords: number
+  /** Who may list the records. Only administrators may change them. */
+  readonly readAccess: 'everyone' | 'administrators'
+  /** If true, adding a record generates an API token, and the record is stored under the token's digest. */
+  readonly hasToken?: true
+  readonly codes: {
+    readonly taken: CodeWithName<ErrorValue>
+    readonly full: ErrorValue['code']
+    readonly unknown: CodeWithName<ErrorValue>
+    readonly deleted: CodeWithName<CommandResult>
+  }
+  /** Builds a record from the body of an add request. Throws ApiError if the request is invalid. */
+  parseRequest(base: NamedRecord, body: object): T
+  describeAdded(record: T, token: string): CommandResult
+  /** The order of the listing. */
+  compare(a: T, b: T): number
+  /** Adds records that are listed although they are not stored. */
+  withBuiltins?(stored: readonly T[]): T[]
+  toJson(record: T): object
+  /** The text listing: one cell per header. */
+  readonly columns: readonly { readonly header: string; cell(record: T, now: number): string }[]
+  /** Printed instead of an empty listing. */
+  readonly emptyText?: string
+}

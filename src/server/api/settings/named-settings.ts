@@ -1,0 +1,111 @@
+import type { IncomingMessage } from 'node:http'
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import { ApiError, apiErrors, type ErrorValue } from '../../../model/messages/errors.ts'
+import { type CommandResult, commandResults } from '../../../model/messages/results.ts'
+import { type JsonRequest, WARNING_HEADER } from '../../../model/protocol/local-api.ts'
+import type { NamedRecord, NamedSetting } from '../../../model/settings/named-setting.ts'
+import { buildAddEdit, buildDeleteEdit, NAMED_SETTINGS } from '../../../model/settings/registry.ts'
+import { readNamedRecords } from '../../../store/settings/read.ts'
+import { generateApiToken, hashApiToken } from '../../../store/settings/tokens.ts'
+import { formatTable } from '../../../text/format/table.ts'
+import {
+  type LocalStoreDeps,
+  type MasterForwardDeps,
+  openLocalStore,
+  replyFromLocalStore,
+  replyWithResults,
+  writeSetting,
+} from '../core/master-forward.ts'
+
+export interface SettingsDeps extends MasterForwardDeps {
+  /** Returns the name of the account that sent a request. */
+  resolveUser(request: IncomingMessage): string
+}
+
+export interface NamedSettingRoute {
+  readonly Body: JsonRequest & { readonly name?: unknown }
+}
+
+/** Registers the routes of `netq config ts add|show|del <noun>` for every named setting. */
+export function registerNamedSettingRoutes(server: FastifyInstance, deps: SettingsDeps): void {
+  for (const setting of NAMED_SETTINGS) {
+    const { key, codes } = setting
+    server.post<NamedSettingRoute>(`/v1/${key}/add`, async (request, reply) => {
+      const record = setting.parseRequest(buildNamedRecord(deps, request), request.body)
+      const token = setting.hasToken && generateApiToken()
+      const { outcome } = await writeSetting(
+        deps,
+        'named',
+        buildAddEdit(setting, record, token && hashApiToken(token)),
+      )
+      if (outcome === 'TAKEN') throw new ApiError(apiErrors.create(codes.taken, { name: record.name }))
+      if (outcome === 'FULL') throw new ApiError({ code: codes.full, facts: {} } as ErrorValue)
+      const result = setting.describeAdded(record, token ?? '')
+      return token
+        ? replyWithToken(reply, request.body, result, token)
+        : replyWithResults(reply, request.body, result)
+    })
+    server.post<NamedSettingRoute>(`/v1/${key}/delete`, async (request, reply) => {
+      const name = requireSettingName(request.body)
+      const { outcome } = await writeSetting(deps, 'named', buildDeleteEdit(setting, name))
+      if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create(codes.unknown, { name }))
+      return replyWithResults(reply, request.body, commandResults.create(codes.deleted, { name }))
+    })
+    server.post<{ Body: JsonRequest }>(`/v1/${key}/show`, async (request, reply) => {
+      const stored = await readNamedRecords(await openLocalStore(deps), setting)
+      const records = setting.withBuiltins?.(stored) ?? stored
+      return replyFromLocalStore(deps, reply, request.body, {
+        json: () => ({ [key]: records.map(setting.toJson) }),
+        text: () => formatRecords(setting, records, Date.now()),
+      })
+    })
+  }
+}
+
+/** Lists the record names by setting, for shell completion. A list is empty if Redis is unreachable. */
+export async function listSettingNames(deps: LocalStoreDeps): Promise<Record<string, string[]>> {
+  const store = await openLocalStore(deps).catch(() => undefined)
+  const names: Record<string, string[]> = {}
+  for (const setting of NAMED_SETTINGS.filter(({ readAccess }) => readAccess === 'everyone')) {
+    const records = store ? await readNamedRecords(store, setting).catch(() => []) : []
+    names[setting.key] = records.map(({ name }) => name)
+  }
+  return names
+}
+
+/** Sends a new token. As text, the body is only the token, for scripts, and the explanation is a warning. */
+export function replyWithToken(
+  reply: FastifyReply,
+  body: JsonRequest,
+  result: CommandResult,
+  token: string,
+): FastifyReply {
+  if (body.json) return replyWithResults(reply, body, result)
+  reply.header(WARNING_HEADER, encodeURIComponent(commandResults.format(result)))
+  return reply.type('text/plain').send(`${token}\n`)
+}
+
+/** Builds the common fields of a new record. Throws ApiError if the request has no name. */
+export function buildNamedRecord(
+  { resolveUser, self }: SettingsDeps,
+  { body, raw }: FastifyRequest<NamedSettingRoute>,
+): NamedRecord {
+  return { name: requireSettingName(body), created: Date.now(), by: `${resolveUser(raw)} on ${self}` }
+}
+
+export function requireSettingName(body: { name?: unknown } | undefined): string {
+  if (typeof body?.name !== 'string' || body.name === '')
+    throw new ApiError(apiErrors.create('token-missing'))
+  return body.name
+}
+
+function formatRecords(
+  { columns, emptyText }: NamedSetting,
+  records: readonly NamedRecord[],
+  now: number,
+): string {
+  if (records.length === 0 && emptyText !== undefined) return `${emptyText}\n`
+  const headers = columns.map(({ header }) => header)
+  const rows = records.map((record) => columns.map(({ cell }) => cell(record, now)))
+  return formatTable(headers, rows)
+}

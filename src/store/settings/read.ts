@@ -1,0 +1,96 @@
+import { VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
+import type { CustomCheck } from '../../model/settings/custom-check.ts'
+import { ENROLLMENT_MODES, type EnrollmentMode } from '../../model/settings/enrollment.ts'
+import type { NamedRecord, NamedSetting } from '../../model/settings/named-setting.ts'
+import {
+  type ValidationResult,
+  type ValidationStatus,
+  validationSetting,
+  withBuiltinValidations,
+} from '../../model/settings/validation.ts'
+import type { ExpectedCable } from '../../text/net/cable.ts'
+import type { StoreHandle } from '../client/local-connection.ts'
+
+/** Reads all stored records of a named setting, in the setting's order. */
+export async function readNamedRecords<T extends NamedRecord>(
+  { redis, keys }: StoreHandle,
+  setting: NamedSetting<T>,
+): Promise<T[]> {
+  const texts = await redis.hvals(keys.namedSetting(setting))
+  return texts.map((text) => JSON.parse(text) as T).sort(setting.compare)
+}
+
+/** Reads one record by its name or, for an API token, by its digest. */
+export async function readNamedRecord<T extends NamedRecord>(
+  { redis, keys }: StoreHandle,
+  setting: NamedSetting<T>,
+  field: string,
+): Promise<T | undefined> {
+  const text = await redis.hget(keys.namedSetting(setting), field)
+  return text === null ? undefined : (JSON.parse(text) as T)
+}
+
+/** Returns the field of the `observed` hash that holds a validation's latest result. */
+export const formatValidationResultField = (name: string) =>
+  `cluster\tcluster\t${VALIDATION_KEY_PREFIX}${name}`
+
+/** Reads all validations, including the built-in ones, each with its latest result. */
+export async function readValidationResults(store: StoreHandle): Promise<ValidationStatus[]> {
+  const validations = withBuiltinValidations(await readNamedRecords(store, validationSetting))
+  const { redis, keys } = store
+  const texts = await redis.hmget(
+    keys.observed,
+    ...validations.map(({ name }) => formatValidationResultField(name)),
+  )
+  return validations.map(({ name, check, every }, i) => ({
+    ...{ name, check, every },
+    ...(texts[i] ? { result: JSON.parse(texts[i]) as ValidationResult } : {}),
+  }))
+}
+
+/** Reads the enrollment mode and the metadata of the enrollment tokens. */
+export async function readEnrollmentSettings({
+  redis,
+  keys,
+}: StoreHandle): Promise<{ choice: EnrollmentMode; tokens: NamedRecord[] }> {
+  const [storedMode, tokens] = await Promise.all([
+    redis.hget(keys.enrolment, 'choice'),
+    redis.hvals(keys.enrolmentTokens),
+  ])
+  const choice = ENROLLMENT_MODES.find((mode) => mode === storedMode) ?? 'open'
+  return { choice, tokens: tokens.map((text) => JSON.parse(text) as NamedRecord) }
+}
+
+/** Fields of the `checks` hash: one for the blueprint, and one for each server's custom checks. */
+export const BLUEPRINT_FIELD = 'blueprint'
+export const formatCustomChecksField = (server: string) => `own ${server}`
+
+/** Reads the expected cabling. Resolves to undefined if no blueprint is configured. */
+export async function readBlueprint({ redis, keys }: StoreHandle): Promise<ExpectedCable[] | undefined> {
+  const text = await redis.hget(keys.checks, BLUEPRINT_FIELD)
+  return text === null ? undefined : (JSON.parse(text) as ExpectedCable[])
+}
+
+/**
+ * Reads the custom checks of all current members. Identical checks are merged. If different checks share a
+ * name, the later ones get their server's address appended.
+ */
+export async function readCustomChecks({ redis, keys }: StoreHandle): Promise<CustomCheck[]> {
+  const [fields, serverList] = await Promise.all([
+    redis.hgetall(keys.checks),
+    redis.hget(keys.cluster, 'servers'),
+  ])
+  const servers = serverList?.split(' ') ?? []
+  const checks = new Map<string, CustomCheck>()
+  for (const [name, text] of Object.entries(fields).sort()) {
+    const server = name.slice(formatCustomChecksField('').length)
+    if (name === BLUEPRINT_FIELD || (servers.length > 1 && !servers.includes(server))) continue
+    for (const check of JSON.parse(text) as CustomCheck[]) {
+      const existing = checks.get(check.name)
+      if (JSON.stringify(existing) === JSON.stringify(check)) continue
+      const uniqueName = existing ? `${check.name} of ${server}` : check.name
+      checks.set(uniqueName, { ...check, name: uniqueName })
+    }
+  }
+  return [...checks.values()]
+}

@@ -1,0 +1,79 @@
+import type { Redis } from 'ioredis'
+import type {
+  SettingEdit,
+  SettingKind,
+  SettingOutcome,
+  SettingWriteResult,
+} from '../../model/protocol/setting-writes.ts'
+import { toLimitField } from '../../model/settings/limits.ts'
+import type { NamedRecord } from '../../model/settings/named-setting.ts'
+import { NAMED_SETTINGS, type NamedSettingEdit } from '../../model/settings/registry.ts'
+import { waitForReplicaAck } from '../client/replication.ts'
+
+type FunctionCaller = (name: string, ...args: (string | number)[]) => Promise<SettingOutcome>
+
+interface SettingWriter<K extends SettingKind> {
+  /** Returns the word of the `netq config ts show` command that displays the edit's effect. */
+  noun(edit: SettingEdit<K>): string
+  write(call: FunctionCaller, edit: SettingEdit<K>): Promise<SettingWriteResult<K>>
+}
+
+/** Returns undefined for an edit of the check inputs, which shares the peer call of the named settings. */
+const findSetting = (edit: NamedSettingEdit) =>
+  NAMED_SETTINGS.find(({ peer }) => edit.do === peer.add || edit.do === peer.delete)
+
+function toNamedEditArguments(edit: NamedSettingEdit): (string | number)[] {
+  const setting = findSetting(edit)
+  if (!setting) return ['checks', 'set', edit.name!, edit.text as string]
+  const { key, peer, maxRecords } = setting
+  if (edit.do === peer.delete) return [key, 'del', edit.name!]
+  const record = edit[peer.property] as NamedRecord
+  return [key, 'add', record.name, edit.digest ?? record.name, JSON.stringify(record), maxRecords]
+}
+
+const WRITERS: { readonly [K in SettingKind]: SettingWriter<K> } = {
+  named: {
+    noun: (edit) => findSetting(edit)?.noun ?? 'checks',
+    write: async (call, edit) => ({ outcome: await call('netq_token', ...toNamedEditArguments(edit)) }),
+  },
+  enrollment: {
+    noun: () => 'enrollment',
+    async write(call, edit) {
+      const changed: string[] = []
+      if (edit.do === 'choose') return { outcome: await call('netq_enrolment', edit.choice), changed }
+      if (edit.do === 'accept') {
+        for (const { host, digest } of edit.agents)
+          if ((await call('netq_accept', host, digest)) !== 'OK') changed.push(host)
+        return { outcome: 'OK', changed }
+      }
+      const args =
+        edit.do === 'add' ? [edit.token.name, edit.digest, JSON.stringify(edit.token)] : [edit.name]
+      return { outcome: await call('netq_token', 'enrolment-tokens', edit.do, ...args), changed }
+    },
+  },
+  limit: {
+    noun: () => 'limits',
+    write: (call, edit) => call('netq_limit', toLimitField(edit), edit.amount ?? '').then(() => ({})),
+  },
+  clearText: {
+    noun: () => 'clear-text',
+    write: (call, { refused }) => call('netq_clear_text', refused ? 'refused' : 'allowed').then(() => ({})),
+  },
+}
+
+/** Applies an edit on the master and, with HA on, waits for a replica. Rejects if none acknowledges it. */
+export async function applySettingEdit<K extends SettingKind>(
+  redis: Redis,
+  clusterSize: number,
+  kind: K,
+  edit: SettingEdit<K>,
+): Promise<SettingWriteResult<K>> {
+  const { noun, write } = WRITERS[kind]
+  const call: FunctionCaller = (name, ...args) =>
+    redis.call('FCALL', name, 0, ...args) as Promise<SettingOutcome>
+  const result = await write(call, edit)
+  if (await waitForReplicaAck(redis, clusterSize)) return result
+  throw new Error(
+    `no replica acknowledged the change within 1 s, so it may not have been saved. To check, run: netq config ts show ${noun(edit)}`,
+  )
+}
