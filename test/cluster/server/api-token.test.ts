@@ -34,7 +34,7 @@ async function createToken(on: string, name: string): Promise<string> {
   const { status, out, err } = await ts(on, 'add', 'api-token', name)
   expect({ status, err }).toEqual({
     status: 0,
-    err: `This is the token ${name}. It is shown this once, and good on every telemetry server.\n`,
+    err: `Created API token ${name}. It is valid on every telemetry server and will not be shown again.\n`,
   })
   expect(out).toMatch(/^netq_[\w-]{43}\n$/)
   return out.trim()
@@ -62,7 +62,7 @@ it('a token created on any server works on all, survives a failover, and can be 
   })
   expect(await ts('ts03', 'add', 'api-token', 'dashboard')).toMatchObject({
     status: 1,
-    err: 'There is a token dashboard already. Nothing was changed. To see them: netq config ts show api-token\n',
+    err: 'API token dashboard already exists. Nothing was changed. To list the tokens: netq config ts show api-token\n',
   })
   // With `json`, each command prints JSON lines that include the exit status.
   const lines = async (...words: string[]) =>
@@ -85,7 +85,7 @@ it('a token created on any server works on all, survives a failover, and can be 
   expect((await ts('ts01', 'add', 'api-token', '-x')).status).not.toBe(0)
   expect(await ts('ts01', 'add', 'api-token', 'a/b')).toMatchObject({
     status: 1,
-    err: expect.stringMatching(/^The name of a token has 1 to 64 letters/),
+    err: expect.stringMatching(/^A token name must be 1 to 64 letters/),
   })
   const other = await createToken('ts01', 'backup-script')
   expect(other).not.toBe(token)
@@ -119,7 +119,7 @@ it('a token created on any server works on all, survives a failover, and can be 
   await until('the token is deleted', async () => {
     const { status, err } = await ts(remaining[0]!, 'del', 'api-token', 'dashboard')
     // The previous attempt may have been applied without being acknowledged in time.
-    return status === 0 || err.startsWith('There is no token dashboard')
+    return status === 0 || err.startsWith('Unknown API token dashboard')
   })
   await until('both remaining servers reject the token', async () => {
     return (await statuses(remaining, token)).join() === '401,401'
@@ -128,7 +128,7 @@ it('a token created on any server works on all, survives a failover, and can be 
   expect(await events).toMatch(/^event: answer\ndata: \{.*"agents":\[\{"hostname":/)
   expect(await ts(remaining[1]!, 'del', 'api-token', 'dashboard')).toMatchObject({
     status: 1,
-    err: 'There is no token dashboard. Nothing was changed. To see them: netq config ts show api-token\n',
+    err: 'Unknown API token dashboard. Nothing was changed. To list the tokens: netq config ts show api-token\n',
   })
 
   await master.restart()
@@ -195,11 +195,11 @@ it('a suppression created on one server is visible on all until it is deleted', 
   const add = (...words: string[]) => ts('ts02', 'add', 'suppression', 'spare', 'check', ...words)
   expect(await add('nothing')).toMatchObject({
     status: 1,
-    err: expect.stringContaining('There is no check nothing'),
+    err: expect.stringContaining('Unknown check nothing'),
   })
   expect((await add('bgp', 'about', 'reason=/(/')).err).toMatch(/regular expression.* Nothing was changed/)
   expect((await add('interfaces', 'about', 'swp3*', 'for', '2h')).out).toMatch(
-    /^spare: check interfaces does not count these failures until .*Z\. Each answer that this changes says so\.\n$/,
+    /^Added suppression spare: check interfaces ignores these failures until .*Z\. Affected results include a warning\.\n$/,
   )
   for (const name of NAMES)
     await until(`${name} has it`, async () => {

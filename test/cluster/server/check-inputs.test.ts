@@ -46,17 +46,19 @@ it('a blueprint added on one server is used by all', async () => {
   writeFileSync(file, 'graph {\n  "leaf01":"swp51" -- "spine01"\n}\n')
   expect(await ts('ts02', 'add', 'blueprint', file)).toMatchObject({
     status: 1,
-    err: expect.stringMatching(/topology\.dot, line 2: .* is no cable such as .*\nNothing was changed\.\n$/),
+    err: expect.stringMatching(
+      /topology\.dot, line 2: .* is not a valid link; expected an edge such as .*\nNothing was changed\.\n$/,
+    ),
   })
   writeFileSync(file, 'graph {\n  "leaf01":"swp51" -- "spine01":"swp1"\n}\n')
   expect(await ts('ts02', 'add', 'blueprint', file)).toMatchObject({
     status: 0,
-    out: 'The blueprint has 1 cable. To compare them with what is there: netq check topology\n',
+    out: 'Saved the blueprint with 1 link. To compare it with the actual cabling: netq check topology\n',
   })
   await waitForOutput('ts03', 'blueprint', /^leaf01 +swp51 +spine01 +swp1$/m)
   const { out, status } = await cluster.netq('ts03', 'check', 'topology')
   expect({ out, status }).toEqual({
-    out: expect.stringMatching(/^leaf01 +no agent has this name/m),
+    out: expect.stringMatching(/^leaf01 +no agent with this hostname/m),
     status: 2,
   })
   expect(await ts('ts01', 'del', 'blueprint')).toMatchObject({ status: 0 })

@@ -71,7 +71,7 @@ test('refusing clear text moves running servers and agents to TLS, and locks out
     expect(config).toMatch(/^tls-replication yes$/m)
   }
   const detail = await cluster.netq('ts01', 'config', 'ts', 'show', 'server', cluster.addresses[1]!)
-  expect(detail.out).toMatch(/^Clear text +refused: agents of protocol 1 \(build f0105f5\) cannot report$/m)
+  expect(detail.out).toMatch(/^Clear text +refused: protocol 1 agents \(build f0105f5\) cannot connect$/m)
   // A new node without any pins can still connect.
   const root = join(cluster.folder, 'agents', 'fresh')
   const { agent, pause } = createSyntheticAgent({
@@ -154,7 +154,7 @@ test('clear text cannot be refused while a server is down, because it would be l
     const result = await set(on, 'refused')
     if (result.status === 0) throw new Error('clear text was refused although a server is down')
     expect(result.err).toMatch(
-      new RegExp(`offer TLS, and ${lost.address} is not there yet: see netq config ts show server`),
+      new RegExp(`support TLS: ${lost.address} is not ready. Check netq config ts show server`),
     )
     return true
   })

@@ -52,13 +52,13 @@ test.each(['ts01', 'ts02'])(
     await waitForHosts('vm1,vm2,vm3')
     const plan = await cluster.netq(on, 'decommission', 'vm[12]')
     expect(plan.out).toContain(
-      'vm1 and vm2 would be removed from every screen, with all that is stored of them; the log keeps the past.\n',
+      'vm1 and vm2 would be removed, with all of their current data. The history is retained.\n',
     )
     expect(await fetchHostnames(on)).toBe('vm1,vm2,vm3')
     const done = await cluster.netq(on, 'decommission', 'vm*', 'yes')
     expect(done).toMatchObject({
       status: 1,
-      out: 'vm3 is heard and stays: stop the agent there (netq config stop agent), and wait until netq show agents says Rotten.\nvm1 and vm2 are decommissioned.\n',
+      out: 'vm3 is still reporting and cannot be decommissioned. Stop the agent (netq config stop agent), then wait until netq show agents lists it as Rotten.\nDecommissioned vm1 and vm2.\n',
     })
     await waitForHosts('vm3')
     for (const name of ['ts01', 'ts03']) {
@@ -72,11 +72,11 @@ test('reports a live or unknown host, and changes nothing', async () => {
   await hosts(['leaf01'], 0)
   expect(await cluster.netq('ts01', 'decommission', 'leaf01', 'yes')).toMatchObject({
     status: 1,
-    out: 'leaf01 is heard and stays: stop the agent there (netq config stop agent), and wait until netq show agents says Rotten.\n',
+    out: 'leaf01 is still reporting and cannot be decommissioned. Stop the agent (netq config stop agent), then wait until netq show agents lists it as Rotten.\n',
   })
   expect(await cluster.netq('ts01', 'decommission', 'leaf99', 'yes')).toMatchObject({
     status: 1,
-    out: 'No host leaf99 is known. Nothing was changed. To see them all: netq show agents\n',
+    out: 'Unknown host leaf99. Nothing was changed. To list the hosts: netq show agents\n',
   })
   const json = await cluster.netq('ts01', 'decommission', 'leaf01', 'yes', 'json')
   expect(JSON.parse(json.out.split('\n')[0]!)).toMatchObject({

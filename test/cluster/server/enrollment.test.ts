@@ -123,8 +123,8 @@ test('a reinstalled node is listed as pending, and continues the sequence once a
   await until('ts02 shows the pending agent', async () => {
     const { err } = await cluster.netq('ts02', 'leaf02', 'show', 'agents')
     return new RegExp(
-      `^ASKING: another agent calls itself leaf02, at 127[.0-9]+ as it says, with the fingerprint ${fingerprint}, for \\d+s; ` +
-        'nothing of it is taken. If that node was reinstalled: netq config ts accept agent leaf02$',
+      `^ASKING: another agent \\(self-reported address 127[.0-9]+, fingerprint ${fingerprint}\\) has been claiming the hostname leaf02 for \\d+s; ` +
+        'its data is rejected. If that node was reinstalled: netq config ts accept agent leaf02$',
       'm',
     ).test(err)
   })
@@ -132,10 +132,12 @@ test('a reinstalled node is listed as pending, and continues the sequence once a
   expect(JSON.parse(out).agents).toMatchObject([{ hostname: 'leaf02', asking: { fingerprint } }])
   expect(await fetchInterfaces('ts01', 'leaf02')).toBe('swp1')
   const plan = await ts('ts03', 'accept', 'agent', 'leaf02')
-  expect(plan.out).toContain(`leaf02 would be the agent with the fingerprint ${fingerprint}, at 127.`)
+  expect(plan.out).toContain(
+    `leaf02 would be reassigned to the pending agent with fingerprint ${fingerprint} (self-reported address 127.`,
+  )
   expect(await ts('ts03', 'accept', 'agent', 'Leaf02', 'yes')).toMatchObject({
     status: 0,
-    out: 'leaf02 is accepted; an agent that waits comes within 10 s.\n',
+    out: 'Approved leaf02. Pending agents connect within 10 s.\n',
   })
   await second.is('connected')
   await waitForInterfaces('leaf02', 'swp9')
@@ -184,7 +186,7 @@ test('the enrollment mode requires approval or a token for new hosts, and leaves
   await known.is('connected')
   expect(await ts('ts02', 'set', 'enrolment', 'approve')).toMatchObject({
     status: 0,
-    out: 'New hosts wait until an operator lets them in. Hosts that are known stay.\n',
+    out: 'New hosts need operator approval. Enrolled hosts are not affected.\n',
   })
   await until('ts01 has it', async () => /\(approve\)/.test((await ts('ts01', 'show', 'enrolment')).out))
   const fresh = startNode('vm1', 'vm1', 'eth0')
@@ -199,11 +201,11 @@ test('the enrollment mode requires approval or a token for new hosts, and leaves
     /\nvm1 +enrollment +\d+s +\d+s ago +127[.0-9]+ +/,
   )
   expect((await cluster.netq('ts03', 'show', 'agents')).err).toContain(
-    'ASKING: 1 new host waits to be let in: netq config ts show enrolment',
+    'ASKING: 1 new host is waiting for approval. For details: netq config ts show enrollment',
   )
   expect(await ts('ts01', 'accept', 'agent', 'nobody*', 'yes')).toMatchObject({
     status: 1,
-    out: 'No agent asks for the name nobody*. Nothing was changed. To see who asks: netq config ts show enrolment\n',
+    out: 'No agent named nobody* is waiting for approval. Nothing was changed. To list pending agents: netq config ts show enrollment\n',
   })
   expect(await ts('ts01', 'accept', 'agent', 'vm*', 'yes')).toMatchObject({ status: 0 })
   await fresh.is('connected')
@@ -213,7 +215,7 @@ test('the enrollment mode requires approval or a token for new hosts, and leaves
   expect(await ts('ts01', 'set', 'enrolment', 'token')).toMatchObject({ status: 0 })
   const created = await ts('ts03', 'add', 'enrolment-token', 'rack7')
   expect(created.out).toMatch(/^enrol_[\w-]{43}\n$/)
-  expect(created.err).toMatch(/^This is the enrolment token rack7\. It is shown this once\./)
+  expect(created.err).toMatch(/^Created enrollment token rack7\. It will not be shown again\./)
   expect(await ts('ts02', 'add', 'enrolment-token', 'rack7')).toMatchObject({ status: 1 })
   const root = join(cluster.folder, 'nodes', 'vm2')
   replaceFile(resolvePaths(root).agentToken, created.out, 0o600)
@@ -227,11 +229,11 @@ test('the enrollment mode requires approval or a token for new hosts, and leaves
   expect(await ts('ts02', 'del', 'enrolment-token', 'rack7')).toMatchObject({ status: 0 })
   expect(await ts('ts02', 'del', 'enrolment-token', 'rack7')).toMatchObject({
     status: 1,
-    err: 'There is no enrolment token rack7. Nothing was changed. To see them: netq config ts show enrolment\n',
+    err: 'Unknown enrollment token rack7. Nothing was changed. To list the tokens: netq config ts show enrollment\n',
   })
   const early = ['accept', 'agent', 'vm4', 'fingerprint', 'ABCD-EF01-2345-6789']
   expect((await ts('ts02', ...early)).out).toContain(
-    'vm4 would be let in with the fingerprint ABCD-EF01-2345-6789, whenever it comes.\n',
+    'vm4 would be approved in advance, with fingerprint ABCD-EF01-2345-6789.\n',
   )
   expect(await ts('ts02', ...early, 'yes')).toMatchObject({ status: 0 })
   await until('ts01 shows the pre-approved host', async () =>
@@ -239,7 +241,7 @@ test('the enrollment mode requires approval or a token for new hosts, and leaves
   )
   expect(await cluster.netq('ts01', 'decommission', 'VM4', 'yes')).toMatchObject({
     status: 0,
-    out: 'vm4 is decommissioned.\n',
+    out: 'Decommissioned vm4.\n',
   })
   expect(await ts('ts01', 'set', 'enrolment', 'open')).toMatchObject({ status: 0 })
   await without.is('connected')

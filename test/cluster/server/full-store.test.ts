@@ -113,7 +113,7 @@ test('rows that fill the memory are reported everywhere, and decommissioning fre
   await waitForMasterStatus('no writes: memory full')
   await until('the check on ts03 reports the full store', async () => {
     const { status, out } = await cluster.netq('ts03', 'config', 'ts', 'check')
-    return status === 2 && out.includes('takes no writes: its memory is full')
+    return status === 2 && out.includes('rejects writes: its memory is full')
   })
   await until('ts03 shows the memory breakdown', async () => {
     const { out } = await cluster.netq('ts03', 'config', 'ts', 'show', 'server')
@@ -131,7 +131,7 @@ test('rows that fill the memory are reported everywhere, and decommissioning fre
   expect(await cluster.netq('ts02', 'decommission', 'load*', 'yes')).toMatchObject({ status: 1 })
   expect(await cluster.netq('ts02', 'decommission', ROGUE, 'purge')).toMatchObject({
     status: 0,
-    out: expect.stringMatching(/rogue is decommissioned\.\n$/),
+    out: expect.stringMatching(/Decommissioned rogue\.\n$/),
   })
   await waitForMasterStatus('ok')
   await until('changes are acknowledged again', () => cluster.history.acknowledgedSince(since))

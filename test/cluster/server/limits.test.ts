@@ -39,37 +39,37 @@ test('a limit set on one server applies on all, and is shown with its default', 
   )
   expect(await run('ts01', 'config ts set limit rows 0')).toMatchObject({ status: 3 })
   expect((await run('ts02', 'config ts set limit past-days 7 route')).out).toBe(
-    'The limit past-days is 7 for route.\n',
+    'Set the limit history-days to 7 for table route.\n',
   )
-  expect((await run('ts01', 'config ts show limits')).out).toMatch(/^past-days +7 +route +30 *$/m)
+  expect((await run('ts01', 'config ts show limits')).out).toMatch(/^history-days +7 +route +30 *$/m)
   expect((await run('ts03', 'config ts add retention route 9d')).out).toBe(
-    'The limit past-days is 9 for route.\n',
+    'Set the limit history-days to 9 for table route.\n',
   )
   expect((await run('ts03', 'config ts add retention all 20GB')).out).toBe(
     'The limit past-gigabytes is 20 for all.\n',
   )
   expect((await run('ts03', 'config ts add retention all 9h')).err).toContain(
-    'is not whole days or gigabytes',
+    'a whole number of days or gigabytes',
   )
   expect((await run('ts02', 'config ts set limit past-days default route')).out).toBe(
-    'The limit past-days is for route as for all.\n',
+    'Table route now uses the global limit history-days.\n',
   )
   expect((await run('ts01', 'config ts set limit rows 7 route')).err).toContain(
-    'No table has this limit for itself. Nothing was changed.',
+    'Unknown table, or this limit cannot be set per table. Nothing was changed.',
   )
 })
 
 test('an agent over its rate limit reports the reason, is shown as limited, and resumes', async () => {
   await run('ts01', 'config ts set limit changes 1')
   const sentence =
-    'the servers are rejecting updates from this host: no host may send more than 1 change a second for long'
+    'the servers are rejecting updates from this host: it exceeds the sustained per-host rate of 1 change per second'
   await until('the agent reports the limit', () => {
     const { state, sentence: actual } = readAgentStatus()
     return state === 'refused' && actual === sentence
   })
   await until('ts03 shows it', async () => {
     const { out, err } = await run('ts03', 'load1 show agents')
-    return /^load1 +Fresh /m.test(out) && /^LIMITED: nothing more is taken of load1 for /m.test(err)
+    return /^load1 +Fresh /m.test(out) && /^LIMITED: updates from load1 have been rejected for /m.test(err)
   })
   const { agents } = JSON.parse((await run('ts03', 'load1 show agents json')).out) as {
     agents: { limit: unknown; spooledBatches: number }[]

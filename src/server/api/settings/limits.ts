@@ -13,6 +13,7 @@ import {
   PER_TABLE_LIMITS,
   parseTableLimits,
   resolveLimits,
+  toLimitLabel,
 } from '../../../model/settings/limits.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import {
@@ -76,7 +77,12 @@ function toLimitsJson(overrides: LimitOverrides) {
 
 function formatLimits(overrides: LimitOverrides): string {
   const rows = toLimitsJson(overrides).map(({ name, amount, of, default: defaultAmount }) => [
-    ...[name, `${amount}${formatLimitUnit(name)}`, of, `${defaultAmount}${formatLimitUnit(name)}`],
+    ...[
+      toLimitLabel(name),
+      `${amount}${formatLimitUnit(name)}`,
+      of,
+      `${defaultAmount}${formatLimitUnit(name)}`,
+    ],
   ])
   return formatTable(['Limit', 'Amount', 'Of', 'Default'], rows)
 }

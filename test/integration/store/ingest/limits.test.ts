@@ -217,7 +217,7 @@ test('a throttled agent gets a readable reason and a retry delay', async () => {
   expect(rejection).toBeInstanceOf(RetryLaterError)
   expect(rejection).toMatchObject({
     waitMs: 5000,
-    message: 'the servers are rejecting updates from this host: it has 1 row, and no host may have more',
+    message: 'the servers are rejecting updates from this host: it has reached the per-host limit of 1 row',
   })
 })
 

@@ -11,9 +11,9 @@ const api = createAdminApi({
   ownAddresses: () => [A],
   controller: {
     report: async () => healthy(A, { [A]: { redis: asMaster() } })(A)[0],
-    askPeers: async () => new Map(healthy(A)(A).map((report: ServerReport) => [report.ip, { report }])),
+    pollPeers: async () => new Map(healthy(A)(A).map((report: ServerReport) => [report.ip, { report }])),
     secrets: { prefix: 'netq:' },
-    rowTimes: { dated: (lines: object) => lines },
+    statusAges: { update: (lines: object) => lines },
   },
   local: { redis: async () => Promise.reject(new Error('redis runs, but it does not answer')) },
   state: { desired: { order: ORDER, clusterId: 'c', generation: 1, formed: true } },
@@ -27,7 +27,7 @@ afterAll(() => api.close())
 const E = '10.0.0.9'
 
 test.each<[what: string, path: string, body: string | object, status: number, code: string, detail: RegExp]>([
-  ['no addresses', '/v1/servers', {}, 400, 'addresses-missing', /^The addresses are missing/],
+  ['no addresses', '/v1/servers', {}, 400, 'addresses-missing', /^No server addresses were given/],
   ['an invalid address', '/v1/servers', { addresses: ['ts01', B, C] }, 400, 'bad-addresses', /ts01/],
   [
     'a list without this server',
@@ -38,7 +38,7 @@ test.each<[what: string, path: string, body: string | object, status: number, co
     /^None of /,
   ],
   ['truncated JSON', '/v1/servers', '{"addresses":', 400, 'malformed', /JSON/],
-  ['a restore without a file', '/v1/restore', {}, 400, 'file-missing', /^The file is missing/],
+  ['a restore without a file', '/v1/restore', {}, 400, 'file-missing', /^No file was given/],
   [
     'an incomplete statistics query',
     '/v1/stats/ask',
@@ -53,18 +53,25 @@ test.each<[what: string, path: string, body: string | object, status: number, co
       '/v1/stats/ask',
       { server: E, what: 'holding', from: 0, to: 1 },
     ] as const),
-    ...([404, 'no-other-server', /10\.0\.0\.9 is no other server/] as const),
+    ...([404, 'no-other-server', /10\.0\.0\.9 is not a peer/] as const),
   ],
-  ['an unknown server', '/v1/servers/show', { address: E }, 404, 'no-server', /^10\.0\.0\.9 is not a server/],
+  ['an unknown server', '/v1/servers/show', { address: E }, 404, 'no-server', /^10\.0\.0\.9 is not a member/],
   ['an unknown path', '/v1/coffee', {}, 404, 'no-question', /\/v1\/coffee/],
-  ['two new servers', '/v1/servers', { addresses: [A, D, E] }, 409, 'several-new', / are new, and only one/],
+  [
+    'two new servers',
+    '/v1/servers',
+    { addresses: [A, D, E] },
+    409,
+    'several-new',
+    /^Only one server can be replaced/,
+  ],
   [
     'a new server first',
     '/v1/servers',
     { addresses: [D, A, B] },
     409,
     'new-first',
-    /is new and cannot be the first/,
+    /is a new server and cannot be listed first/,
   ],
   ['a request while Redis is down', '/v1/history', {}, 503, 'failed', /^redis runs, but it does not answer$/],
 ])('%s is rejected with a code and a message', async (_, url, payload, status, code, detail) => {

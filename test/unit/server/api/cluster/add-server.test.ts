@@ -39,14 +39,14 @@ const deps = {
   self: A,
   controller: {
     report: async () => reports[0],
-    askPeers: async () =>
+    pollPeers: async () =>
       new Map<string, PeerObservation>([
         ...reports.slice(1).map((report) => [report.ip, { report }] as const),
         ...Object.entries(unreachablePeers),
       ]),
-    hurry: () => {},
+    wakeUp: () => {},
     outcome: () => outcome,
-    doing: freeTextReason('its work'),
+    activity: freeTextReason('its work'),
   },
   state: {
     get desired() {
@@ -84,7 +84,7 @@ describe('forming a cluster', () => {
     expect(command).toEqual({
       lines: [
         '2 of 3 servers are configured.',
-        `Now run the same command on ${C}, in any order; nothing has to be waited for.`,
+        `Now run the same command on ${C}, in any order. There is no need to wait in between.`,
       ],
       exit: EXIT.success,
     })
@@ -107,13 +107,13 @@ describe('forming a cluster', () => {
     reports = [configuredServer(A, ORDER), configuredServer(B, [B, A, D])]
     const other = startCommand(formation)
     await advance(0)
-    expect(other.lines[1]).toMatch(new RegExp(`^${B} was given another list: ${B} ${A} ${D}\\.`))
+    expect(other.lines[1]).toMatch(new RegExp(`^${B} has a different server list: ${B} ${A} ${D}\\.`))
     reports = [configuredServer(A, ORDER), configuredServer(B, ORDER)]
     const reason = unreachableReasons.create('other-certificate', { server: C, pinned: 'AA', shown: 'BB' })
     unreachablePeers = { [C]: { unreachable: reason } }
     const untrusted = startCommand(formation)
     await advance(0)
-    expect(untrusted.lines[1]).toMatch(new RegExp(`^${C}: the certificate of ${C} is not the known one`))
+    expect(untrusted.lines[1]).toMatch(new RegExp(`^${C}: the certificate of ${C} has changed`))
     expect([other.exit, untrusted.exit]).toEqual([EXIT.negative, EXIT.negative])
   })
 
@@ -132,7 +132,7 @@ describe('forming a cluster', () => {
     const stuck = startCommand(formation)
     await advance(61_000)
     expect(stuck.lines.slice(-2)).toEqual([
-      'The cluster is not complete yet: its work.',
+      'The cluster is not fully formed yet: its work.',
       progressSteps.format(progressSteps.create('goes-on')),
     ])
     expect(stuck.exit).toBe(EXIT.indeterminate)
@@ -154,10 +154,10 @@ describe('changing the server list', () => {
     }
     const [first, second] = [submitWithMaster(A), submitWithMaster(B)]
     await advance(0)
-    const already = `The servers are ${ORDER.join(' ')} already`
+    const already = `The server list is already ${ORDER.join(' ')}`
     expect(first.lines).toEqual([`${already}; ${A} is the master. Nothing was changed.`])
     expect(second.lines[0]).toMatch(
-      /Nothing was changed\. To have another master, on \S+: netq config ts step-down$/,
+      /Nothing was changed\. To switch the master, run on \S+: netq config ts step-down$/,
     )
   })
 
@@ -166,7 +166,7 @@ describe('changing the server list', () => {
     const order = [B, A, C]
     const command = startCommand(change(...order))
     await advance(1000)
-    expect(command.lines[0]).toBe(`${A} is the master now; ${B} is to be the master.`)
+    expect(command.lines[0]).toBe(`The current master is ${A}; the new master will be ${B}.`)
     expect(proposal).toMatchObject({ order, base: 1 })
     outcome = 'made'
     // The change is committed, but has not reached every server.
@@ -201,7 +201,7 @@ describe('changing the server list', () => {
     expect(command.exit).toBeUndefined()
     // A server that stays unreachable is not waited for.
     await advance(4000)
-    expect(command.lines.at(-1)).toContain(`${C} cannot be reached`)
+    expect(command.lines.at(-1)).toContain(`${C} is unreachable`)
     expect(command.exit).toBe(EXIT.success)
   })
 
@@ -250,7 +250,7 @@ describe('changing the server list', () => {
     await advance(2000)
     expect(command).toEqual({
       lines: [
-        `${D} takes the place of ${C}.`,
+        `${D} replaces ${C}.`,
         `Now run the same command on ${D}: netq config ts add server ${A} ${B} ${D}`,
         progressSteps.format(progressSteps.create('made-later')),
       ],

@@ -38,13 +38,13 @@ function createDeps(reports: readonly ServerReport[]): AdminApiDeps {
     address: A,
     controller: {
       report: async () => localReport,
-      askPeers: async () => peers,
-      hurry: () => {},
+      pollPeers: async () => peers,
+      wakeUp: () => {},
       cancel: () => {},
-      doing: freeTextReason('its work'),
+      activity: freeTextReason('its work'),
     },
     state: { desired: localReport!.desired },
-    peers: { hurry: async () => {} },
+    peers: { wakeUp: async () => {} },
     renewSentinel: async () => {},
   } as unknown as AdminApiDeps
 }
@@ -87,7 +87,7 @@ describe('timeouts, with a fake clock', () => {
 
   test('step-down is indeterminate if the successor is not promoted in time', async () => {
     const { exit, said: output } = await runToEnd((emit) => stepDown(cluster(), emit))
-    expect(output).toContain(`${B} did not take over within 12 s`)
+    expect(output).toContain(`${B} did not become the master within 12 s`)
     expect(exit).toBe(EXIT.indeterminate)
   })
 
@@ -96,7 +96,7 @@ describe('timeouts, with a fake clock', () => {
     const { exit, said: output } = await runToEnd((emit) =>
       resetCluster(createDeps(healthy(A, isolated)(A)), true, emit),
     )
-    expect(output).toContain(`The Sentinel of ${A} does not know the others within 15 s`)
+    expect(output).toContain(`The Sentinel on ${A} did not discover the other Sentinels within 15 s`)
     expect(exit).toBe(EXIT.indeterminate)
   })
 
@@ -108,7 +108,7 @@ describe('timeouts, with a fake clock', () => {
     const { exit, said: output } = await runToEnd((emit) =>
       cancelPendingChanges({ ...deps, peers } as never, emit),
     )
-    expect(output).toContain(`${B} has not confirmed that it is taken back: no answer within 1.2 s`)
+    expect(output).toContain(`${B} has not confirmed the cancellation: no answer within 1.2 s`)
     expect(exit).toBe(EXIT.indeterminate)
   })
 })
@@ -149,15 +149,21 @@ describe('an operation that throws', () => {
   }
 
   test('reports a failure, and that the outcome is unknown', async () => {
-    expect(await requestStepDown(new Error('Redis hung up'))).toBe(
-      `Redis hung up.\nIt is not known whether anything was changed; look with: netq config ts show server\n${EXIT_LINE_PREFIX}2\n`,
+    expect(await requestStepDown(new Error('Redis closed the connection'))).toBe(
+      `Redis closed the connection.\nThe change may or may not have been applied. To check: netq config ts show server\n${EXIT_LINE_PREFIX}2\n`,
     )
   })
 
   test('prints each step and the exit status as a JSON line if JSON is requested', async () => {
-    const lines = (await requestStepDown(new Error('Redis hung up'), { json: true })).split('\n')
+    const lines = (await requestStepDown(new Error('Redis closed the connection'), { json: true })).split(
+      '\n',
+    )
     expect(lines.slice(0, 3).map((line) => JSON.parse(line))).toEqual([
-      { code: 'failed', facts: { problem: 'Redis hung up' }, sentence: 'Redis hung up.' },
+      {
+        code: 'failed',
+        facts: { problem: 'Redis closed the connection' },
+        sentence: 'Redis closed the connection.',
+      },
       { code: 'not-known', facts: {}, sentence: progressSteps.format(progressSteps.create('not-known')) },
       { exit: EXIT.indeterminate },
     ])
@@ -166,7 +172,7 @@ describe('an operation that throws', () => {
 
   test('reports an ApiError, and that nothing was changed', async () => {
     expect(await requestStepDown(new ApiError(apiErrors.create('change-under-way')))).toBe(
-      `Another change is under way on this server. Nothing was changed.\n${EXIT_LINE_PREFIX}1\n`,
+      `Another change is in progress on this server. Nothing was changed.\n${EXIT_LINE_PREFIX}1\n`,
     )
   })
 })

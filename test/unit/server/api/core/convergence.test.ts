@@ -39,39 +39,41 @@ const describeGap = (reports: readonly ServerReport[], absent: readonly string[]
 test('a healthy cluster has converged, even without a server that is known to be absent', () => {
   expect(describeGap(buildReports())).toBeUndefined()
   expect(describeGap(buildReports().slice(0, 2), [c])).toBeUndefined()
-  expect(describeGap(buildReports().slice(0, 2))).toBe(`${c} is in no cluster yet, or does not answer`)
+  expect(describeGap(buildReports().slice(0, 2))).toBe(
+    `${c} has not joined the cluster yet, or is not responding`,
+  )
 })
 
 test.each<[string, string, (report: ServerReport) => ServerReport]>([
-  ['no server is the master yet', a, (r) => ({ ...r, redis: { ...r.redis!, role: 'replica' } })],
+  ['no master has been elected yet', a, (r) => ({ ...r, redis: { ...r.redis!, role: 'replica' } })],
   [
-    `${a} does not have the settings of a master yet`,
+    `${a} has not applied the master configuration yet`,
     a,
     (r) => ({ ...r, redis: { ...r.redis!, minReplicas: 0 } }),
   ],
-  [`${b} does not have the list yet`, b, (r) => ({ ...r, desired: { ...r.desired!, order: [b, a, c] } })],
   [
-    `${b} is not a replica of ${a} that is linked to it yet`,
+    `${b} has not received the server list yet`,
     b,
-    (r) => ({ ...r, redis: { ...r.redis!, linkUp: false } }),
+    (r) => ({ ...r, desired: { ...r.desired!, order: [b, a, c] } }),
   ],
-  [`the Sentinel of ${c} still watches ${b}`, c, (r) => ({ ...r, sentinel: { ...r.sentinel!, master: b } })],
+  [`${b} is not replicating from ${a} yet`, b, (r) => ({ ...r, redis: { ...r.redis!, linkUp: false } })],
+  [`the Sentinel on ${c} still monitors ${b}`, c, (r) => ({ ...r, sentinel: { ...r.sentinel!, master: b } })],
   [
-    `the Sentinel of ${c} sees 1 other Sentinel and 2 replicas`,
+    `the Sentinel on ${c} sees 1 other Sentinel and 2 replicas`,
     c,
     (r) => ({ ...r, sentinel: { ...r.sentinel!, others: 1 } }),
   ],
   [
-    `the Sentinel of ${c} sees 2 other Sentinels and 2 replicas, and knows 10.0.0.8 of before`,
+    `the Sentinel on ${c} sees 2 other Sentinels and 2 replicas, and still tracks 10.0.0.8 (removed)`,
     c,
     (r) => ({ ...r, sentinel: { ...r.sentinel!, knows: [a, b, '10.0.0.8'] } }),
   ],
   [
-    `the Sentinel of ${b} has no quorum yet`,
+    `the Sentinel on ${b} has no quorum yet`,
     b,
     (r) => ({ ...r, sentinel: { ...r.sentinel!, quorum: false } }),
   ],
-  [`the Sentinel of ${b} does not answer yet`, b, ({ sentinel: _, ...rest }) => rest],
+  [`the Sentinel on ${b} is not responding yet`, b, ({ sentinel: _, ...rest }) => rest],
 ])('reports the gap: %s', (message, ip, change) => {
   expect(describeGap(buildReports({ [ip]: change }))).toBe(message)
 })
