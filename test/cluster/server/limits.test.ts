@@ -25,7 +25,7 @@ const readAgentStatus = () =>
 test('a limit set on one server applies on all, and is shown with its default', async () => {
   expect(await run('ts02', 'config ts set limit rows 50')).toMatchObject({
     status: 0,
-    out: 'The limit rows is 50 for a host.\n',
+    out: 'Set the limit rows to 50 per host.\n',
   })
   await until('ts03 has it', async () => {
     const { limits } = JSON.parse((await run('ts03', 'config ts show limits json')).out) as {
@@ -35,7 +35,7 @@ test('a limit set on one server applies on all, and is shown with its default', 
   })
   expect((await run('ts03', 'config ts show limits')).out).toMatch(/^rows +50 +a host +250000 *$/m)
   expect((await run('ts01', 'config ts set limit rows default')).out).toBe(
-    'The limit rows is 250000 for a host.\n',
+    'Set the limit rows to 250000 per host.\n',
   )
   expect(await run('ts01', 'config ts set limit rows 0')).toMatchObject({ status: 3 })
   expect((await run('ts02', 'config ts set limit past-days 7 route')).out).toBe(
@@ -46,7 +46,7 @@ test('a limit set on one server applies on all, and is shown with its default', 
     'Set the limit history-days to 9 for table route.\n',
   )
   expect((await run('ts03', 'config ts add retention all 20GB')).out).toBe(
-    'The limit past-gigabytes is 20 for all.\n',
+    'Set the limit history-gigabytes to 20 cluster-wide.\n',
   )
   expect((await run('ts03', 'config ts add retention all 9h')).err).toContain(
     'a whole number of days or gigabytes',

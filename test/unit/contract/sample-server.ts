@@ -72,8 +72,8 @@ export function createSampleApi(paths: Paths): FastifyInstance {
     controller: {
       secrets: { prefix: '' },
       report: async () => createMasterReport(now),
-      askPeers: async () => peers,
-      rowTimes: { dated: (lines: unknown) => lines },
+      pollPeers: async () => peers,
+      statusAges: { update: (lines: unknown) => lines },
     },
     local: { redis: async () => store, store: async () => createNotifierStore(now) },
     services: { running: async () => ({ pid: 7 }) },

@@ -144,7 +144,7 @@ test('rejects a client with no certificate, a different certificate, or an unlis
   expect(await send('/v1/join', {}, nobody)).toMatchObject({
     status: 403,
     code: 'no-certificate',
-    text: `${b} showed no certificate`,
+    text: `${b} presented no certificate`,
   })
   nobody.close()
   state.setPin(b, serverIdentity.fingerprint)
@@ -184,11 +184,11 @@ test("returns a handler's error message, and never passes invalid requests to a 
   expect((await send('/v1/notifier', { do: 'x'.repeat(4_000_000) })).text).toMatch(/too large/)
   expect(handlers.notifier).not.toHaveBeenCalled()
   expect((await send('/v1/renew-sentinel', { master: '127.9.9.9', epoch: 1 })).text).toBe(
-    '127.9.9.9 is no other server of this cluster',
+    '127.9.9.9 is not a peer of this server',
   )
   const { fingerprint } = serverIdentity
   expect((await send('/v1/trust', { server: '127.9.9.9', fingerprint })).text).toBe(
-    '127.9.9.9 is no other server of this cluster',
+    '127.9.9.9 is not a peer of this server',
   )
   expect((await send('/v1/trust', { server: c, fingerprint: fingerprint.slice(0, 23) })).text).toMatch(
     /^invalid peer request \(fingerprint/,
