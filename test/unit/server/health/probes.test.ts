@@ -6,7 +6,7 @@ import type { HealthSnapshot } from '../../../../src/server/health/types.ts'
 import { A, B, C, healthSnapshot, master, NOW, replica } from '../../../support/server/health/snapshots.ts'
 
 const withTwoMasters = (named: string | undefined) => ({
-  look: {
+  observation: {
     sentinelMaster: named,
     servers: [A, B, C].map((server) => ({
       server,

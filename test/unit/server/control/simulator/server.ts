@@ -168,7 +168,7 @@ export class ModelServer {
   /** Returns the server `ip`. Throws unless the two can communicate and trust each other. */
   peer(ip: string): ModelServer {
     const seen = this.connect(ip)
-    if ('sentence' in seen) throw new Error(`${ip}: ${seen.problem}`)
+    if ('problem' in seen) throw new Error(`${ip}: ${seen.problem}`)
     return seen.server
   }
 

@@ -196,7 +196,7 @@ export const anyView: fc.Arbitrary<ControlView> = fc
     sinceSentinelRestartMs: ms,
     restartedFor: fc.subarray([...ips]),
     wrongMasterMs: ms,
-    sentinelAwrongMasterMs: ms,
+    sentinelDisagreesMs: ms,
     isConfigApplied: fc.boolean(),
   })
   .map(({ self, own: localReports, peers: all, ...rest }) => {
