@@ -86,7 +86,7 @@ async function expectReported(pattern: RegExp): Promise<void> {
 
 describe('a peer with a valid certificate responds with', () => {
   const invalidReport = (where: string) => new RegExp(`${b} sent an invalid report \\(${where}`)
-  test.each<[what: string, Respond, RegExp]>([
+  test.each<[title: string, Respond, RegExp]>([
     ['nothing', respondWith(''), invalidReport('not JSON')],
     ['a text', respondWith('<html>hello</html>'), invalidReport('not JSON')],
     ['null', respondWith('null'), invalidReport('all of it')],
@@ -114,14 +114,14 @@ describe('a peer with a valid certificate responds with', () => {
       (response) => {
         response.writeHead(200).write('{"ip":')
       },
-      /did not answer in 1200 ms/,
+      /did not respond within 1200 ms/,
     ],
     [
       'a truncated body',
       (response) => {
         response.writeHead(200, { 'content-length': 1000 }).write('{"ip":', () => response.destroy())
       },
-      /hung up/,
+      /closed the connection/,
     ],
     [
       'an invalid membership header',
@@ -179,7 +179,7 @@ function sendAsRogue(path: string, body: string, accept = PROBLEM_CONTENT_TYPE):
   })
 }
 
-test.each<[what: string, path: string, body: string, answer: RegExp]>([
+test.each<[title: string, path: string, body: string, expected: RegExp]>([
   ['a null vote', '/v1/vote', 'null', /^400 invalid peer request/],
   ['a vote with a string epoch', '/v1/vote', '{"epoch":"1"}', /^400 invalid peer request .*epoch/],
   ['a vote with an out-of-range epoch', '/v1/vote', '{"epoch":1e300}', /^400 invalid peer request .*epoch/],

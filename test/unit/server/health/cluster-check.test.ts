@@ -38,24 +38,24 @@ const { observation: _, ...unobserved } = healthSnapshot(master)
 
 /** Each case: title, snapshot, exit status and output line. */
 const cases: [string, HealthSnapshot, number, string][] = [
-  ['a healthy cluster', healthSnapshot(master), 0, `in order: ${A} is the master and takes writes`],
+  ['a healthy cluster', healthSnapshot(master), 0, `in order: ${A} is the master and accepts writes`],
   [
     'a healthy cluster, seen from a replica',
     fromReplica({}),
     0,
-    `in order: ${B} is the master and takes writes`,
+    `in order: ${B} is the master and accepts writes`,
   ],
   [
     'a single server',
     healthSnapshot({ ...master, replicas: [], minReplicas: 0 }, { observation: alone }),
     0,
-    `in order: ${A} is the master and takes writes`,
+    `in order: ${A} is the master and accepts writes`,
   ],
   [
     'a replica is lost',
     withStatuses({ [C]: 'unreachable: no answer within 1.2 s' }),
     1,
-    `degraded: ${A} is the master and takes writes; ${C}: unreachable: no answer within 1.2 s`,
+    `degraded: ${A} is the master and accepts writes; ${C}: unreachable: no answer within 1.2 s`,
   ],
   [
     'two servers waiting for the third',
@@ -64,45 +64,45 @@ const cases: [string, HealthSnapshot, number, string][] = [
       { formed: false, activity: controllerReasons.create('said', { sentence: `waiting for ${C}` }) },
     ),
     1,
-    `degraded: ${A} is the master and takes writes; waiting for ${C}; ${A}: waiting; ${B}: waiting`,
+    `degraded: ${A} is the master and accepts writes; waiting for ${C}; ${A}: waiting; ${B}: waiting`,
   ],
   [
     'the notifier of the master is silent',
     healthSnapshot(master, { mine: { notifierSilentSeconds: 40 } }),
     1,
-    `degraded: ${A} is the master and takes writes; nobody is told of anything: netq-notifier on ${A}, the master, has been silent for 40s`,
+    `degraded: ${A} is the master and accepts writes; notifications are not being sent: netq-notifier on the master ${A} has been unresponsive for 40s`,
   ],
   [
     'a master without replicas',
     healthSnapshot({ ...master, replicas: [] }),
     2,
-    `no writes: ${A} is the master and takes no writes: no replica is connected`,
+    `no writes: ${A} is the master but rejects writes: no replica is connected`,
   ],
   [
     'a master with hung replicas, seen from one of them',
     fromReplica({ replicas: master.replicas.map((replicaInfo) => ({ ...replicaInfo, lag: 4 })) }),
     2,
-    `no writes: ${B} is the master and takes no writes: no replica is connected`,
+    `no writes: ${B} is the master but rejects writes: no replica is connected`,
   ],
   [
     'a master with an old heartbeat',
     fromReplica({ markerTime: NOW - 8000 }),
     2,
-    `no writes: ${B} is the master, but its last write went well 8s ago`,
+    `no writes: ${B} is the master, but its last successful write was 8s ago`,
   ],
   [
     'an unreachable master',
     fromReplica(undefined, 'unreachable: no answer within 1.2 s'),
     2,
-    `not known: no server that answers is the master; whether another one takes writes is not known here; ${B}: unreachable: no answer within 1.2 s`,
+    `not known: no reachable server is the master; an unreachable one may or may not be accepting writes; ${B}: unreachable: no answer within 1.2 s`,
   ],
   [
     'an observation that is 6 s old',
     healthSnapshot(master, { observation: { ageMs: 6000 } }),
     2,
-    'not known: the control loop has not looked at this server just now, and last did so 6s ago',
+    'not known: the control loop has no recent status for this server (last checked 6s ago)',
   ],
-  ['no observation yet', unobserved, 2, 'not known: the control loop has not looked at this server just now'],
+  ['no observation yet', unobserved, 2, 'not known: the control loop has no recent status for this server'],
 ]
 
 test.each(cases)('%s', (_, snapshot, exit, line) => {

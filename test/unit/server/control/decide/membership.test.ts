@@ -21,6 +21,7 @@ import {
 } from '../../../../support/server/model/reports.ts'
 import {
   type DecisionCase,
+  type ExpectedReason,
   expectDecision,
   heartbeatAction,
   NO_ACTION,
@@ -52,7 +53,7 @@ describe('a new server list', () => {
   const ready = { redis: following(A, { priority: 1 }), sentinel: sentinel(A, { ownPriority: 1 }) }
   const withProposal = (order: readonly string[], changed: Parameters<typeof healthy>[1] = {}, base = 1) =>
     healthy(A, { ...changed, [C]: { proposal: proposal(order, base), ...changed[C] } })
-  const rejected = (reason: RegExp): [ControlAction, RegExp] => [
+  const rejected = (reason: ExpectedReason): [ControlAction, ExpectedReason] => [
     { do: 'refuse', id: 'p', reason: expect.anything() },
     reason,
   ]
@@ -61,13 +62,13 @@ describe('a new server list', () => {
       'makes the candidate raise its priority',
       view(withProposal(swapped)(B)),
       { do: 'prioritize', priority: 1 },
-      /next master/,
+      'next-master',
     ],
     [
       'waits until the candidate is prepared',
       view(withProposal(swapped)(A)),
       heartbeatAction(A),
-      /10.0.0.6 prepares/,
+      { code: 'preparing', facts: { server: B } },
     ],
     [
       'waits until the candidate has caught up',
@@ -75,25 +76,25 @@ describe('a new server list', () => {
         withProposal(swapped, { [A]: { redis: asMaster({ replicas: [{ ip: B, lag: 9, offset: 0 }] }) } })(A),
       ),
       heartbeatAction(A),
-      /caught up/,
+      'waiting-for-lag',
     ],
     [
       'waits while a Sentinel is in TILT',
       view(withProposal(swapped, { [B]: ready, [C]: { sentinel: sentinel(A, { tilt: true }) } })(A)),
       heartbeatAction(A),
-      /Sentinels are calm/,
+      'waiting-for-calm',
     ],
     [
       'causes a switchover, not a forced failover',
       view(withProposal(swapped, { [B]: ready })(A)),
       { do: 'switch-over', to: B },
-      /is to be the master/,
+      'switching-over',
     ],
     [
       'is committed by the master at its head',
       view(withProposal([A, C, B])(A)),
       { do: 'commit', order: [A, C, B], generation: 2 },
-      /10.0.0.5 10.0.0.7 10.0.0.6/,
+      { code: 'committing', facts: { order: [A, C, B] } },
     ],
     [
       'is not committed while the Sentinels report a different master',
@@ -105,7 +106,7 @@ describe('a new server list', () => {
         { away: [A] },
       ),
       heartbeatAction(B),
-      /Sentinels are calm/,
+      'waiting-for-calm',
     ],
     [
       'is not committed if no replica can acknowledge it',
@@ -120,88 +121,96 @@ describe('a new server list', () => {
         { away: [B, C] },
       ),
       heartbeatAction(A),
-      /waiting for a replica that can confirm/,
+      'waiting-for-confirmation',
     ],
     [
       'that equals the current list changes nothing',
       view(withProposal(ORDER)(A)),
       heartbeatAction(A),
-      /is the master/,
+      'idle',
     ],
     [
       'is rejected if another change came first',
       view(withProposal(swapped, {}, 0)(A)),
-      ...rejected(/changed meanwhile/),
+      ...rejected('changed-before'),
     ],
     [
       'waits while the candidate is not a replica, as after an interrupted switchover',
       view(withProposal(swapped, { [A]: { redis: asMaster({ replicas: online(C) }) } })(A)),
       heartbeatAction(A),
-      /waiting until 10.0.0.6 is a replica that is online/,
+      { code: 'waiting-for-replica', facts: { server: B } },
     ],
     [
       'is rejected if it was canceled',
       view(healthy(A, { [B]: ready, [C]: { proposal: { ...proposal(swapped), cancelled: B } } })(A)),
-      ...rejected(/It was taken back on 10.0.0.6/),
+      ...rejected({ code: 'taken-back', facts: { server: B } }),
     ],
     [
       'that was canceled makes the candidate reset its priority',
       view(healthy(A, { [B]: ready, [C]: { proposal: { ...proposal(swapped), cancelled: B } } })(B)),
       { do: 'prioritize', priority: 100 },
-      /equal priority/,
+      'equal-priority',
     ],
     [
       'is rejected if it replaces two servers',
       view(withProposal([A, D, '10.0.0.9'])(A)),
-      ...rejected(/Only one server/),
+      ...rejected('several-new'),
     ],
     [
       'is rejected if it starts with a new server',
       view(withProposal([D, B, C])(A)),
-      ...rejected(/cannot be the first/),
+      ...rejected('new-first'),
     ],
     [
       'waits without a quorum',
       view(withProposal(swapped, { [B]: ready, [A]: { sentinel: sentinel(A, { quorum: false }) } })(A)),
       heartbeatAction(A),
-      /waiting until the Sentinels have a quorum/,
+      'waiting-for-quorum',
     ],
     [
       'is rejected only once',
       view(withProposal(swapped, { [A]: { refusal: { id: 'p', reason: freeTextReason('no') } } })(A)),
       heartbeatAction(A),
-      /is the master/,
+      'idle',
     ],
     [
       'waits for a new server',
       view(withProposal(replaced)(A), { away: [D] }),
       heartbeatAction(A),
-      /waiting for 10.0.0.8: .*not running/,
+      {
+        code: 'waiting-for-server',
+        facts: { server: D, why: { code: 'not-running', facts: { server: D } } },
+      },
     ],
     [
       'waits for the new server’s operator',
       view([...withProposal(replaced)(A), member(D, { desired: undefined })]),
       heartbeatAction(A),
-      /run netq config ts add server 10.0.0.5 10.0.0.6 10.0.0.8 there too/,
+      { code: 'waiting-for-operator', facts: { server: D, order: [A, B, D] } },
     ],
     [
       'admits the new server',
       view(withProposal(replaced, { [B]: { greets: [D] } })(A)),
       { do: 'commit', order: replaced, generation: 2 },
-      /10.0.0.8/,
+      { code: 'committing', facts: { order: [A, B, D] } },
     ],
-    ['turns HA off', view(withProposal([A])(A)), { do: 'commit', order: [A], generation: 2 }, /10.0.0.5/],
+    [
+      'turns HA off',
+      view(withProposal([A])(A)),
+      { do: 'commit', order: [A], generation: 2 },
+      { code: 'committing', facts: { order: [A] } },
+    ],
     [
       'is adopted from another member',
       view(withProposal(ORDER, { [B]: { desired: listed(swapped, 2) } })(C)),
       { do: 'adopt', order: swapped, generation: 2 },
-      /are 10.0.0.6/,
+      { code: 'new-list', facts: { order: [B, A, C] } },
     ],
     [
       'is adopted from the store',
       view(healthy(A, { [B]: { redis: following(A, { generation: 2, servers: swapped }) } })(B)),
       { do: 'adopt', order: swapped, generation: 2 },
-      /are 10.0.0.6/,
+      { code: 'new-list', facts: { order: [B, A, C] } },
     ],
     [
       'in the store wins over one of the same generation from a partitioned master',
@@ -211,43 +220,43 @@ describe('a new server list', () => {
         })(B),
       ),
       { do: 'adopt', order: swapped, generation: 2 },
-      /are 10.0.0.6/,
+      { code: 'new-list', facts: { order: [B, A, C] } },
     ],
     [
       'is not adopted from an unlinked replica, which may be outdated',
       view(healthy(A, { [B]: { redis: lost(A, { generation: 2, servers: swapped }) } })(B)),
       NO_ACTION,
-      /waiting for the link/,
+      'waiting-for-link',
     ],
     [
       'without this server ends its membership',
       view(withProposal(ORDER, { [A]: { desired: listed(replaced, 2) } })(C)),
       { do: 'retire' },
-      /replaced/,
+      'replaced',
     ],
     [
       'without this server ends its membership when a peer reports it',
       reportsNewerList(A, [A, B, D])(C),
       { do: 'retire' },
-      /replaced/,
+      'replaced',
     ],
     [
       'of one server dissolves the cluster for the others',
       reportsNewerList(A, [A])(C),
       { do: 'retire', ended: ended([A]) },
-      /HA was turned off: 10.0.0.5 goes on alone/,
+      { code: 'ended-elsewhere', facts: { server: A } },
     ],
     [
       'of only this server takes effect once a replica has it, to avoid split brain',
       view(healthy(A, { [A]: { redis: asMaster({ generation: 2, servers: [A] }) } })(A)),
       { do: 'commit', order: [A], generation: 2 },
-      /waiting until a replica knows it too/,
+      'ending',
     ],
     [
       'of only this server takes effect once a departed peer reports it',
       reportsNewerList(B, [A])(A),
       { do: 'leave', generation: 2 },
-      /goes on alone/,
+      'ended-here',
     ],
   ])('%s', expectDecision)
 })
@@ -256,42 +265,47 @@ describe('a Sentinel that still knows a removed server', () => {
   const stale = { sentinel: sentinel(A, { knows: [...ORDER, D] }) }
   const restart: ControlAction = { do: 'stop-sentinel', removedServers: [D] }
   test.each<DecisionCase>([
-    ['is restarted', view(healthy(A, { [B]: stale })(B)), restart, /still knows 10.0.0.8/],
+    [
+      'is restarted',
+      view(healthy(A, { [B]: stale })(B)),
+      restart,
+      { code: 'strangers', facts: { servers: [D] } },
+    ],
     [
       'waits for the servers before it in the list',
       view(healthy(A, { [B]: stale, [C]: stale })(C)),
       NO_ACTION,
-      /a replica/,
+      'replica',
     ],
     [
       'is not restarted twice in a row',
       view(healthy(A, { [B]: stale })(B), { sinceSentinelRestartMs: 5000, restartedFor: [D] }),
       NO_ACTION,
-      /a replica/,
+      'replica',
     ],
     [
       'is restarted at once for a different removed server',
       view(healthy(A, { [B]: stale })(B), { sinceSentinelRestartMs: 5000, restartedFor: ['10.0.0.9'] }),
       restart,
-      /still knows 10.0.0.8/,
+      { code: 'strangers', facts: { servers: [D] } },
     ],
     [
       'is not restarted while the master is down',
       view([{ ...orphanedReplica(B), ...stale }, orphanedReplica(C)], { away: [A] }),
       NO_ACTION,
-      /waiting for the link|choosing/,
+      'waiting-for-link',
     ],
     [
       'is not restarted during a failover',
       view(healthy(A, { [B]: stale, [C]: { sentinel: sentinel(A, { failover: true }) } })(B)),
       NO_ACTION,
-      /a replica/,
+      'replica',
     ],
     [
       'is not restarted before the store has its epoch, which it would lose',
       view(healthy(A, { [B]: { sentinel: sentinel(A, { knows: [...ORDER, D], epoch: 2 }) } })(B)),
       NO_ACTION,
-      /a replica/,
+      'replica',
     ],
   ])('%s', expectDecision)
 })

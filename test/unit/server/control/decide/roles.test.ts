@@ -27,36 +27,41 @@ import {
 describe('a replica', () => {
   const alone = [member(C, { redis: lost(A) }), member(B, { redis: asMaster({ replicas: [] }) })] as const
   test.each<DecisionCase>([
-    ['that follows the master needs no action', view(healthy(A)(B)), NO_ACTION, /a replica of 10.0.0.5/],
+    [
+      'that follows the master needs no action',
+      view(healthy(A)(B)),
+      NO_ACTION,
+      { code: 'replica', facts: { server: A } },
+    ],
     [
       'that is loading needs no action',
       view(healthy(A, { [B]: { redis: redis({ loading: true }) } })(B)),
       NO_ACTION,
-      /loading/,
+      'redis-loading',
     ],
     [
       'that is fenced follows the master',
       view(healthy(A, { [B]: { redis: redis() } })(B)),
       { do: 'follow', master: A },
-      /10.0.0.5 is the master/,
+      { code: 'following', facts: { server: A } },
     ],
     [
       'that follows the wrong master is left to the Sentinels at first',
       view(healthy(A, { [B]: { redis: following(C) } })(B), { wrongMasterMs: 1000 }),
       NO_ACTION,
-      /a replica of 10.0.0.7/,
+      { code: 'replica', facts: { server: C } },
     ],
     [
       'that keeps following the wrong master is repointed',
       view(healthy(A, { [B]: { redis: following(C) } })(B), { wrongMasterMs: 6000 }),
       { do: 'follow', master: A },
-      /is the master/,
+      'following',
     ],
     [
       'that lost its master follows the elected one if no Sentinel is running',
       view([...alone], { away: [A] }),
       { do: 'follow', master: B },
-      /10.0.0.6 is the master/,
+      { code: 'following', facts: { server: B } },
     ],
     [
       'of another replica follows the master if no Sentinel is running',
@@ -66,7 +71,7 @@ describe('a replica', () => {
         member(B, { redis: asMaster({ replicas: online(A) }) }),
       ]),
       { do: 'follow', master: B },
-      /10.0.0.6 is the master/,
+      { code: 'following', facts: { server: B } },
     ],
     [
       'keeps a live link to a master whose cts-auth is unreachable',
@@ -74,7 +79,7 @@ describe('a replica', () => {
         away: [A],
       }),
       NO_ACTION,
-      /a replica of 10.0.0.5/,
+      { code: 'replica', facts: { server: A } },
     ],
     [
       'starts its Sentinel once it is linked, in the highest known epoch',
@@ -82,31 +87,31 @@ describe('a replica', () => {
         healthy(A, { [B]: { redis: following(A, { epoch: 4 }), sentinel: undefined }, [C]: { voted: 7 } })(B),
       ),
       { do: 'start-sentinel', master: A, epoch: 7 },
-      /follows it/,
+      'watching-master',
     ],
     [
       'starts its Sentinel in a new epoch if another Sentinel has a different master',
       view(healthy(A, { [B]: { sentinel: undefined }, [C]: { sentinel: sentinel(C) } })(B)),
       { do: 'start-sentinel', master: A, epoch: 2 },
-      /follows it/,
+      'watching-master',
     ],
     [
       'does not start its Sentinel before it is linked',
       view(healthy(A, { [B]: { redis: lost(A), sentinel: undefined } })(B)),
       NO_ACTION,
-      /waiting for the link/,
+      'waiting-for-link',
     ],
     [
       'does not start a second Sentinel while one is unresponsive',
       view(healthy(A, { [B]: { sentinel: undefined, sentinelProblem: 'it does not answer' } })(B)),
       NO_ACTION,
-      /a replica of/,
+      'replica',
     ],
     [
       'resets its priority, which could otherwise get a lagging replica promoted',
       view(healthy(A, { [B]: { redis: following(A, { priority: 1 }) } })(B)),
       { do: 'prioritize', priority: 100 },
-      /equal priority/,
+      'equal-priority',
     ],
   ])('%s', expectDecision)
 })
@@ -131,18 +136,18 @@ describe('a master', () => {
       { away: [A] },
     )
   test.each<DecisionCase>([
-    ['writes heartbeats', view(healthy(A)(A)), heartbeatAction(A), /this server is the master/],
+    ['writes heartbeats', view(healthy(A)(A)), heartbeatAction(A), 'idle'],
     [
       'requires a replica for writes once it has one',
       view(healthy(A, { [A]: { redis: asMaster({ minReplicas: 0 }) } })(A)),
       { do: 'settle', minReplicas: 1 },
-      /settings/,
+      'master-settings',
     ],
     [
       'keeps requiring a replica after losing all, so that writes stop',
       view(healthy(A, { [A]: { redis: asMaster({ replicas: [] }) } })(A), { isConfigApplied: false }),
       { do: 'settle', minReplicas: 1 },
-      /settings/,
+      'master-settings',
     ],
     [
       'accepts writes while it forms the cluster',
@@ -157,28 +162,28 @@ describe('a master', () => {
         },
       ),
       { do: 'settle', minReplicas: 0 },
-      /settings/,
+      'master-settings',
     ],
     [
       'starts the first Sentinel when every replica is online',
       view([member(A, { redis: asMaster() }), fencedMember(B), fencedMember(C)]),
       { do: 'start-sentinel', master: A, epoch: 1 },
-      /has its replicas/,
+      'watching-replicas',
     ],
     [
       'does not start the first Sentinel before that',
       view([member(A, { redis: asMaster({ replicas: online(B) }) }), fencedMember(B), fencedMember(C)]),
       heartbeatAction(A),
-      /is the master/,
+      'idle',
     ],
-    ['yields to a later master', two(old, fresh, 2000), { do: 'follow', master: B }, /newer decision/],
+    ['yields to a later master', two(old, fresh, 2000), { do: 'follow', master: B }, 'giving-way'],
     [
       'does not yield at once, because a switchover looks the same',
       two(old, fresh, 100),
       NO_ACTION,
-      /looking again/,
+      'rival-master',
     ],
-    ['does not yield during a failover', two(old, failing, 2000), NO_ACTION, /looking again/],
+    ['does not yield during a failover', two(old, failing, 2000), NO_ACTION, 'rival-master'],
     [
       'yields to a master of the same epoch with newer data',
       view(
@@ -186,7 +191,7 @@ describe('a master', () => {
         { splitBrainMs: 2000 },
       ),
       { do: 'follow', master: A },
-      /newer decision/,
+      'giving-way',
     ],
     [
       'does not yield to a master of the same epoch with older data',
@@ -195,28 +200,28 @@ describe('a master', () => {
         { splitBrainMs: 2000 },
       ),
       { do: 'start-sentinel', master: A, epoch: 1 },
-      /has its replicas/,
+      'watching-replicas',
     ],
-    ['does not yield to an older master', two(fresh, old, 2000), heartbeatAction(B), /is the master/],
+    ['does not yield to an older master', two(fresh, old, 2000), heartbeatAction(B), 'idle'],
     [
       'does not return to the dead master that the Sentinels still report',
       view([member(B, { redis: asMaster({ replicas: [] }), sentinel: sentinel(A) }), orphanedReplica(C)], {
         away: [A],
       }),
       heartbeatAction(B),
-      /is the master/,
+      'idle',
     ],
     [
       'informs the Sentinels after a switchover',
       view([successor, oldMaster]),
       { do: 'finish-switchover' },
-      /handed over/,
+      'took-over',
     ],
     [
       'does not inform them again while they fail over',
       view([successor, { ...oldMaster, sentinel: sentinel(A, { failover: true }) }]),
       NO_ACTION,
-      /told of the switchover/,
+      'sentinels-learning',
     ],
     [
       'does not inform them if one already knows',
@@ -226,31 +231,31 @@ describe('a master', () => {
         member(C, { redis: oldMaster.redis!, sentinel: sentinel(B, { epoch: 9 }) }),
       ]),
       heartbeatAction(B),
-      /is the master/,
+      'idle',
     ],
     [
       'informs them even if the cts-auth of the old master is dead',
       withDeadOldMaster(),
       { do: 'finish-switchover' },
-      /handed over/,
+      'took-over',
     ],
     [
       'does not inform them if its epoch is older than theirs',
       withDeadOldMaster({ epoch: 0 }),
       heartbeatAction(B),
-      /is the master/,
+      'idle',
     ],
     [
       'does not inform them if it was never prepared for a switchover',
       withDeadOldMaster({ priority: 100 }),
       heartbeatAction(B),
-      /is the master/,
+      'idle',
     ],
     [
       'does not inform them if the old master no longer acknowledges',
       withDeadOldMaster({ replicas: [{ ip: A, lag: 2, offset: 100 }] }),
       heartbeatAction(B),
-      /is the master/,
+      'idle',
     ],
   ])('%s', expectDecision)
 })
@@ -272,19 +277,19 @@ describe('a lost master', () => {
       'is replaced by the first server once a majority has detected the loss',
       view([detectedLoss(B, 'refuses'), detectedLoss(C, 'refuses')], { away: [A] }),
       { do: 'fail-over', from: A },
-      /10.0.0.5 is lost: 10.0.0.6 and 10.0.0.7 cannot reach it/,
+      { code: 'replacing-here', facts: { server: A, seenBy: [B, C] } },
     ],
     [
       'is not also replaced by the second server',
       view([detectedLoss(C, 'silent'), detectedLoss(B, 'refuses')], { away: [A] }),
       NO_ACTION,
-      /the Sentinel of 10.0.0.6 replaces it/,
+      { code: 'replacing-there', facts: { server: A, by: B } },
     ],
     [
       'is replaced by the second server if the first Sentinel is in TILT',
       view([detectedLoss(C, 'silent'), detectedLoss(B, 'silent', { tilt: true })], { away: [A] }),
       { do: 'fail-over', from: A },
-      /is lost/,
+      'replacing-here',
     ],
     [
       'is replaced by an election if a RESET made the Sentinels forget the replicas',
@@ -293,7 +298,7 @@ describe('a lost master', () => {
         leaderlessMs: 21_000,
       }),
       { do: 'stop-sentinel' },
-      /the servers choose the newest copy/,
+      'electing',
     ],
     [
       'is not replaced on the report of one server, which may be partitioned',
@@ -301,19 +306,19 @@ describe('a lost master', () => {
         away: [A],
       }),
       NO_ACTION,
-      /waiting for the link/,
+      'waiting-for-link',
     ],
     [
       'is not replaced if its own server reports it running',
       view([detectedLoss(B, 'silent'), detectedLoss(C, 'silent'), member(A, { redis: asMaster() })]),
       NO_ACTION,
-      /waiting for the link/,
+      'waiting-for-link',
     ],
     [
       'is replaced only once',
       view([detectedLoss(B, 'refuses'), detectedLoss(C, 'refuses', { failover: true })], { away: [A] }),
       NO_ACTION,
-      /waiting for the link/,
+      'waiting-for-link',
     ],
     [
       'is replaced by another server if the Sentinel enters TILT in mid-failover',
@@ -321,13 +326,13 @@ describe('a lost master', () => {
         away: [A],
       }),
       { do: 'fail-over', from: A },
-      /is lost/,
+      'replacing-here',
     ],
     [
       'has its other replica follow the promoted one before the Sentinels repoint it',
       view([detectedLoss(C, 'refuses'), promoted], { away: [A] }),
       { do: 'follow', master: B },
-      /have promoted 10.0.0.6/,
+      { code: 'promoted', facts: { server: B } },
     ],
     [
       'has it follow even when the promoting Sentinel has the new epoch but the old master',
@@ -338,13 +343,13 @@ describe('a lost master', () => {
         },
       ),
       { do: 'follow', master: B },
-      /have promoted 10.0.0.6/,
+      { code: 'promoted', facts: { server: B } },
     ],
     [
       'does not have it follow a master that no Sentinel promoted',
       view([detectedLoss(C, 'refuses'), { ...promoted, sentinel: sentinel(A) }], { away: [A] }),
       NO_ACTION,
-      /waiting for the link/,
+      'waiting-for-link',
     ],
   ])('%s', expectDecision)
 })

@@ -17,72 +17,68 @@ import {
   sentinel,
   view,
 } from '../../../../support/server/model/reports.ts'
+import type { ExpectedReason } from '../simulator/decision-cases.ts'
 
-type Row = readonly [situation: string, seen: ControlView, action: ControlAction['do'], why: RegExp]
+type Row = readonly [title: string, view: ControlView, action: ControlAction['do'], reason: ExpectedReason]
 
-const check = (_: string, input: ControlView, action: ControlAction['do'], reason: RegExp) => {
+const check = (_: string, input: ControlView, action: ControlAction['do'], expected: ExpectedReason) => {
   const decision = decideNextAction(input)
-  expect([decision.action.do, controllerReasons.format(decision.reason)]).toEqual([
-    action,
-    expect.stringMatching(reason),
-  ])
+  const reason = typeof expected === 'string' ? decision.reason.code : decision.reason
+  expect([decision.action.do, reason]).toEqual([action, expected])
 }
+
+const outdated = (service: 'redis' | 'sentinel') => controllerReasons.create('settings-outdated', { service })
 
 describe('a rolling restart for outdated settings', () => {
   const both = { outdated: ['redis', 'sentinel'] } as const
   const redis = { outdated: ['redis'] } as const
   const all = (self: string, changed: Parameters<typeof healthy>[1]) => view(healthy(A, changed)(self))
   test.each<Row>([
-    ['restarts Sentinel first', all(B, { [B]: both }), 'stop-sentinel', /Sentinel here has the settings/],
-    [
-      'then restarts the Redis of a replica',
-      all(B, { [B]: redis }),
-      'stop-redis',
-      /Redis here has the settings/,
-    ],
-    ['leaves the Redis of the master running', all(A, { [A]: redis }), 'mark', /is the master/],
+    ['restarts Sentinel first', all(B, { [B]: both }), 'stop-sentinel', outdated('sentinel')],
+    ['then restarts the Redis of a replica', all(B, { [B]: redis }), 'stop-redis', outdated('redis')],
+    ['leaves the Redis of the master running', all(A, { [A]: redis }), 'mark', 'idle'],
     [
       'starts with the first of two servers',
       all(B, { [B]: redis, [C]: redis }),
       'stop-redis',
-      /another version/,
+      outdated('redis'),
     ],
-    ['makes the second server wait', all(C, { [B]: redis, [C]: redis }), 'nothing', /a replica of/],
+    ['makes the second server wait', all(C, { [B]: redis, [C]: redis }), 'nothing', 'replica'],
     [
       'does not wait for an outdated master',
       all(B, { [A]: redis, [B]: redis }),
       'stop-redis',
-      /another version/,
+      outdated('redis'),
     ],
     [
       'waits while another replica is unlinked',
       all(B, { [B]: redis, [C]: { redis: lost(A) } }),
       'nothing',
-      /a replica of/,
+      'replica',
     ],
     [
       'waits while the master lacks a replica',
       all(B, { [B]: redis, [A]: { redis: asMaster({ replicas: online(B) }) } }),
       'nothing',
-      /a replica of/,
+      'replica',
     ],
     [
       'waits while a server is unreachable',
       view(healthy(A, { [B]: redis })(B).filter(({ ip }) => ip !== C) as never, { away: [C] }),
       'nothing',
-      /a replica of/,
+      'replica',
     ],
     [
       'waits during a failover',
       all(B, { [B]: redis, [C]: { sentinel: sentinel(A, { failover: true }) } }),
       'nothing',
-      /a replica of/,
+      'replica',
     ],
     [
       'restarts a standalone server at once',
       view([{ ...member(A, { desired: undefined, ...redis }), redis: asMaster({ clusterId: '' }) }]),
       'stop-redis',
-      /another version/,
+      'redis-outdated',
     ],
   ])('%s', check)
 
@@ -124,7 +120,7 @@ describe('the switchover login for a member of build f0105f5', () => {
 
 describe('a proposed restore', () => {
   const id = 'r'
-  const asked = (unstagedMs: number | undefined, staged?: RedisReport['staged']) =>
+  const proposed = (unstagedMs: number | undefined, staged?: RedisReport['staged']) =>
     decideNextAction(
       view(
         healthy(A, {
@@ -135,33 +131,36 @@ describe('a proposed restore', () => {
       ),
     ).action.do
   test("is not rejected just because the proposer's report is newer than the local one", () => {
-    expect(asked(0)).toBe('mark')
-    expect(asked(0, { id, ready: false, fenced: false, at: 1 })).toBe('mark')
-    expect(asked(500)).toBe('refuse')
-    expect(asked(undefined, { id, ready: true, fenced: false, at: 1 })).toBe('fence')
+    expect(proposed(0)).toBe('mark')
+    expect(proposed(0, { id, ready: false, fenced: false, at: 1 })).toBe('mark')
+    expect(proposed(500)).toBe('refuse')
+    expect(proposed(undefined, { id, ready: true, fenced: false, at: 1 })).toBe('fence')
   })
 })
 
 describe('a master that is stepping down', () => {
   const ready = { redis: following(A, { priority: 1 }), sentinel: sentinel(A, { ownPriority: 1 }) }
   test('lets the candidate prepare, then switches over', () => {
-    const asked = { [A]: { stepsDown: { to: C } } }
-    expect(controllerReasons.format(decideNextAction(view(healthy(A, asked)(A))).reason)).toBe(
-      `${C} prepares to be the master`,
+    const steppingDown = { [A]: { stepsDown: { to: C } } }
+    expect(decideNextAction(view(healthy(A, steppingDown)(A))).reason).toEqual(
+      controllerReasons.create('preparing', { server: C }),
     )
-    expect(decideNextAction(view(healthy(A, asked)(C))).action).toEqual({ do: 'prioritize', priority: 1 })
-    expect(decideNextAction(view(healthy(A, asked)(B))).action).toEqual({ do: 'nothing' })
-    expect(decideNextAction(view(healthy(A, { ...asked, [C]: ready })(A))).action).toEqual({
+    expect(decideNextAction(view(healthy(A, steppingDown)(C))).action).toEqual({
+      do: 'prioritize',
+      priority: 1,
+    })
+    expect(decideNextAction(view(healthy(A, steppingDown)(B))).action).toEqual({ do: 'nothing' })
+    expect(decideNextAction(view(healthy(A, { ...steppingDown, [C]: ready })(A))).action).toEqual({
       do: 'switch-over',
       to: C,
     })
   })
 
   test('remains master and keeps writing heartbeats if the candidate is lost', () => {
-    const asked = { stepsDown: { to: C }, redis: asMaster({ replicas: online(B) }) }
-    const decision = decideNextAction(view(healthy(A, { [A]: asked, [C]: { redis: lost(A) } })(A)))
+    const steppingDown = { stepsDown: { to: C }, redis: asMaster({ replicas: online(B) }) }
+    const decision = decideNextAction(view(healthy(A, { [A]: steppingDown, [C]: { redis: lost(A) } })(A)))
     expect(decision.action.do).toBe('mark')
-    expect(controllerReasons.format(decision.reason)).toBe(`waiting until ${C} is a replica that is online`)
+    expect(decision.reason).toEqual(controllerReasons.create('waiting-for-replica', { server: C }))
   })
 
   test('has the candidate reset its priority when the step-down ends', () => {

@@ -27,7 +27,7 @@ test.each(SEEDS)(
 )
 
 /** Minimized scenarios that once failed. */
-const regressions: readonly (readonly [what: string, Scenario])[] = [
+const regressions: readonly (readonly [title: string, Scenario])[] = [
   [
     'a replica of a replica returns to the master',
     {
@@ -174,7 +174,7 @@ test('a canceled proposal is applied everywhere or nowhere, even if cts-auth pro
 })
 
 /** Scenarios in which a transient condition once caused a proposal to be rejected. */
-const transientCases: readonly (readonly [what: string, InterruptedChange])[] = [
+const transientCases: readonly (readonly [title: string, InterruptedChange])[] = [
   [
     'the Sentinels promote a different server and the candidate is briefly not its replica',
     { seed: 16760826, change: [2, 0, 1], on: 1, kills: [{ afterMs: 701, on: 1, ms: 101 }] },

@@ -38,38 +38,43 @@ const standaloneHeartbeat: ControlAction = { do: 'mark', roles: { [A]: 'master' 
 
 describe('a standalone server', () => {
   test.each<DecisionCase>([
-    ['starts its Redis fenced', view([single]), fenced, /HA is off/],
-    ['waits while Redis loads', view([{ ...single, redis: redis({ loading: true }) }]), NO_ACTION, /loading/],
+    ['starts its Redis fenced', view([single]), fenced, 'alone-stopped'],
+    [
+      'waits while Redis loads',
+      view([{ ...single, redis: redis({ loading: true }) }]),
+      NO_ACTION,
+      'redis-loading',
+    ],
     [
       'promotes its Redis',
       view([{ ...single, redis: redis({ clusterId: '' }) }]),
       { do: 'promote-alone' },
-      /only server/,
+      'alone-replica',
     ],
     [
       'does not run standalone with the data of a cluster whose list it lost',
       view([{ ...single, redis: redis() }]),
       NO_ACTION,
-      /belong to the cluster cluster, .*netq config ts add server/,
+      { code: 'lost-cluster', facts: { cluster: 'cluster' } },
     ],
     [
       'stops its Sentinel',
       view([{ ...single, redis: singleMaster, sentinel: sentinel(A) }]),
       { do: 'stop-sentinel' },
-      /HA is off/,
+      'sentinel-unneeded',
     ],
     [
       'accepts writes without a replica',
       view([{ ...single, redis: singleMaster }], { isConfigApplied: false }),
       { do: 'settle', minReplicas: 0 },
-      /single server/,
+      'alone-settings',
     ],
-    ['writes heartbeats', view([{ ...single, redis: singleMaster }]), standaloneHeartbeat, /in order/],
+    ['writes heartbeats', view([{ ...single, redis: singleMaster }]), standaloneHeartbeat, 'alone'],
     [
       'does not start a second Redis while one is unresponsive',
       view([{ ...single, redisProblem: 'redis runs, but it does not answer' }]),
       NO_ACTION,
-      /does not answer/,
+      { code: 'redis-silent', facts: { problem: 'redis runs, but it does not answer' } },
     ],
   ])('%s', expectDecision)
 })
@@ -80,25 +85,28 @@ describe('a server that is forming a cluster', () => {
       'waits for an unreachable peer',
       view([formingServer(A), formingServer(B)], { away: [C] }),
       standaloneHeartbeat,
-      /waiting for 10.0.0.7: .*not running/,
+      {
+        code: 'waiting-for-server',
+        facts: { server: C, why: { code: 'not-running', facts: { server: C } } },
+      },
     ],
     [
       'waits for a peer that was not polled yet',
       view([formingServer(A), formingServer(B)]),
       standaloneHeartbeat,
-      /not asked yet/,
+      { code: 'waiting-for-server', facts: { server: C, why: { code: 'not-asked', facts: {} } } },
     ],
     [
       'waits for the operator to configure a peer',
       view([formingServer(A), formingServer(B), member(C, { desired: undefined })]),
       standaloneHeartbeat,
-      /run netq config ts add server 10.0.0.5 10.0.0.6 10.0.0.7 there too/,
+      { code: 'waiting-for-operator', facts: { server: C, order: ORDER } },
     ],
     [
       'waits while a peer has a different list, and shows both',
       view([formingServer(A), formingServer(B, [B, A, C]), formingServer(C)]),
       standaloneHeartbeat,
-      /10.0.0.6 was given another list, 10.0.0.6 10.0.0.5 10.0.0.7; this server has 10.0.0.5 10.0.0.6 10.0.0.7/,
+      { code: 'other-list', facts: { server: B, theirs: [B, A, C], ours: ORDER } },
     ],
     [
       'waits instead of wiping the peer that holds the data',
@@ -108,25 +116,25 @@ describe('a server that is forming a cluster', () => {
         formingServer(C),
       ]),
       standaloneHeartbeat,
-      /10.0.0.6 holds data and 10.0.0.5 holds none: put 10.0.0.6 first/,
+      { code: 'data-elsewhere', facts: { server: B, self: A } },
     ],
     [
       'forms the cluster once all three agree',
       view([formingServer(A), formingServer(B), formingServer(C)]),
       { do: 'form' },
-      /same list/,
+      'forming',
     ],
     [
       'waits for the first server to form the cluster',
       view([formingServer(B), formingServer(A), formingServer(C)]),
       { do: 'mark', roles: { [B]: 'master' } },
-      /waiting for 10.0.0.5 to begin/,
+      { code: 'waiting-for-first', facts: { server: A } },
     ],
     [
       'joins once a peer has formed the cluster',
       view([formingServer(B), member(A)], { away: [C] }),
       { do: 'join', member: A },
-      /in the cluster already/,
+      'joining',
     ],
     [
       'does not form a second cluster, even as a first server that lost its disk',
@@ -136,13 +144,13 @@ describe('a server that is forming a cluster', () => {
         member(C),
       ]),
       { do: 'join', member: B },
-      /in the cluster already/,
+      'joining',
     ],
     [
       'as the first server, does not replace its own data by joining an older cluster',
       view([formingServer(A), member(B), member(C)]),
       NO_ACTION,
-      /holds data of its own/,
+      'own-data',
     ],
     [
       'does not rejoin the cluster that it dissolved, and waits for a returning member to be configured',
@@ -150,13 +158,13 @@ describe('a server that is forming a cluster', () => {
         away: [C],
       }),
       standaloneHeartbeat,
-      /waiting for 10.0.0.6: run netq config ts add server .* there too/,
+      { code: 'waiting-for-operator', facts: { server: B, order: ORDER } },
     ],
     [
       'does not join a cluster with a different list',
       view([formingServer(A), member(B, { desired: { ...member(B).desired!, order: [B, A, C] } })]),
       standaloneHeartbeat,
-      /another list/,
+      'other-list',
     ],
   ])('%s', expectDecision)
 })
@@ -167,25 +175,25 @@ describe("a member's stopped Redis", () => {
       'starts as a replica of the observed master, never as a second master',
       view([member(A), member(B, { redis: asMaster() }), member(C, { redis: following(B) })]),
       { do: 'start-redis', as: { replicaOf: B } },
-      /10.0.0.6 is the master/,
+      { code: 'stopped-replica', facts: { server: B } },
     ],
     [
       'starts as a replica of the Sentinel master, even if that server is unreachable',
       view([member(C, { sentinel: sentinel(A) }), member(B, { sentinel: sentinel(A) })], { away: [A] }),
       { do: 'start-redis', as: { replicaOf: A } },
-      /10.0.0.5 is the master/,
+      { code: 'stopped-replica', facts: { server: A } },
     ],
     [
       'has its corrupt data archived first if the master has all data',
       view(withoutProcesses(healthy(A))(C), { isAofCorrupt: true }),
       { do: 'put-damaged-aside' },
-      /what Redis here has on its disk is damaged: .* 10.0.0.5, the master, is copied again/,
+      { code: 'copy-damaged', facts: { server: A } },
     ],
     [
       'starts as a replica if its data is intact',
       view(withoutProcesses(healthy(A))(C)),
       { do: 'start-redis', as: { replicaOf: A } },
-      /10.0.0.5 is the master/,
+      { code: 'stopped-replica', facts: { server: A } },
     ],
     [
       'keeps its corrupt data if the master lacks a Sentinel majority and may be outdated',
@@ -194,7 +202,7 @@ describe("a member's stopped Redis", () => {
         isAofCorrupt: true,
       }),
       { do: 'start-redis', as: { replicaOf: A } },
-      /10.0.0.5 is the master/,
+      { code: 'stopped-replica', facts: { server: A } },
     ],
     [
       'keeps its corrupt data while the Sentinel master is unreachable',
@@ -203,7 +211,7 @@ describe("a member's stopped Redis", () => {
         isAofCorrupt: true,
       }),
       { do: 'start-redis', as: { replicaOf: A } },
-      /10.0.0.5 is the master/,
+      { code: 'stopped-replica', facts: { server: A } },
     ],
     [
       'keeps its corrupt data while the master is loading',
@@ -211,19 +219,19 @@ describe("a member's stopped Redis", () => {
         isAofCorrupt: true,
       }),
       { do: 'start-redis', as: { replicaOf: A } },
-      /10.0.0.5 is the master/,
+      { code: 'stopped-replica', facts: { server: A } },
     ],
     [
       'starts fenced if its data is corrupt and no master is known',
       view([member(A)], { away: [B, C], isAofCorrupt: true }),
       fenced,
-      /no other server is the master/,
+      'stopped-leaderless',
     ],
     [
       'starts fenced if no master is known, so that an empty Redis cannot wipe its replicas',
       view([member(A)], { away: [B, C] }),
       fenced,
-      /no other server is the master/,
+      'stopped-leaderless',
     ],
     [
       'stays down and requests a failover if it was just the master',
@@ -232,7 +240,7 @@ describe("a member's stopped Redis", () => {
         sinceLocalMasterDiedMs: 100,
       }),
       { do: 'ask-failover', of: B },
-      /has died; a replica takes over/,
+      'asking-failover',
     ],
     [
       'stays down during the failover',
@@ -247,13 +255,13 @@ describe("a member's stopped Redis", () => {
         },
       ),
       NO_ACTION,
-      /leaving it to the Sentinels/,
+      'master-died',
     ],
     [
       'starts fenced if no failover happened',
       view([member(A), orphanedReplica(B), orphanedReplica(C)], { sinceLocalMasterDiedMs: 8000 }),
       fenced,
-      /no other server is the master/,
+      'stopped-leaderless',
     ],
     [
       'starts fenced instead of following a frozen old master with older data',
@@ -263,7 +271,7 @@ describe("a member's stopped Redis", () => {
         member(C, { redis: lost(B, { epoch: 2 }), sentinel: sentinel(B, { epoch: 2 }) }),
       ]),
       fenced,
-      /no other server is the master/,
+      'stopped-leaderless',
     ],
   ])('%s', expectDecision)
 })

@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import type { ControllerReason } from '../../../../../src/model/messages/controller-reasons.ts'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
 import type { ControlAction, ControlView } from '../../../../../src/server/control/decide/types.ts'
 import {
@@ -12,13 +12,26 @@ import {
   sentinel,
 } from '../../../../support/server/model/reports.ts'
 
-/** A view and the decision expected for it. */
-export type DecisionCase = readonly [situation: string, seen: ControlView, action: ControlAction, why: RegExp]
+/** A reason's code, or the whole reason if its facts matter. */
+export type ExpectedReason = ControllerReason['code'] | ControllerReason
 
-export const expectDecision = (_: string, view: ControlView, action: ControlAction, reason: RegExp) => {
+/** A view and the decision expected for it. */
+export type DecisionCase = readonly [
+  title: string,
+  view: ControlView,
+  action: ControlAction,
+  reason: ExpectedReason,
+]
+
+export const expectDecision = (
+  _: string,
+  view: ControlView,
+  action: ControlAction,
+  reason: ExpectedReason,
+) => {
   const decision = decideNextAction(view)
   expect(decision.action).toEqual(action)
-  expect(controllerReasons.format(decision.reason)).toMatch(reason)
+  expect(typeof reason === 'string' ? decision.reason.code : decision.reason).toEqual(reason)
 }
 
 export const NO_ACTION: ControlAction = { do: 'nothing' }
