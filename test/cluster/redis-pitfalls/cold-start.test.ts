@@ -27,15 +27,13 @@ test('a list that starts with an empty server is rejected while another server h
   await rig.cluster.start()
   const [a, b, c] = rig.addresses
   await Promise.all(['ts01', 'ts02', 'ts03'].map((name) => rig.cluster.waitUntilResponsive(name)))
-  await until('a single server takes writes', () => rig.isMaster(a))
+  await until('a single server accepts writes', () => rig.isMaster(a))
   const load = await rig.load({ kind: 'agent', count: 2 }, [a])
   const wrong = [b, a, c]
   await rig.add('ts01', wrong)
   await rig.add('ts02', wrong)
   const { out, status } = await rig.add('ts03', wrong)
-  expect(out).toContain(
-    `${a} holds data and ${b} holds none: put ${a} first in the list. Nothing was changed.`,
-  )
+  expect(out).toContain(`${a} holds data and ${b} is empty: put ${a} first in the list. Nothing was changed.`)
   expect(status).toBe(1)
   // Writes acknowledged during a check look lost, so retry: only a real loss persists.
   await until('nothing is lost', async () => (await load.check(rig.getServer(a))).lost === 0)

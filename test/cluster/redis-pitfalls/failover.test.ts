@@ -20,7 +20,7 @@ test('repeating the previous server list after a failover does not undo the fail
   for (const { name } of rig.cluster.servers) {
     const { out, status } = await rig.add(name)
     expect(status).toBe(0)
-    expect(out).toContain(`already; ${master} is the master. Nothing was changed.`)
+    expect(out).toContain(`already ${rig.addresses.join(' ')}; ${master} is the master. Nothing was changed.`)
   }
   expect(await rig.waitUntilHealthy()).toBe(master)
   expect(await rig.isMaster(a)).toBe(false)
@@ -37,7 +37,7 @@ test('a write that no replica has is not acknowledged, although a bare WAIT woul
   await writer!.call('FCALL', 'netq_hello', 0, 'sw1', 'aa', 'bb', 1)
   expect(await readFirstReply(a, 'WAIT 2 600')).toBe(':2')
   await expect(new IngestSession(a, agent!, 'sw2', 'aa').hello(Date.now())).rejects.toThrow(
-    `no replica of ${a} confirmed within 600 ms`,
+    `no replica of ${a} acknowledged the write within 600 ms`,
   )
   for (const redis of [writer, agent]) redis!.disconnect()
   for (const ip of [b, c]) await rig.resume(ip, 'redis')

@@ -38,7 +38,9 @@ test('phantom Sentinels are logged and forgotten, and a failover still reaches a
   // The status shows this only briefly, so check the log.
   const readLog = (address: string) => readFileSync(rig.getServer(address).paths.logs['cts-auth'], 'utf8')
   await until('the phantom Sentinels are logged and forgotten', async () => {
-    const named = rig.addresses.some((ip) => /the Sentinel here still knows \S+/.test(readLog(ip)))
+    const named = rig.addresses.some((ip) =>
+      /restarting Sentinel: it still tracks removed servers? \S+/.test(readLog(ip)),
+    )
     const known = await Promise.all(rig.addresses.map(readSentinelInfo))
     return named && known.every((info) => /,sentinels=3\b/.test(info))
   })

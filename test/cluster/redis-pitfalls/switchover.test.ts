@@ -39,7 +39,7 @@ test('of two concurrent changes one is applied, and the other operator is inform
   const [won, other] = master === b ? answers : answers.toReversed()
   expect(won!.out).toContain(`${master} is the master,`)
   expect(won!.status).toBe(0)
-  expect(other!.out).toMatch(/changed meanwhile|was asked for on/)
+  expect(other!.out).toMatch(/was changed .*in the meantime|Another change is pending/)
   expect(other!.status).toBe(1)
   await rig.expectNothingLost(load)
 })

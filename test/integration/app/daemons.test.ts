@@ -135,6 +135,8 @@ test('a hung shutdown hook is logged with a rounded time, and the other hooks st
   hooks.add('the socket', () => events.push('released'))
   hooks.add('the store', () => new Promise(() => {}))
   await hooks.runAll(log, 60.7)
-  expect(logged).toEqual([expect.stringMatching(/^could not release the store: not done within \d\d ms$/)])
+  expect(logged).toEqual([
+    expect.stringMatching(/^shutdown hook failed \(the store\): timed out after \d\d ms$/),
+  ])
   expect(events).toEqual(['released'])
 })

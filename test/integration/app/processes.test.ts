@@ -48,6 +48,6 @@ test('a malformed login request fails without revealing the password', async () 
   )
   expect(await handlePamRequest(JSON.stringify({ user: 'alice', password: 'a\0b' }), paths)).toEqual({
     ok: false,
-    why: 'the user or the password is wrong, or the account is locked',
+    why: 'incorrect user name or password, or the account is locked',
   })
 })

@@ -85,7 +85,7 @@ describe('on a telemetry server, a user outside the netq group', () => {
     expect(await netq(nobody, ...argv)).toEqual({
       status: 1,
       out: '',
-      err: `netq config ts ${command} needs root or the group netq: type it again with sudo. Nothing was changed.\n`,
+      err: `netq config ts ${command} requires root or membership in the netq group; run it again with sudo. Nothing was changed.\n`,
     })
     const line = `WARNING: denied netq config ts ${command} to uid ${nobody.uid} (pid `
     await until('it is logged', () => ctsAuth.log.includes(line))
@@ -114,13 +114,13 @@ describe('on a telemetry server, a user outside the netq group', () => {
     const code = `require('node:http').request({ socketPath: '${paths.ctsAuthSocket}', path: '/v1/notifier/record', method: 'POST',
       headers: { 'content-type': 'application/json' } }, (r) => r.pipe(process.stdout)).end('{"do":"record","records":[]}')`
     const result = await runAs(nobody, [process.execPath, '-e', code], {})
-    expect(result.out).toContain('needs root or the group netq')
+    expect(result.out).toContain('requires root or membership in the netq group')
     expect(
       await callDaemon(paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records: [] }),
     ).toEqual({})
     await expect(
       callDaemon(paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records: [{ time: 1 }] }),
-    ).rejects.toThrow('these are no records (records.0')
+    ).rejects.toThrow('invalid notification records (records.0')
   })
 
   // The last two can transfer 100 MB from a peer.
@@ -129,7 +129,7 @@ describe('on a telemetry server, a user outside the netq group', () => {
     const code = `require('node:http').request({ socketPath: '${paths.ctsAuthSocket}', path: '${path}', method: 'POST',
       headers: { 'content-type': 'application/json' } }, (r) => r.pipe(process.stdout)).end('{"user":"root","password":"x"}')`
     const result = await runAs(nobody, [process.execPath, '-e', code], {})
-    expect(result.out).toContain('needs root or the group netq')
+    expect(result.out).toContain('requires root or membership in the netq group')
   })
 })
 
@@ -155,7 +155,7 @@ describe('on a node, a non-root user', () => {
     expect(await onNode(...command.split(' '))).toEqual({
       status: 1,
       out: '',
-      err: `netq: that needs root, and nothing was changed. Type: sudo netq ${command}\n`,
+      err: `netq: this command requires root. Nothing was changed. Run: sudo netq ${command}\n`,
     })
   })
 })

@@ -124,7 +124,9 @@ describe('on a standalone server', () => {
     expect(names()).toEqual(before)
     config('netq-backup: {interval: 4m}\n')
     const refused = await runOn(server, 'cts-backup')
-    expect(refused.err).toMatch(/ERROR: backup failed: .*line 1: `interval` must be a time of 5m or more/)
+    expect(refused.err).toMatch(
+      /ERROR: backup failed: .*line 1: `interval` must be a duration of at least 5m/,
+    )
     expect(refused.status).toBe(1)
     expect(await runOn(server, 'cts-backup', 'now')).toMatchObject({
       status: 3,
@@ -147,13 +149,15 @@ describe('on a standalone server', () => {
     expect(status).toBe(0)
     expect(readFileSync(roots, 'utf8')).toBe('kept')
     expect(names()).toHaveLength(before.length + 1)
-    const made = `${join(backup, names()[0]!)} is made: `
-    expect(out).toMatch(/^ {2}the store is copied, and the copy is loaded once\n/)
+    const made = `Created backup ${join(backup, names()[0]!)} (`
+    expect(out).toMatch(/^ {2}creating and verifying the backup\n/)
     expect(out).toContain(made)
     config('netq-backup: {on: everywhere}\n')
     expect(await cluster.netq('ts01', 'config', 'ts', 'backup')).toMatchObject({
       status: 1,
-      out: expect.stringContaining(`No backup was made, and the earlier ones stay. Why: ${backupLog}`),
+      out: expect.stringContaining(
+        `The backup failed; earlier backups are kept. For the reason, see ${backupLog}`,
+      ),
     })
     config('')
   })
@@ -231,7 +235,7 @@ describe('on a standalone server', () => {
     const [set, get] = ['*3\r\n$3\r\nSET\r\n$3\r\nfoo\r\n$3\r\nbar\r\n', '*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n']
     const key = buildStoreKeys(readSecrets(server.paths)!.prefix).cluster
     const other = `*4\r\n$4\r\nHSET\r\n$${key.length}\r\n${key}\r\n$6\r\nformat\r\n$2\r\n99\r\n`
-    const cases: [name: string, content: Buffer | string, sentence: RegExp][] = [
+    const cases: [name: string, content: Buffer | string, message: RegExp][] = [
       ['cut.gz', bytes.subarray(0, bytes.length - 50), /is truncated\. Nothing was changed\.\n/],
       ['text.gz', 'not a backup', /is not a backup: it is not a gzip file\. Nothing was changed\.\n/],
       ['letter.gz', gzipSync('Dear operator'), /it does not contain Redis data\. Nothing was/],
@@ -260,7 +264,9 @@ describe('on a standalone server', () => {
       expect(status, name).toBe(1)
     }
     const { out } = await restore('nothing.gz')
-    expect(out).toMatch(/^nothing\.gz is no backup of this server.*Nothing was changed.*show backups\.?\n/)
+    expect(out).toMatch(
+      /^nothing\.gz is neither a backup on this server.*Nothing was changed.*show backups\.?\n/,
+    )
     for (const [host, seq] of await agents.readAppliedSeqs(server))
       expect(seq).toBeGreaterThanOrEqual(held.get(host)!)
     expect(readdirSync(server.paths.backupTempDir)).toEqual([])
@@ -275,7 +281,7 @@ describe('on a standalone server', () => {
     const before = testAgents.acknowledged()
     await until('more changes', () => testAgents.acknowledged() > before + 100)
     const { out, status } = await restore(name, 'yes')
-    expect(out).toMatch(new RegExp(`${name} is restored: ${server.address} has it\\.\n$`))
+    expect(out).toMatch(new RegExp(`Restored ${name} on ${server.address}\\.\n$`))
     expect(status).toBe(0)
     testAgents.pause()
     await testAgents.waitForAcks()
@@ -300,7 +306,7 @@ describe('on a standalone server', () => {
       await other.start()
       await until('it is a server', async () => (await other.allOk(empty)) === true)
       const result = await other.netq('ts01', 'config', 'ts', 'restore', path, 'yes')
-      expect(result.out).toMatch(/is restored: \S+ has it\.\n$/)
+      expect(result.out).toMatch(/Restored \S+ on \S+\.\n$/)
       for (const [host, seq] of await testAgents.readAppliedSeqs(empty)) {
         expect(seq).toBeGreaterThanOrEqual(whole.get(host)!)
         expect(seq).toBeLessThanOrEqual(asOf.get(host)!)

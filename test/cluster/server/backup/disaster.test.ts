@@ -56,7 +56,7 @@ test('after the loss of all three disks, a restore brings back the state and `ar
       return readHistoryEnd(lost.getServer('ts02')) > at
     })
     const { out, status } = await lost.netq('ts02', 'config', 'ts', 'backup')
-    expect(out).toContain('The history is backed up in ')
+    expect(out).toContain('Backed up the history to ')
     expect(status).toBe(0)
   }
   const [first, second] = expected.values()

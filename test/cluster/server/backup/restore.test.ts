@@ -65,11 +65,13 @@ describe('a restore under load', () => {
     const whole = await agents.readAppliedSeqs(ts02)
     const name = await backupOn(ts02)
     const asked = await restore('ts02', name)
-    expect(asked.out).toMatch(/It is whole: the state of \d+s ago, with 3 agents and \d+ batches\.\n/)
-    expect(asked.err).toBe('Nothing was changed. To do it, add the word: yes\n')
+    expect(asked.out).toMatch(
+      /The backup is valid: it was taken \d+s ago and contains 3 agents and \d+ batches\.\n/,
+    )
+    expect(asked.err).toBe('Nothing was changed. To confirm, run the command again with `yes` at the end.\n')
     expect(await restoredOn('ts01')).toBeUndefined()
     const { out, status } = await restore('ts02', name, 'yes')
-    expect(out).toMatch(new RegExp(`${name} is restored: ${cluster.addresses.join(', ')} have it\\.\n$`))
+    expect(out).toMatch(new RegExp(`Restored ${name} on ${cluster.addresses.join(', ')}\\.\n$`))
     expect(status).toBe(0)
     await waitForMoreChanges(100)
     agents.pause()
@@ -116,7 +118,9 @@ describe('a restore whose safety copy fails verification', () => {
     const held = await agents.readAppliedSeqs(ts02)
     const { out, status } = await restore('ts02', name, 'yes')
     expect(out).toMatch(
-      new RegExp(`${ts03.address} could not put aside .* cannot be loaded.*Nothing was changed`),
+      new RegExp(
+        `${ts03.address} could not archive its current data: .* cannot be loaded.*Nothing was changed`,
+      ),
     )
     expect(status).toBe(1)
     expect(await restoredOn('ts01')).toBeUndefined()
@@ -170,7 +174,7 @@ describe('an interrupted restore', () => {
       const after = await restoredOn(typed!.name)
       if (after !== name) {
         expect(after, `${who} ${pattern}`).toBe(before)
-        expect(out).toMatch(/Nothing was changed: run the command again\.\n$/)
+        expect(out).toMatch(/Nothing was changed\. Run the command again\.\n$/)
       }
       for (const one of three) expect(await restoredOn(one)).toBe(after)
       await expectNothingStaged(at(master))
@@ -204,8 +208,8 @@ describe('an interrupted restore', () => {
     const { out, err, status } = await restore('ts02', name, 'yes')
     stopWatching()
     expect([wasKilled, status]).toEqual([true, 2])
-    expect(out).not.toMatch(/is restored/)
-    expect(err).toMatch(/broke off|not known/)
+    expect(out).not.toMatch(/Restored /)
+    expect(err).toMatch(/was interrupted|may or may not have been applied/)
     await startAgain(ts02)
     await expectNothingStaged(ts01)
     await cluster.waitForAgreement(three)
@@ -232,7 +236,7 @@ describe('an interrupted restore', () => {
     )
     const { out } = await typed.done
     stopWatching()
-    expect(out).not.toMatch(/is brought to|is restored/)
+    expect(out).not.toMatch(/transferred \d+ keys? to|Restored /)
     await expectNothingStaged(ts01)
     expect(await restoredOn('ts01')).toBeUndefined()
   })

@@ -82,7 +82,7 @@ test('the archive has what a support case needs, and no secrets', async () => {
   expect(files.get('logs/var/log/cts/cts-auth.log')).toContain('started, version')
   expect(files.get('cluster/servers.json')).toContain(`"server": "${server.address}"`)
   expect(files.get('redis/info.txt')).toMatch(/^role:master/m)
-  expect(files.get('services.txt')).toMatch(/^redis +runs, pid \d+$/m)
+  expect(files.get('services.txt')).toMatch(/^redis +running, pid \d+$/m)
   expect(files.get('versions.txt')).toMatch(/^netq \d+\.\d+\.\d+\nnode v/)
   expect(files.get('memory.txt')).toMatch(/^MemAvailable:/m)
   expect([...files.keys()].filter((path) => /secrets|identity/.test(path))).toEqual([])
@@ -98,10 +98,10 @@ test('works with all daemons down and an invalid netq.yml, and still omits secre
   const files = await made()
   expectNoSecret(files)
   for (const path of ['cluster/servers.json', 'past.json'])
-    expect(files.get(path)).toMatch(/^It could not be had: /)
+    expect(files.get(path)).toMatch(/^Could not be collected: /)
   expect(files.get('redis/info.txt')).toMatch(
-    /^It could not be had: .* refused the connection \(not running\)\n$/,
+    /^Could not be collected: .* refused the connection \(not running\)\n$/,
   )
-  expect(files.get('services.txt')).toMatch(/^redis +does not run$/m)
+  expect(files.get('services.txt')).toMatch(/^redis +not running$/m)
   expect(files.get('logs/var/log/cts/cts-auth.log')).toContain('started, version')
 })

@@ -122,7 +122,7 @@ test('the endpoints track the roles through a failover, and reveal no secrets', 
     return before.since !== null && before.state === 'ok'
   })
   expect(before).toMatchObject({ status: 200, state: 'ok', role: 'replica', master: first.address })
-  expect(before.reason).toContain(`this server is a replica of ${first.address}; this server's copy may be`)
+  expect(before.reason).toContain(`this server is a replica of ${first.address}; replication lag is at most`)
   expect(Math.abs(before.since! - Date.now() / 1000)).toBeLessThan(60)
   await until('the agent is counted', async () => (await metrics(third))('agents', 'status="fresh"') === 1)
   await until('its batches are counted', async () => {
@@ -141,7 +141,7 @@ test('the endpoints track the roles through a failover, and reveal no secrets', 
     return true
   })
   await until('a replica reports a healthy cluster', async () => {
-    const inOrder = `in order: ${first.address} is the master and takes writes\n`
+    const inOrder = `in order: ${first.address} is the master and accepts writes\n`
     expect(await check(second)).toEqual([0, inOrder])
     return true
   })
@@ -185,7 +185,9 @@ test('the endpoints track the roles through a failover, and reveal no secrets', 
   await expect(request(first, '/primary')).rejects.toThrow()
   await until('the loss is a degradation', async () => {
     const [status, line] = await check(other)
-    return status === 1 && line.startsWith(`degraded: ${newMaster!.address} is the master and takes writes; `)
+    return (
+      status === 1 && line.startsWith(`degraded: ${newMaster!.address} is the master and accepts writes; `)
+    )
   })
   await whileHung(other, async () => {
     const silent = new RegExp(
@@ -197,13 +199,13 @@ test('the endpoints track the roles through a failover, and reveal no secrets', 
       return true
     })
     for (const server of survivors) {
-      await until(`no writes are taken, by ${server.name}`, async () => {
+      await until(`the write outage is reported by ${server.name}`, async () => {
         const [status, line] = await check(server)
         return status === 2 && /^no writes: .* no replica is connected; /.test(line)
       })
     }
   })
-  await until('writes are taken again', async () => (await check(other))[0] === 1)
+  await until('writes are accepted again', async () => (await check(other))[0] === 1)
 
   const onNode = async (status: string) => {
     const { out } = await cluster.netq(undefined, 'config', 'show', 'server')
@@ -215,7 +217,7 @@ test('the endpoints track the roles through a failover, and reveal no secrets', 
   await until('the old master is a replica', async () => (await statuses(first, ...paths)) === asReplica)
   expect((await metrics(first))('last_write_gap_seconds')).toBeUndefined()
   await until('the node sees that it is back', () =>
-    onNode(`not the master; its Sentinel names ${newMaster!.address}`),
+    onNode(`not the master; its Sentinel reports ${newMaster!.address} as the master`),
   )
   const secrets = cluster.servers.flatMap(listSecrets)
   expect(responses.length).toBeGreaterThan(50)
@@ -225,14 +227,14 @@ test('the endpoints track the roles through a failover, and reveal no secrets', 
 test('a standalone server is the master, and its endpoints report a hung Redis promptly', async () => {
   const server = cluster.getServer('ts01')
   await server.start()
-  await until('it takes writes', async () => (await request(server, '/primary')).status === 200)
+  await until('it accepts writes', async () => (await request(server, '/primary')).status === 200)
   expect(await health(server, '/')).toMatchObject({ role: 'master', master: server.address, state: 'ok' })
   await until('the store is read', async () => (await metrics(server))('store_readable') === 1)
   await until('the server is healthy', async () => (await check(server))[0] === 0)
   await whileHung(server, async () => {
     // No response waits for Redis to resume. store-stats.test.ts tests the timeout.
     const unanswered: unknown[] = []
-    await until('it is seen', async () => {
+    await until('the hang is detected', async () => {
       const asked = Promise.all([request(server, '/primary'), request(server, '/metrics')])
       asked.catch((error: unknown) => unanswered.push(error))
       return (await asked)[0].status === 503
@@ -245,7 +247,7 @@ test('a standalone server is the master, and its endpoints report a hung Redis p
     expect([of('redis_up'), of('store_readable'), of('epoch')]).toEqual([0, 0, undefined])
     expect((await check(server))[0]).toBe(2)
   })
-  await until('it takes writes again', async () => (await request(server, '/primary')).status === 200)
+  await until('it accepts writes again', async () => (await request(server, '/primary')).status === 200)
   await until('the store is read again', async () => (await metrics(server))('store_readable') === 1)
   await server.services.kill('redis')
   await until('a Redis that was restarted is read', async () => {

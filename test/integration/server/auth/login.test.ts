@@ -51,7 +51,7 @@ describe('a login', () => {
     },
   )
 
-  const wrong = { ok: false, why: 'the user or the password is wrong, or the account is locked' }
+  const wrong = { ok: false, why: 'incorrect user name or password, or the account is locked' }
   const missing = { ok: false, why: 'the user name or password is missing' }
   it.each([
     [{ user: 'root', password: 'x' }, wrong],
@@ -156,10 +156,10 @@ it('a user who was removed from the admin group after login loses admin rights',
   })
   const authorize = () => callers.requireConsoleAdmin(call, 'netq config ts step-down')
   writeFileSync(paths.groups, `netq:x:${NOGROUP}:\n`)
-  await expect(authorize()).rejects.toThrow(/^nobody may look, and not change anything/)
+  await expect(authorize()).rejects.toThrow(/^nobody has read-only access/)
   sessions.grantAdmin(session)
   expect(await authorize()).toBe('nobody')
   expect(callers.resolveUser(call)).toBe('nobody')
   writeFileSync(paths.groups, 'netq:x:1:\n')
-  await expect(authorize()).rejects.toThrow(/^nobody may look, and not change anything/)
+  await expect(authorize()).rejects.toThrow(/^nobody has read-only access/)
 })

@@ -84,7 +84,7 @@ test("fetches a listed server's report and pins its certificate", async () => {
 test('sends nothing to a server with a different certificate, but can read its fingerprint', async () => {
   state.setPin(b, peerIdentity.fingerprint)
   await start(other)
-  const expected = `the certificate of ${b} is not the known one (${peerIdentity.fingerprint}) but ${other.fingerprint}`
+  const expected = `the certificate of ${b} has changed (expected ${peerIdentity.fingerprint}, got ${other.fingerprint})`
   await expect(client.clusterKey(b)).rejects.toThrow(expected)
   expect(requests).toEqual([])
   expect(await client.fingerprint(b)).toBe(other.fingerprint)

@@ -76,7 +76,7 @@ async function readActivities(): Promise<{ doing: string; rogue: string }> {
  * cts-auth did not restart.
  */
 async function expectReported(pattern: RegExp): Promise<void> {
-  await until(`it says ${pattern}`, async () => {
+  await until(`the server reports ${pattern}`, async () => {
     const { doing, rogue: rogueActivity } = await readActivities()
     if (!pattern.test(rogueActivity) || !pattern.test(doing)) throw new Error(`${rogueActivity} | ${doing}`)
     return true
@@ -89,8 +89,8 @@ describe('a peer with a valid certificate responds with', () => {
   test.each<[title: string, Respond, RegExp]>([
     ['nothing', respondWith(''), invalidReport('not JSON')],
     ['a text', respondWith('<html>hello</html>'), invalidReport('not JSON')],
-    ['null', respondWith('null'), invalidReport('all of it')],
-    ['a list', respondWith('[]'), invalidReport('all of it')],
+    ['null', respondWith('null'), invalidReport('top level')],
+    ['a list', respondWith('[]'), invalidReport('top level')],
     ['an empty object', respondWith('{}'), invalidReport('ip')],
     ['deep nesting', respondWith('['.repeat(100_000)), invalidReport('not JSON')],
     ['half of a report', respondWith(report().slice(0, 200)), invalidReport('not JSON')],
@@ -199,7 +199,7 @@ test.each<[title: string, path: string, body: string, expected: RegExp]>([
     /^400 invalid peer request .*what/,
   ],
   ['a number as a statistics request', '/v1/stats', '7', /^400 invalid peer request/],
-  ['a join request to a non-member', '/v1/join', '{}', /^409 .* is in no cluster/],
+  ['a join request to a non-member', '/v1/join', '{}', /^409 .* is not a member of a cluster/],
 ])('a peer sends %s: cts-auth rejects it with a reason and survives', async (_, path, body, pattern) => {
   respond = respondWith(report())
   expect(await sendAsRogue(path, body)).toMatch(pattern)

@@ -46,8 +46,8 @@ test('a write gap is exact between two writes, an upper bound between heartbeats
     .map((line) => line.split(/ {2,}/)[5])
   expect(gaps).toEqual([
     'at most 7000 ms',
-    'stop of at most 4m:59s',
-    'stop of at most 1m:5s',
+    'outage of at most 4m:59s',
+    'outage of at most 1m:5s',
     'at most 1816 ms',
     '600 ms',
     '-',

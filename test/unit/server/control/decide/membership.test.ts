@@ -34,7 +34,7 @@ const ended = (order: readonly string[]) => ({ clusterId: CLUSTER, generation: 2
 const reportsNewerList = (by: string, order: readonly string[]) => (self: string) => {
   const base = view(healthy(A)(self))
   const observation = {
-    unreachable: freeTextUnreachable('it is in the cluster no more'),
+    unreachable: freeTextUnreachable('it left the cluster'),
     newer: ended(order),
   }
   return { ...base, peers: new Map<string, PeerObservation>([...base.peers, [by, observation]]) }
