@@ -1,22 +1,17 @@
 import type { ClusterSecrets } from '../../../config/secrets.ts'
 import type { ProposalRejection } from '../../../model/cluster/report.ts'
 import { MASTER_CHANGE_CAUSES } from '../../../model/messages/failover-causes.ts'
-import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
-import { errorMessage, type Log } from '../../../platform/log.ts'
-import type { Paths } from '../../../platform/paths.ts'
+import { errorMessage } from '../../../platform/log.ts'
 import { LEGACY_ADMIN_USER, REDIS_PORT } from '../../../store/client/constants.ts'
 import { loadLuaLibrary } from '../../../store/client/functions.ts'
-import type { PeerClient } from '../../peers/client.ts'
-import type { ClusterState } from '../../peers/cluster-state.ts'
 import { buildDefaultUserAcl, buildLegacyAdminAcl } from '../../redis/acl.ts'
-import type { AdminConnections } from '../../redis/admin-connections.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { linkToArchive } from '../../redis/data-directory.ts'
 import { forceSentinelFailover, setSentinelInfoPeriod } from '../../redis/sentinel.ts'
 import { collectReports, findHighestEpoch, quorumSize } from '../decide/cluster-facts.ts'
 import { PeerCaBundle, setRedisTlsOnly, shouldStartTlsOnly } from '../decide/tls-mode.ts'
 import type { ControlAction, ControlView } from '../decide/types.ts'
-import { requireAddressed } from './deps.ts'
+import { type ActionDeps, requireAddressed } from './deps.ts'
 import { formatPublishedPins, MasterHousekeeping } from './housekeeping.ts'
 import { evictRemovedServers, MembershipExecutor } from './membership.ts'
 import { RedisLauncher } from './redis-launcher.ts'
@@ -24,18 +19,18 @@ import { RestoreExecutor } from './restore.ts'
 import { SentinelLauncher } from './sentinel-launcher.ts'
 import { SwitchoverExecutor } from './switchover.ts'
 
+interface ExecutorOptions extends ActionDeps {
+  readonly secrets: ClusterSecrets
+  /** Services that were started with another release's settings. */
+  readonly outdated: readonly ('redis' | 'sentinel')[]
+}
+
 /**
  * Executes control actions on this server. Every action may be repeated or may fail; the loop then decides
  * again.
  */
 export class ActionExecutor {
-  private readonly paths: Paths
-  private readonly address: string | undefined
-  private readonly services: ServiceSupervisor
-  private readonly local: AdminConnections
-  private readonly state: ClusterState
-  private readonly peers: PeerClient | undefined
-  private readonly log: Log
+  private readonly deps: ActionDeps
   private readonly caBundle: PeerCaBundle
   readonly housekeeping = new MasterHousekeeping()
   readonly restore: RestoreExecutor
@@ -53,39 +48,20 @@ export class ActionExecutor {
    */
   promotionCause: string
 
-  constructor(deps: {
-    paths: Paths
-    address: string | undefined
-    services: ServiceSupervisor
-    local: AdminConnections
-    state: ClusterState
-    peers: PeerClient | undefined
-    secrets: ClusterSecrets
-    /** Admin password of the local Redis and Sentinel. */
-    admin: string
-    /** Services that were started with another release's settings. */
-    outdated: readonly ('redis' | 'sentinel')[]
-    log: Log
-  }) {
-    this.paths = deps.paths
-    this.address = deps.address
-    this.services = deps.services
-    this.local = deps.local
-    this.state = deps.state
-    this.peers = deps.peers
-    this.log = deps.log
+  constructor(deps: ExecutorOptions) {
+    this.deps = deps
     // A standalone server can appear as a new master only because its address changed.
-    this.promotionCause = this.state.desired?.formed
+    this.promotionCause = this.deps.state.desired?.formed
       ? MASTER_CHANGE_CAUSES.failover
       : MASTER_CHANGE_CAUSES.address
     this.outdated = new Set(deps.outdated)
     this.caBundle = new PeerCaBundle(deps.paths, deps.state, deps.log.warning)
-    this.restore = new RestoreExecutor(deps, () => this.secrets.prefix)
-    this.membership = new MembershipExecutor(deps)
-    const shared = { ...deps, secrets: () => this.secrets, outdated: this.outdated }
-    this.redisLauncher = new RedisLauncher(shared)
-    this.sentinelLauncher = new SentinelLauncher(shared)
-    this.switchover = new SwitchoverExecutor(shared)
+    this.membership = new MembershipExecutor(deps, deps.secrets)
+    const context = { ...deps, secrets: () => this.secrets, outdated: this.outdated }
+    this.restore = new RestoreExecutor(context)
+    this.redisLauncher = new RedisLauncher(context)
+    this.sentinelLauncher = new SentinelLauncher(context)
+    this.switchover = new SwitchoverExecutor(context)
   }
 
   /** The current secrets, which change when this server joins or leaves a cluster. */
@@ -101,16 +77,16 @@ export class ActionExecutor {
   async execute(action: ControlAction, view: ControlView): Promise<void> {
     if (this.caBundle.update(view) && view.mine.redis?.onlyTls) {
       // Redis reloads the CA file when the setting is set again; Sentinel needs a restart.
-      await (await this.local.redis()).config('SET', 'tls-ca-cert-file', this.paths.peerCaBundle)
+      await (await this.deps.local.redis()).config('SET', 'tls-ca-cert-file', this.deps.paths.peerCaBundle)
       if (view.mine.sentinel?.onlyTls) this.outdated.add('sentinel')
     }
     switch (action.do) {
       case 'nothing':
         return
       case 'start-redis':
-        return this.redisLauncher.start(action.as, shouldStartTlsOnly(view, this.paths))
+        return this.redisLauncher.start(action.as, shouldStartTlsOnly(view, this.deps.paths))
       case 'refuse-clear-text':
-        return setRedisTlsOnly(await this.local.redis(), this.paths, action.enabled)
+        return setRedisTlsOnly(await this.deps.local.redis(), this.deps.paths, action.enabled)
       case 'follow':
         return this.follow(action.master)
       case 'form':
@@ -121,7 +97,7 @@ export class ActionExecutor {
         return this.redisLauncher.archiveCorruptData()
       case 'open':
         this.redisLauncher.resetLoadState()
-        await (await this.local.redis()).call(
+        await (await this.deps.local.redis()).call(
           'ACL',
           'SETUSER',
           'default',
@@ -129,7 +105,7 @@ export class ActionExecutor {
         )
         return
       case 'let-former-in':
-        await (await this.local.redis()).call(
+        await (await this.deps.local.redis()).call(
           'ACL',
           ...(action.enabled
             ? ['SETUSER', ...buildLegacyAdminAcl(this.secrets)]
@@ -139,7 +115,7 @@ export class ActionExecutor {
       case 'promote':
         return this.runElection(action.epoch, view)
       case 'promote-alone':
-        await (await this.local.redis()).call('REPLICAOF', 'NO', 'ONE')
+        await (await this.deps.local.redis()).call('REPLICAOF', 'NO', 'ONE')
         this.promotionCause = MASTER_CHANGE_CAUSES.single
         return
       case 'settle':
@@ -147,21 +123,25 @@ export class ActionExecutor {
       case 'start-sentinel':
         return this.sentinelLauncher.inFlight ?? this.sentinelLauncher.start(action.master, action.epoch)
       case 'stop-sentinel':
-        await evictRemovedServers(action.removedServers ?? [], this.state, this.secrets, this.log, (ip) =>
-          this.switchover.getTlsVerifier(ip),
+        await evictRemovedServers(
+          action.removedServers ?? [],
+          this.deps.state,
+          this.secrets,
+          this.deps.log,
+          (ip) => this.switchover.getTlsVerifier(ip),
         )
-        return this.services.stop('sentinel')
+        return this.deps.services.stop('sentinel')
       case 'stop-redis':
         this.redisLauncher.resetLoadState()
-        return this.services.stop('redis')
+        return this.deps.services.stop('redis')
       case 'hasten-sentinel':
-        return setSentinelInfoPeriod(this.local)
+        return setSentinelInfoPeriod(this.deps.local)
       case 'ask-failover':
         return this.requestFailover(action.of, view)
       case 'fail-over':
         return this.failover(action.from, findHighestEpoch(collectReports(view)))
       case 'prioritize':
-        await (await this.local.redis()).config('SET', 'replica-priority', action.priority)
+        await (await this.deps.local.redis()).config('SET', 'replica-priority', action.priority)
         return
       case 'switch-over':
         return this.switchover.demote(action.to, view)
@@ -169,7 +149,7 @@ export class ActionExecutor {
         // Set the cause first: Sentinel fails over even if its response times out.
         this.promotionCause = MASTER_CHANGE_CAUSES.switchover
         await forceSentinelFailover(
-          await this.local.sentinel(),
+          await this.deps.local.sentinel(),
           findHighestEpoch(collectReports(view)),
           view.mine.sentinel?.master,
         )
@@ -177,7 +157,11 @@ export class ActionExecutor {
       case 'commit':
         return this.membership.commit(action.order, action.generation)
       case 'adopt':
-        this.state.setDesired({ ...this.state.desired!, order: action.order, generation: action.generation })
+        this.deps.state.setDesired({
+          ...this.deps.state.desired!,
+          order: action.order,
+          generation: action.generation,
+        })
         return
       case 'retire':
         return this.membership.retire(action.ended)
@@ -201,7 +185,7 @@ export class ActionExecutor {
    * Asks `helper` to fail over, and wakes the other peers so that they follow the promoted replica promptly.
    */
   private async requestFailover(helper: string, view: ControlView): Promise<void> {
-    const peers = requireAddressed(this.peers)
+    const peers = requireAddressed(this.deps.peers)
     await peers.failover(helper, findHighestEpoch(collectReports(view)))
     for (const ip of view.peers.keys()) if (ip !== helper) void peers.wakeUp(ip).catch(() => {})
   }
@@ -211,12 +195,12 @@ export class ActionExecutor {
    * the highest that the requester has seen.
    */
   async failover(ip: string, epoch: number): Promise<void> {
-    await forceSentinelFailover(await this.local.sentinel(), epoch, ip)
+    await forceSentinelFailover(await this.deps.local.sentinel(), epoch, ip)
   }
 
   /** Restarts the local Sentinel with a fresh configuration. */
   async restartSentinel(master: string, epoch: number): Promise<void> {
-    this.state.requireMember()
+    this.deps.state.requireMember()
     await this.sentinelLauncher.start(master, epoch)
   }
 
@@ -226,7 +210,7 @@ export class ActionExecutor {
   }
 
   private async follow(master: string): Promise<void> {
-    const redis = await this.local.redis()
+    const redis = await this.deps.local.redis()
     // A demoted master may hold writes that no replica has. Archive them before the sync overwrites them.
     if (((await redis.call('ROLE')) as string[])[0] === 'master') this.archiveBeforeDemotion(master)
     await redis.call('REPLICAOF', master, REDIS_PORT)
@@ -234,12 +218,12 @@ export class ActionExecutor {
 
   private archiveBeforeDemotion(master: string): void {
     try {
-      this.log.warning(
-        `demoting this server to a replica of ${master}; its data is archived in ${linkToArchive(this.paths)}`,
+      this.deps.log.warning(
+        `demoting this server to a replica of ${master}; its data is archived in ${linkToArchive(this.deps.paths)}`,
       )
     } catch (error) {
       // Demote anyway: split brain is worse than a missing archive.
-      this.log.error(
+      this.deps.log.error(
         `demoting this server to a replica of ${master}; cannot archive its data: ${errorMessage(error)}`,
       )
     }
@@ -247,31 +231,38 @@ export class ActionExecutor {
 
   private async runElection(epoch: number, view: ControlView): Promise<void> {
     const peers = [...view.peers.keys()]
-    if (!this.state.voteFor(epoch, view.self))
+    if (!this.deps.state.voteFor(epoch, view.self))
       throw new Error(`this server has already voted for another candidate in epoch ${epoch}`)
-    const granted = await Promise.all(peers.map((ip) => requireAddressed(this.peers).vote(ip, epoch)))
+    const granted = await Promise.all(peers.map((ip) => requireAddressed(this.deps.peers).vote(ip, epoch)))
     const votes = 1 + granted.filter(Boolean).length
     const needed = quorumSize(peers.length + 1)
     if (votes < needed)
       throw new Error(`received ${votes} of the ${needed} votes required for epoch ${epoch}`)
-    await (await this.local.redis()).call('REPLICAOF', 'NO', 'ONE')
+    await (await this.deps.local.redis()).call('REPLICAOF', 'NO', 'ONE')
     this.promotionCause = MASTER_CHANGE_CAUSES.election
   }
 
   private async applyMasterConfig(minReplicas: 0 | 1): Promise<void> {
-    const redis = await this.local.redis()
-    if (await loadLuaLibrary(redis, this.secrets.prefix)) this.log.info('loaded the function library')
+    const redis = await this.deps.local.redis()
+    if (await loadLuaLibrary(redis, this.secrets.prefix)) this.deps.log.info('loaded the function library')
     // Also reset the ping period, which an interrupted switchover leaves high.
     await redis.config('SET', 'min-replicas-to-write', minReplicas, 'repl-ping-replica-period', 1)
     // A standalone server may have received its address after Redis started.
-    if (this.address !== undefined)
-      await redis.config('SET', 'bind-source-addr', this.address, 'replica-announce-ip', this.address)
-    const { desired } = this.state
+    if (this.deps.address !== undefined)
+      await redis.config(
+        'SET',
+        'bind-source-addr',
+        this.deps.address,
+        'replica-announce-ip',
+        this.deps.address,
+      )
+    const { desired } = this.deps.state
     // Agents follow this list. While a cluster is forming it is empty, so they keep their current list.
-    const standaloneList = desired?.formed ? '' : (this.address ?? '')
+    const standaloneList = desired?.formed ? '' : (this.deps.address ?? '')
     const servers = minReplicas === 1 && desired ? desired.order.join(' ') : standaloneList
     // After dissolving a cluster, keep its ID in the store: agents trust only servers of their own cluster.
-    const endedCluster = this.state.left?.order[0] === this.address ? this.state.left : undefined
+    const endedCluster =
+      this.deps.state.left?.order[0] === this.deps.address ? this.deps.state.left : undefined
     const { clusterId, generation } = (desired?.formed ? desired : endedCluster) ?? {
       clusterId: '',
       generation: 0,
@@ -280,8 +271,8 @@ export class ActionExecutor {
   }
 
   private async writeHeartbeat(roles: Readonly<Record<string, string>>, view: ControlView): Promise<void> {
-    const redis = await this.local.redis()
-    const epoch = Math.max(view.mine.sentinel?.epoch ?? 0, this.state.vote.epoch)
+    const redis = await this.deps.local.redis()
+    const epoch = Math.max(view.mine.sentinel?.epoch ?? 0, this.deps.state.vote.epoch)
     const staged = view.mine.redis?.staged !== undefined
     const cutoffs = await this.housekeeping.run(redis, this.secrets.prefix, staged)
     const args = [epoch, cutoffs.log, cutoffs.stats].map(String)

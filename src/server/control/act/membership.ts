@@ -2,9 +2,7 @@ import { randomBytes } from 'node:crypto'
 import type { ClusterSecrets } from '../../../config/secrets.ts'
 import { deriveSecrets, generateSecrets, writeSecrets } from '../../../config/secrets.ts'
 import type { ClusterMembership } from '../../../model/cluster/report.ts'
-import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
 import type { Log } from '../../../platform/log.ts'
-import type { Paths } from '../../../platform/paths.ts'
 import { connectRedis, type RedisConnectOptions } from '../../../store/client/connection.ts'
 import {
   REDIS_PORT,
@@ -12,14 +10,12 @@ import {
   SENTINEL_PORT,
   SENTINEL_USER,
 } from '../../../store/client/constants.ts'
-import type { PeerClient } from '../../peers/client.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
-import type { AdminConnections } from '../../redis/admin-connections.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { FENCE_ADDRESS } from '../../redis/config.ts'
 import { moveToArchive } from '../../redis/data-directory.ts'
 import type { ControlView } from '../decide/types.ts'
-import { requireAddressed } from './deps.ts'
+import { type ActionDeps, requireAddressed } from './deps.ts'
 
 /**
  * Detaches removed servers that are still running because their cts-auth is dead. Such a Sentinel would keep
@@ -70,39 +66,18 @@ const REPLICA_ACK_TIMEOUT_MS = 400
  * membership.
  */
 export class MembershipExecutor {
-  private readonly paths: Paths
-  private readonly address: string | undefined
-  private readonly services: ServiceSupervisor
-  private readonly local: AdminConnections
-  private readonly state: ClusterState
-  private readonly peers: PeerClient | undefined
-  private readonly log: Log
+  private readonly deps: ActionDeps
   secrets: ClusterSecrets
 
-  constructor(deps: {
-    paths: Paths
-    address: string | undefined
-    services: ServiceSupervisor
-    local: AdminConnections
-    state: ClusterState
-    peers: PeerClient | undefined
-    secrets: ClusterSecrets
-    log: Log
-  }) {
-    this.paths = deps.paths
-    this.address = deps.address
-    this.services = deps.services
-    this.local = deps.local
-    this.state = deps.state
-    this.peers = deps.peers
-    this.secrets = deps.secrets
-    this.log = deps.log
+  constructor(deps: ActionDeps, secrets: ClusterSecrets) {
+    this.deps = deps
+    this.secrets = secrets
   }
 
   async form(): Promise<void> {
-    const { order } = this.state.desired!
+    const { order } = this.deps.state.desired!
     const clusterId = randomBytes(6).toString('hex')
-    this.state.setDesired({ order, clusterId, generation: 1, formed: true })
+    this.deps.state.setDesired({ order, clusterId, generation: 1, formed: true })
   }
 
   /**
@@ -112,20 +87,20 @@ export class MembershipExecutor {
     const observation = view.peers.get(member)
     const clusterConfig = observation && 'report' in observation ? observation.report.desired : undefined
     if (!clusterConfig) throw new Error(`${member} is no longer reachable`)
-    const key = await requireAddressed(this.peers).clusterKey(member)
-    await this.services.stop('redis')
-    const archivePath = moveToArchive(this.paths)
+    const key = await requireAddressed(this.deps.peers).clusterKey(member)
+    await this.deps.services.stop('redis')
+    const archivePath = moveToArchive(this.deps.paths)
     if ((view.mine.redis?.applied ?? 0) > 0)
-      this.log.warning(`archived this server's standalone data in ${archivePath}`)
-    writeSecrets(this.paths, key)
+      this.deps.log.warning(`archived this server's standalone data in ${archivePath}`)
+    writeSecrets(this.deps.paths, key)
     this.secrets = deriveSecrets(key)
-    this.state.setDesired({ ...clusterConfig, formed: true })
+    this.deps.state.setDesired({ ...clusterConfig, formed: true })
   }
 
   /** Writes the new list to the store, from which every server adopts it. It counts once a replica has it. */
   async commit(order: readonly string[], generation: number): Promise<void> {
-    const redis = await this.local.redis()
-    const { desired } = this.state
+    const redis = await this.deps.local.redis()
+    const { desired } = this.deps.state
     const alone = order.length === 1 ? order : []
     // Agents read this list. Keep the old one until the server is really standalone, so that they still wait
     // for replicas.
@@ -141,12 +116,12 @@ export class MembershipExecutor {
     if (Number(await redis.call('WAIT', 1, REPLICA_ACK_TIMEOUT_MS)) < 1)
       throw new Error('no replica has acknowledged the new server list yet')
     if (alone.length === 1) this.leave(generation)
-    else this.state.setDesired({ ...desired!, order, generation })
+    else this.deps.state.setDesired({ ...desired!, order, generation })
   }
 
   leave(generation: number): void {
-    const { clusterId } = this.state.desired!
-    this.state.leave({ clusterId, generation, order: [requireAddressed(this.address)] })
+    const { clusterId } = this.deps.state.desired!
+    this.deps.state.leave({ clusterId, generation, order: [requireAddressed(this.deps.address)] })
   }
 
   /**
@@ -154,10 +129,12 @@ export class MembershipExecutor {
    * a crash the server is still a member that has to leave.
    */
   async retire(ended?: ClusterMembership): Promise<void> {
-    await this.services.stop('sentinel')
-    await this.services.stop('redis')
-    this.log.warning(`this server left the cluster; its data is archived in ${moveToArchive(this.paths)}`)
-    this.secrets = generateSecrets(this.paths)
-    this.state.leave(ended)
+    await this.deps.services.stop('sentinel')
+    await this.deps.services.stop('redis')
+    this.deps.log.warning(
+      `this server left the cluster; its data is archived in ${moveToArchive(this.deps.paths)}`,
+    )
+    this.secrets = generateSecrets(this.deps.paths)
+    this.deps.state.leave(ended)
   }
 }

@@ -2,29 +2,22 @@ import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ArchiveStatus } from '../../../model/cluster/report.ts'
 import { publishFile } from '../../../platform/files.ts'
-import { errorMessage, type Log } from '../../../platform/log.ts'
-import type { Paths } from '../../../platform/paths.ts'
+import { errorMessage } from '../../../platform/log.ts'
 import { formatBackupName } from '../../backup/files.ts'
 import { freeBackupSpace } from '../../backup/retention.ts'
 import { writeVerifiedCopy } from '../../backup/verified-copy.ts'
-import type { AdminConnections } from '../../redis/admin-connections.ts'
 import { allocateArchivePath } from '../../redis/data-directory.ts'
 import type { ControlAction } from '../decide/types.ts'
+import type { ActionContext } from './deps.ts'
 
 /** Executes the restore steps that server/control/decide/restore.ts decides. */
 export class RestoreExecutor {
-  private readonly paths: Paths
-  private readonly local: AdminConnections
-  private readonly log: Log
-  private readonly keyPrefix: () => string
+  private readonly deps: ActionContext
   /** State of the last safety copy, if any. */
   aside: ArchiveStatus | undefined
 
-  constructor(deps: { paths: Paths; local: AdminConnections; log: Log }, keyPrefix: () => string) {
-    this.keyPrefix = keyPrefix
-    this.paths = deps.paths
-    this.local = deps.local
-    this.log = deps.log
+  constructor(deps: ActionContext) {
+    this.deps = deps
   }
 
   async execute(
@@ -48,11 +41,11 @@ export class RestoreExecutor {
     this.aside = { id, done: false }
     this.writeSafetyCopy().then(
       (path) => {
-        this.log.info(`saved a pre-restore safety copy to ${path}`)
+        this.deps.log.info(`saved a pre-restore safety copy to ${path}`)
         this.aside = { id, done: true }
       },
       (error: unknown) => {
-        this.log.error(`cannot save a pre-restore safety copy: ${errorMessage(error)}`)
+        this.deps.log.error(`cannot save a pre-restore safety copy: ${errorMessage(error)}`)
         this.aside = { id, done: true, problem: errorMessage(error) }
       },
     )
@@ -63,8 +56,8 @@ export class RestoreExecutor {
    * fails verification refuses the restore. @returns its path
    */
   private async writeSafetyCopy(): Promise<string> {
-    const { paths } = this
-    const store = await this.local.redisWithLongTimeout()
+    const { paths } = this.deps
+    const store = await this.deps.local.redisWithLongTimeout()
     const role = ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
     const directory = allocateArchivePath(paths)
     mkdirSync(directory, { mode: 0o750 })
@@ -72,7 +65,7 @@ export class RestoreExecutor {
     const target = `${path}.unchecked.new`
     try {
       await writeVerifiedCopy({
-        ...{ paths, store, prefix: this.keyPrefix(), target },
+        ...{ paths, store, prefix: this.deps.secrets().prefix, target },
         reserveSpace: async (needs) => void (await freeBackupSpace(needs, [])),
       })
       publishFile(target, path)
@@ -89,7 +82,7 @@ export class RestoreExecutor {
    * be checked against sequence numbers that no longer apply.
    */
   private async runStep(step: 'fence' | 'drop' | 'swap', ...args: string[]): Promise<void> {
-    const transaction = (await this.local.redisWithLongTimeout())
+    const transaction = (await this.deps.local.redisWithLongTimeout())
       .multi()
       .call('FCALL', 'netq_restore', 0, step, ...args)
     if (step === 'swap') transaction.call('CLIENT', 'KILL', 'USER', 'default')
