@@ -19,6 +19,8 @@ import { WatchManager } from '../query/rest/watch.ts'
 import { QueryDispatcher } from '../query/service/dispatcher.ts'
 import { createQueryHttpsServer, routeByPath } from '../query/service/https-server.ts'
 import { createQueryRpcListener } from '../query/service/rpc-handler.ts'
+import { QueryScheduler } from '../query/service/scheduler.ts'
+import type { QueryClass } from '../tables/core/table.ts'
 import { VERSION } from '../version.ts'
 
 const SELF_CHECK_INTERVAL_MS = 2000
@@ -33,29 +35,28 @@ export class QueryDaemon extends Daemon {
 
   constructor(deps: DaemonDeps) {
     super(deps)
-    this.dispatcher = new QueryDispatcher(deps.paths, deps.address)
+    this.dispatcher = new QueryDispatcher(deps.paths, deps.address, deps.log)
   }
 
   async start(): Promise<void> {
     const { paths, address, log, systemd, shutdownHooks } = this.deps
     shutdownHooks.add('Redis connection', () => this.dispatcher.close())
-    const responseBudget = new ResponseBudget()
-    const listener = createQueryRpcListener({
-      show: (request) => this.show(request),
+    const shared = {
+      show: (request: ShowRequest, queryClass: QueryClass) => this.show(request, queryClass),
       log,
-      responseBudget,
-    })
+      scheduler: new QueryScheduler(),
+      responseBudget: new ResponseBudget(),
+    }
+    const listener = createQueryRpcListener(shared)
     const peerOf = await loadPeerCredentialsReader()
     const serviceUid = process.getuid?.()
     // Every local user may query; the client's name only serves fair queuing. The console runs as the service
     // user and names the user that it acts for. All other clients are identified by their socket.
     const localRest = createRestListener({
-      show: (request) => this.show(request),
+      ...shared,
       token: async (name, socket) => ({
         name: peerOf(socket)?.uid === serviceUid ? name : getClientId(socket),
       }),
-      log,
-      responseBudget,
     })
     const server = createServer(routeByPath(listener, localRest))
     limitConnectionsPerUser(server, peerOf, serviceUid, MAX_USER_REQUESTS_PER_SECOND)
@@ -66,10 +67,10 @@ export class QueryDaemon extends Daemon {
       server.closeAllConnections()
     })
     const rest = createRestListener({
-      show: (request) => this.dispatcher.show(request),
+      ...shared,
+      show: (request, queryClass) => this.dispatcher.show(request, queryClass),
       token: (text) => this.dispatcher.token(text),
-      log,
-      responseBudget,
+
       // Watches are not offered on the Unix socket: the console uses it, and cannot end a watch at logout.
       watches: new WatchManager(),
     })
@@ -88,9 +89,9 @@ export class QueryDaemon extends Daemon {
   }
 
   /** Uses the local store once cts-auth has set up this host as a server; otherwise relays to a server. */
-  private async show(request: ShowRequest): Promise<HttpReply> {
+  private async show(request: ShowRequest, queryClass: QueryClass): Promise<HttpReply> {
     const { paths, log } = this.deps
-    if (existsSync(paths.serviceSecrets)) return this.dispatcher.show(request)
+    if (existsSync(paths.serviceSecrets)) return this.dispatcher.show(request, queryClass)
     if (this.relay) return this.relay.show(request)
     const { servers, vrf } = (await readNetqConfig(paths)).agent
     if (servers.join() === '127.0.0.1') {

@@ -43,7 +43,7 @@ export function toProblemReply(
 const RETRY_AFTER_SECONDS = 5
 
 /** Converts a request's error to its response: 503 for overload or an outage, and 500 for a bug. */
-export function toErrorReply(error: unknown, log: Log): HttpReply {
+export function toErrorReply(error: unknown, log: Pick<Log, 'warning' | 'error'>): HttpReply {
   if (error instanceof ApiError) return toProblemReply(errorToProblem(error))
   if (isUnexpectedError(error)) return toProblemReply(reportUnexpectedError(error, log))
   const [code, seconds] =

@@ -1,77 +1,90 @@
-import type { ShowRequest } from '../model/protocol/local-api.ts'
-import { classifyQuery } from '../model/queries/specs.ts'
-import type { QueryClass } from '../tables/core/table.ts'
-
 /** The server or the client is over a limit. The client may retry after the given delay. */
 export class OverloadedError extends Error {
   readonly retryAfterSeconds: number
 
-  constructor(reason: string, retryAfterSeconds: number) {
+  constructor(reason: string, retryAfterSeconds = 1) {
     super(`${reason} Retry in ${retryAfterSeconds} s, or use another server.`)
     this.retryAfterSeconds = retryAfterSeconds
   }
 }
 
 export interface QueueLimits {
-  /** Requests that execute concurrently, and requests that may wait. */
-  readonly maxRunning: number
   readonly maxWaiting: number
   /** Requests per client, counted from arrival until the response has been sent. */
   readonly maxPerClient: number
+  /** A request that had to wait is rejected if it has no result this long after it arrived. */
+  readonly deadlineMs: number
 }
 
-/** History and SQL queries take longest. */
-const SLOW_QUERY_LIMITS = { maxWaiting: 20, maxPerClient: 4 }
+export interface QueuedRequest<T, R> {
+  /** Called as soon as the request is accepted, whether it runs immediately or has to wait. */
+  onAccepted?(): void
+  execute(): Promise<T>
+  /** Sends the result. The next request executes meanwhile. */
+  deliver(result: T): Promise<R>
+}
 
-/** One queue per query class. */
-export class QueryQueues {
-  private readonly queues: Readonly<Record<QueryClass, RequestQueue>>
+/** Limits how many requests execute at a time. Queues that share the slots take turns. */
+export class ExecutionSlots {
+  private freeCount: number
+  /** One callback per queue with waiters, in round-robin order. It returns false if the queue has none left. */
+  private readonly rotation = new Set<() => boolean>()
 
-  constructor(liveLimits: QueueLimits) {
-    this.queues = {
-      now: new RequestQueue(liveLimits),
-      compared: new RequestQueue({ ...liveLimits, maxRunning: 1 }),
-      past: new RequestQueue({ ...SLOW_QUERY_LIMITS, maxRunning: 1 }),
-      queried: new RequestQueue({ ...SLOW_QUERY_LIMITS, maxRunning: 1 }),
+  constructor(count: number) {
+    this.freeCount = count
+  }
+
+  tryAcquire(): boolean {
+    if (this.freeCount === 0) return false
+    this.freeCount--
+    return true
+  }
+
+  subscribe(wakeNext: () => boolean): void {
+    this.rotation.add(wakeNext)
+  }
+
+  /** Passes the slot directly to the next waiter, so that a new arrival cannot take it first. */
+  release(): void {
+    for (const wakeNext of this.rotation) {
+      this.rotation.delete(wakeNext)
+      if (!wakeNext()) continue
+      this.rotation.add(wakeNext)
+      return
     }
-  }
-
-  of(request: ShowRequest): RequestQueue {
-    return this.queues[classifyQuery(request)]
+    this.freeCount++
   }
 }
+
+type Waiter = PromiseWithResolvers<void>
 
 /**
- * Limits how many requests execute and wait, and rejects the rest. Waiting clients are served round-robin. An
- * unread response counts against its own client and delays no other.
+ * Holds requests until an execution slot is free, and rejects those over its limits. Waiting clients are
+ * served round-robin. An unread response counts against its own client and delays no other.
  */
 export class RequestQueue {
+  private readonly slots: ExecutionSlots
   private readonly limits: QueueLimits
-  /** Map order is the round-robin order. */
-  private readonly waitersByClient = new Map<string, PromiseWithResolvers<void>[]>()
+  /** Map order is the round-robin order. No list is empty. */
+  private readonly waitersByClient = new Map<string, Waiter[]>()
   private readonly pendingByClient = new Map<string, number>()
-  private waitingCount = 0
-  private runningCount = 0
 
-  constructor(limits: QueueLimits) {
+  constructor(slots: ExecutionSlots, limits: QueueLimits) {
+    this.slots = slots
     this.limits = limits
   }
 
-  /**
-   * Rejects with OverloadedError if the queue is full or the client is over its limit.
-   * @param deliver sends the result; the next request executes meanwhile
-   */
-  async run<T>(
-    clientId: string,
-    execute: () => Promise<T>,
-    deliver: (result: T) => Promise<void>,
-  ): Promise<void> {
+  /** Rejects with OverloadedError if the queue is full, the client is over its limit or the deadline passes. */
+  async run<T, R>(clientId: string, request: QueuedRequest<T, R>): Promise<R> {
     const pending = this.pendingByClient.get(clientId) ?? 0
     if (pending >= this.limits.maxPerClient)
-      throw new OverloadedError('This client has too many pending queries or unread responses.', 1)
+      throw new OverloadedError('This client has too many pending queries or unread responses.')
+    const waiter = this.slots.tryAcquire() ? undefined : this.enqueue(clientId)
     this.pendingByClient.set(clientId, pending + 1)
     try {
-      await deliver(await this.executeInTurn(clientId, execute))
+      request.onAccepted?.()
+      const result = waiter ? this.waitAndExecute(clientId, waiter, request) : this.executeInSlot(request)
+      return await request.deliver(await result)
     } finally {
       const remaining = this.pendingByClient.get(clientId)! - 1
       if (remaining > 0) this.pendingByClient.set(clientId, remaining)
@@ -79,53 +92,66 @@ export class RequestQueue {
     }
   }
 
-  private async executeInTurn<T>(clientId: string, execute: () => Promise<T>): Promise<T> {
-    if (this.runningCount < this.limits.maxRunning) this.runningCount++
-    else await this.waitForSlot(clientId)
+  private async executeInSlot<T>(request: QueuedRequest<T, unknown>): Promise<T> {
     try {
-      return await execute()
+      return await request.execute()
     } finally {
-      this.releaseSlot()
+      this.slots.release()
     }
   }
 
-  private waitForSlot(clientId: string): Promise<void> {
-    const waiters = this.waitersByClient.get(clientId) ?? []
-    if (this.waitingCount >= this.limits.maxWaiting && !this.shedLongestBacklog(waiters.length + 1))
-      throw createQueueFullError()
-    const waiter = Promise.withResolvers<void>()
-    waiters.push(waiter)
-    this.waitersByClient.set(clientId, waiters)
-    this.waitingCount++
-    return waiter.promise
+  /** A request that is already executing at its deadline keeps the slot until it ends. */
+  private waitAndExecute<T>(
+    clientId: string,
+    waiter: Waiter,
+    request: QueuedRequest<T, unknown>,
+  ): Promise<T> {
+    const { promise, resolve, reject } = Promise.withResolvers<T>()
+    const { deadlineMs } = this.limits
+    const timer = setTimeout(() => {
+      this.remove(clientId, waiter)
+      reject(
+        new OverloadedError(
+          `This server is busy: the query was queued and timed out after ${deadlineMs / 1000} s.`,
+        ),
+      )
+    }, deadlineMs).unref()
+    waiter.promise.then(() => this.executeInSlot(request)).then(resolve, reject)
+    return promise.finally(() => clearTimeout(timer))
   }
 
   /**
-   * Makes room by rejecting the newest waiter of the client with the longest backlog, if that exceeds
-   * `minLength`. Otherwise eight clients could fill the whole queue.
+   * If the queue is full, rejects the newest waiter of the client with the longest backlog, provided that it
+   * is longer than this client's would be. Otherwise eight clients could fill the whole queue.
    */
-  private shedLongestBacklog(minLength: number): boolean {
-    const [longest] = [...this.waitersByClient.values()].sort((a, b) => b.length - a.length)
-    if (!longest || longest.length <= minLength) return false
-    longest.pop()!.reject(createQueueFullError())
-    this.waitingCount--
+  private enqueue(clientId: string): Waiter {
+    const waiters = this.waitersByClient.get(clientId) ?? []
+    const backlogs = [...this.waitersByClient.values()]
+    if (backlogs.flat().length >= this.limits.maxWaiting) {
+      const error = new OverloadedError('The query queue on this server is full.')
+      const [longest = []] = backlogs.sort((a, b) => b.length - a.length)
+      if (longest.length <= waiters.length + 1) throw error
+      longest.pop()!.reject(error)
+    }
+    const waiter = Promise.withResolvers<void>()
+    this.waitersByClient.set(clientId, [...waiters, waiter])
+    this.slots.subscribe(this.wakeNext)
+    return waiter
+  }
+
+  private remove(clientId: string, waiter: Waiter): void {
+    const others = this.waitersByClient.get(clientId)?.filter((other) => other !== waiter) ?? []
+    if (others.length > 0) this.waitersByClient.set(clientId, others)
+    else this.waitersByClient.delete(clientId)
+  }
+
+  private readonly wakeNext = (): boolean => {
+    const [first] = this.waitersByClient
+    if (!first) return false
+    const [clientId, [next, ...others]] = first
+    this.waitersByClient.delete(clientId)
+    if (others.length > 0) this.waitersByClient.set(clientId, others)
+    next!.resolve()
     return true
   }
-
-  /** Passes the slot directly to the next waiter, so that a new arrival cannot take it first. */
-  private releaseSlot(): void {
-    const [first] = this.waitersByClient
-    if (!first) {
-      this.runningCount--
-      return
-    }
-    const [clientId, waiters] = first
-    const next = waiters.shift()!
-    this.waitingCount--
-    this.waitersByClient.delete(clientId)
-    if (waiters.length > 0) this.waitersByClient.set(clientId, waiters)
-    next.resolve()
-  }
 }
-
-const createQueueFullError = () => new OverloadedError('The query queue on this server is full.', 1)

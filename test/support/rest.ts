@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { HttpsServer } from '../../src/http/https-server.ts'
-import type { HttpReply } from '../../src/http/reply.ts'
 import { ResponseBudget } from '../../src/http/response-budget.ts'
-import { SHOW_PORT, type ShowRequest } from '../../src/model/protocol/local-api.ts'
+import { SHOW_PORT } from '../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
 import { createRestListener, type RestDeps } from '../../src/query/rest/handler.ts'
 import { createQueryHttpsServer } from '../../src/query/service/https-server.ts'
 import { createQueryRpcListener } from '../../src/query/service/rpc-handler.ts'
+import { QueryScheduler } from '../../src/query/service/scheduler.ts'
 import { loadIdentity } from '../../src/server/pki/identity.ts'
 import { ensureHttpsCertificate } from '../../src/server/pki/service-certificates.ts'
 import { freshAddresses } from './addresses.ts'
@@ -73,7 +73,7 @@ export class TestQueryServer {
   /** Keep-alive, because new connections per address are rate-limited. */
   private readonly agent = new Agent({ keepAlive: true })
 
-  constructor(deps: Omit<RestDeps, 'log' | 'responseBudget'>) {
+  constructor(deps: Omit<RestDeps, 'log' | 'scheduler' | 'responseBudget'>) {
     const [address] = freshAddresses()
     this.address = address
     this.folder = mkdtempSync(join(tmpdir(), 'rest-'))
@@ -81,13 +81,11 @@ export class TestQueryServer {
     ensureHttpsCertificate(paths, loadIdentity(paths))
     const keep = (sentence: string) => void this.logged.push(sentence)
     const log = { debug: keep, info: keep, warning: keep, error: keep }
-    const show = (request: ShowRequest): Promise<HttpReply> => deps.show(request)
-    const responseBudget = new ResponseBudget()
-    const rest = createRestListener({ ...deps, log, responseBudget: responseBudget })
+    const shared = { ...deps, log, scheduler: new QueryScheduler(), responseBudget: new ResponseBudget() }
     this.server = createQueryHttpsServer(
       { paths, address, log },
-      createQueryRpcListener({ show, log, responseBudget: responseBudget }),
-      rest,
+      createQueryRpcListener(shared),
+      createRestListener(shared),
     )
   }
 

@@ -1,3 +1,4 @@
+import { isUnexpectedError } from '../../http/unexpected-error.ts'
 import { ApiError } from '../../model/messages/errors.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import { errorMessage } from '../../platform/log.ts'
@@ -28,7 +29,7 @@ export async function readInterfaceUsage(
     const usages = await database.readUsage(range, filter)
     return { usages, storedUntil: parseEntryTime(checkpoint?.id ?? '0-0') }
   } catch (error) {
-    if (error instanceof ApiError) throw error
+    if (error instanceof ApiError || isUnexpectedError(error)) throw error
     throw new Error(
       `cannot read interface statistics on this server: ${errorMessage(error)} (check the netq-influxdb and netq-stats-pushd services)`,
       { cause: error },

@@ -3,6 +3,7 @@ import { z } from 'zod'
 import type { KnownServers } from '../../http/known-servers.ts'
 import { PinnedHttpsClient } from '../../http/pinned-client.ts'
 import { type HttpReply, toProblemReply } from '../../http/reply.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
 import { HTTPS_CERT_SUBJECT } from '../../model/cluster/connections.ts'
 import { createProblem } from '../../model/messages/problem.ts'
 import { addLegacyFields } from '../../model/protocol/legacy-queries.ts'
@@ -46,6 +47,9 @@ const PROCESSING_TIMEOUT_MS = 58_000
 const STALL_TIMEOUT_MS = 30_000
 const MAX_ERROR_BODY_BYTES = 16_000
 
+/** A server hit a bug, which it has logged itself. */
+class UpstreamInternalError extends Error {}
+
 /** A serialized query and its deadline in performance.now() time. */
 interface UpstreamRequest {
   readonly body: string
@@ -69,9 +73,9 @@ export class QueryRelay {
    * @param listServers returns the current servers, at least one
    * @param vrf the VRF to connect in; omit for the default VRF
    */
-  constructor(servers: () => readonly string[], knownServers: KnownServers, log: Log, vrf?: string) {
+  constructor(listServers: () => readonly string[], knownServers: KnownServers, log: Log, vrf?: string) {
     this.https = new PinnedHttpsClient({ vrf, connectMs: CONNECT_TIMEOUT_MS, maxKeepAliveSockets: 0 })
-    this.listServers = servers
+    this.listServers = listServers
     this.knownServers = knownServers
     this.log = log
   }
@@ -82,6 +86,7 @@ export class QueryRelay {
       performance.now() + FIRST_RESPONSE_TIMEOUT_MS,
     ]
     const failures: string[] = []
+    let internalErrorCount = 0
     const servers = this.listServers()
     const orderedServers = [...servers].sort(
       (a, b) => Number(b === this.preferredServer) - Number(a === this.preferredServer),
@@ -100,6 +105,8 @@ export class QueryRelay {
           warningText: [...failures, `Showing the result from ${server}.`, ...upstreamWarnings].join('\n'),
         }
       } catch (error) {
+        if (isUnexpectedError(error)) reportUnexpectedError(error, this.log)
+        if (isUnexpectedError(error) || error instanceof UpstreamInternalError) internalErrorCount++
         const reason = errorMessage(error)
         this.log.warning(`query to ${server} failed: ${reason}`)
         failures.push(`Query to ${server} failed: ${reason}.`)
@@ -108,6 +115,9 @@ export class QueryRelay {
     const reason = ['No telemetry server could run the query:', ...failures.map((line) => `  ${line}`)].join(
       '\n',
     )
+    // Retrying can help only if at least one server failed for another reason than a bug.
+    if (internalErrorCount === servers.length)
+      return toProblemReply(createProblem(500, 'internal-error', reason))
     return toProblemReply(createProblem(503, 'unanswered', reason))
   }
 
@@ -125,7 +135,8 @@ export class QueryRelay {
       return { ...extra, status, type: headers['content-type'] ?? 'text/plain', body: response }
     const { code, facts, sentence } = parseProblem((await readBodyText(response, MAX_ERROR_BODY_BYTES)) ?? '')
     const reason = sentence || `status ${status}`
-    if (status >= 500) throw new Error(stripPeriod(reason))
+    if (status === 500) throw new UpstreamInternalError(stripPeriod(reason))
+    if (status > 500) throw new Error(stripPeriod(reason))
     return toProblemReply(createProblem(status, code, reason, facts), extra)
   }
 

@@ -1,17 +1,16 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { InvalidParametersError } from '../../grammar/parameters.ts'
-import { type HttpReply, sendReply, toErrorReply, toProblemReply } from '../../http/reply.ts'
-import { QueryQueues } from '../../http/request-queue.ts'
-import type { ResponseBudget } from '../../http/response-budget.ts'
+import { abortResponse, type HttpReply, sendReply, toErrorReply, toProblemReply } from '../../http/reply.ts'
 import { TokenBucket } from '../../http/token-bucket.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { createProblem } from '../../model/messages/problem.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
 import { classifyQuery } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
 import { toSafeJson } from '../../text/format/json.ts'
+import type { QueryListenerDeps } from '../service/rpc-handler.ts'
+import type { QueryQueues } from '../service/scheduler.ts'
 import { buildOpenApiDocument, STREAM_ROUTE } from './openapi.ts'
 import { getRestRoutes, parseRestParams, REST_PATH_PREFIX } from './routes.ts'
 import type { WatchManager } from './watch.ts'
@@ -19,21 +18,15 @@ import type { WatchManager } from './watch.ts'
 /** Rate limit per token. The burst can be large, because the queue limits concurrency. */
 const TOKEN_BURST = 100
 const TOKEN_REQUESTS_PER_SECOND = 20
-/** Each token counts as one client. */
-const QUEUE_LIMITS = { maxRunning: 4, maxWaiting: 60, maxPerClient: 32 }
+const MAX_PENDING_PER_TOKEN = 32
 const AUTH_FAILURE_LOG_INTERVAL_MS = 60_000
 
-export interface RestDeps {
-  /** A rejection is sent as 503 with the error's message. */
-  show(request: ShowRequest): Promise<HttpReply>
+export interface RestDeps extends QueryListenerDeps {
   /**
    * Returns the token's owner, or undefined if the token is unknown. Rejects if it cannot be checked right
    * now.
    */
   token(text: string, socket: Socket): Promise<Pick<ApiToken, 'name'> | undefined>
-  readonly log: Log
-  /** Shared by all listeners in the process. */
-  readonly responseBudget: ResponseBudget
   /** Omit to disable the stream endpoint. */
   readonly watches?: WatchManager
 }
@@ -45,11 +38,7 @@ export interface RestDeps {
 export function createRestListener(deps: RestDeps): RequestListener {
   const handler = new RestHandler(deps)
   return (incoming, response) => {
-    handler.respond(incoming, response).catch((error: unknown) => {
-      // The client disconnected.
-      deps.log.debug(errorMessage(error))
-      response.destroy()
-    })
+    handler.respond(incoming, response).catch((error) => abortResponse(response, error, deps.log))
   }
 }
 
@@ -64,7 +53,9 @@ class RestError extends Error {
 
 class RestHandler {
   private readonly deps: RestDeps
-  private readonly queues = new QueryQueues(QUEUE_LIMITS)
+  private readonly queues: QueryQueues
+  /** Watches poll one at a time, and must not compete with the other requests of their token. */
+  private readonly watchQueues: QueryQueues
   private readonly tokenRate = new TokenBucket(TOKEN_BURST, TOKEN_REQUESTS_PER_SECOND)
   private lastAuthFailureLogAt = Number.NEGATIVE_INFINITY
   /** Cached, because it is served without authentication. */
@@ -72,6 +63,8 @@ class RestHandler {
 
   constructor(deps: RestDeps) {
     this.deps = deps
+    this.queues = deps.scheduler.createQueues(MAX_PENDING_PER_TOKEN)
+    this.watchQueues = deps.scheduler.createQueues(1)
   }
 
   /** Rejects if the response cannot be sent completely. */
@@ -116,17 +109,24 @@ class RestHandler {
       )
     const watches = url?.pathname === `${REST_PATH_PREFIX}${STREAM_ROUTE}` ? this.deps.watches : undefined
     const request = parseRequest(url, watches !== undefined)
-    const runQuery = () => this.deps.show(request)
+    const queryClass = classifyQuery(request)
+    if (watches && queryClass !== 'now' && queryClass !== 'compared')
+      throw new ApiError(apiErrors.create('only-now'))
     const execute = async () => {
       // Skip the query if the client disconnected while it was queued.
       if (incoming.socket.destroyed) return toJsonReply({})
-      return withNoStore(await runQuery())
+      return withNoStore(await this.deps.show(request, queryClass))
     }
-    return this.queues.of(request).run(name, execute, async (reply) => {
+    const deliver = async (reply: HttpReply) => {
       if (!watches || reply.status !== 200) return this.deps.responseBudget.send(response, reply)
+      const runQuery = () =>
+        this.watchQueues[queryClass].run(name, { execute, deliver: async (next) => next })
       const isAllowed = async () => (await this.deps.token(token, incoming.socket)) !== undefined
-      watches.start({ clientId: name, response, runQuery: runQuery, isAllowed }, reply)
-    })
+      // A closed response would never remove its watch.
+      if (!incoming.socket.destroyed)
+        watches.start({ clientId: name, response, runQuery, isAllowed, log: this.deps.log }, reply)
+    }
+    return this.queues[queryClass].run(name, { execute, deliver })
   }
 
   private async authenticate(incoming: IncomingMessage): Promise<{ name: string; token: string }> {
@@ -164,10 +164,7 @@ function parseRequest(url: URL | undefined, isWatch: boolean): ShowRequest {
       `Unknown query. See ${REST_PATH_PREFIX}openapi.json for the available queries.`,
     )
   if (isWatch) query.delete('question')
-  const request = { question: route.line.name, ...parseRestParams(route, query) }
-  if (isWatch && !['now', 'compared'].includes(classifyQuery(request)))
-    throw new ApiError(apiErrors.create('only-now'))
-  return request
+  return { question: route.line.name, ...parseRestParams(route, query) }
 }
 
 /** Results change by the second and must not be cached. */

@@ -21,6 +21,7 @@ const PROBLEM_DESCRIPTIONS = {
   404: 'Unknown query.',
   413: 'The request has a body, which is not allowed.',
   429: 'Rate limit exceeded.',
+  500: 'Internal error in netq. See the netqd log on the server for details.',
   503: 'The server is overloaded or a dependency is unavailable. See `detail` for the reason.',
 } as const
 

@@ -1,10 +1,9 @@
 import type { ServerResponse } from 'node:http'
 import { setTimeout as pause } from 'node:timers/promises'
-import { type HttpReply, toProblemReply } from '../../http/reply.ts'
+import { abortResponse, type HttpReply, toErrorReply } from '../../http/reply.ts'
 import { OverloadedError } from '../../http/request-queue.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { createProblem } from '../../model/messages/problem.ts'
-import { errorMessage } from '../../platform/log.ts'
+import type { Log } from '../../platform/log.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 
 type JsonResult = Readonly<Record<string, unknown>>
@@ -44,7 +43,7 @@ function subtractMultiset(items: readonly string[], others: readonly string[]): 
 }
 
 /** Concurrent watches, in total and per client. */
-const MAX_WATCHES = { all: 16, each: 4 }
+const MAX_WATCHES = { total: 16, perClient: 4 }
 const RETRY_AFTER_SECONDS = 60
 /** The latest result of each watch stays in memory, so its size is limited. */
 const MAX_RESULT_CHARS = 4 * 2 ** 20
@@ -59,6 +58,7 @@ const KEEPALIVE_INTERVAL_MS = 15_000
 export interface WatchRequest {
   readonly clientId: string
   readonly response: ServerResponse
+  readonly log: Log
   /** Runs the query and returns its current JSON result. */
   runQuery(): Promise<HttpReply>
   /** Returns false once the token is no longer valid. Rejects if it cannot be checked right now. */
@@ -89,14 +89,14 @@ export class WatchManager {
     if (typeof body !== 'string' || body.length > MAX_RESULT_CHARS)
       throw new ApiError(apiErrors.create('long-to-follow'))
     const clientWatchCount = [...this.watches].filter((watch) => watch.clientId === clientId).length
-    if (clientWatchCount >= MAX_WATCHES.each)
+    if (clientWatchCount >= MAX_WATCHES.perClient)
       throw new OverloadedError(
         `This token already has the maximum of ${clientWatchCount} open streams.`,
         RETRY_AFTER_SECONDS,
       )
-    if (this.watches.size >= MAX_WATCHES.all)
+    if (this.watches.size >= MAX_WATCHES.total)
       throw new OverloadedError(
-        `This server already has the maximum of ${MAX_WATCHES.all} open streams.`,
+        `This server already has the maximum of ${MAX_WATCHES.total} open streams.`,
         RETRY_AFTER_SECONDS,
       )
     const watch: ActiveWatch = { ...request, body, lastSentAt: 0 }
@@ -112,7 +112,8 @@ export class WatchManager {
     while (this.watches.size > 0) {
       const startedAt = performance.now()
       // A failing watch is closed without affecting the others.
-      for (const watch of this.watches) await pollWatch(watch).catch(() => watch.response.destroy())
+      for (const watch of this.watches)
+        await pollWatch(watch).catch((error) => abortResponse(watch.response, error, watch.log))
       await pause(
         Math.max(MIN_POLL_INTERVAL_MS, IDLE_TO_WORK_RATIO * (performance.now() - startedAt)),
         undefined,
@@ -146,7 +147,8 @@ async function rerunQuery(watch: ActiveWatch): Promise<HttpReply | undefined> {
   try {
     return (await watch.isAllowed()) ? await watch.runQuery() : undefined
   } catch (error) {
-    return toProblemReply(createProblem(503, 'unavailable', errorMessage(error)))
+    // Log a failure when it starts, not on every poll.
+    return toErrorReply(error, watch.problem === undefined ? watch.log : { warning() {}, error() {} })
   }
 }
 

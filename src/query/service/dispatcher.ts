@@ -4,8 +4,8 @@ import { ApiError } from '../../model/messages/errors.ts'
 import { EXIT } from '../../model/messages/exit.ts'
 import { formatWarnings, isNotFoundWarning } from '../../model/messages/warnings.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
-import { classifyQuery } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
+import type { Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import type { QueryClass } from '../../tables/core/table.ts'
 import type { QueryResponse } from '../core/handler.ts'
@@ -24,39 +24,35 @@ export class QueryDispatcher {
   private readonly executor: QueryExecutor
   private readonly runners: Readonly<Record<QueryClass, QueryRunner>>
 
-  constructor(paths: Paths, address: string | undefined) {
+  constructor(paths: Paths, address: string | undefined, log: Log) {
     const location = { paths, address }
     this.executor = new QueryExecutor(location)
     this.runners = {
       now: this.executor,
-      past: new QueryWorker(location),
-      compared: new QueryWorker(location),
-      queried: new QueryWorker(location),
+      past: new QueryWorker(location, log),
+      compared: new QueryWorker(location, log),
+      queried: new QueryWorker(location, log),
     }
   }
 
-  /** Rejects while the store is unavailable. */
-  async show(params: ShowRequest): Promise<HttpReply> {
+  /**
+   * Rejects while the store is unavailable. The caller must hold an execution slot for the class (see
+   * scheduler.ts).
+   */
+  async show(params: ShowRequest, queryClass: QueryClass): Promise<HttpReply> {
     const now = Date.now()
     try {
       const request = await this.executor.resolveSnapshotNames(params)
       const at = parseAroundTime(request, now) ?? now
-      const {
-        type,
-        body,
-        warnings,
-        exit = 0,
-      } = await this.runners[classifyQuery(request)].execute({ request, at, now })
+      const query = { request, at, now, isHistorical: at !== now || queryClass === 'past' }
+      const { type, body, warnings, exit = 0 } = await this.runners[queryClass].execute(query)
+      const exitStatus = exit === 0 && warnings.some(isNotFoundWarning) ? EXIT.negative : exit
       return {
         status: 200,
         type: type === 'json' ? 'application/json' : 'text/plain',
         body,
         ...(type === 'text' && warnings.length > 0 ? { warningText: formatWarnings(warnings) } : {}),
-        ...(exit !== 0
-          ? { exitStatus: exit }
-          : warnings.some(isNotFoundWarning)
-            ? { exitStatus: EXIT.negative }
-            : {}),
+        ...(exitStatus === 0 ? {} : { exitStatus }),
       }
     } catch (error) {
       if (!(error instanceof ApiError)) throw error

@@ -4,7 +4,6 @@ import { CorruptChunkError } from '../../history/storage/chunk.ts'
 import { clusterViewSchema } from '../../model/cluster/view.ts'
 import { CORRUPT_CHUNK_PATH } from '../../model/protocol/history-stats.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
-import { classifyQuery } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import { snapshotSetting } from '../../model/settings/named-snapshot.ts'
 import { suppressionSetting } from '../../model/settings/suppression.ts'
@@ -38,11 +37,13 @@ export interface ServerLocation {
   readonly address: string | undefined
 }
 
-/** A query with its point in time and its arrival time, both in ms since the epoch. */
+/** A query with its point in time and its dispatch time, both in ms since the epoch. */
 export interface TimedQuery {
   readonly request: ShowRequest
   readonly at: number
   readonly now: number
+  /** True to read the history rather than the live store. */
+  readonly isHistorical: boolean
 }
 
 /**
@@ -90,13 +91,12 @@ export class QueryExecutor {
     }
   }
 
-  private executeOnce({ request, at, now }: TimedQuery): Promise<QueryResponse> {
-    const isHistorical = at !== now || classifyQuery(request) === 'past'
+  private executeOnce({ request, at, now, isHistorical }: TimedQuery): Promise<QueryResponse> {
     const store = isHistorical ? this.history.openAt(at, now) : new LocalStoreReader(this.redis)
     const { history, statistics, servers } = this
     const sources = {
       store,
-      history: history,
+      history,
       statistics,
       servers,
       suppressions: () => this.read((handle) => readNamedRecords(handle, suppressionSetting)),
@@ -104,8 +104,8 @@ export class QueryExecutor {
       blueprint: () => this.read(readBlueprint),
       customChecks: () => this.read(readCustomChecks),
     }
-    // A live query may have waited in the queue. Against its arrival time, the replica would seem ahead of
-    // this server's clock.
+    // Starting a worker or retrying takes time. As of the dispatch time, the replica could seem ahead of this
+    // server's clock.
     return executeQuery(request, sources, isHistorical ? at : Date.now())
   }
 
@@ -143,6 +143,7 @@ async function explainRedisOutage<T>(operation: Promise<T>): Promise<T> {
     if (!(error instanceof RedisConnectError)) throw error
     throw new Error(
       `cannot query the local Redis: ${ensurePeriod(error.message)} To see the recovery status, run: netq config ts show server config`,
+      { cause: error },
     )
   }
 }

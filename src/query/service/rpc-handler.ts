@@ -1,61 +1,64 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { getClientId } from '../../http/connection-limiter.ts'
-import { type HttpReply, negotiateReply, toErrorReply, toProblemReply } from '../../http/reply.ts'
-import { QueryQueues } from '../../http/request-queue.ts'
+import {
+  abortResponse,
+  type HttpReply,
+  negotiateReply,
+  toErrorReply,
+  toProblemReply,
+} from '../../http/reply.ts'
 import type { ResponseBudget } from '../../http/response-budget.ts'
 import { createProblem } from '../../model/messages/problem.ts'
 import { fromLegacyRequest } from '../../model/protocol/legacy-queries.ts'
 import { MAX_ARGUMENT_CHARS, type ShowRequest } from '../../model/protocol/local-api.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
+import { classifyQuery } from '../../model/queries/specs.ts'
+import type { Log } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
+import type { QueryClass } from '../../tables/core/table.ts'
+import type { QueryQueues, QueryScheduler } from './scheduler.ts'
 
-/**
- * Concurrency is low because a large response takes 30 MB, and concurrent reads delay Redis's replies to
- * Sentinel. On the unix socket, each local user counts as one client.
- */
-const QUEUE_LIMITS = { maxRunning: 4, maxWaiting: 60, maxPerClient: 8 }
-
+/** On the unix socket, each local user counts as one client. */
+const MAX_PENDING_PER_CLIENT = 8
 const MAX_REQUEST_BYTES = 64 * 1024
+
+/** The dependencies of a query listener. All listeners of a process share one scheduler and one budget. */
+export interface QueryListenerDeps {
+  /** Runs a query whose turn has come. A rejection is converted by `toErrorReply`. */
+  show(request: ShowRequest, queryClass: QueryClass): Promise<HttpReply>
+  readonly log: Log
+  readonly scheduler: QueryScheduler
+  readonly responseBudget: ResponseBudget
+}
 
 /**
  * Serves POST /v1/show, and POST /v1/alive, which returns `{}`. It uses no framework, because fastify would
  * add 13 MB to the 76 MB of netqd on a node.
  */
-export function createQueryRpcListener(deps: QueryRpcDeps): RequestListener {
-  const queues = new QueryQueues(QUEUE_LIMITS)
+export function createQueryRpcListener(deps: QueryListenerDeps): RequestListener {
+  const queues = deps.scheduler.createQueues(MAX_PENDING_PER_CLIENT)
   return (incoming, response) => {
-    respond(incoming, response, queues, deps).catch((error: unknown) => {
-      // The client disconnected, or the response failed midway, so no error can be sent.
-      deps.log.debug(errorMessage(error))
-      response.destroy()
-    })
+    respond(incoming, response, queues, deps).catch((error) => abortResponse(response, error, deps.log))
   }
-}
-
-export interface QueryRpcDeps {
-  /** A rejection is sent as 503 with the error's message. */
-  show(request: ShowRequest): Promise<HttpReply>
-  readonly log: Log
-  /** Shared by all listeners in the process. */
-  readonly responseBudget: ResponseBudget
 }
 
 async function respond(
   incoming: IncomingMessage,
   response: ServerResponse,
   queues: QueryQueues,
-  deps: QueryRpcDeps,
+  deps: QueryListenerDeps,
 ): Promise<void> {
   const deliver = (reply: HttpReply) => deps.responseBudget.send(response, negotiateReply(incoming, reply))
   const request = await readQueryRequest(incoming)
   if ('status' in request) return deliver(request)
-  // A large result takes seconds. `102 Processing` tells the client to wait rather than try another server.
-  const execute = () => {
-    response.writeProcessing()
-    return deps.show(request)
-  }
   try {
-    await queues.of(request).run(getClientId(incoming.socket), execute, deliver)
+    const queryClass = classifyQuery(request)
+    await queues[queryClass].run(getClientId(incoming.socket), {
+      // Clients allow only 5 s for the first byte, so `102 Processing` must precede any wait in the queue.
+      // It is sent only once, because older CLIs take a second one for the response.
+      onAccepted: () => response.writeProcessing(),
+      execute: async () => (incoming.socket.destroyed ? undefined : deps.show(request, queryClass)),
+      deliver: async (reply) => reply && deliver(reply),
+    })
   } catch (error) {
     if (response.headersSent) throw error
     await deliver(toErrorReply(error, deps.log))

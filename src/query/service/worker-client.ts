@@ -1,8 +1,10 @@
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
+import { UnexpectedError } from '../../http/unexpected-error.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
+import { describeUnexpectedError, type Log } from '../../platform/log.ts'
 import type { QueryResponse } from '../core/handler.ts'
 import type { ServerLocation, TimedQuery } from './executor.ts'
 import type { WorkerReply } from './worker.ts'
@@ -24,43 +26,45 @@ const IDLE_RESTART_MS = 60_000
  */
 export class QueryWorker {
   private readonly location: ServerLocation
+  private readonly log: Pick<Log, 'error'>
   private readonly limits: typeof DEFAULT_LIMITS
   private readonly scriptPath: string
   private thread: Worker | undefined
-  private last: Promise<unknown> = Promise.resolve()
+  private isBusy = false
   private idleTimer: NodeJS.Timeout | undefined
   private closed = false
 
   constructor(
     location: ServerLocation,
+    log: Pick<Log, 'error'>,
     limits = DEFAULT_LIMITS,
     scriptPath = join(BUNDLE_DIR, 'netqd-worker.js'),
   ) {
     this.location = location
+    this.log = log
     this.limits = limits
     this.scriptPath = scriptPath
   }
 
-  /** Rejects with an API error if the query is invalid or exceeds a limit. */
-  execute(query: TimedQuery): Promise<QueryResponse> {
-    const response = this.last.then(() => this.dispatch(query))
-    this.last = response.catch(() => {})
-    return response
-  }
-
-  close(): void {
-    this.closed = true
-    this.stopThread()
-  }
-
-  private async dispatch(query: TimedQuery): Promise<QueryResponse> {
+  /**
+   * Rejects with an API error if the query is invalid or exceeds a limit. The worker has no queue of its own:
+   * the scheduler gives it one query at a time.
+   */
+  async execute(query: TimedQuery): Promise<QueryResponse> {
+    if (this.isBusy) throw new UnexpectedError('the query worker was given two queries at once')
     clearTimeout(this.idleTimer)
     this.thread ??= this.startThread()
     this.thread.postMessage(query)
     const reply = await this.waitForReply(this.thread)
     this.idleTimer = setTimeout(() => this.restartThread(), IDLE_RESTART_MS).unref()
     if ('response' in reply) return reply.response
-    throw 'apiError' in reply ? new ApiError(reply.apiError) : new Error(reply.failure)
+    if ('apiError' in reply) throw new ApiError(reply.apiError)
+    throw 'bug' in reply ? new UnexpectedError(`in the query worker: ${reply.bug}`) : new Error(reply.outage)
+  }
+
+  close(): void {
+    this.closed = true
+    this.stopThread()
   }
 
   private restartThread(): void {
@@ -79,8 +83,10 @@ export class QueryWorker {
       workerData: this.location,
       resourceLimits: { maxOldGenerationSizeMb: this.limits.memory + HEAP_HEADROOM_MIB },
     })
-    // A thread that dies between queries is harmless: the next query starts a new one.
-    thread.on('error', () => {})
+    // A crash during a query fails that query. After one between queries, the next query starts a new thread.
+    thread.on('error', (error) => {
+      if (!this.isBusy) this.log.error(`an idle query worker crashed: ${describeUnexpectedError(error)}`)
+    })
     thread.once('exit', () => {
       if (this.thread === thread) this.thread = undefined
     })
@@ -98,13 +104,18 @@ export class QueryWorker {
       const heap = await thread.getHeapStatistics().catch(() => undefined)
       if (heap && heap.used_heap_size > memory * 2 ** 20) abort(`${memory} MiB`)
     }, HEAP_POLL_INTERVAL_MS).unref()
+    this.isBusy = true
     try {
       const [reply] = await once(thread, 'message', { signal: controller.signal })
       return reply as WorkerReply
     } catch (error) {
       this.restartThread()
-      throw controller.signal.aborted ? controller.signal.reason : error
+      if (controller.signal.aborted) throw controller.signal.reason
+      // Node reports a lack of memory or threads as ERR_WORKER_*. Anything else is an uncaught exception.
+      if ((error as NodeJS.ErrnoException | null)?.code?.startsWith('ERR_WORKER_')) throw error
+      throw new UnexpectedError('the query worker crashed', { cause: error })
     } finally {
+      this.isBusy = false
       clearTimeout(deadlineTimer)
       clearInterval(heapTimer)
     }

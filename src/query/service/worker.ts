@@ -1,13 +1,16 @@
 import type { MessagePort } from 'node:worker_threads'
+import { isUnexpectedError } from '../../http/unexpected-error.ts'
 import { ApiError, type ErrorValue } from '../../model/messages/errors.ts'
+import { describeUnexpectedError, errorMessage } from '../../platform/log.ts'
 import type { QueryResponse } from '../core/handler.ts'
 import { QueryExecutor, type ServerLocation, type TimedQuery } from './executor.ts'
 
-/** The worker's reply: a result, an API error, or another failure. */
+/** The worker's reply: a result, an API error, the message of an outage, or a bug with its stack. */
 export type WorkerReply =
   | { readonly response: QueryResponse }
   | { readonly apiError: ErrorValue }
-  | { readonly failure: string }
+  | { readonly outage: string }
+  | { readonly bug: string }
 
 /** Runs in the worker thread and executes the queries that arrive on the port. */
 export function serveWorkerQueries(port: MessagePort, location: ServerLocation): void {
@@ -16,7 +19,10 @@ export function serveWorkerQueries(port: MessagePort, location: ServerLocation):
     try {
       return { response: await executor.execute(query) }
     } catch (error) {
-      return error instanceof ApiError ? { apiError: error.reason } : { failure: (error as Error).message }
+      if (error instanceof ApiError) return { apiError: error.reason }
+      return isUnexpectedError(error)
+        ? { bug: describeUnexpectedError(error) }
+        : { outage: errorMessage(error) }
     }
   }
   port.on('message', async (query: TimedQuery) => port.postMessage(await handleQuery(query)))

@@ -13,6 +13,7 @@ import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { createRestListener } from '../../../src/query/rest/handler.ts'
 import { createQueryRpcListener } from '../../../src/query/service/rpc-handler.ts'
+import { QueryScheduler } from '../../../src/query/service/scheduler.ts'
 import { createHealthServer } from '../../../src/server/health/http.ts'
 import { createPeerServer } from '../../../src/server/peers/server.ts'
 import { INFLUX_PROXY_PORT } from '../../../src/stats/influx/constants.ts'
@@ -43,6 +44,7 @@ export async function listRouteFacts(): Promise<string[]> {
   const deps = {
     paths,
     log: { ...createLog('contract', 'error'), error: () => {} },
+    scheduler: new QueryScheduler(),
     responseBudget: new ResponseBudget(),
     staticFiles: { respondTo: () => undefined },
     sessions: { fetchAccount: async () => ({ user: 'alice' }) },

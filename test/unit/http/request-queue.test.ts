@@ -1,6 +1,9 @@
-import { expect, test } from 'vitest'
-import { OverloadedError, QueryQueues, RequestQueue } from '../../../src/http/request-queue.ts'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { ExecutionSlots, OverloadedError, RequestQueue } from '../../../src/http/request-queue.ts'
 import { TokenBucket } from '../../../src/http/token-bucket.ts'
+
+const createQueue = (maxWaiting: number, maxPerClient: number, slots = new ExecutionSlots(1)) =>
+  new RequestQueue(slots, { maxWaiting, maxPerClient, deadlineMs: 55_000 })
 
 /** A request whose execution and delivery the test completes by hand. */
 class ManualRequest {
@@ -15,7 +18,7 @@ class ManualRequest {
       log.push(clientId)
       return this.executed.promise
     }
-    this.done = queue.run(clientId, execute, () => this.sent.promise)
+    this.done = queue.run(clientId, { execute, deliver: () => this.sent.promise })
   }
 
   async complete(): Promise<void> {
@@ -26,7 +29,7 @@ class ManualRequest {
 }
 
 test('limits concurrency and serves clients round-robin', async () => {
-  const queue = new RequestQueue({ maxRunning: 1, maxWaiting: 10, maxPerClient: 10 })
+  const queue = createQueue(10, 10)
   const log: string[] = []
   const requests = ['busy', 'busy', 'busy', 'busy', 'other', 'third'].map(
     (clientId) => new ManualRequest(queue, clientId, log),
@@ -38,17 +41,8 @@ test('limits concurrency and serves clients round-robin', async () => {
   expect(log).toEqual(['busy', 'busy', 'other', 'third', 'busy', 'busy'])
 })
 
-test('runs checks, traces and history queries one at a time, without blocking live queries', async () => {
-  const queues = new QueryQueues({ maxRunning: 4, maxWaiting: 10, maxPerClient: 10 })
-  const submit = (question: string, args = {}) => new ManualRequest(queues.of({ question, args }), 'a')
-  const slow = [submit('check-all'), submit('trace'), submit('bgp', { changes: true }), submit('diff')]
-  expect(slow.map(({ hasStarted }) => hasStarted)).toEqual([true, false, true, false])
-  await submit('agents').complete()
-  for (const request of slow) await request.complete()
-})
-
 test('rejects immediately when the queue is full, and accepts again once a request finishes', async () => {
-  const queue = new RequestQueue({ maxRunning: 1, maxWaiting: 1, maxPerClient: 10 })
+  const queue = createQueue(1, 10)
   const first = new ManualRequest(queue, 'a')
   const second = new ManualRequest(queue, 'b')
   await expect(new ManualRequest(queue, 'c').done).rejects.toThrow(OverloadedError)
@@ -59,7 +53,7 @@ test('rejects immediately when the queue is full, and accepts again once a reque
 })
 
 test('a full queue sheds the newest request of the client with the longest backlog', async () => {
-  const queue = new RequestQueue({ maxRunning: 1, maxWaiting: 4, maxPerClient: 10 })
+  const queue = createQueue(4, 10)
   const many = ['a', 'a', 'a', 'a', 'b'].map((clientId) => new ManualRequest(queue, clientId))
   const other = new ManualRequest(queue, 'c')
   await expect(many[3]!.done).rejects.toThrow('The query queue on this server is full')
@@ -67,7 +61,7 @@ test('a full queue sheds the newest request of the client with the longest backl
 })
 
 test('an unread response counts against its client and blocks no other', async () => {
-  const queue = new RequestQueue({ maxRunning: 1, maxWaiting: 10, maxPerClient: 2 })
+  const queue = createQueue(10, 2)
   const unread = [new ManualRequest(queue, 'a'), new ManualRequest(queue, 'a')]
   for (const request of unread) request.executed.resolve()
   await new ManualRequest(queue, 'b').complete()
@@ -78,17 +72,47 @@ test('an unread response counts against its client and blocks no other', async (
 })
 
 test('a failed request releases its slot', async () => {
-  const queue = new RequestQueue({ maxRunning: 1, maxWaiting: 1, maxPerClient: 1 })
+  const queue = createQueue(1, 1)
   const deliver = async () => {}
-  await expect(queue.run('a', () => Promise.reject(new Error('no')), deliver)).rejects.toThrow('no')
-  await expect(
-    queue.run(
-      'a',
-      async () => 1,
-      () => Promise.reject(new Error('gone')),
-    ),
-  ).rejects.toThrow('gone')
-  await queue.run('a', async () => 1, deliver)
+  const execute = async () => 1
+  const fail = () => Promise.reject(new Error('failed'))
+  await expect(queue.run('a', { execute: fail, deliver })).rejects.toThrow('failed')
+  await expect(queue.run('a', { execute, deliver: fail })).rejects.toThrow('failed')
+  await queue.run('a', { execute, deliver })
+})
+
+test('queues that share slots take turns, and each has its own waiting limit', async () => {
+  const slots = new ExecutionSlots(1)
+  const [flooded, quiet] = [createQueue(3, 10, slots), createQueue(3, 10, slots)]
+  const log: string[] = []
+  const requests = ['a', 'b', 'c', 'd'].map((clientId) => new ManualRequest(flooded, clientId, log))
+  await expect(new ManualRequest(flooded, 'e').done).rejects.toThrow(OverloadedError)
+  requests.push(new ManualRequest(quiet, 'x', log), new ManualRequest(quiet, 'y', log))
+  expect(log).toEqual(['a'])
+  await Promise.all(requests.map((request) => request.complete()))
+  expect(log).toEqual(['a', 'b', 'x', 'c', 'y', 'd'])
+})
+
+test('the deadline rejects only requests that waited, and never frees a slot that is in use', async () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const queue = createQueue(10, 10)
+  const first = new ManualRequest(queue, 'a')
+  const [running, waiting] = [new ManualRequest(queue, 'b'), new ManualRequest(queue, 'c')]
+  const rejections = [running, waiting].map(({ done }) => expect(done).rejects.toThrow(OverloadedError))
+  await vi.advanceTimersByTimeAsync(50_000)
+  await first.complete()
+  await vi.advanceTimersByTimeAsync(5000)
+  await Promise.all(rejections)
+  const next = new ManualRequest(queue, 'd')
+  expect([running, waiting, next].map(({ hasStarted }) => hasStarted)).toEqual([true, false, false])
+  running.executed.resolve()
+  await next.complete()
+  expect(waiting.hasStarted).toBe(false)
+
+  const slow = new ManualRequest(queue, 'a')
+  await vi.advanceTimersByTimeAsync(100_000)
+  await slow.complete()
 })
 
 test('TokenBucket allows a burst and then a steady rate, separately for each key', () => {

@@ -90,7 +90,7 @@ test('names that differ only in invisible characters get distinct metric labels'
 
 test('completion does not offer unprintable names', async () => {
   const targets = {
-    named: true,
+    isDemo: true,
     servers: [
       { root: '/', name: 'ts01' },
       { root: '/', name: HOSTILE },

@@ -17,6 +17,7 @@ import type { Log } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { QueryRelay, readUpstreamServers } from '../../../../src/query/relay/relay.ts'
 import { createQueryRpcListener } from '../../../../src/query/service/rpc-handler.ts'
+import { QueryScheduler } from '../../../../src/query/service/scheduler.ts'
 import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/identity.ts'
 import { ensureHttpsCertificate } from '../../../../src/server/pki/service-certificates.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
@@ -80,7 +81,12 @@ async function startNetqd(
     received.push(request)
     return respond(request)
   }
-  const listener = createQueryRpcListener({ show, log, responseBudget: new ResponseBudget() })
+  const listener = createQueryRpcListener({
+    show,
+    log,
+    scheduler: new QueryScheduler(),
+    responseBudget: new ResponseBudget(),
+  })
   const close = await listen(createServer({ key, cert: certificate }, listener), address)
   return { received, close }
 }
@@ -270,6 +276,27 @@ describe('the relay', () => {
       code: 'unanswered',
       detail: `No telemetry server could run the query:\n  Query to ${servers[0]} failed: netqd is not running on that server.\n  Query to ${servers[1]} failed: netqd is not running on that server.\n  Query to ${servers[2]} failed: Redis is unavailable.`,
     })
+  })
+
+  it('reports an internal error, not an outage, if every server hits a bug', async () => {
+    const bug = () => Promise.reject(new TypeError('x is not a function'))
+    for (const server of servers.slice(0, 2)) await startNetqd(server, bug)
+    const { problem } = await relayTo(servers[0], servers[1]).show(query)
+    expect(problem).toMatchObject({ status: 500, code: 'internal-error' })
+    expect((await relayTo(...servers).show(query)).problem).toMatchObject({ status: 503, code: 'unanswered' })
+    await startNetqd(servers[2], respondWith('third'))
+    expect(await readReply(await relayTo(...servers).show(query))).toMatchObject({ text: 'third' })
+  })
+
+  it('waits for a query that is queued on the server for longer than the first-response timeout', async () => {
+    const release = Promise.withResolvers<void>()
+    const { received } = await startNetqd(servers[0], () => release.promise.then(respondWith('done')))
+    const relay = relayTo(servers[0])
+    const replies = [1, 2].map(() => relay.show({ question: 'changes', args: {} }).then(readReply))
+    await new Promise((resolve) => setTimeout(resolve, 5000))
+    expect(received).toHaveLength(1)
+    release.resolve()
+    expect(await Promise.all(replies)).toMatchObject([{ text: 'done' }, { text: 'done' }])
   })
 
   it('streams a long response completely, and reports a truncated one as an error', async () => {

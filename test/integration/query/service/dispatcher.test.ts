@@ -6,6 +6,8 @@ import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { ensureSecrets, writeSecrets } from '../../../../src/config/secrets.ts'
+import { classifyQuery } from '../../../../src/model/queries/specs.ts'
+import { createLog } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { QueryDispatcher } from '../../../../src/query/service/dispatcher.ts'
 import { ADMIN_USER } from '../../../../src/store/client/constants.ts'
@@ -16,17 +18,19 @@ import { startStore } from '../../../support/redis.ts'
 test('distinguishes an invalid check from a failed one, and reports that Redis is not running', async () => {
   const root = mkdtempSync(join(tmpdir(), 'l-'))
   const [address] = freshAddresses()
-  const dispatcher = new QueryDispatcher(resolvePaths(root), address)
+  const dispatcher = new QueryDispatcher(resolvePaths(root), address, createLog('netqd'))
   try {
     ensureSecrets(resolvePaths(root))
     // For a check, exit status 1 would mean that the network has a fault.
     const pastArgs = { around: true, 'text-time': '2x' } as const
-    expect(await dispatcher.show({ question: 'check-bgp', args: pastArgs })).toMatchObject({
+    expect(await dispatcher.show({ question: 'check-bgp', args: pastArgs }, 'past')).toMatchObject({
       status: 400,
       exitStatus: 3,
     })
-    expect(await dispatcher.show({ question: 'bgp', args: pastArgs })).not.toHaveProperty('exitStatus')
-    await expect(dispatcher.show({ question: 'agents', args: {} })).rejects.toThrow(
+    expect(await dispatcher.show({ question: 'bgp', args: pastArgs }, 'past')).not.toHaveProperty(
+      'exitStatus',
+    )
+    await expect(dispatcher.show({ question: 'agents', args: {} }, 'now')).rejects.toThrow(
       `cannot query the local Redis: ${resolvePaths(root).redisSocket} refused the connection (not running). ` +
         'To see the recovery status, run: netq config ts show server config',
     )
@@ -42,7 +46,7 @@ test('retries a query when Redis closes the connection, as it does on a role cha
   const paths = store.ownedBy(resolvePaths(root))
   mkdirSync(dirname(paths.secrets), { recursive: true })
   writeSecrets(paths, store.secrets.key)
-  const dispatcher = new QueryDispatcher(paths, store.address)
+  const dispatcher = new QueryDispatcher(paths, store.address, createLog('netqd'))
   onTestFinished(async () => {
     dispatcher.close()
     await store.stop()
@@ -50,7 +54,11 @@ test('retries a query when Redis closes the connection, as it does on a role cha
   })
   const login = ['-s', store.admin.options.path!, '--user', ADMIN_USER, '--pass', 'none', '--no-auth-warning']
   const runQuery = async (question: string) =>
-    text(Readable.from((await dispatcher.show({ question, args: {} })).body))
+    text(
+      Readable.from(
+        (await dispatcher.show({ question, args: {} }, classifyQuery({ question, args: {} }))).body,
+      ),
+    )
   for (const run of [
     () => runQuery('agents'),
     () => runQuery('check-all'),

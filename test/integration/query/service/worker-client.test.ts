@@ -2,8 +2,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { until } from '../../../../lab/util/until.ts'
 import { writeSecrets } from '../../../../src/config/secrets.ts'
+import { isUnexpectedError } from '../../../../src/http/unexpected-error.ts'
 import { ApiError, apiErrors } from '../../../../src/model/messages/errors.ts'
+import { describeUnexpectedError } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import type { ServerLocation } from '../../../../src/query/service/executor.ts'
 import { QueryWorker } from '../../../../src/query/service/worker-client.ts'
@@ -25,10 +28,17 @@ afterAll(async () => {
 })
 
 const now = Date.now()
-const buildQuery = (question: string, args = {}) => ({ request: { question, args }, at: now, now })
+const buildQuery = (question: string, args = {}) => ({
+  request: { question, args },
+  at: now,
+  now,
+  isHistorical: false,
+})
+const logged: string[] = []
+const log = { error: (message: string) => void logged.push(message) }
 
 test('a worker returns the same result as the main thread, and passes on API errors', async () => {
-  const worker = new QueryWorker(location)
+  const worker = new QueryWorker(location, log)
   onTestFinished(() => worker.close())
   const question = buildQuery('check-bgp')
   expect(await worker.execute(question)).toEqual(await show(question.request, await store.reader(), now))
@@ -37,8 +47,8 @@ test('a worker returns the same result as the main thread, and passes on API err
   )
 })
 
-test('a queued live query is evaluated as of when it runs', async () => {
-  const worker = new QueryWorker(location)
+test('a delayed live query is evaluated as of when it runs', async () => {
+  const worker = new QueryWorker(location, log)
   onTestFinished(() => worker.close())
   const { cluster } = buildStoreKeys(store.secrets.prefix)
   await store.admin.hset(cluster, 'marker-time', Date.now())
@@ -62,11 +72,44 @@ test.each([
       parentPort.postMessage({ response: 'another' })
     })`,
   )
-  const worker = new QueryWorker(location, limits, program)
+  const worker = new QueryWorker(location, log, limits, program)
   onTestFinished(() => worker.close())
   await expect(worker.execute(buildQuery('endless'))).rejects.toThrow(
     new ApiError(apiErrors.create('takes-long', { limit })),
   )
   limits.seconds = 200
   expect(await worker.execute(buildQuery('short'))).toBe('another')
+})
+
+test('a bug in a handler keeps its stack across the thread boundary, and an outage stays an outage', async () => {
+  const worker = new QueryWorker(location, log)
+  onTestFinished(() => worker.close())
+  const withoutArgs = { ...buildQuery('agents'), request: { question: 'agents' } as never }
+  const bug = await worker.execute(withoutArgs).catch((error: unknown) => error)
+  expect(isUnexpectedError(bug)).toBe(true)
+  expect(describeUnexpectedError(bug)).toMatch(/Cannot read properties of undefined .*\[at renderResultTable/)
+  const outage = await worker.execute(buildQuery('interface-stats')).catch((error: unknown) => error)
+  expect(outage).toMatchObject({ message: expect.stringContaining('cannot read interface statistics') })
+  expect(isUnexpectedError(outage)).toBe(false)
+})
+
+test('a crash fails the running query as a bug, or is logged if the worker was idle', async () => {
+  const program = join(location.paths.root, 'crash.mjs')
+  writeFileSync(
+    program,
+    `import { parentPort } from 'node:worker_threads'
+    parentPort.on('message', ({ request }) => {
+      if (request.question === 'crash') throw new Error('during a query')
+      parentPort.postMessage({ response: 'ok' })
+      setTimeout(() => { throw new Error('while idle') }, 200)
+    })`,
+  )
+  const worker = new QueryWorker(location, log, undefined, program)
+  onTestFinished(() => worker.close())
+  const error = await worker.execute(buildQuery('crash')).catch((error: unknown) => error)
+  expect(isUnexpectedError(error)).toBe(true)
+  expect(describeUnexpectedError(error)).toMatch(/caused by: during a query .*crash\.mjs:3/)
+  expect(await worker.execute(buildQuery('next'))).toBe('ok')
+  await until('the crash is logged', () => logged.length > 0)
+  expect(logged).toEqual([expect.stringMatching(/while idle .*crash\.mjs:5/)])
 })

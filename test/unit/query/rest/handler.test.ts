@@ -296,6 +296,14 @@ describe('errors are problem documents', () => {
     })
   })
 
+  it('returns 500 for a bug, without Retry-After, and logs its stack', async () => {
+    override = () => Promise.reject(new TypeError('x is not a function'))
+    const result = await get('agents')
+    expectProblem(result, { status: 500, code: 'internal-error' })
+    expect(result.headers['retry-after']).toBeUndefined()
+    expect(server.logged.at(-1)).toMatch(/x is not a function .*handler\.test\.ts:\d+/)
+  })
+
   it('returns 431 for oversized headers, and 400 for malformed HTTP', async () => {
     const huge = await get(`agents?hostname=${'a'.repeat(20_000)}`)
     expect(huge.status).toBe(431)

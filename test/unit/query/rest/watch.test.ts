@@ -7,6 +7,7 @@ import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import type { HttpReply } from '../../../../src/http/reply.ts'
 import { SHOW_PORT } from '../../../../src/model/protocol/local-api.ts'
+import { createLog } from '../../../../src/platform/log.ts'
 import { diffResults, WatchManager } from '../../../../src/query/rest/watch.ts'
 import { TestQueryServer } from '../../../support/rest.ts'
 import { until } from '../../../support/until.ts'
@@ -15,12 +16,14 @@ type JsonResult = Readonly<Record<string, unknown>>
 
 /** The result that the server currently returns, or the error it fails with. */
 let currentResult: JsonResult | Error
+let queryCount = 0
 let tokens: Set<string>
 let server: TestQueryServer
 
 beforeAll(async () => {
   server = new TestQueryServer({
     async show() {
+      queryCount++
       if (currentResult instanceof Error) throw currentResult
       return { status: 200, type: 'application/json', body: `${JSON.stringify(currentResult, null, 4)}\n` }
     },
@@ -125,6 +128,19 @@ it('sends the initial result, then changes and problems', async () => {
   reader.response.destroy()
 })
 
+it('sends a bug as an internal error, and logs it once with its stack', async () => {
+  const reader = await openStream()
+  currentResult = new TypeError('x is not a function')
+  await until('the problem arrives', () => reader.events.length === 2)
+  expect(reader.events[1]).toMatchObject({ event: 'problem', data: { status: 500, code: 'internal-error' } })
+  const before = queryCount
+  await until('the query has failed again', () => queryCount > before)
+  expect(server.logged.filter((line) => line.includes('x is not a function'))).toEqual([
+    expect.stringContaining('watch.test.ts:'),
+  ])
+  reader.response.destroy()
+})
+
 it('ends the stream when its token is deleted', async () => {
   const reader = await openStream()
   const ended = once(reader.response, 'end')
@@ -143,7 +159,7 @@ it('merges the changes for a slow reader into one event', async () => {
   }
   const [watches, quick] = [new WatchManager(), new Set<number>()]
   watches.start(
-    { clientId: 'slow', response, runQuery: runQuery, isAllowed: async () => true },
+    { clientId: 'slow', response, runQuery: runQuery, isAllowed: async () => true, log: createLog('netqd') },
     await runQuery(),
   )
   const reading = new ServerResponse(new IncomingMessage(new Socket()))
@@ -153,7 +169,13 @@ it('merges the changes for a slow reader into one event', async () => {
     return { status: 200, type: 'application/json', body: `{"n":${quick.size}}` }
   }
   watches.start(
-    { clientId: 'quick', response: reading, runQuery: count, isAllowed: async () => true },
+    {
+      clientId: 'quick',
+      response: reading,
+      runQuery: count,
+      isAllowed: async () => true,
+      log: createLog('netqd'),
+    },
     await count(),
   )
   await until('the other watch is polled three times', () => quick.size > 3)

@@ -10,7 +10,8 @@ import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
 import { listQuerySpecs } from '../../../../src/model/queries/specs.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { queryHandlers } from '../../../../src/query/service/registry.ts'
-import { createQueryRpcListener, type QueryRpcDeps } from '../../../../src/query/service/rpc-handler.ts'
+import { createQueryRpcListener, type QueryListenerDeps } from '../../../../src/query/service/rpc-handler.ts'
+import { QueryScheduler } from '../../../../src/query/service/scheduler.ts'
 import { tables } from '../../../../src/tables/index.ts'
 
 it('every query spec has a handler and a unique name', () => {
@@ -24,10 +25,11 @@ it('every query spec has a handler and a unique name', () => {
 })
 
 /** Posts a query to an RPC listener that is backed by `show`. */
-async function post(show: QueryRpcDeps['show'], body: object, headers = {}): Promise<Response> {
+async function post(show: QueryListenerDeps['show'], body: object, headers = {}): Promise<Response> {
   const listener = createQueryRpcListener({
     show,
     log: createLog('netqd', 'error'),
+    scheduler: new QueryScheduler(),
     responseBudget: new ResponseBudget(),
   })
   const server = createServer(listener).listen(0, '127.0.0.1')
