@@ -92,7 +92,7 @@ function createAddressHistoryHandler(
       // Include the hosts that had the address throughout the range.
       const initial = await readInitialRows(range, tables, createHostFilter(params.hostname), select)
       const timeline = buildAddressTimeline([
-        ...initial.map((change) => ({ ...toSighting(change), time: range.from, already: true as const })),
+        ...initial.map((change) => ({ ...toSighting(change), time: range.from, isInitial: true as const })),
         ...items.toReversed().map(toSighting),
       ])
       const resultTable = {

@@ -99,10 +99,7 @@ export function buildResultSchema(table: Table, spec: TableQuerySpec): ResultSch
   const extra = listDerivedColumns(table, spec).map(([name]) => [name, stringSchema])
   const viewFields = Object.entries(spec.views ?? {}).flatMap(([keyword, view]) => {
     const names = [...listJoinedFields(view), ...listDerivedColumns(table, view).map(([name]) => name)]
-    return names.map((name) => [
-      name,
-      { ...fieldValueSchema, description: `present only with the ${keyword} option` },
-    ])
+    return names.map((name) => [name, { ...fieldValueSchema, description: `Only with \`${keyword}\`` }])
   })
   return {
     name: table.title ?? table.name,

@@ -39,7 +39,7 @@ export function createTableHandler(table: Table, spec: TableQuerySpec): QueryHan
     field,
     {
       ...schema,
-      description: `present only with the changes option${schema.description ? `: ${schema.description}` : ''}`,
+      description: `Only with \`changes\`${schema.description ? `: ${schema.description}` : ''}`,
     },
   ])
   return {

@@ -47,7 +47,7 @@ describe('show <table> changes', () => {
   it('lists changes newest first, with only the values that differ', async () => {
     const history = createFixture()
     const { body, warnings } = await history.query({ question: 'bgp', args: changes })
-    expect(formatWarnings(warnings)).toMatch(/^PAST: this is what changed in the last hour, as ts01 has it\./)
+    expect(formatWarnings(warnings)).toMatch(/^PAST: changes in the last hour \(source: ts01\)\./)
     expect(body).toBe(`Matching bgp records:
 Hostname    Neighbor        VRF      ASN    Peer ASN    State                                   DB State    Last Changed
 ----------  --------------  -------  -----  ----------  --------------------------------------  ----------  --------------
@@ -122,17 +122,17 @@ describe('warnings about incomplete history', () => {
   it('report the start of the history and gaps in it', async () => {
     const history = createFixture()
     expect(await readWarnings(history, between('4h', 'now'))).toBe(
-      'PAST: this is what changed between 2026-11-23T11:00:00Z and 2026-11-23T15:00:00Z, as ts01 has it.',
+      'PAST: changes from 2026-11-23T11:00:00Z to 2026-11-23T15:00:00Z (source: ts01).',
     )
     expect(await readWarnings(history, between('1d', 'now'))).toContain(
-      'PAST: it is kept on this server since 2026-11-23T10:00:00.000Z; what changed before is not known.',
+      'PAST: history on this server starts at 2026-11-23T10:00:00.000Z; earlier changes are unknown.',
     )
     history.file.metadata.addGap({ from: NOW - 2 * HOUR, until: NOW - HOUR, why: 'a backup was restored' })
     expect(await readWarnings(history, between('90m', 'now'))).toContain(
-      'is not known on this server, as a backup was restored',
+      'no history from 2026-11-23T13:00:00.000Z to 2026-11-23T14:00:00.000Z (a backup was restored)',
     )
-    expect(await readWarnings(history, between('30m', 'now'))).not.toContain('not known')
-    await expect(readWarnings(history, between('3d', '2d'))).rejects.toThrow('nothing is known of 2026-11-21')
+    expect(await readWarnings(history, between('30m', 'now'))).not.toMatch(/no history|unknown/)
+    await expect(readWarnings(history, between('3d', '2d'))).rejects.toThrow('No history for 2026-11-21')
   })
 
   it('report pruned tables and hosts, without showing pruning as a change', async () => {
@@ -142,9 +142,9 @@ describe('warnings about incomplete history', () => {
     history.file.metadata.setTableCutoff('bgp', since)
     history.file.metadata.setHostCutoff('leaf02', NOW - 15 * MINUTE)
     const tableWarning =
-      'FORGOTTEN: nothing from before 2026-11-23T14:40:00Z is kept of the table bgp, as its limit says.'
+      'FORGOTTEN: history of table bgp before 2026-11-23T14:40:00Z was pruned (table retention limit).'
     const hostWarning =
-      'FORGOTTEN: nothing from before 2026-11-23T14:45:00Z is kept of leaf02, as it took most of the room.'
+      'FORGOTTEN: history of leaf02 before 2026-11-23T14:45:00Z was pruned (size limit reached; the host was among the largest).'
     const readWarnings = async (
       question: string,
       args: Readonly<Record<string, string | true>>,
@@ -178,9 +178,11 @@ describe('warnings about incomplete history', () => {
       tables: '',
       until: NOW - 10 * MINUTE,
     })
-    expect(await readWarnings(history, between('1h', 'now'))).toContain('STALE: this is as of 10m:0s earlier')
+    expect(await readWarnings(history, between('1h', 'now'))).toContain(
+      'STALE: history on this server ends 10m:0s before',
+    )
     expect(await readWarnings(history, between('1h', 'now'), 'leaf99')).toContain(
-      'UNKNOWN: no agent called leaf99',
+      'UNKNOWN: no agent named leaf99',
     )
   })
 
@@ -201,9 +203,7 @@ describe('warnings about incomplete history', () => {
     const { link, truncatedResult } = JSON.parse(body)
     expect([link.length, truncatedResult]).toEqual([MAX_CHANGES_PER_RESULT, true])
     expect(link[0].after.state).toBe('down')
-    expect(formatWarnings(warnings)).toContain(
-      `only what changed since ${new Date(older).toISOString()} is here`,
-    )
+    expect(formatWarnings(warnings)).toContain(`showing only those since ${new Date(older).toISOString()}`)
     const { body: counted } = await history.query({
       question: 'interfaces',
       args: { ...changes, count: true },
@@ -248,7 +248,7 @@ describe('netq diff', () => {
     history.add(NOW - MINUTE, 'leaf01', { neighbor: [] })
     const { body, warnings, exit } = await history.query(diff('1h', 'now'))
     expect(formatWarnings(warnings)).toContain(
-      'PAST: this is what was different on 2026-11-23T15:00:00Z from how it was on 2026-11-23T14:00:00Z, as ts01 has it.',
+      'PAST: differences between 2026-11-23T14:00:00Z and 2026-11-23T15:00:00Z (source: ts01).',
     )
     expect(body).toBe(`Table    Added    Removed    Changed
 -------  -------  ---------  ---------
@@ -271,7 +271,7 @@ bgp      leaf02      swp51(spine01)  removed: spine01, 65011, 65020, established
       body: 'No differences.\n',
       exit: 0,
     })
-    await expect(history.query(diff('1d', 'now'))).rejects.toThrow('The past is kept since')
+    await expect(history.query(diff('1d', 'now'))).rejects.toThrow('history on this server starts at')
     const unknownHost = { ...diff('1h', 'now'), hostname: 'leaf99' }
     expect(await history.query(unknownHost)).toMatchObject({ body: 'Nothing was compared.\n', exit: 3 })
   })
@@ -339,7 +339,7 @@ describe('the show events command', () => {
         for (const host of ['leaf01', 'leaf02', 'leaf03', '10.0.0.6']) compactHost(history.file, host, NOW)
       const { body, warnings } = await history.query(events())
       expect(formatWarnings(warnings)).toBe(
-        'PAST: this is what changed in the last hour, as ts01 has it. Another while: between 3h and 2h',
+        'PAST: changes in the last hour (source: ts01). For another time range, add for example: between 3h and 2h',
       )
       expect(body).toBe(`Matching events records:
 When    Severity    Type        Message
@@ -407,7 +407,7 @@ it.each(['past', 'retention', 'validation-history', 'changes'])(
     history.file.metadata.setCheckpoint({ ...history.file.metadata.readCheckpoint()!, until: NOW - HOUR })
     const { warnings } = await history.query({ question, args: {} })
     expect(formatWarnings(warnings)).toMatch(
-      /^STALE: this is as of 1h:0m:0s earlier, .* netq-history does not run/m,
+      /^STALE: history on this server ends 1h:0m:0s before .* netq-history is stopped/m,
     )
   },
 )
@@ -415,7 +415,7 @@ it.each(['past', 'retention', 'validation-history', 'changes'])(
 it('show storage reports the start of the history and the disk usage by host', async () => {
   const { body, warnings } = await createFixture().query({ question: 'past', args: {} })
   expect(formatWarnings(warnings)).toMatch(
-    /^PAST: it is kept on this server since 2026-11-23T10:00:00Z, for 30 days\. It takes 0\.\d MiB, .* more a day, and may take [\d.]+ [GT]iB\.$/m,
+    /^PAST: history on this server starts at 2026-11-23T10:00:00Z and is retained for 30 days\. It uses 0\.\d MiB of at most [\d.]+ [GT]iB and grows by .* per day\.$/m,
   )
   expect(body).toMatch(/^leaf01 +2026-11-23T10:00:00Z +0\.0 MiB\nleaf02 /m)
   const { past: history } = JSON.parse(

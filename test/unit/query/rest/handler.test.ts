@@ -198,7 +198,7 @@ describe('the OpenAPI document', () => {
       // A check may have no failures to list.
       if (extraParam === '' && !question.startsWith('check-')) expect(records.length).toBeGreaterThan(0)
       const conditionalFields = Object.keys(fields).filter((field) =>
-        String(fields[field]!.description).startsWith('present only with'),
+        String(fields[field]!.description).startsWith('Only with'),
       )
       const optionalFields = ['current', 'problem', ...conditionalFields]
       // The fields of a SQL result depend on the query.
@@ -224,17 +224,13 @@ function expectProblem({ headers, body, status }: RestResponse, expected: object
 
 describe('errors are problem documents', () => {
   it.each([
-    ['agents?colour=red', 400, 'There is no parameter "colour" here; there are: hostname, around, count.'],
+    ['agents?colour=red', 400, 'Unknown parameter "colour". Valid parameters: hostname, around, count.'],
     ['agents?count=true&count=true', 400, 'The parameter "count" was given more than once.'],
-    ['macs?vlan=9999', 400, 'The parameter vlan is not a number from 1 to 4096.'],
-    ['agents?hostname=', 400, 'The parameter hostname is not a host name.'],
-    ['agents?hostname=%00', 400, 'The parameter hostname is not a host name.'],
-    ['sensors', 400, 'The parameter kind is missing: all, psu, temp, fan.'],
-    [
-      'ipv6-routes?ip=10.0.0.1',
-      400,
-      '10.0.0.1 is an IPv4 address, so nothing was looked up: use "show ip ...".',
-    ],
+    ['macs?vlan=9999', 400, 'Parameter vlan must be a number from 1 to 4096.'],
+    ['agents?hostname=', 400, 'Parameter hostname must be a hostname.'],
+    ['agents?hostname=%00', 400, 'Parameter hostname must be a hostname.'],
+    ['sensors', 400, 'Missing required parameter kind: all, psu, temp, fan.'],
+    ['ipv6-routes?ip=10.0.0.1', 400, '10.0.0.1 is an IPv4 address; use "show ip ...".'],
     ['isis', 404, 'Unknown query. See /api/v1/openapi.json for the available queries.'],
     ['names', 404, 'Unknown query'],
     ['constructor', 404, 'Unknown query'],

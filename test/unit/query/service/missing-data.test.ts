@@ -36,7 +36,7 @@ it('a check at a time inside a history gap is unknown, not based on earlier rows
     expect((await around(NOW - 3.5 * HOUR)).exit).toBe(0)
     expect(await around(NOW - 2 * HOUR)).toMatchObject({
       exit: 2,
-      body: expect.stringContaining('nothing is known of'),
+      body: expect.stringContaining('no history for that time'),
     })
   }
 })
@@ -44,7 +44,10 @@ it('a check at a time inside a history gap is unknown, not based on earlier rows
 it('a trace is unknown if the route table is only partly collected', async () => {
   const reader = new FakeReader([agent('exit01', {}, { leftOut: { route: 900_000 } })])
   const traced = await show({ question: 'trace', args: { ip: '192.0.2.1', source: 'exit01' } }, reader, NOW)
-  expect(traced).toMatchObject({ exit: 2, body: expect.stringContaining('leaves out 900000 rows of route') })
+  expect(traced).toMatchObject({
+    exit: 2,
+    body: expect.stringContaining('omitted 900000 rows of table route'),
+  })
   const { body } = await show({ question: 'check-coverage', args: {} }, reader, NOW)
   expect(body).toMatch(/^exit01 .* route +900000 rows not collected/m)
 })
@@ -69,7 +72,7 @@ it('a cut cable is a failure, and its earlier failures are not reported as resol
     history.history,
   )
   expect(body).toContain('1 new, 2 not judged any more, 0 still failing, 0 healed')
-  expect(body).toMatch(/^new +interfaces +leaf01 +swp1 +it has no link/m)
+  expect(body).toMatch(/^new +interfaces +leaf01 +swp1 +no carrier/m)
 })
 
 it('link speeds are unknown, not equal, if only one end reports its speed', async () => {
@@ -83,7 +86,7 @@ it('link speeds are unknown, not equal, if only one end reports its speed', asyn
     reader,
     NOW,
   )
-  expect(result).toMatchObject({ exit: 2, body: expect.stringContaining('leaf02 tells no speed of swp1') })
+  expect(result).toMatchObject({ exit: 2, body: expect.stringContaining('leaf02 reports no speed for swp1') })
 })
 
 it('detects cables swapped within a bond, although their MAC addresses are equal', async () => {
@@ -93,7 +96,7 @@ it('detects cables swapped within a bond, although their MAC addresses are equal
   const blueprint = async () => [['leaf01', 'swp1', 'leaf02', 'swp2'] as const]
   const request = { question: 'check-topology', args: {} }
   const { body } = await show(request, reader, NOW, undefined, [], undefined, { blueprint })
-  expect(body).toContain('it leads to leaf02 swp1')
+  expect(body).toContain('miscabled: connected to leaf02 swp1')
 })
 
 it('a diff is incomplete if a table was unreadable at the earlier time', async () => {

@@ -88,9 +88,7 @@ describe('the show command', () => {
       ],
     })
     const output = await text(reader, { question: 'vlan-ports', args: { '1-4096': '10' } })
-    expect(output).toMatch(
-      /^UNREADABLE: 1 row of leaf01: what was sent as a row is none, and is not shown\.\n/,
-    )
+    expect(output).toMatch(/^UNREADABLE: skipped 1 invalid row from leaf01\.\n/)
     expect(output).toMatch(/\nleaf01 +bridge +10 +swp1 +no +/)
   })
 
@@ -99,7 +97,7 @@ describe('the show command', () => {
     expect(await text(reader)).not.toContain('UNREADABLE')
     reader.malformedRowHosts = ['leaf2', 'leaf2', 'leaf\u001b10']
     expect(await text(reader)).toMatch(
-      /^UNREADABLE: 2 rows of leaf2, 1 row of leaf\S*10: what was sent as a row is none, and is not shown\.\n/,
+      /^UNREADABLE: skipped 2 invalid rows from leaf2, 1 invalid row from leaf\S*10\.\n/,
     )
     reader.malformedRowHosts = Array.from({ length: 9 }, (_, i) => `leaf${i}`)
     expect(await text(reader)).toMatch(/^UNREADABLE: .* of leaf4, and those of 4 more hosts: /)
@@ -110,7 +108,7 @@ describe('the show command', () => {
     reader.oversizedHosts = ['leaf2']
     const output = await text(reader)
     expect(output).toMatch(
-      /^INCOMPLETE: leaf2: more rows than one answer has room for: not all are shown\. Ask for one host alone\.\n/,
+      /^INCOMPLETE: the result is too large; rows were omitted for leaf2\. Query one host at a time\.\n/,
     )
     expect(output).toMatch(/^leaf10 /m)
     expect(await json(reader)).toMatchObject({ truncatedResult: true, notes: [{ code: 'no-room' }] })
@@ -130,7 +128,7 @@ describe('the show command', () => {
     expect(reader.requestedHosts).toEqual(['leaf01', 'spine01'])
     reader.oversizedHosts = ['spine01']
     expect(await text(reader, ospfQuery)).toMatch(
-      /^INCOMPLETE: spine01: .*\n(.*\n)*leaf01 .* Full +10\.0\.0\.2 +- /,
+      /^INCOMPLETE: .* omitted for spine01\. .*\n(.*\n)*leaf01 .* Full +10\.0\.0\.2 +- /,
     )
   })
 
@@ -152,14 +150,14 @@ describe('the show command', () => {
     expect(await text(fabric(), { args: { state: 'dormant' } })).toBe('No matching link records found\n')
     expect(await text(fabric(), { args: { 'remote-interface': 'swp1*', state: 'up' } })).toContain('leaf10')
     expect(await text(fabric(), { hostname: 'leaf3' })).toBe(
-      'UNKNOWN: no agent called leaf3 has ever reported to these servers.\nNo matching link records found\n',
+      'UNKNOWN: no agent named leaf3 has ever reported to these servers.\nNo matching link records found\n',
     )
   })
 
   it('warns about argument values that exist nowhere, in text and JSON', async () => {
     const nothing = 'No matching link records found\n'
     expect(await text(fabric(), { args: { 'remote-interface': 'swp99' } })).toBe(
-      `UNKNOWN: none of these hosts has the interface swp99; there are: swp1, swp2, swp10.\n${nothing}`,
+      `UNKNOWN: interface swp99 was not found on the selected hosts; known values: swp1, swp2, swp10.\n${nothing}`,
     )
     expect(await text(fabric(), { args: { state: 'upp', 'remote-interface': 'swp*' } })).toBe(
       `UNKNOWN: there is no state upp; the states are up, down, testing, dormant.\n${nothing}`,
@@ -169,7 +167,7 @@ describe('the show command', () => {
       {
         code: 'unknown-value',
         facts: { what: 'VRF', value: 'mgmtt', instead: ['default'], more: 0 },
-        sentence: 'UNKNOWN: none of these hosts has the VRF mgmtt; there are: default.',
+        sentence: 'UNKNOWN: VRF mgmtt was not found on the selected hosts; known values: default.',
       },
     ])
     expect(await text(fabric(), { question: 'ip-addresses', args: { ip: true, vrf: 'default' } })).toBe(
@@ -179,7 +177,7 @@ describe('the show command', () => {
       bgp: [stored('leaf01', { vrf: 'default', peerName: 'swp51', peerAsn: 65020 })],
     })
     expect(await text(bgp, { question: 'bgp', args: { 'bgp-session': 'swp5' } })).toContain(
-      'UNKNOWN: none of these hosts has the neighbor swp5; there are: swp51.\n',
+      'UNKNOWN: neighbor swp5 was not found on the selected hosts; known values: swp51.\n',
     )
     expect(await text(bgp, { question: 'bgp', args: { 'bgp-session': 'swp*' } })).toMatch(/^Matching bgp/)
     // Nothing is reported as missing on hosts that have no rows yet.
@@ -207,7 +205,7 @@ describe('the show command', () => {
     const unknown = show(request({ question: 'isis' }), fabric(), NOW)
     await expect(unknown).rejects.toMatchObject({ reason: { code: 'unknown-question' } })
     await expect(unknown).rejects.toThrow(
-      'this server has nothing called "isis" to show: netq here and netqd there are of different versions',
+      'This server does not support the query "isis": the netq client and netqd are different versions',
     )
     const wrong = request({ question: 'ip-addresses', args: { ip: '10.0.0.300' } })
     await expect(show(wrong, fabric(), NOW)).rejects.toThrow('"10.0.0.300" is not an IPv4 address')
@@ -260,7 +258,7 @@ describe('warnings', () => {
       stale,
     )
     const [first, second] = (await text(reader)).split('\n')
-    expect(first).toContain('STALE: this is as of 14m:10s ago')
+    expect(first).toContain('STALE: this data is 14m:10s old')
     expect(second).toBe('Matching link records:')
     expect(await json(reader)).toMatchObject({
       staleSeconds: 850,
@@ -272,10 +270,10 @@ describe('warnings', () => {
   it('reports a master without writes as such, not as a stale replica', async () => {
     const silent = { ...healthy, markerTime: NOW - 65 * SECOND, isMaster: true }
     const warning = (await text(new FakeReader([agent('leaf01')], {}, silent))).split('\n')[0]
-    expect(warning).toMatch(/^NO WRITES: this server is the master, and has taken no write for 1m:5s: /)
+    expect(warning).toMatch(/^NO WRITES: this server is the master but has accepted no writes for 1m:5s\. /)
     const neverWritten = { markerTime: 0, writableSince: 0, isMaster: true }
     expect(await text(new FakeReader([], {}, neverWritten))).toMatch(
-      /^NO WRITES: .* has taken no write yet: /,
+      /^NO WRITES: .* has accepted no writes yet\. /,
     )
     expect(await text(new FakeReader([agent('leaf01')], {}, { ...healthy, isMaster: true }))).not.toMatch(
       /^NO/,
@@ -285,14 +283,16 @@ describe('warnings', () => {
   it('does not present a server that never synced as an empty network', async () => {
     const reader = new FakeReader([], {}, { markerTime: 0, writableSince: 0 })
     expect(await text(reader)).toMatch(
-      /^STALE: this server has never had the master's data;.*\nNo matching link/,
+      /^STALE: this server has never synced with the master,.*\nNo matching link/,
     )
     expect(await json(reader)).toMatchObject({ staleSeconds: null })
   })
 
   it('does not present a server without agents as an empty network', async () => {
     const replaced = new FakeReader([])
-    expect(await text(replaced)).toMatch(/^NO AGENTS: none has reported to this server, .*\nNo matching link/)
+    expect(await text(replaced)).toMatch(
+      /^NO AGENTS: no agent has reported to this server, .*\nNo matching link/,
+    )
     expect(await text(fabric(), { args: { state: 'dormant' } })).toMatch(/^No matching link/)
   })
 
@@ -307,8 +307,8 @@ describe('warnings', () => {
     )
     const reader = new FakeReader([...rotten, agent('leaf7')], { link: storedRows('leaf7') })
     expect((await text(reader)).split('\n')[0]).toBe(
-      'ROTTEN: not heard from leaf1 (14m:10s), leaf2 (14m:10s), leaf3 (14m:10s), leaf4 (14m:10s), leaf5 (14m:10s), ' +
-        'and 1 more; what is shown of them is from before.',
+      'ROTTEN: no heartbeat from leaf1 (14m:10s), leaf2 (14m:10s), leaf3 (14m:10s), leaf4 (14m:10s), leaf5 (14m:10s), ' +
+        'and 1 more; the data shown is stale.',
     )
     expect(await text(reader, { hostname: 'leaf7' })).toMatch(/^Matching link records:/)
     expect(await json(reader, { hostname: 'leaf7' })).not.toHaveProperty('notes')
@@ -318,7 +318,7 @@ describe('warnings', () => {
     const reader = new FakeReader([agent('leaf01', { skew: 6 * SECOND }), agent('leaf02', { skew: -HOUR })])
     for (const question of ['agents', 'interfaces'])
       expect(await text(reader, { question })).toMatch(
-        /^CLOCK: wrong on leaf01 \(6s behind\), leaf02 \(1h:0m:0s ahead\); the times shown are corrected/,
+        /^CLOCK: clock skew on leaf01 \(6s behind\), leaf02 \(1h:0m:0s ahead\)\. The times shown are corrected/,
       )
     expect(await text(new FakeReader([agent('leaf01', { skew: 5 * SECOND })]))).not.toContain('CLOCK')
   })
@@ -399,8 +399,8 @@ describe('the show agents command', () => {
     ]
     const { agents, notes: warnings } = await json(pendingReader, { question: 'agents' })
     expect(warnings.map((warning: { sentence: string }) => warning.sentence)).toEqual([
-      'ASKING: another agent calls itself leaf01, at 10.0.1.1 as it says, with the fingerprint 3F0A-915C-D277-08EE, for 3m:0s; nothing of it is taken. If that node was reinstalled: netq config ts accept agent leaf01',
-      'ASKING: 2 new hosts wait to be let in: netq config ts show enrolment',
+      'ASKING: another agent (self-reported address 10.0.1.1, fingerprint 3F0A-915C-D277-08EE) has been claiming the hostname leaf01 for 3m:0s; its data is rejected. If that node was reinstalled: netq config ts accept agent leaf01',
+      'ASKING: 2 new hosts are waiting for approval. For details: netq config ts show enrollment',
     ])
     expect(agents).toMatchObject([
       { hostname: 'constructor', asking: null },
@@ -420,7 +420,7 @@ describe('the show agents command', () => {
     const after = { ...healthy, writableSince: NOW - 20 * SECOND }
     const waiting = new FakeReader([agent('leaf01', { seen: NOW - 600 * SECOND })], {}, after)
     expect(await text(waiting, { question: 'agents' })).toMatch(
-      /^WAITING: not heard from leaf01 \(10m:0s\), but the servers can take data again only for 20s;[\s\S]*leaf01 +Waiting/,
+      /^WAITING: no heartbeat from leaf01 \(10m:0s\), but the cluster has only been accepting writes again for 20s;[\s\S]*leaf01 +Waiting/,
     )
   })
 

@@ -83,7 +83,7 @@ it('shows past results, and reports a changed result as an event', async () => {
       type: 'Validation',
       severity: 'INFO',
       recovers: true,
-      message: 'VALIDATION: peering: passed again: 8 judged',
+      message: 'VALIDATION: peering: passed again: 8 checked',
     },
     {
       type: 'Validation',

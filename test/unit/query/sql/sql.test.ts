@@ -181,7 +181,7 @@ it('lists the tables and their fields', async () => {
   expect(fields.body).toMatch(/^interface +text +yes$/m)
   expect(fields.body).toMatch(/^mtuBefore +integer +no$/m)
   const none = show({ question: 'query-fields', args: { table: 'lnk' } }, reader, NOW)
-  await expect(none).rejects.toThrow('There is no table lnk. To see them: netq query show tables')
+  await expect(none).rejects.toThrow('Unknown table lnk. To list the tables: netq query show tables')
 })
 
 it('every table can be queried, with all field names unquoted', async () => {
@@ -205,9 +205,9 @@ it('runs the example queries in operations.md', async () => {
 })
 
 const INVALID_QUERIES = [
-  ['selec hostname from bgp', 'The query is not understood: near "selec": syntax error'],
-  ['select nope from bgp', 'no such column: nope. To see what there is: netq query show tables'],
-  ['select * from bpg', 'no such table: bpg. To see what there is: netq query show tables'],
+  ['selec hostname from bgp', 'Invalid query: near "selec": syntax error'],
+  ['select nope from bgp', 'no such column: nope. List the tables with netq query show tables'],
+  ['select * from bpg', 'no such table: bpg. List the tables with netq query show tables'],
   [
     'select hostname from bgp where state = "failed"',
     'no such column: "failed" - should this be a string literal in single-quotes?',
@@ -242,9 +242,7 @@ it.each(FORBIDDEN)('forbids %s', (sql) => {
 
 it('rejects writes and invalid SQL with an API error', async () => {
   await expect(runQuery('delete from bgp')).rejects.toThrow('Only SELECT is allowed')
-  await expect(runQuery('select nope from bgp')).rejects.toThrow(
-    'The query is not understood: no such column: nope',
-  )
+  await expect(runQuery('select nope from bgp')).rejects.toThrow('Invalid query: no such column: nope')
 })
 
 it.each([
@@ -276,7 +274,7 @@ it.each([
   const query = { sql, views: { link: { hostname: 'text' } } } as const
   const pending = runSqlInSandbox(query, load, { seconds: 1, memory: 100 })
   await expect(pending).rejects.toThrow(ApiError)
-  if (limit === '1 s') await expect(pending).rejects.toThrow('more than 1 s')
+  if (limit === '1 s') await expect(pending).rejects.toThrow('limit of 1 s')
 })
 
 it('truncates an oversized result and flags it', async () => {

@@ -26,6 +26,6 @@ it('embeds a message from another program without doubling its period', () => {
     problem: 'Connection is closed.',
   })
   expect(controllerReasons.format(reason)).toBe(
-    '10.0.0.7 could not put aside what it holds: Connection is closed. Nothing was changed: run the command again',
+    '10.0.0.7 could not archive its current data: Connection is closed. Nothing was changed. Run the command again',
   )
 })
