@@ -99,9 +99,7 @@ export class KnownServers {
       if (line.trim() === '') continue
       const [, address, fingerprint] = /^(\S+) ([0-9A-F]{2}(?::[0-9A-F]{2}){31})$/.exec(line.trim()) ?? []
       if (!address || !fingerprint)
-        throw new Error(
-          `${this.file}, line ${index + 1}: expected "<address> <fingerprint>"; remove that line`,
-        )
+        throw new Error(`${this.file}, line ${index + 1}: expected <address> <fingerprint>; remove that line`)
       pins.set(address, fingerprint)
     }
     return pins

@@ -165,7 +165,7 @@ test('times out on a silent server and leaves no connection open', async () => {
   const pending = [1, 2, 3].map(() => https.request(buildRequest()).response)
   const results = await Promise.allSettled(pending)
   expect(results.map((fingerprint) => (fingerprint as PromiseRejectedResult).reason.message)).toEqual(
-    Array(3).fill('no connection within 0.2 s'),
+    Array(3).fill('connection timed out after 0.2 s'),
   )
   await until('no connection is open', () => open.size === 0)
 })

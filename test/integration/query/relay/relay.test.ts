@@ -204,7 +204,7 @@ describe('the relay', () => {
     )
     await startNetqd(servers[1], respondWith('second'))
     const reply = await readReply(await relayTo(...servers).show(query))
-    expect(reply.note).toContain(`Query to ${servers[0]} failed: no connection within 1 s.`)
+    expect(reply.note).toContain(`Query to ${servers[0]} failed: connection timed out after 1 s.`)
   })
 
   it('waits for a server that is processing a slow query', async () => {
@@ -342,7 +342,7 @@ describe('certificate pinning', () => {
     const { received } = await startNetqd(servers[0], respondWith('first'))
     writeFileSync(file, `${servers[0]} ${one.fingerprint.slice(0, -1)}\n`)
     expect((await readReply(await relayTo(servers[0]).show(query))).text).toContain(
-      `${file}, line 1: expected "<address> <fingerprint>"`,
+      `${file}, line 1: expected <address> <fingerprint>`,
     )
     expect(received).toEqual([])
   })

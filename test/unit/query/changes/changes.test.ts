@@ -343,15 +343,15 @@ describe('the show events command', () => {
       )
       expect(body).toBe(`Matching events records:
 When    Severity    Type        Message
-------  ----------  ----------  ${'-'.repeat(142)}
+------  ----------  ----------  ${'-'.repeat(154)}
 2m:0s   ERROR       Cluster     CLUSTER: replica 10.0.0.6: status changed from ok to unreachable; \
-one copy less is kept current, and writes go on only while a replica is left
-3m:0s   ERROR       Agent       AGENT: leaf02: status changed from Fresh to Rotten; what is shown of this host is \
-from before
-5m:0s   WARNING     BgpSession  BGP: leaf02 swp51: session is gone; it was established: bgpd does not run any \
-more, or the neighbor was taken out of its configuration
+redundancy is degraded, and writes continue only while at least one replica is connected
+3m:0s   ERROR       Agent       AGENT: leaf02: status changed from Fresh to Rotten; the data shown for this host \
+is stale
+5m:0s   WARNING     BgpSession  BGP: leaf02 swp51: session is gone; it was established: bgpd stopped, \
+or the neighbor was removed from the configuration
 9m:59s  ERROR       BgpSession  BGP: leaf01 swp51: session state changed from established to failed: Interface down
-10m:0s  ERROR       Link        LINK: leaf01 swp51: state changed from up to down, though it is configured to be up
+10m:0s  ERROR       Link        LINK: leaf01 swp51: state changed from up to down (admin up)
 `)
     }
   })

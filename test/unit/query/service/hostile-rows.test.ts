@@ -90,7 +90,7 @@ it('checks stay fast when one host has the maximum number of rows', async () => 
     reader(() => [...rows, row(0)]),
     NOW,
   )
-  expect(body).toMatch(/^rogue +.*it has more rows of lldp than are looked through/m)
+  expect(body).toMatch(/^rogue +.*table lldp has too many rows to check/m)
 })
 
 it('changes and diff stay fast when a huge list is replaced', async () => {

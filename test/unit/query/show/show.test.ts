@@ -100,7 +100,7 @@ describe('the show command', () => {
       /^UNREADABLE: skipped 2 invalid rows from leaf2, 1 invalid row from leaf\S*10\.\n/,
     )
     reader.malformedRowHosts = Array.from({ length: 9 }, (_, i) => `leaf${i}`)
-    expect(await text(reader)).toMatch(/^UNREADABLE: .* of leaf4, and those of 4 more hosts: /)
+    expect(await text(reader)).toMatch(/^UNREADABLE: .* from leaf4, and others from 4 more hosts\./)
   })
 
   it('warns about a host whose rows exceed the size limit, and shows the others', async () => {
@@ -160,7 +160,7 @@ describe('the show command', () => {
       `UNKNOWN: interface swp99 was not found on the selected hosts; known values: swp1, swp2, swp10.\n${nothing}`,
     )
     expect(await text(fabric(), { args: { state: 'upp', 'remote-interface': 'swp*' } })).toBe(
-      `UNKNOWN: there is no state upp; the states are up, down, testing, dormant.\n${nothing}`,
+      `UNKNOWN: upp is not a valid state. Valid states: up, down, testing, dormant.\n${nothing}`,
     )
     const vrf = { question: 'ip-addresses', args: { ip: true, vrf: 'mgmtt' } } as const
     expect((await json(fabric(), vrf)).notes).toEqual([
@@ -208,7 +208,7 @@ describe('the show command', () => {
       'This server does not support the query "isis": the netq client and netqd are different versions',
     )
     const wrong = request({ question: 'ip-addresses', args: { ip: '10.0.0.300' } })
-    await expect(show(wrong, fabric(), NOW)).rejects.toThrow('"10.0.0.300" is not an IPv4 address')
+    await expect(show(wrong, fabric(), NOW)).rejects.toThrow('invalid IPv4 address or prefix "10.0.0.300"')
   })
 
   it('renders 200,000 rows from 100 hosts within seconds', async () => {
