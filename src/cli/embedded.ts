@@ -1,16 +1,22 @@
 import { EXIT, UserError } from '../model/messages/exit.ts'
+import type {
+  ConsoleActionRequest,
+  ConsoleActionResult,
+  ConsoleActionStep,
+} from '../model/protocol/console.ts'
 import { errorMessage } from '../platform/log.ts'
 import type { QueryArguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
 import { ensurePeriod } from '../text/format/prose.ts'
 import { VERSION } from '../version.ts'
 import { buildEmbeddedCommands } from './commands/index.ts'
-import type { CommandIo } from './core/io.ts'
-import { printCommandError } from './core/io.ts'
+import { getGrammar } from './core/command.ts'
+import { type CommandIo, NOT_CONFIRMED_ERROR, printCommandError } from './core/io.ts'
 import { runRemoteCommand } from './core/request.ts'
 import type { CliTargets } from './core/targets.ts'
 import { completeCommandLine } from './parse/completion.ts'
 import { printContextHelp } from './parse/help.ts'
+import { findCommand } from './parse/match.ts'
 import { detectJsonFlag, parseCommandOrReport, parseGlobalOptions } from './parse/parse.ts'
 
 /** Identifies a console user: the server's root directory and the session token. */
@@ -56,6 +62,68 @@ export async function runEmbeddedCli(
       error instanceof UserError ? EXIT.negative : EXIT.failed,
       'netq: ',
     )
+  }
+}
+
+/** These steps only report that a preview changed nothing, so they become the outcome `previewed`. */
+const PREVIEW_END_CODES: readonly string[] = ['dry-run', NOT_CONFIRMED_ERROR.code]
+
+/** Runs or previews an administrative command for a console form, and reports its progress as typed steps. */
+export async function runEmbeddedAction(
+  { words, preview }: ConsoleActionRequest,
+  caller: ConsoleCaller,
+  onStep: (step: ConsoleActionStep) => Promise<void>,
+): Promise<ConsoleActionResult> {
+  const reject = async (sentence: string): Promise<ConsoleActionResult> => {
+    await onStep({ code: 'not-understood', facts: {}, sentence })
+    return { outcome: 'failed' }
+  }
+  const found = findCommand(commands, words)
+  if ('problem' in found) return reject(found.problem)
+  const { command } = found
+  if (command.handledBy !== 'cts-auth' || !command.mutates)
+    return reject('This command is not an administrative action. Run it on the Terminal page.')
+  const hasDryRun = getGrammar(command).keywords.has('dry-run')
+  if (preview && !hasDryRun && !command.needsConfirmation)
+    return reject('This action has no preview. Nothing was changed.')
+
+  // Only `preview` decides whether anything is changed, whatever the user has typed into a field.
+  const { yes: _yes, purge: _purge, 'dry-run': _dryRun, ...typedArgs } = found.args
+  const args: QueryArguments = {
+    ...typedArgs,
+    json: true,
+    ...(preview && hasDryRun && { 'dry-run': true }),
+    ...(!preview && command.needsConfirmation && { yes: true }),
+  }
+  let isPreviewed = false
+  const io = createStepDecoder(async (step) => {
+    if (PREVIEW_END_CODES.includes(step.code)) isPreviewed = true
+    else await onStep(step)
+  })
+  const context = { io, targets: toTargets(caller), commands, session: caller.session }
+  const exit = await runRemoteCommand(command, args, context)
+  if (exit === EXIT.indeterminate) return { outcome: 'unknown' }
+  if (isPreviewed && exit !== EXIT.failed) return { outcome: 'previewed' }
+  return { outcome: exit === EXIT.success ? 'succeeded' : 'failed' }
+}
+
+/** Decodes the JSON lines of cts-auth into steps. Text from the CLI itself becomes a step without details. */
+function createStepDecoder(onStep: (step: ConsoleActionStep) => Promise<void>): CommandIo {
+  const decoder = new TextDecoder()
+  let partialLine = ''
+  return {
+    async out(chunk) {
+      const text = typeof chunk === 'string' ? chunk : decoder.decode(chunk, { stream: true })
+      const lines = (partialLine + text).split('\n')
+      partialLine = lines.pop()!
+      for (const line of lines.filter(Boolean)) {
+        const { code, facts = {}, sentence } = JSON.parse(line) as Partial<ConsoleActionStep>
+        // The last line holds only the exit status.
+        if (code !== undefined && sentence !== undefined) await onStep({ code, facts, sentence })
+      }
+    },
+    err: (text) => onStep({ code: 'said', facts: {}, sentence: text.trimEnd() }),
+    confirm: async () => undefined,
   }
 }
 

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { ConsoleCaller } from '../cli/embedded.ts'
-import type { ConsoleOutput } from '../model/protocol/console.ts'
+import type { ConsoleActionEvent, ConsoleActionRequest, ConsoleOutput } from '../model/protocol/console.ts'
 import { MAX_ARGUMENT_CHARS } from '../model/protocol/local-api.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import { toSafeJson } from '../text/format/json.ts'
@@ -13,6 +13,32 @@ const MAX_CONCURRENT = { total: 16, perUser: 4 }
 /** The CLI is loaded on first use, because it needs more memory than the rest of the console. */
 const loadCli = () => import('../cli/embedded.ts')
 
+export type ConsoleRequestKind = 'command' | 'action'
+type Executor = (
+  body: ConsoleActionRequest,
+  caller: ConsoleCaller,
+  send: (message: ConsoleOutput | ConsoleActionEvent) => Promise<void>,
+) => Promise<void>
+
+const EXECUTORS: Readonly<Record<ConsoleRequestKind, Executor>> = {
+  async command({ words }, caller, send) {
+    const decoder = new TextDecoder()
+    const cli = await loadCli()
+    const exit = await cli.runEmbeddedCli(words, caller, {
+      out: (text, isPartial = false) =>
+        send({ out: typeof text === 'string' ? text : decoder.decode(text, { stream: isPartial }) }),
+      err: (text) => send({ err: text }),
+      // The terminal page cannot prompt, so the user confirms by adding `yes`.
+      confirm: async () => undefined,
+    })
+    await send({ exit })
+  },
+  async action(body, caller, send) {
+    const cli = await loadCli()
+    await send({ result: await cli.runEmbeddedAction(body, caller, (step) => send({ step })) })
+  },
+}
+
 /**
  * Runs `netq` commands in-process for logged-in users, without a shell and with the permissions of their
  * session.
@@ -22,17 +48,18 @@ export class ConsoleCommandRunner {
   private readonly runningUsers: string[] = []
 
   /**
-   * Runs the requested command and streams its output.
+   * Runs the requested command, and streams its text (`command`) or its typed steps (`action`).
    * @returns an error message if the request was rejected
    */
   async run(
+    kind: ConsoleRequestKind,
     caller: ConsoleCaller,
     user: string,
     request: IncomingMessage,
     response: ServerResponse,
   ): Promise<string | undefined> {
-    const words = parseWords(await readBodyText(request, MAX_BODY_BYTES))
-    if (!words) return 'Invalid request: the command is malformed or too long.'
+    const body = parseBody(kind, await readBodyText(request, MAX_BODY_BYTES))
+    if (!body) return 'Invalid request: the command is malformed or too long.'
     const userCount = this.runningUsers.filter((name) => name === user).length
     if (userCount >= MAX_CONCURRENT.perUser)
       return 'You have too many commands running. Wait for one to finish.'
@@ -41,17 +68,7 @@ export class ConsoleCommandRunner {
     this.runningUsers.push(user)
     try {
       response.writeHead(200, { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' })
-      const send = (message: ConsoleOutput) => writeChunk(response, `${toSafeJson(message)}\n`)
-      const decoder = new TextDecoder()
-      const cli = await loadCli()
-      const exit = await cli.runEmbeddedCli(words, caller, {
-        out: (text, isPartial = false) =>
-          send({ out: typeof text === 'string' ? text : decoder.decode(text, { stream: isPartial }) }),
-        err: (text) => send({ err: text }),
-        // The page asks for confirmation itself, after it has shown the plan.
-        confirm: async () => undefined,
-      })
-      await send({ exit })
+      await EXECUTORS[kind](body, caller, (message) => writeChunk(response, `${toSafeJson(message)}\n`))
       response.end()
       return undefined
     } finally {
@@ -71,10 +88,12 @@ const isWordList = (words: unknown): words is string[] =>
   words.length <= MAX_WORDS &&
   words.every((word) => typeof word === 'string' && word.length <= MAX_ARGUMENT_CHARS)
 
-function parseWords(text = ''): readonly string[] | undefined {
+function parseBody(kind: ConsoleRequestKind, text = ''): ConsoleActionRequest | undefined {
   try {
-    const { words } = JSON.parse(text) as Record<string, unknown>
-    return isWordList(words) ? words : undefined
+    const { words, preview } = JSON.parse(text) as Record<string, unknown>
+    // An action has no default for `preview`, so that nothing is confirmed by omission.
+    if (!isWordList(words) || (kind === 'action' && typeof preview !== 'boolean')) return undefined
+    return { words, preview: preview === true }
   } catch {
     return undefined
   }

@@ -11,7 +11,7 @@ import { ensurePeriod } from '../text/format/prose.ts'
 import { VERSION } from '../version.ts'
 import { proxyToNetqd } from './api-proxy.ts'
 import { callCtsAuth } from './auth-client.ts'
-import { ConsoleCommandRunner } from './command-runner.ts'
+import { ConsoleCommandRunner, type ConsoleRequestKind } from './command-runner.ts'
 import type { ConsoleAccount, ConsoleSessionCache } from './sessions.ts'
 import type { StaticFiles } from './static-files.ts'
 
@@ -129,19 +129,27 @@ class ConsoleHandler {
   private readonly mutatingRoutes: Readonly<Record<string, RouteHandler>> = {
     'POST /console/session': (request, response) => this.logIn(request, response),
     'DELETE /console/session': (request, response, session) => this.logOut(request, response, session),
-    'POST /console/command': async (request, response, session) => {
-      const { sessions, paths } = this.deps
-      const account =
-        session !== undefined && (await sessions.fetchAccount(session, getClientAddress(request)))
-      if (!account) return sendError(response, ...NO_SESSION)
-      const rejection = await this.commands.run(
-        { root: paths.root, session },
-        account.user,
-        request,
-        response,
-      )
-      if (rejection !== undefined) sendError(response, 400, 'no-command', rejection)
-    },
+    'POST /console/command': (...args) => this.runCommand('command', ...args),
+    'POST /console/action': (...args) => this.runCommand('action', ...args),
+  }
+
+  private async runCommand(
+    kind: ConsoleRequestKind,
+    request: IncomingMessage,
+    response: ServerResponse,
+    session: string | undefined,
+  ): Promise<void> {
+    const { sessions, paths } = this.deps
+    const account = session !== undefined && (await sessions.fetchAccount(session, getClientAddress(request)))
+    if (!account) return sendError(response, ...NO_SESSION)
+    const rejection = await this.commands.run(
+      kind,
+      { root: paths.root, session },
+      account.user,
+      request,
+      response,
+    )
+    if (rejection !== undefined) sendError(response, 400, 'no-command', rejection)
   }
 
   /** Fetches a public status document from cts-auth, through the cache. */

@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { EXIT } from '../../src/model/messages/exit.ts'
-import { runConsoleCommand, useCompletions } from '../lib/command.ts'
+import type { ConsoleActionResult, ConsoleActionStep } from '../../src/model/protocol/console.ts'
+import { runConsoleAction, useCompletions } from '../lib/command.ts'
 import { joinShellWords } from '../lib/shell-words.ts'
 import { StatusBadge, type StatusLevel } from './common.tsx'
 
@@ -26,40 +26,24 @@ export interface AdminAction {
   readonly fields?: Readonly<Record<string, ActionField>>
   /** Builds the command line, without `netq`. */
   toWords(values: FieldValues): readonly string[]
-  /**
-   * How to get a preview: by adding `dry-run`, or by omitting `yes`. Absent if the command has no preview.
-   */
-  readonly preview?: 'dry-run' | 'yes'
-}
-
-/** A progress step (model/messages/progress.ts). */
-interface Step {
-  readonly code: string
-  readonly facts?: { readonly seconds?: number; readonly server?: string }
-  readonly sentence: string
+  /** The command supports a preview, which the user must see before applying it. */
+  readonly hasPreview?: true
+  /** Styles the submit button as a warning. */
+  readonly isDestructive?: true
 }
 
 interface ActionRun {
   readonly isPreview: boolean
-  readonly steps: readonly Step[]
+  readonly steps: readonly ConsoleActionStep[]
   /** Undefined while the command is running. */
-  readonly exit?: number
+  readonly outcome?: ConsoleActionResult['outcome']
 }
 
-/** These steps only report that a preview changed nothing, so they are not displayed. */
-const [DRY_RUN, NOT_CONFIRMED] = ['dry-run', 'not-confirmed']
-
-/** Checks that a preview succeeded, so that the action can be applied. */
-const isConfirmable = ({ steps, exit }: ActionRun) =>
-  exit === EXIT.success
-    ? steps.some(({ code }) => code === DRY_RUN)
-    : steps.some(({ code }) => code === NOT_CONFIRMED)
-
-const OUTCOME_LABELS: Readonly<Record<number, readonly [StatusLevel, string]>> = {
-  [EXIT.success]: ['good', 'Done'],
-  [EXIT.negative]: ['bad', 'Failed'],
-  [EXIT.indeterminate]: ['unknown', 'Outcome unknown'],
-  [EXIT.failed]: ['bad', 'Failed'],
+/** A successful preview has no badge, because the submit button follows it. */
+const OUTCOME_BADGES: Partial<Record<ConsoleActionResult['outcome'], readonly [StatusLevel, string]>> = {
+  succeeded: ['good', 'Done'],
+  failed: ['bad', 'Failed'],
+  unknown: ['unknown', 'Outcome unknown'],
 }
 
 interface ActionFormProps {
@@ -71,7 +55,7 @@ interface ActionFormProps {
 
 /** The form for one action: its fields, an optional preview, the progress steps and the outcome. */
 export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
-  const { title, description, fields = {}, preview } = action
+  const { title, description, fields = {}, hasPreview = false, isDestructive } = action
   const heading = useRef<HTMLHeadingElement>(null)
   const [values, setValues] = useState<FieldValues>(() =>
     Object.fromEntries(Object.entries(fields).map(([name, { value = '' }]) => [name, value])),
@@ -80,28 +64,27 @@ export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
   const words = action.toWords(values)
   const start = async (isPreview: boolean) => {
     setRun({ isPreview, steps: [] })
-    const extraWords = preview && isPreview === (preview === 'dry-run') ? [preview] : []
-    const addStep = (step: Step) =>
+    const addStep = (step: ConsoleActionStep) =>
       setRun((previous) => previous && { ...previous, steps: appendStep(previous.steps, step) })
-    const exit = await runConsoleCommand([...words, ...extraWords, 'json'], stepsInto(addStep)).catch(
-      (error: Error) => {
-        addStep({ code: 'unanswered', sentence: error.message })
-        return EXIT.indeterminate
+    const { outcome } = await runConsoleAction({ words, preview: isPreview }, addStep).catch(
+      (error: Error): ConsoleActionResult => {
+        addStep({ code: 'unanswered', facts: {}, sentence: error.message })
+        return { outcome: 'unknown' }
       },
     )
-    setRun((previous) => previous && { ...previous, exit })
-    if (exit === EXIT.success && !isPreview) onDone?.()
+    setRun((previous) => previous && { ...previous, outcome })
+    if (outcome === 'succeeded' && !isPreview) onDone?.()
   }
   useEffect(() => {
     heading.current?.focus()
     // With no fields to fill in, start the preview immediately.
-    if (preview && Object.keys(fields).length === 0) start(true)
+    if (hasPreview && Object.keys(fields).length === 0) start(true)
   }, [])
-  const isBusy = run !== undefined && run.exit === undefined
-  const isPreviewed = run?.isPreview === true && isConfirmable(run)
+  const isBusy = run !== undefined && run.outcome === undefined
+  const isPreviewed = run?.outcome === 'previewed'
   const isFinished = run !== undefined && !run.isPreview && !isBusy
-  const submitLabel = preview && !isPreviewed ? 'Preview' : title
-  const outcome = run?.exit === undefined || isPreviewed ? undefined : OUTCOME_LABELS[run.exit]
+  const needsPreview = hasPreview && !isPreviewed
+  const badge = run?.outcome && OUTCOME_BADGES[run.outcome]
   return (
     <section class="act" aria-label={title}>
       <div class="title">
@@ -116,7 +99,7 @@ export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
       <form
         onSubmit={(event) => {
           event.preventDefault()
-          start(preview !== undefined && !isPreviewed)
+          start(needsPreview)
         }}
       >
         {Object.entries(fields).map(([name, field]) => (
@@ -134,18 +117,16 @@ export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
         <code>netq {joinShellWords(words)}</code>
         {run && (
           <ol class="steps" aria-live="polite" aria-busy={isBusy}>
-            {run.steps
-              .filter(({ code }) => code !== DRY_RUN && code !== NOT_CONFIRMED)
-              .map(({ sentence }, i) => (
-                <li key={i}>{sentence}</li>
-              ))}
+            {run.steps.map(({ sentence }, i) => (
+              <li key={i}>{sentence}</li>
+            ))}
           </ol>
         )}
         {isBusy && <p class="quiet busy">{run.isPreview ? 'Preparing the preview' : 'Running'}</p>}
-        {outcome && <StatusBadge level={outcome[0]}>{outcome[1]}</StatusBadge>}
+        {badge && <StatusBadge level={badge[0]}>{badge[1]}</StatusBadge>}
         {!isBusy && !isFinished && (
-          <button type="submit" class={preview === 'yes' && isPreviewed ? 'primary final' : 'primary'}>
-            {submitLabel}
+          <button type="submit" class={isDestructive && isPreviewed ? 'primary final' : 'primary'}>
+            {needsPreview ? 'Preview' : title}
           </button>
         )}
       </form>
@@ -190,22 +171,11 @@ function FieldInput({ field, value, disabled, onChange }: FieldInputProps) {
 }
 
 /** Appends a step. A repeated "still waiting" step replaces the previous one. */
-function appendStep(steps: readonly Step[], step: Step): readonly Step[] {
+function appendStep(
+  steps: readonly ConsoleActionStep[],
+  step: ConsoleActionStep,
+): readonly ConsoleActionStep[] {
   const last = steps.at(-1)
-  const isSame = last?.code === step.code && last.facts?.server === step.facts?.server
-  return isSame && step.facts?.seconds !== undefined ? [...steps.slice(0, -1), step] : [...steps, step]
-}
-
-/** Parses the JSON lines that a command prints into steps. */
-function stepsInto(addStep: (step: Step) => void) {
-  let rest = ''
-  return (said: { readonly out: string } | { readonly err: string }) => {
-    if ('err' in said) return addStep({ code: 'said', sentence: said.err })
-    const lines = (rest + said.out).split('\n')
-    rest = lines.pop()!
-    for (const line of lines.filter(Boolean)) {
-      const step = JSON.parse(line) as Partial<Step>
-      if (step.sentence !== undefined) addStep(step as Step)
-    }
-  }
+  const isSame = last?.code === step.code && last.facts.server === step.facts.server
+  return isSame && step.facts.seconds !== undefined ? [...steps.slice(0, -1), step] : [...steps, step]
 }

@@ -1,5 +1,13 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { ConsoleCommand, ConsoleCompletion, ConsoleOutput } from '../../src/model/protocol/console.ts'
+import type {
+  ConsoleActionEvent,
+  ConsoleActionRequest,
+  ConsoleActionResult,
+  ConsoleActionStep,
+  ConsoleCommand,
+  ConsoleCompletion,
+  ConsoleOutput,
+} from '../../src/model/protocol/console.ts'
 import { FetchError, fetchConsoleJson, fetchOrThrow } from './api.ts'
 
 const INTERRUPTED_MESSAGE = 'The connection was interrupted. The command may or may not have completed.'
@@ -13,20 +21,41 @@ export async function runConsoleCommand(
   onOutput: (message: Exclude<ConsoleOutput, { exit: number }>) => void,
   signal?: AbortSignal,
 ): Promise<number> {
-  const body = JSON.stringify({ words } satisfies ConsoleCommand)
-  const response = await fetchOrThrow('/console/command', { method: 'POST', body, ...(signal && { signal }) })
+  for await (const message of postAndStream<ConsoleOutput>('/console/command', { words }, signal)) {
+    if ('exit' in message) return message.exit
+    onOutput(message)
+  }
+  throw new FetchError(0, INTERRUPTED_MESSAGE)
+}
+
+/** Runs or previews an administrative action on the server, and resolves to its result. Throws FetchError. */
+export async function runConsoleAction(
+  request: ConsoleActionRequest,
+  onStep: (step: ConsoleActionStep) => void,
+): Promise<ConsoleActionResult> {
+  for await (const event of postAndStream<ConsoleActionEvent>('/console/action', request)) {
+    if ('result' in event) return event.result
+    onStep(event.step)
+  }
+  throw new FetchError(0, INTERRUPTED_MESSAGE)
+}
+
+/** Yields the JSON lines of a response until it ends or is interrupted. */
+async function* postAndStream<T>(
+  path: string,
+  request: ConsoleCommand,
+  signal?: AbortSignal,
+): AsyncGenerator<T> {
+  const body = JSON.stringify(request)
+  const response = await fetchOrThrow(path, { method: 'POST', body, ...(signal && { signal }) })
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
   let partialLine = ''
   for (;;) {
     const { value, done } = await reader.read().catch(() => ({ value: undefined, done: true }))
-    if (done) throw new FetchError(0, INTERRUPTED_MESSAGE)
+    if (done) return
     const lines = (partialLine + value).split('\n')
     partialLine = lines.pop()!
-    for (const line of lines) {
-      const message = JSON.parse(line) as ConsoleOutput
-      if ('exit' in message) return message.exit
-      onOutput(message)
-    }
+    for (const line of lines) yield JSON.parse(line) as T
   }
 }
 

@@ -27,6 +27,30 @@ export interface ConsoleCommand {
 /** A chunk of a command's stdout or stderr, or its exit status. */
 export type ConsoleOutput = { readonly out: string } | { readonly err: string } | { readonly exit: number }
 
+/**
+ * Request of POST /console/action: an administrative command, without `yes`, `dry-run` or `json`. The
+ * response streams one ConsoleActionEvent per line and ends with the result.
+ */
+export interface ConsoleActionRequest extends ConsoleCommand {
+  /** True only reports the plan, and fails if the command has no preview. False confirms the command. */ readonly preview: boolean
+}
+
+/** A progress step or an error, with a code from the message catalogs. */
+export interface ConsoleActionStep {
+  readonly code: string
+  readonly facts: Readonly<Record<string, unknown>>
+  readonly sentence: string
+}
+
+export interface ConsoleActionResult {
+  /** `previewed`: nothing was changed, and the action can be applied. `unknown`: it may have been applied. */
+  readonly outcome: 'succeeded' | 'previewed' | 'failed' | 'unknown'
+}
+
+export type ConsoleActionEvent =
+  | { readonly step: ConsoleActionStep }
+  | { readonly result: ConsoleActionResult }
+
 /** Response of GET /console/completion?word=...&word=...: completions for the last word. */
 export interface ConsoleCompletion {
   readonly candidates: readonly string[]

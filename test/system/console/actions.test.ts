@@ -4,7 +4,6 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { postToDaemon } from '../../../src/cli/core/http-client.ts'
-import type { ConsoleOutput } from '../../../src/model/protocol/console.ts'
 import { AUDIT_NAMES, SERVICE_ROUTES } from '../../../src/server/auth/authorize.ts'
 import { ntpTable } from '../../../src/tables/host/ntp.ts'
 import { findA11yViolations, needsBrowser } from '../../support/browser.ts'
@@ -27,14 +26,19 @@ async function getServersByRole(): Promise<[LabServer, LabServer, LabServer]> {
   ]
 }
 
-/** Posts a command to the console, as the terminal page does. */
-async function postCommand(page: Page, words: readonly unknown[], headers: Record<string, string> = {}) {
+/** Posts to the console as its own pages do, and parses the JSON lines of the response. */
+async function post(page: Page, path: string, body: object, headers: Record<string, string> = {}) {
   const origin = new URL(page.url()).origin
-  const data = JSON.stringify({ words })
-  const response = await page.request.post('/console/command', { data, headers: { origin, ...headers } })
+  const data = JSON.stringify(body)
+  const response = await page.request.post(path, { data, headers: { origin, ...headers } })
   const lines = (await response.text()).trim().split('\n')
-  return { status: response.status(), output: lines.map((line) => JSON.parse(line) as ConsoleOutput) }
+  return { status: response.status(), output: lines.map((line) => JSON.parse(line) as unknown) }
 }
+
+const postCommand = (page: Page, words: readonly unknown[], headers?: Record<string, string>) =>
+  post(page, '/console/command', { words }, headers)
+const postAction = (page: Page, body: object, headers?: Record<string, string>) =>
+  post(page, '/console/action', body, headers)
 
 it('switches the master over from a server card, and all consoles show the new roles', async () => {
   const [master, next, third] = await getServersByRole()
@@ -116,6 +120,9 @@ it('rejects every change from a read-only user, on every route', async () => {
     { exit: 1 },
   ])
   expect(await postCommand(page, ['show', 'agents'])).toMatchObject({ status: 200 })
+  expect(
+    (await postAction(page, { words: ['config', 'ts', 'step-down'], preview: false })).output,
+  ).toMatchObject([{ step: { code: 'may-only-look' } }, { result: { outcome: 'failed' } }])
 
   const [{ value: session } = { value: '' }] = await page.context().cookies()
   const changes = Object.keys(AUDIT_NAMES).filter((path) => !SERVICE_ROUTES.includes(path))
@@ -140,7 +147,11 @@ it('accepts commands only from its own origin and from logged-in users', async (
   expect((await postCommand(page, words, { origin: toConsoleUrl(master) })).status).toBe(403)
   expect((await postCommand(page, ['show', 1])).status).toBe(400)
   expect((await postCommand(page, ['x'.repeat(20_000)])).status).toBe(400)
+  const action = { words, preview: false }
+  expect((await postAction(page, action, { origin: 'https://elsewhere.example' })).status).toBe(403)
+  expect((await postAction(page, { words })).status).toBe(400)
   await page.context().clearCookies()
+  expect((await postAction(page, action)).status).toBe(401)
   expect((await postCommand(page, words)).status).toBe(401)
   expect(await consoles.cluster.master()).toBe(master)
 })

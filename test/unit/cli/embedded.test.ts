@@ -1,11 +1,15 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { buildCommands, buildEmbeddedCommands } from '../../../src/cli/commands/index.ts'
 import { type CliCommand, getGrammar } from '../../../src/cli/core/command.ts'
-import { runEmbeddedCli } from '../../../src/cli/embedded.ts'
+import { runEmbeddedAction, runEmbeddedCli } from '../../../src/cli/embedded.ts'
+import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../../src/model/messages/exit.ts'
+import type { ConsoleActionStep } from '../../../src/model/protocol/console.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { tables } from '../../../src/tables/index.ts'
+import { FakeDaemon } from '../../support/cli/daemon.ts'
 
 let root: string
 beforeEach(() => {
@@ -67,4 +71,96 @@ it('no console command reads a file on the server', () => {
       .filter(reads)
       .map(({ usage }) => usage),
   ).toEqual(['config ts add blueprint <file> [json]'])
+})
+
+describe('an action', () => {
+  const toStep = (code: string, facts = {}) => ({ code, facts, sentence: `The ${code} step ✓` })
+
+  /** Starts a cts-auth that streams these steps, split within a line, and then this exit status. */
+  async function startCtsAuth(steps: readonly object[], exit: number | undefined): Promise<FakeDaemon> {
+    const daemon = await FakeDaemon.listen(resolvePaths(root).ctsAuthSocket, (_recorded, response) => {
+      const bytes = Buffer.from(steps.map((step) => `${JSON.stringify(step)}\n`).join(''))
+      response.write(bytes.subarray(0, -4))
+      setTimeout(() => {
+        response.write(bytes.subarray(-4))
+        if (exit === undefined) response.socket.end()
+        else response.end(`{"exit":${exit}}\n${EXIT_LINE_PREFIX}${exit}\n`)
+      }, 10)
+    })
+    onTestFinished(() => daemon.close())
+    return daemon
+  }
+
+  async function runAction(line: string, preview: boolean) {
+    const steps: ConsoleActionStep[] = []
+    const request = { words: line.split(' '), preview }
+    const result = await runEmbeddedAction(request, { root, session: 's' }, async (step) => {
+      steps.push(step)
+    })
+    return { ...result, steps }
+  }
+
+  it.each([
+    [0, 'succeeded'],
+    [1, 'failed'],
+    [2, 'unknown'],
+  ])('passes on the steps of cts-auth, and maps exit status %i to %s', async (exit, outcome) => {
+    const steps = [toStep('waiting', { server: '10.0.0.6', seconds: 2 }), toStep('last')]
+    await startCtsAuth(steps, exit)
+    expect(await runAction('config ts step-down', false)).toEqual({ outcome, steps })
+  })
+
+  it('is previewed with a dry run if the command has one', async () => {
+    const daemon = await startCtsAuth([toStep('plan'), toStep('dry-run')], 0)
+    expect(await runAction('config ts add server a b c', true)).toEqual({
+      outcome: 'previewed',
+      steps: [toStep('plan')],
+    })
+    expect(daemon.requests[0].body).toEqual({ addresses: ['a', 'b', 'c'], dryRun: true, json: true })
+  })
+
+  it.each(['decommission leaf01', 'decommission leaf01 yes', 'decommission leaf01 purge'])(
+    'is not confirmed by the preview of `%s`',
+    async (line) => {
+      const daemon = await startCtsAuth([toStep('plan')], EXIT_NEEDS_CONFIRMATION)
+      expect(await runAction(line, true)).toEqual({ outcome: 'previewed', steps: [toStep('plan')] })
+      expect(daemon.requests.map(({ body }) => body)).toEqual([{ hostname: 'leaf01', json: true }])
+    },
+  )
+
+  it('is confirmed when it is applied', async () => {
+    const daemon = await startCtsAuth([toStep('done')], 0)
+    expect(await runAction('decommission leaf01', false)).toMatchObject({ outcome: 'succeeded' })
+    expect(daemon.requests[0].body).toEqual({ hostname: 'leaf01', yes: true, json: true })
+  })
+
+  it.each([
+    ['config ts step-down', true],
+    ['config ts show server', false],
+    ['show agents', false],
+    ['config ts step-down --help', false],
+    ['config ts add blueprint /etc/hostname', false],
+  ])('`%s` with preview %s is rejected without a request', async (line, preview) => {
+    const daemon = await startCtsAuth([toStep('done')], 0)
+    expect(await runAction(line, preview)).toMatchObject({
+      outcome: 'failed',
+      steps: [{ code: 'not-understood' }],
+    })
+    expect(daemon.requests).toEqual([])
+  })
+
+  it('fails if cts-auth is not running', async () => {
+    expect(await runAction('config ts step-down', false)).toMatchObject({
+      outcome: 'failed',
+      steps: [{ code: 'unanswered' }],
+    })
+  })
+
+  it('has an unknown outcome if the response is interrupted', async () => {
+    await startCtsAuth([toStep('first')], undefined)
+    expect(await runAction('config ts step-down', false)).toMatchObject({
+      outcome: 'unknown',
+      steps: [toStep('first'), { code: 'said' }],
+    })
+  })
 })

@@ -16,7 +16,7 @@ test('a user who reads no output is limited to four commands, without blocking o
       },
     })
     const serverResponse = Object.assign(response, { writeHead: () => response }) as unknown as ServerResponse
-    return commands.run({ root: '/nowhere', session: '' }, user, request, serverResponse)
+    return commands.run('command', { root: '/nowhere', session: '' }, user, request, serverResponse)
   }
   for (let i = 0; i < 4; i++) void startCommand('bob', false)
   await expect.poll(() => started).toBe(4)

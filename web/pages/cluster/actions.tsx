@@ -23,7 +23,7 @@ export function listServerActions(
           'A new server replaces this one and receives all data. Run the same command on the new server too.',
         fields: { ip: { label: 'New server', hint: 'IP address' } },
         toWords: ({ ip = '' }) => [...CONFIG_TS, 'add', 'server', ...toAddresses(masterFirst), ip],
-        preview: 'dry-run',
+        hasPreview: true,
       },
     ]
   if (role !== 'master')
@@ -31,7 +31,7 @@ export function listServerActions(
       {
         title: `Switch over to ${server}`,
         toWords: () => [...CONFIG_TS, 'add', 'server', server, ...toAddresses(peers)],
-        preview: 'dry-run',
+        hasPreview: true,
       },
     ]
   // A master can step down only through its own console.
@@ -100,14 +100,16 @@ const COMMON_GROUPS: readonly ActionGroup[] = [
           'fingerprint',
           fingerprint,
         ],
-        preview: 'yes',
+        hasPreview: true,
+        isDestructive: true,
       },
       {
         title: 'Decommission a host',
         description: 'Removes the host from all views. Its history is kept.',
         fields: { host: { label: 'Host', completeAfter: ['decommission'] } },
         toWords: ({ host = '' }) => ['decommission', host],
-        preview: 'yes',
+        hasPreview: true,
+        isDestructive: true,
       },
     ],
   },
@@ -123,7 +125,7 @@ const buildClusterGroup = (order: readonly string[]): ActionGroup => ({
         ['Master', 'Replica 1', 'Replica 2'].map((label, i) => [i, { label, value: order[i] ?? '' }]),
       ),
       toWords: (values) => [...CONFIG_TS, 'add', 'server', ...Object.values(values)],
-      preview: 'dry-run',
+      hasPreview: true,
     },
     {
       title: 'Trust new server certificate',
@@ -157,20 +159,23 @@ const buildClusterGroup = (order: readonly string[]): ActionGroup => ({
       description: 'Replaces all stored data with the backup, without stopping the cluster.',
       fields: { file: { label: 'Backup', completeAfter: [...CONFIG_TS, 'restore'] } },
       toWords: ({ file = '' }) => [...CONFIG_TS, 'restore', file],
-      preview: 'yes',
+      hasPreview: true,
+      isDestructive: true,
     },
     {
       title: 'Reset the Sentinels',
       description:
         'Clears the Sentinel state, so that the Sentinels rediscover each other. Stored data is not modified.',
       toWords: () => [...CONFIG_TS, 'reset-cluster'],
-      preview: 'yes',
+      hasPreview: true,
+      isDestructive: true,
     },
     {
       title: 'Disable high availability',
       description: 'The master continues standalone and keeps all data.',
       toWords: () => [...CONFIG_TS, 'del', 'server'],
-      preview: 'yes',
+      hasPreview: true,
+      isDestructive: true,
     },
   ],
 })
