@@ -195,7 +195,7 @@ async function measureFailover(
 }
 
 /** Browser expression: the address shown as the current master. */
-const MASTER = `document.querySelector('.server.master:not(.old) h2')?.textContent.trim().split(' ')[0]`
+const MASTER = `document.querySelector('.server.master:not(.stale) h2')?.textContent.trim().split(' ')[0]`
 
 /** Browser script: resolves once the master shown is one of `expected`. */
 function buildMasterWait(expected: readonly (string | undefined)[]): string {

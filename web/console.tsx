@@ -113,7 +113,7 @@ function RefreshButton() {
     navigate(location.pathname + location.search)
   }
   return (
-    <button type="button" class="age" onClick={refresh}>
+    <button type="button" class="refresh" onClick={refresh}>
       Updated {formatAge(ageMs)} ago: Refresh
     </button>
   )

@@ -86,7 +86,7 @@ export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
   const needsPreview = hasPreview && !isPreviewed
   const badge = run?.outcome && OUTCOME_BADGES[run.outcome]
   return (
-    <section class="act" aria-label={title}>
+    <section class="action-form" aria-label={title}>
       <div class="title">
         <h2 ref={heading} tabIndex={-1}>
           {title}
@@ -95,7 +95,7 @@ export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
           Close
         </button>
       </div>
-      {description !== undefined && <p class="quiet">{description}</p>}
+      {description !== undefined && <p class="muted">{description}</p>}
       <form
         onSubmit={(event) => {
           event.preventDefault()
@@ -122,10 +122,10 @@ export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
             ))}
           </ol>
         )}
-        {isBusy && <p class="quiet busy">{run.isPreview ? 'Preparing the preview' : 'Running'}</p>}
+        {isBusy && <p class="muted busy">{run.isPreview ? 'Preparing the preview' : 'Running'}</p>}
         {badge && <StatusBadge level={badge[0]}>{badge[1]}</StatusBadge>}
         {!isBusy && !isFinished && (
-          <button type="submit" class={isDestructive && isPreviewed ? 'primary final' : 'primary'}>
+          <button type="submit" class={isDestructive && isPreviewed ? 'primary destructive' : 'primary'}>
             {needsPreview ? 'Preview' : title}
           </button>
         )}

@@ -25,18 +25,18 @@ export function OfflineBanner({ reason }: { readonly reason: string }) {
 }
 
 /** Each level has its own icon and label, so that color is never the only cue. */
-export type StatusLevel = 'good' | 'coming' | 'bad' | 'unknown'
+export type StatusLevel = 'good' | 'warning' | 'bad' | 'unknown'
 
 const ICON_PATHS: Readonly<Record<StatusLevel, string>> = {
   good: 'M4.5 8.3 7 10.800l4.5-5',
-  coming: 'M8 4.500V8l2.5 1.5',
+  warning: 'M8 4.500V8l2.5 1.5',
   bad: 'M5.5 5.500l5 5m0-5l-5 5',
   unknown: 'M6.2 6.300a1.9 1.9 0 1 1 2.6 1.800q-.8.3-.8 1.100m0 2v.1',
 }
 
 export function StatusIcon({ level }: { readonly level: StatusLevel }) {
   return (
-    <svg class={`mark ${level}`} viewBox="0 0 16 16" aria-hidden="true">
+    <svg class={`status-icon ${level}`} viewBox="0 0 16 16" aria-hidden="true">
       <circle cx="8" cy="8" r="7" />
       <path d={ICON_PATHS[level]} />
     </svg>
@@ -69,7 +69,7 @@ export function WarningBanner({
 }) {
   if (messages.length === 0) return null
   return (
-    <div class={`notes ${level ?? 'coming'}`} role="status">
+    <div class={`warnings ${level ?? 'warning'}`} role="status">
       {messages.map((message) => (
         <p key={message}>{message}</p>
       ))}
@@ -80,7 +80,7 @@ export function WarningBanner({
 /** Fades in after a short delay, so that fast responses do not cause flicker. */
 export function LoadingIndicator() {
   return (
-    <p class="quiet waiting" role="status">
+    <p class="muted loading" role="status">
       Loading
     </p>
   )

@@ -41,7 +41,13 @@ const WIDTH_SAMPLE_ROWS = 500
 /** Extra width for a plain cell, a cell with a status icon, and a header with its sort arrow. */
 const PADDING_CHARS = { plain: 3, badge: 5, header: 5 }
 /** Status columns sort problems first. */
-const LEVEL_SORT_ORDER: readonly (StatusLevel | undefined)[] = ['bad', 'coming', 'unknown', undefined, 'good']
+const LEVEL_SORT_ORDER: readonly (StatusLevel | undefined)[] = [
+  'bad',
+  'warning',
+  'unknown',
+  undefined,
+  'good',
+]
 
 const collator = new Intl.Collator('en', { numeric: true })
 const compareCells = (a: TableCell, b: TableCell) =>
@@ -50,8 +56,15 @@ const compareCells = (a: TableCell, b: TableCell) =>
     ? a.sortKey - b.sortKey
     : collator.compare(String(a.sortKey), String(b.sortKey)))
 
-/** Turns `peerHostname` into `peer hostname`. */
+const FIELD_LABELS = new Map([
+  ['judged', 'checked'],
+  ['what', 'item'],
+  ['why', 'reason'],
+])
+
+/** Turns a JSON key into a column label: `peerHostname` becomes `peer hostname`. */
 export const humanizeField = (field: string) =>
+  FIELD_LABELS.get(field) ??
   field.replace(/(?<=[a-z\d])[A-Z](?![A-Z])/g, (letter) => ` ${letter.toLowerCase()}`)
 
 /** Returns the width of a cell in characters. */

@@ -18,7 +18,7 @@ export function TimePicker() {
   const stop = findNearestStop(text)
   return (
     <form
-      class={around === undefined ? 'moment' : 'moment past'}
+      class={around === undefined ? 'time-picker' : 'time-picker historical'}
       onSubmit={(event) => {
         event.preventDefault()
         selectTime(text)
@@ -38,7 +38,7 @@ export function TimePicker() {
         <span>Time</span>
         <input
           value={text}
-          list="moments"
+          list="common-times"
           placeholder="now"
           title="now, 2h (ago), 2026-11-23T15:00:00Z, or a snapshot name"
           autocapitalize="none"
@@ -46,7 +46,7 @@ export function TimePicker() {
           onInput={(event) => setText(event.currentTarget.value)}
         />
       </label>
-      <datalist id="moments">
+      <datalist id="common-times">
         {['now', '5m', '1h', '1d'].map((time) => (
           <option key={time} value={time} />
         ))}

@@ -71,12 +71,19 @@ function toApiQuery(get: OpenApi['paths'][string]['get']): ApiQuery | undefined 
   const lists = Object.entries(properties).filter(([key, { type }]) => key !== 'notes' && type === 'array')
   return {
     name,
-    title: name.replaceAll('-', ' '),
+    title: toDisplayName(name),
     summary,
     parameters,
     lists: new Map(lists.map(([key, { items }]) => [key, items?.properties ?? {}])),
   }
 }
+
+/** Spells the API name of a query or check as the CLI does. */
+export const toDisplayName = (name: string) =>
+  name
+    .replace(/^past$/, 'storage')
+    .replace(/\bown$/, 'custom')
+    .replaceAll('-', ' ')
 
 export const isTimestampField = ({ description = '' }: Schema) =>
   description.includes(EPOCH_SECONDS_DESCRIPTION)

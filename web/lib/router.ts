@@ -3,7 +3,7 @@ import { formatIsoSeconds, parseTime } from '../../src/text/parse/time.ts'
 
 /** URL parameter for the selected time, in the format of `netq ... around <text-time>`. */
 const TIME_PARAM = 'around'
-const NAVIGATE_EVENT = 'netq-moved'
+const NAVIGATE_EVENT = 'netq-navigate'
 
 export type UrlParams = Readonly<Record<string, string>>
 
@@ -55,15 +55,15 @@ export function navigate(url: string, addToHistory = true): void {
 }
 
 export function useLocation(): PageLocation {
-  const [url, setUrl] = useState(readLocation)
+  const [current, setCurrent] = useState(readLocation)
   useEffect(() => {
-    const update = () => setUrl(readLocation())
+    const update = () => setCurrent(readLocation())
     for (const event of [NAVIGATE_EVENT, 'popstate']) addEventListener(event, update)
     return () => {
       for (const event of [NAVIGATE_EVENT, 'popstate']) removeEventListener(event, update)
     }
   }, [])
-  return url
+  return current
 }
 
 /**

@@ -36,7 +36,7 @@ export function getResponseTime({ notes = [] }: ApiResponse): number | undefined
 /** Status values of agents, checks and sessions. */
 const STATUS_LEVELS: Readonly<Record<string, StatusLevel>> = {
   Fresh: 'good',
-  Waiting: 'coming',
+  Waiting: 'warning',
   Rotten: 'bad',
   passed: 'good',
   failed: 'bad',

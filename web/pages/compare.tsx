@@ -57,7 +57,7 @@ export function ComparePage() {
   )
   const headers = listNonEmptyFields(columnSchemas, rows)
   return (
-    <section class="answered" aria-busy={loading}>
+    <section class="results" aria-busy={loading}>
       <h1>Compare two points in time</h1>
       <CompareForm key={search.toString()} from={from} to={to} hostname={hostname} onSubmit={update} />
       {error && !loading && <WarningBanner messages={[error.message]} level="bad" />}
@@ -67,7 +67,7 @@ export function ComparePage() {
         <p>No differences{data.complete ? '' : ' in the available history, which is incomplete'}.</p>
       )}
       {table !== '' && <PageLink to={buildUrl(path, { from, to, hostname })}>All tables</PageLink>}
-      <ul class="counts-of" aria-label="Tables">
+      <ul class="table-counts" aria-label="Tables">
         {tables.map((summary) => (
           <li key={summary.table}>
             <PageLink to={buildUrl(path, { from, to, hostname, table: String(summary.table) })}>
@@ -106,20 +106,17 @@ interface CompareFormProps {
 
 function CompareForm({ onSubmit, ...defaults }: CompareFormProps) {
   const fields = [
-    { name: 'from', label: 'From', list: 'moments' },
-    { name: 'to', label: 'To', list: 'moments' },
+    { name: 'from', label: 'From', list: 'common-times' },
+    { name: 'to', label: 'To', list: 'common-times' },
     { name: 'hostname', label: 'Host', placeholder: 'all' },
   ] as const
   return (
     <form
-      class="parameters moments"
+      class="parameters time-range"
       onSubmit={(event) => {
         event.preventDefault()
-        const overrides = Object.fromEntries(new FormData(event.currentTarget)) as Record<
-          'from' | 'to',
-          string
-        >
-        onSubmit({ ...overrides, from: toAbsoluteTime(overrides.from), to: toAbsoluteTime(overrides.to) })
+        const form = Object.fromEntries(new FormData(event.currentTarget)) as Record<'from' | 'to', string>
+        onSubmit({ ...form, from: toAbsoluteTime(form.from), to: toAbsoluteTime(form.to) })
       }}
     >
       {fields.map(({ name, label, ...attributes }) => (

@@ -17,13 +17,13 @@ const RANGE_LABELS: UrlParams = { '1h': '1 hour', '6h': '6 hours', '1d': '1 day'
 const SEVERITY_LABELS: UrlParams = { '': 'all', warning: 'warning and above', error: 'error and above' }
 const DEFAULT_RANGE = '6h'
 /** One timeline row per level, so that position conveys the level without color. */
-const TIMELINE_ROWS = { Errors: 'bad', Warnings: 'coming', Other: 'good' } as const
+const TIMELINE_ROWS = { Errors: 'bad', Warnings: 'warning', Other: 'good' } as const
 const BUCKET_COUNT = 96
 
 /** A recovery is shown as good, whatever its severity. */
 function toStatusLevel({ severity, recovers }: ApiRow): StatusLevel {
   if (recovers === true || severity === 'INFO') return 'good'
-  return severity === 'WARNING' ? 'coming' : 'bad'
+  return severity === 'WARNING' ? 'warning' : 'bad'
 }
 
 /** Lists the events up to now or the selected time, worded as in notifications. */
@@ -47,7 +47,7 @@ export function EventsPage() {
   const update = (overrides: UrlParams) =>
     navigate(buildUrl(path, { span, level, find, ...overrides }), false)
   return (
-    <section class="answered" aria-busy={loading}>
+    <section class="results" aria-busy={loading}>
       <h1>Events</h1>
       <div class="tools">
         <Select
@@ -69,7 +69,7 @@ export function EventsPage() {
           value={find}
           onInput={(event) => update({ find: event.currentTarget.value })}
         />
-        <span class="quiet" role="status">
+        <span class="muted" role="status">
           {data && `${events.length} events, times in UTC`}
         </span>
       </div>
@@ -115,8 +115,8 @@ function Select({ label, value, options, onChoose }: SelectProps) {
       {label}
       <select value={value} onChange={(event) => onChoose(event.currentTarget.value)}>
         {Object.entries({ ...(value in options ? {} : { [value]: value }), ...options }).map(
-          ([one, text]) => (
-            <option key={one} value={one}>
+          ([key, text]) => (
+            <option key={key} value={key}>
               {text}
             </option>
           ),
@@ -144,14 +144,14 @@ function Timeline({ events, from, until }: TimelineProps) {
     const matching = events.filter((event) => toStatusLevel(event) === level)
     return {
       name,
-      grade: level,
-      buckets: [...Map.groupBy(matching, toBucket)].map(([bucket, { length: rangeMs }]) => [bucket, rangeMs]),
+      level,
+      buckets: [...Map.groupBy(matching, toBucket)].map(([bucket, { length }]) => [bucket, length]),
     }
   })
   const maxCount = Math.max(...rows.flatMap(({ buckets }) => buckets.map(([, count]) => count!)))
   return (
-    <div class="lanes" aria-hidden="true">
-      {rows.map(({ name, grade: level, buckets }) => (
+    <div class="timeline" aria-hidden="true">
+      {rows.map(({ name, level, buckets }) => (
         <div key={name} class={level}>
           <span>{name}</span>
           <svg viewBox={`0 0 ${BUCKET_COUNT} 1`} preserveAspectRatio="none" aria-hidden="true">

@@ -26,11 +26,11 @@ export function LoginPage({ onLogin }: { readonly onLogin: (session: ConsoleSess
     }
   }
   return (
-    <main class="log-in">
+    <main class="login">
       <form onSubmit={logIn}>
         <img src="/icon.svg" alt="" width="40" height="40" />
         <h1>netq</h1>
-        <p class="quiet">Log in with your account on {location.hostname}</p>
+        <p class="muted">Log in with your account on {location.hostname}</p>
         <label>
           User
           <input name="user" autocomplete="username" autocapitalize="none" spellcheck={false} required />

@@ -35,17 +35,17 @@ export function NetworkPage() {
   )
   return (
     <div class="network">
-      <a class="skip" href="#answer">
+      <a class="skip" href="#results">
         Skip to results
       </a>
-      <nav class="questions" aria-label="Queries">
+      <nav class="query-list" aria-label="Queries">
         {sorted.map((candidate) => (
           <PageLink key={candidate.name} to={toPagePath(candidate.name)} current={candidate === query}>
             {candidate.title}
           </PageLink>
         ))}
       </nav>
-      <label class="question">
+      <label class="query-select">
         Query
         <select value={name} onChange={(event) => navigate(buildUrl(toPagePath(event.currentTarget.value)))}>
           {sorted.map((candidate) => (
@@ -78,9 +78,9 @@ function QueryView({ query }: { readonly query: ApiQuery }) {
   const update = (overrides: UrlParams) => navigate(buildUrl(path, { ...pageParams, ...overrides }), false)
   const missingMessages = missing.map(({ name, description }) => `${name} is required: ${description}.`)
   return (
-    <section class="answered" id="answer" tabIndex={-1} aria-busy={loading}>
+    <section class="results" id="results" tabIndex={-1} aria-busy={loading}>
       <h1>{query.title}</h1>
-      <p class="quiet">{query.summary}</p>
+      <p class="muted">{query.summary}</p>
       <ParameterForm
         key={search.toString()}
         query={query}
@@ -176,10 +176,10 @@ function ResultTable({ query, response, find, sort, columns, onChange }: ResultT
   const records = getResponseRows(response, list)
   const allHeaders = useMemo(() => chooseColumns(fields, records), [fields, records])
   const selectedColumns = columns.join()
-  const { heads: headers, rows } = useMemo(() => {
+  const { headers, rows } = useMemo(() => {
     const selected = allHeaders.filter((header) => selectedColumns.split(',').includes(header))
     const headers = selected.length > 0 ? selected : allHeaders
-    return { heads: headers, rows: toLazyRows(fields, headers, records, Date.now()) }
+    return { headers, rows: toLazyRows(fields, headers, records, Date.now()) }
   }, [fields, records, allHeaders, selectedColumns])
   const isFiltering = find !== ''
   // Build the searchable text of all rows once, when filtering starts.
@@ -202,11 +202,11 @@ function ResultTable({ query, response, find, sort, columns, onChange }: ResultT
           value={find}
           onInput={(event) => onChange({ find: event.currentTarget.value })}
         />
-        <span class="quiet" role="status">
+        <span class="muted" role="status">
           {matching.length === rows.length ? rows.length : `${matching.length} of ${rows.length}`} rows
         </span>
         <ColumnPicker
-          all={allHeaders}
+          allHeaders={allHeaders}
           shown={headers}
           onChange={(selected) => onChange({ columns: selected.join() })}
         />
@@ -237,14 +237,14 @@ function ResultTable({ query, response, find, sort, columns, onChange }: ResultT
 }
 
 interface ColumnPickerProps {
-  readonly all: readonly string[]
+  readonly allHeaders: readonly string[]
   readonly shown: readonly string[]
   /** Receives the fields to show, or an empty list for all. */
   readonly onChange: (shown: readonly string[]) => void
 }
 
 /** Selects the columns of the table and the CSV export. At least one stays selected. */
-function ColumnPicker({ all: allHeaders, shown, onChange }: ColumnPickerProps) {
+function ColumnPicker({ allHeaders, shown, onChange }: ColumnPickerProps) {
   const toggle = (header: string, isShown: boolean) => {
     const selected = allHeaders.filter((candidate) =>
       candidate === header ? isShown : shown.includes(candidate),

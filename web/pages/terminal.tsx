@@ -116,7 +116,7 @@ export function TerminalPage() {
     <>
       <div class="title">
         <h1>Terminal</h1>
-        <span class="quiet">Runs netq commands with your permissions on this server</span>
+        <span class="muted">Runs netq commands with your permissions on this server</span>
       </div>
       {around !== undefined && (
         <WarningBanner
@@ -131,7 +131,7 @@ export function TerminalPage() {
       >
         <div role="log" aria-label="Output" aria-busy={isBusy}>
           {entries.length === 0 && (
-            <p class="quiet">
+            <p class="muted">
               Type <code>show agents</code> or <code>help</code>. Press Tab to complete, Up or Down for
               command history, and Ctrl-C to cancel.
             </p>
@@ -198,16 +198,16 @@ function EntryView({
   )
   return (
     <>
-      <p class="typed">
+      <p class="command-line">
         <span>netq</span> {line.replace(/^netq /, '')}
       </p>
       <pre>
         {text.split('\x1b[').map((part, i) => {
           const [, color = '', rest = part] = (i > 0 && /^(\d+)m(.*)$/s.exec(part)) || []
-          return color === '' || color === '0' ? rest : <b class={`colour-${color}`}>{rest}</b>
+          return color === '' || color === '0' ? rest : <b class={`color-${color}`}>{rest}</b>
         })}
       </pre>
-      {exit !== undefined && exit !== EXIT.success && <p class="quiet">exit status {exit}</p>}
+      {exit !== undefined && exit !== EXIT.success && <p class="muted">exit status {exit}</p>}
     </>
   )
 }

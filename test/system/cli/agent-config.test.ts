@@ -113,10 +113,10 @@ describe('netq config add server', () => {
   })
 
   it.each([
-    [['ts01'], 'ts01 is not an IPv4 address. You cannot use DNS names here. Nothing was changed. Type: '],
-    [['10.0.0.5', '10.0.0.6'], '2 addresses were given, and an agent reports to one server or to the three'],
-    [['10.0.0.5', '10.0.0.5', '10.0.0.6'], '10.0.0.5 is given twice'],
-    [['fe80::1'], 'fe80::1 is an IPv6 address, and only IPv4 addresses can be used here'],
+    [['ts01'], 'ts01 is not an IPv4 address. You cannot use DNS names here. Nothing was changed. '],
+    [['10.0.0.5', '10.0.0.6'], '2 addresses were given, but an agent needs either one server or all three'],
+    [['10.0.0.5', '10.0.0.5', '10.0.0.6'], '10.0.0.5 is listed twice'],
+    [['fe80::1'], 'fe80::1 is an IPv6 address; only IPv4 is supported here'],
     [[...cluster, 'port', '6380'], 'a three-server cluster always uses port 6379. Nothing was changed.'],
     [['10.0.0.5', 'vrf', 'a/b'], '"a/b" is not a valid VRF name. Nothing was changed.'],
   ])('rejects %j', async (words, message) => {
@@ -166,12 +166,12 @@ describe('netq config add server', () => {
   })
 
   it('warns if the rest of the file is invalid', async () => {
-    checkout.write('root/etc/netq/netq.yml', 'netq-agent:\n  colour: blue\n')
+    checkout.write('root/etc/netq/netq.yml', 'netq-agent:\n  color: blue\n')
     const { status, err } = await netq('config', 'add', 'server', ...cluster)
     expect(status).toBe(1)
     expect(err).toContain('The change was saved, but netq-agent will reject its configuration:\n')
-    expect(err).toContain('line 2: the key `colour` is not known')
-    expect(readConfig()).toContain('colour: blue')
+    expect(err).toContain('line 2: unknown key `color`')
+    expect(readConfig()).toContain('color: blue')
   })
 
   it('warns if a drop-in file overrides the servers', async () => {
@@ -185,7 +185,7 @@ describe('netq config add server', () => {
   })
 
   it('reports a write error', async () => {
-    checkout.write('root/etc/netq', 'a file where a folder should be')
+    checkout.write('root/etc/netq', 'a file where a directory should be')
     const { status, err } = await netq('config', 'add', 'server', ...cluster)
     expect(status).toBe(1)
     expect(err).toMatch(/^netq: cannot write \S+netq\.yml \(EEXIST.*\)\. Nothing was changed\.\n$/)
@@ -401,7 +401,7 @@ describe('netq config (start|stop|status|restart) agent', () => {
     const { status, out, err } = await netq('config', 'restart', 'agent')
     expect({ status, out }).toEqual({ status: 1, out: 'Restarting netq-agent... Failed!\n' })
     // Either the supervisor or the startup wait may notice the exit first.
-    expect(err).toMatch(/^netq: netq-agent .*ended at once/)
+    expect(err).toMatch(/^netq: netq-agent .*exited (immediately|during startup)/)
     expect(err).toContain(paths.logs['netq-agent'])
   })
 
@@ -434,7 +434,7 @@ describe('bin/netq', () => {
     const { status, err } = await netq('help')
     expect(status).toBe(3)
     expect(err).toMatch(
-      /^netq: (?!\S*\/\.\.\/)\S+\/dist\/netq\.cjs is missing\. Make it with: npm run build, or start a demo, which makes it: npm run demo\n$/,
+      /^netq: (?!\S*\/\.\.\/)\S+\/dist\/netq\.cjs is missing\. Build it with: npm run build \(npm run demo also builds it\)\n$/,
     )
   })
 

@@ -92,7 +92,9 @@ it('shows a preview and asks for confirmation before an irreversible action', as
   expect(await suppressing.getByLabel('Host').inputValue()).toBe('leaf01')
   expect(await findA11yViolations(page)).toEqual([])
   await suppressing.getByRole('button', { name: 'Suppress failures' }).click()
-  await suppressing.getByText(/^ntp-leaf01: check ntp does not count these failures until /).waitFor()
+  await suppressing
+    .getByText(/^Added suppression ntp-leaf01: check ntp ignores these failures until /)
+    .waitFor()
   await page.getByRole('heading', { name: 'Suppressed failures' }).waitFor()
   const { output } = await postCommand(page, ['config', 'ts', 'show', 'suppression'])
   expect(JSON.stringify(output)).toContain(`root on ${server.address}`)
@@ -115,7 +117,7 @@ it('rejects every change from a read-only user, on every route', async () => {
   const { output } = await postCommand(page, ['config', 'ts', 'step-down'])
   expect(output).toEqual([
     {
-      err: 'nobody may look, and not change anything: netq config ts step-down takes a log-in on this server with an account of its group netq, and another one when cts-auth has restarted. Nothing was changed.\n',
+      err: 'nobody has read-only access. netq config ts step-down requires logging in on this server as a member of the netq group, and logging in again after cts-auth restarts. Nothing was changed.\n',
     },
     { exit: 1 },
   ])
@@ -165,7 +167,7 @@ it('has a terminal that runs only netq commands, with completion', async () => {
   const enter = async (typed: string) => {
     await line.fill(typed)
     await line.press('Enter')
-    await page.locator('.typed').last().filter({ hasText: typed }).waitFor()
+    await page.locator('.command-line').last().filter({ hasText: typed }).waitFor()
     await until(`${typed} has output`, async () => (await last.textContent()) !== '')
     await page.locator('[role=log][aria-busy=false]').waitFor()
     return (await last.textContent())!
@@ -222,7 +224,7 @@ it('creates and restores a backup', async () => {
   const [file = ''] = /\S+\.gz/.exec(await runAction(page, 'Back up now')) ?? []
   expect(await runAction(page, 'Restore a backup', { Backup: file }, true)).toMatch(/\bDone$/)
   const { output } = await postCommand(page, ['config', 'ts', 'restore', '/etc/shadow'])
-  expect(JSON.stringify(output)).toContain('The console restores only what')
+  expect(JSON.stringify(output)).toContain('The console can only restore backups listed by')
   expect(errors).toEqual([])
 })
 

@@ -7,8 +7,8 @@ import { installFakePam, PASSWORD, writePamConfig } from '../../../lab/cluster/f
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { logIn } from '../../../lab/util/browser.ts'
 import { CONSOLE_PORT } from '../../../src/model/protocol/console.ts'
-import type { Row } from '../../../src/tables/core/table.ts'
-import { linkTable } from '../../../src/tables/link/link.ts'
+import { INVALID_CREDENTIALS_MESSAGE } from '../../../src/platform/native/pam.ts'; 
+import type { Row } from '../../../src/tables/core/table.ts'import { linkTable } from '../../../src/tables/link/link.ts'
 import { findA11yViolations, needsBrowser } from '../../support/browser.ts'
 import { readServerCards, TestConsoles, toConsoleUrl } from '../../support/console.ts'
 import { until } from '../../support/until.ts'
@@ -27,7 +27,7 @@ it('logs in valid accounts, rejects others, and serves no data without a session
   const [ts01, ts02] = consoles.cluster.servers as [LabServer, LabServer]
   const { page, errors } = await consoles.open(ts01)
   await logIn(page, 'root', 'guessed')
-  await page.getByText('The user or the password is wrong, or the account is locked.').waitFor()
+  await page.getByText(INVALID_CREDENTIALS_MESSAGE).waitFor()
   for (const path of ['/console/session', '/console/cluster', '/console/changes', '/api/v1/agents'])
     expect((await page.request.get(path)).status(), path).toBe(401)
 
@@ -70,7 +70,7 @@ it('mentions a locked account as a possible cause of a failed login', async () =
     const responded = page.waitForResponse((response) => response.request().method() === 'POST')
     await logIn(page, 'root', password)
     expect((await responded).status(), password).toBe(403)
-    await page.getByText('The user or the password is wrong, or the account is locked.').waitFor()
+    await page.getByText(INVALID_CREDENTIALS_MESSAGE).waitFor()
   }
   installFakePam(PASSWORD, paths)
   await logIn(page, 'root', PASSWORD)
@@ -206,7 +206,7 @@ it('escapes network data in tables, CSV and SQL results, and shows check results
   await page.keyboard.press('Enter')
   // netq-history is not running in this cluster.
   await page
-    .getByText(/^This server keeps no past/)
+    .getByText(/^This server has no history/)
     .first()
     .waitFor()
   await page.getByRole('link', { name: 'Cluster' }).click()

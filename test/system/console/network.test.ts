@@ -56,7 +56,7 @@ const links = (page: Page) =>
 it('shows the topology, its failed links and its unresponsive agents', async () => {
   const page = await visit('/topology')
   const nodes = page.getByRole('list', { name: 'Nodes' })
-  await nodes.getByRole('link', { name: 'server04 unresponsive' }).waitFor()
+  await nodes.getByRole('link', { name: 'server04 rotten' }).waitFor()
   expect(await nodes.getByRole('link').count()).toBe(12)
   expect(await nodes.getByRole('link', { name: `${MARKUP} no agent` }).count()).toBe(1)
   expect(await links(page)).toEqual(['19 up', '2 down'])
@@ -91,9 +91,9 @@ it('contains a rendering error to the page that threw it', async () => {
 
 it('shows the topology at an earlier time', async () => {
   const page = await visit('/topology?around=30m')
-  await page.getByText('PAST: this is how it was on 2026-11-23T14:30:00Z, as ts01 has it.').waitFor()
+  await page.getByText('PAST: state as of 2026-11-23T14:30:00Z (source: ts01).').waitFor()
   expect(await links(page)).toEqual(['20 up', '1 down'])
-  expect(await page.getByText('unresponsive').count()).toBe(0)
+  expect(await page.getByText('rotten').count()).toBe(0)
 })
 
 it('draws links that differ from the blueprint', async () => {
@@ -103,7 +103,7 @@ it('draws links that differ from the blueprint', async () => {
   await expect.poll(() => links(page)).toContain('1 blueprint mismatch')
   const rows = await readCells(page, 'Links')
   expect(rows.slice(0, 5)).toEqual(['blueprint mismatch', ...cable])
-  expect(rows[6]).toBe('expected by the blueprint; it leads to spine01 swp2')
+  expect(rows[6]).toBe('expected by the blueprint; miscabled: connected to spine01 swp2')
   synthetic.extraSources = {}
 })
 
@@ -141,7 +141,7 @@ it('applies the column selection to the table and the CSV, and changes the time 
   const slider = page.getByLabel('Time offset')
   await slider.focus()
   await slider.press('ArrowLeft')
-  await page.getByText('PAST: this is how it was on 2026-11-23T14:55:00Z, as ts01 has it.').waitFor()
+  await page.getByText('PAST: state as of 2026-11-23T14:55:00Z (source: ts01).').waitFor()
   expect(page.url()).toContain('around=2026-11-23T14%3A55%3A00Z')
 })
 
@@ -179,10 +179,10 @@ it('shows events on a timeline, and links each to the topology at that time', as
   await page.getByRole('searchbox').fill('server02')
   await expect.poll(() => events.count()).toBe(1)
   await events.getByRole('link', { name: '11-23 12:00:00' }).click()
-  await page.getByText('PAST: this is how it was on 2026-11-23T12:00:00Z, as ts01 has it.').waitFor()
+  await page.getByText('PAST: state as of 2026-11-23T12:00:00Z (source: ts01).').waitFor()
   await expect.poll(() => links(page)).toEqual(['20 up', '1 down'])
   await page.getByRole('link', { name: 'Events' }).click()
-  await page.getByText('this is what changed between 2026-11-23T06:00:00Z and 2026-11-23T12:00:00Z').waitFor()
+  await page.getByText('changes from 2026-11-23T06:00:00Z to 2026-11-23T12:00:00Z').waitFor()
 })
 
 it('compares two times, with absolute times in the URL', async () => {

@@ -121,7 +121,7 @@ const CLUSTER_NOW: ConsoleCluster = {
       ...{ lagSeconds: null, applied: null, version: null, room: null },
     }),
   ],
-  agents: '27 fresh, 0 waiting, 1 rotten; 0 batches in their spools',
+  agents: '27 fresh, 0 waiting, 1 rotten; 0 batches spooled',
   sentinels: { agree: 2, all: 3, needed: 2 },
 }
 

@@ -165,7 +165,7 @@ test('a second terminal finds the demo with the commands that it prints', async 
     output += text
   })
   await until('the demo runs', () => /Ctrl-C stops/.test(output) || demo.exitCode !== null, 180_000)
-  expect(output).toContain('It runs.')
+  expect(output).toContain('The demo is running.')
 
   const typeHint = (pattern: RegExp) => {
     const shell = asNewUser(variables, 'sh', '-c', pattern.exec(output)[0])
@@ -177,7 +177,7 @@ test('a second terminal finds the demo with the commands that it prints', async 
   })
   expect(await typeHint(/^ .* demo --start ts0\d/m)).toMatchObject({
     status: 0,
-    out: expect.stringMatching(/^ts0\d runs already/),
+    out: expect.stringMatching(/^ts0\d is already running/),
   })
 
   demo.kill('SIGINT')

@@ -24,7 +24,7 @@ const REQUEST_TIMEOUT_MS = 2500
  */
 const STALE_AFTER_MS = 4000
 
-const LEVELS_BY_GRADE: readonly StatusLevel[] = ['good', 'coming', 'bad']
+const LEVELS_BY_GRADE: readonly StatusLevel[] = ['good', 'warning', 'bad']
 const toStatusLevel = (grade: ConsoleServer['grade']): StatusLevel =>
   grade === null ? 'unknown' : (LEVELS_BY_GRADE[grade] ?? 'unknown')
 
@@ -56,7 +56,7 @@ function LiveCluster() {
         <span class={isStale ? 'live off' : 'live'}>
           {isStale ? `updated ${formatAge(ageMs)} ago` : 'live'}
         </span>
-        <span class="quiet">reported by {data.self}</span>
+        <span class="muted">reported by {data.self}</span>
       </div>
       {isStale ? (
         <StaleSummary cluster={data} error={error?.message} ageMs={ageMs} />
@@ -99,7 +99,7 @@ const HEALTH_LABELS: Readonly<Record<ConsoleCluster['state'], string>> = {
 }
 const HEALTH_LEVELS: Readonly<Record<ConsoleCluster['state'], StatusLevel>> = {
   'in order': 'good',
-  degraded: 'coming',
+  degraded: 'warning',
   'no writes': 'bad',
   'not known': 'unknown',
 }
@@ -123,17 +123,17 @@ function useWriteRate({ at, servers }: ConsoleCluster): number | undefined {
 function HealthSummary({ cluster }: { readonly cluster: ConsoleCluster }) {
   const { state, reasons, agents, sentinels } = cluster
   const rate = useWriteRate(cluster)
-  const grade = HEALTH_LEVELS[state]
+  const level = HEALTH_LEVELS[state]
   return (
-    <section class={`verdict ${grade}`} aria-live="polite">
-      <StatusIcon level={grade} />
+    <section class={`health ${level}`} aria-live="polite">
+      <StatusIcon level={level} />
       <div>
         <strong>{HEALTH_LABELS[state]}</strong>
         {reasons.map((reason) => (
           <p key={reason}>{reason}</p>
         ))}
       </div>
-      <dl class="whole">
+      <dl>
         <Detail name="Agents">{agents ?? 'unknown: Redis on this server is not responding'}</Detail>
         <Detail name="Writes">
           {rate === undefined ? 'not measured yet' : `${rate.toFixed(1)} batches/s`}
@@ -158,7 +158,7 @@ function Quorum({ agree, all, needed }: NonNullable<ConsoleCluster['sentinels']>
 function StaleSummary({ cluster, error, ageMs }: StaleSummaryProps) {
   const peers = cluster.servers.filter(({ server }) => server !== cluster.self)
   return (
-    <section class="verdict bad" role="alert">
+    <section class="health bad" role="alert">
       <StatusIcon level="bad" />
       <div>
         <strong>Status unknown for {formatAge(ageMs)}</strong>
@@ -205,8 +205,8 @@ function ServerCard({ name, server, cluster, now, isStale, actions, onSelect }: 
     )
   const isMaster = role === 'master'
   return (
-    <li class={`server ${isStale ? 'old' : ''} ${isMaster ? 'master' : ''}`}>
-      <div class="who">
+    <li class={`server ${isStale ? 'stale' : ''} ${isMaster ? 'master' : ''}`}>
+      <div class="server-header">
         <h2>
           {server.server} {name !== undefined && <HostLink name={name} />}
         </h2>
@@ -249,7 +249,7 @@ function renderHaState(formed: boolean, isMaster: boolean) {
 
 function Detail({ name, children }: { readonly name: string; readonly children: preact.ComponentChildren }) {
   return (
-    <div class="fact">
+    <div class="detail">
       <dt>{name}</dt>
       <dd>{children}</dd>
     </div>

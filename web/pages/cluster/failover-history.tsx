@@ -28,7 +28,7 @@ export function FailoverHistory({ now, until = now, master }: FailoverHistoryPro
   return (
     <section>
       <h2>Failover history</h2>
-      {data && changes.length === 0 && <p class="quiet">No failovers recorded.</p>}
+      {data && changes.length === 0 && <p class="muted">No failovers recorded.</p>}
       {changes.length > 0 && (
         <ol class="changes">
           {changes.map(({ time, from, to, why, gapSeconds, resent }) => (
@@ -36,16 +36,16 @@ export function FailoverHistory({ now, until = now, master }: FailoverHistoryPro
               <time dateTime={formatIsoSeconds(time * 1000)} title={formatIsoSeconds(time * 1000)}>
                 {formatAge(now - time * 1000)} ago
               </time>
-              <span class="way">
+              <span class="transition">
                 {from !== '' && from !== to ? `${from} → ` : ''}
                 <strong>{to}</strong>
               </span>
-              <span class="quiet">{why}</span>
+              <span class="muted">{why}</span>
               <span class="gap">
                 {gapSeconds === null ? '' : `${gapSeconds.toFixed(2)} s write outage`}
                 {resent > 0 && (
                   <span
-                    class="quiet"
+                    class="muted"
                     title="Agents resent unacknowledged batches. Each batch was applied exactly once."
                   >
                     {pluralize(resent, 'batch', 'batches')} resent

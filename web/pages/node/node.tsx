@@ -3,7 +3,7 @@ import { formatIsoSeconds, isSnapshotName } from '../../../src/text/parse/time.t
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { DataTable } from '../../components/table.tsx'
 import { type FetchState, useFetch } from '../../lib/api.ts'
-import { getQueryCatalog, toTimeParams } from '../../lib/openapi.ts'
+import { getQueryCatalog, toDisplayName, toTimeParams } from '../../lib/openapi.ts'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
 import {
   type ApiResponse,
@@ -82,7 +82,9 @@ function NodeSummary({ name, agents, at }: NodeSummaryProps) {
   const [system = {}] = inventory.data ? getResponseRows(inventory.data, 'inventory') : []
   const results = checks.data && getResponseRows(checks.data, 'checks')
   const failed = results?.filter(({ verdict }) => verdict === 'failed') ?? []
-  const incomplete = results?.filter(({ unknown }) => Number(unknown) > 0).map(({ check }) => check) ?? []
+  const incomplete =
+    results?.filter(({ unknown }) => Number(unknown) > 0).map(({ check }) => toDisplayName(String(check))) ??
+    []
   const formatElapsed = (time: unknown) =>
     typeof time === 'number' ? formatAge(at - time * 1000) : undefined
   const details: Readonly<Record<string, unknown>> = {
@@ -100,11 +102,11 @@ function NodeSummary({ name, agents, at }: NodeSummaryProps) {
     <>
       <WarningBanner messages={[...new Set(errors)]} level="bad" />
       {agents.data && <WarningBanner messages={getResponseWarnings(agents.data, around)} />}
-      <div class="about">
+      <div class="node-summary">
         <dl aria-label="System information">
           {Object.entries(details).map(([label, value]) =>
             value === undefined || value === null || value === '' ? null : (
-              <div key={label} class="fact">
+              <div key={label} class="detail">
                 <dt>{label}</dt>
                 <dd>{String(value)}</dd>
               </div>
@@ -122,7 +124,7 @@ function NodeSummary({ name, agents, at }: NodeSummaryProps) {
               <li key={check}>
                 <PageLink to={`/validation/${check}`}>
                   <StatusBadge level="bad">
-                    {String(check)}: {String(count)} failed
+                    {toDisplayName(String(check))}: {String(count)} failed
                   </StatusBadge>
                 </PageLink>
               </li>
@@ -147,15 +149,15 @@ interface QuerySectionProps {
 }
 
 /** Shows the result of one query for this host. Session sections are hidden when empty. */
-function QuerySection({ name, title, queryName: asked, around, shownWarningCodes }: QuerySectionProps) {
+function QuerySection({ name, title, queryName, around, shownWarningCodes }: QuerySectionProps) {
   const { path, search } = useLocation()
-  const query = getQueryCatalog().find((candidate) => candidate.name === asked)!
+  const query = getQueryCatalog().find((candidate) => candidate.name === queryName)!
   const [[list = '', fields = {}] = []] = query.lists
-  const isHistorical = asked in HISTORY_QUERIES
+  const isHistorical = queryName in HISTORY_QUERIES
   const recentRange = isHistorical && around === undefined ? { between: '1d', and: 'now' } : {}
   const [timeParams, timeWarning] = toTimeParams(query, recentRange, around, DAY_MS)
   const params = { hostname: name, ...recentRange, ...timeParams }
-  const { data, error } = useFetch<ApiResponse>(buildUrl(`/api/v1/${asked}`, params, ''))
+  const { data, error } = useFetch<ApiResponse>(buildUrl(`/api/v1/${queryName}`, params, ''))
   const visibleFields = Object.fromEntries(
     Object.entries(fields).filter(([field]) => !HIDDEN_FIELDS.includes(field)),
   )
@@ -173,13 +175,13 @@ function QuerySection({ name, title, queryName: asked, around, shownWarningCodes
     <section>
       <h2>{title}</h2>
       <WarningBanner messages={warnings} />
-      {data && isHistorical && rows.length === 0 && <p class="quiet">None.</p>}
+      {data && isHistorical && rows.length === 0 && <p class="muted">None.</p>}
       {rows.length > 0 && (
         <DataTable
           name={title}
           {...toTableData(visibleFields, rows, Date.now())}
-          sort={pageParams[asked] ?? ''}
-          onSort={(sort) => navigate(buildUrl(path, { ...pageParams, [asked]: sort }), false)}
+          sort={pageParams[queryName] ?? ''}
+          onSort={(sort) => navigate(buildUrl(path, { ...pageParams, [queryName]: sort }), false)}
         />
       )}
     </section>

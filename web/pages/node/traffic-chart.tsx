@@ -51,7 +51,7 @@ export function TrafficChart({
               ))}
             </select>
           </label>
-          <span class="quiet">
+          <span class="muted">
             {errorCounters.map((counter) => `${counter} ${selected[counter]}`).join(', ') ||
               'No errors or drops'}
           </span>

@@ -102,7 +102,7 @@ export function buildTopologyGraph({
     isCurrent: row.current !== false,
     isGone,
   })
-  const { heard: adjacencies, truncatedHosts } = dropImplausible([
+  const { adjacencies, truncatedHosts } = dropImplausible([
     ...lldp.map((row) => toAdjacency(row, row.hostname, false)),
     ...findLostNeighbors(lldp, changes, status).map((row) =>
       toAdjacency(row.before as Row, row.hostname, true),
@@ -157,16 +157,16 @@ function dropImplausible(items: readonly Adjacency[]) {
   const truncatedHosts = new Set<string>()
   const adjacencies = items.filter(({ local, remote }) => {
     if (local.hostname === '' || remote.hostname === '' || local.hostname === remote.hostname) return false
-    const items = peers.get(local.hostname) ?? new Set()
-    peers.set(local.hostname, items)
-    if (items.size >= MAX_NEIGHBORS && !items.has(remote.hostname)) {
+    const neighbors = peers.get(local.hostname) ?? new Set()
+    peers.set(local.hostname, neighbors)
+    if (neighbors.size >= MAX_NEIGHBORS && !neighbors.has(remote.hostname)) {
       truncatedHosts.add(local.hostname)
       return false
     }
-    items.add(remote.hostname)
+    neighbors.add(remote.hostname)
     return true
   })
-  return { heard: adjacencies, truncatedHosts: [...truncatedHosts] }
+  return { adjacencies, truncatedHosts: [...truncatedHosts] }
 }
 
 /** Pairs the adjacencies from both ends, so that each cable appears once. */
@@ -240,12 +240,12 @@ function applyFailedSessions(
   const unattachedByHost = Map.groupBy(byLink.get('') ?? [], ({ hostname }) => hostname)
   return {
     cables: cables.map((cable): TopologyCable => {
-      const items = [...cable.ends.map(endKey), cablePairKey(cable)].flatMap(
+      const sessions = [...cable.ends.map(endKey), cablePairKey(cable)].flatMap(
         (key) => byLink.get(key)?.slice(0, MAX_LISTED_SESSIONS) ?? [],
       )
-      if (cable.state !== 'up' || items.length === 0) return cable
-      const { since } = items[0]!
-      const reason = items.map((session) => session.reason).join('; ')
+      if (cable.state !== 'up' || sessions.length === 0) return cable
+      const { since } = sessions[0]!
+      const reason = sessions.map((session) => session.reason).join('; ')
       return { ...cable, state: 'failed', reason, ...(since === undefined ? {} : { since }) }
     }),
     unattachedFailures: new Map(

@@ -15,7 +15,7 @@ export const CABLE_STATE_LABELS: Readonly<Record<CableState, string>> = {
 }
 export const CABLE_STATE_LEVELS: Readonly<Record<CableState, StatusLevel>> = {
   up: 'good',
-  missing: 'coming',
+  missing: 'warning',
   failed: 'bad',
   down: 'bad',
   unknown: 'unknown',

@@ -62,14 +62,14 @@ export function TopologyPage() {
         <Legend bundles={subgraph.bundles} />
         {find !== '' && <PageLink to={path}>All nodes</PageLink>}
         {subgraph.bundles.length > MAX_DRAWN_LINKS && (
-          <span class="quiet">Select a node to show its healthy links.</span>
+          <span class="muted">Select a node to show its healthy links.</span>
         )}
       </div>
       {find === '' && <LinkTable title="Link problems" bundles={subgraph.bundles} problemsOnly />}
       {nodes.size === 0 ? (
-        <p class="quiet">No agent has reported yet.</p>
+        <p class="muted">No agent has reported yet.</p>
       ) : subgraph.nodes.size === 0 ? (
-        <p class="quiet">No matching hosts.</p>
+        <p class="muted">No matching hosts.</p>
       ) : (
         diagram
       )}
@@ -145,7 +145,7 @@ function Diagram({ nodes, bundles, found, all }: Subgraph & { readonly all: Topo
   const { layout } = drawn
   return (
     <div
-      class={`picture ${layout.isDense ? 'dense' : ''}`}
+      class={`diagram ${layout.isDense ? 'dense' : ''}`}
       ref={frame}
       style={{ height: `${layout.height}px` }}
     >
@@ -168,8 +168,8 @@ function Diagram({ nodes, bundles, found, all }: Subgraph & { readonly all: Topo
 
 const AGENT_BADGES: Readonly<Record<string, readonly [StatusLevel, string]>> = {
   Fresh: ['good', ''],
-  Waiting: ['coming', 'waiting'],
-  Rotten: ['bad', 'unresponsive'],
+  Waiting: ['warning', 'waiting'],
+  Rotten: ['bad', 'rotten'],
 }
 
 function NodeBox({
@@ -189,14 +189,14 @@ function NodeBox({
     <li style={{ left: `${x}px`, top: `${y}px`, width: `${layout.nodeWidth}px` }}>
       <PageLink
         to={buildUrl('/topology', { find: name })}
-        class={`node ${agentStatus === '' ? 'others' : ''} ${isFound ? 'found' : ''}`}
+        class={`node ${agentStatus === '' ? 'agentless' : ''} ${isFound ? 'found' : ''}`}
         title={[name, ...problems].join('\n')}
       >
         <span class="name">{name}</span>
-        {problems.length > 0 && <span class="word">{problems[0]}</span>}
+        {problems.length > 0 && <span class="status-label">{problems[0]}</span>}
       </PageLink>
       {problems.length > 0 && (
-        <span class="spot">
+        <span class="marker">
           <StatusIcon level={failedSessions.length > 0 ? 'bad' : level} />
         </span>
       )}
@@ -238,7 +238,7 @@ function LinkLines({ bundles, layout, tiers }: LinkLinesProps) {
         </svg>
       ))}
       {unhealthy.map(({ hosts, state, x, y }) => (
-        <span key={hosts.join(' ')} class="spot" style={{ left: `${x}px`, top: `${y}px` }}>
+        <span key={hosts.join(' ')} class="marker" style={{ left: `${x}px`, top: `${y}px` }}>
           <StatusIcon level={CABLE_STATE_LEVELS[state]} />
         </span>
       ))}
@@ -252,7 +252,7 @@ function toCurve(
   { positions, bendY, nodeWidth }: TopologyLayout,
 ): { d: string; x: number; y: number } {
   const [a, b] = hosts
-    .map((name) => ({ ...positions.get(name)!, turn: bendY.get(name) ?? 0 }))
+    .map((name) => ({ ...positions.get(name)!, bend: bendY.get(name) ?? 0 }))
     .sort((left, right) => left.y - right.y || left.x - right.x)
   const [from, to] = [a!.x + nodeWidth / 2, b!.x + nodeWidth / 2]
   const x = (from + to) / 2
@@ -263,7 +263,7 @@ function toCurve(
   }
   const [start, bottom] = [a!.y + NODE_HEIGHT_PX, b!.y]
   // Run straight past the lower rows of the tier before curving.
-  const top = a!.turn < bottom ? Math.max(start, a!.turn) : start
+  const top = a!.bend < bottom ? Math.max(start, a!.bend) : start
   const half = (top + bottom) / 2
   return { d: `M${from} ${start}V${top}C${from} ${half} ${to} ${half} ${to} ${bottom}`, x, y: half }
 }

@@ -23,7 +23,7 @@ export interface TopologyData {
 /** Loads the topology for now or the selected time, using only public REST queries. */
 export function useTopology(around: string | undefined): PollState<TopologyData> {
   const intervalMs = around === undefined ? POLL_INTERVAL_MS : NEVER_MS
-  return usePolling(`wiring ${around ?? ''}`, intervalMs, REQUEST_TIMEOUT_MS, (previous) =>
+  return usePolling(`topology ${around ?? ''}`, intervalMs, REQUEST_TIMEOUT_MS, (previous) =>
     fetchTopology(around, previous),
   )
 }

@@ -50,7 +50,7 @@ export function TracePage() {
   )
   const submit = (values: UrlParams) => navigate(buildUrl(path, values))
   return (
-    <section class="answered" aria-busy={loading}>
+    <section class="results" aria-busy={loading}>
       <div class="title">
         <h1>Trace</h1>
         {hasInput && data && !error && (
@@ -107,9 +107,9 @@ function PathsSection({
   const width = useElementWidth(frame)
   const { nodes, edges, nodeWidth, height } = useMemo(() => layOutPaths(paths, width), [paths, width])
   return (
-    <section class="ways">
+    <section class="paths">
       <h2>{title}</h2>
-      <div class="picture" ref={frame} style={{ height: `${height}px` }}>
+      <div class="diagram" ref={frame} style={{ height: `${height}px` }}>
         <svg class="lines" aria-hidden="true">
           {edges.map(({ d, verdict }) => (
             <path key={d} class={`line ${LINE_CLASSES[verdict]}`} d={d} />
@@ -126,7 +126,7 @@ function PathsSection({
                 <span class="name">{name}</span>
               </PageLink>
               {outcome !== 'delivered' && (
-                <span class="spot">
+                <span class="marker">
                   <StatusIcon level={OUTCOME_LEVELS[outcome]} />
                 </span>
               )}
@@ -146,7 +146,7 @@ function PathsSection({
                 <p key={sentence}>{sentence}</p>
               ))}
             </div>
-            <span class="quiet">{mtu !== null && `MTU ${mtu}`}</span>
+            <span class="muted">{mtu !== null && `MTU ${mtu}`}</span>
           </li>
         ))}
       </ol>

@@ -9,7 +9,7 @@ import {
 } from '../../components/common.tsx'
 import { DataTable } from '../../components/table.tsx'
 import { useFetch } from '../../lib/api.ts'
-import { type ApiQuery, getQueryCatalog } from '../../lib/openapi.ts'
+import { type ApiQuery, getQueryCatalog, toDisplayName } from '../../lib/openapi.ts'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
 import { type ApiResponse, type ApiRow, getResponseWarnings, toTableData } from '../../lib/rows.ts'
 import { CheckHistoryStrip, useCheckHistory } from './history-strip.tsx'
@@ -86,8 +86,8 @@ function CheckOverview({ queries }: { readonly queries: readonly ApiQuery[] }) {
           <li key={item.check}>
             <PageLink to={`/validation/${item.check}`}>
               <StatusIcon level={VERDICT_LEVELS[item.verdict]} />
-              <strong>{item.check}</strong>
-              <span class="quiet">{getSummary(item.check)}</span>
+              <strong>{toDisplayName(item.check)}</strong>
+              <span class="muted">{getSummary(item.check)}</span>
               {strips.has(item.check) ? <CheckHistoryStrip strip={strips.get(item.check)!} /> : <span />}
               <span class="verdict-word">{item.verdict}</span>
               <span class="counts">{formatCounts(item)}</span>
@@ -145,7 +145,7 @@ function CheckDetail({ query }: { readonly query: ApiQuery }) {
         )}
         <PageLink to="/validation">All checks</PageLink>
       </div>
-      <p class="quiet">{query.summary}</p>
+      <p class="muted">{query.summary}</p>
       {error && <WarningBanner messages={[error.message]} level="bad" />}
       {loading && <LoadingIndicator />}
       {data && explainError !== undefined && <WarningBanner messages={[explainError]} />}
