@@ -413,7 +413,7 @@ describe('netq config (start|stop|status|restart) agent', () => {
     const { status, out, err } = await netq('config', 'restart', 'agent')
     expect({ status, out }).toEqual({ status: 1, out: '' })
     expect(err).toBe(
-      `${paths.netqConfig}, line 2: \`port\` must be a whole number from 1025 to 65535\n` +
+      `${paths.netqConfig}, line 2: \`port\` must be an integer from 1025 to 65535\n` +
         'Nothing was started or stopped. Fix the configuration and try again.\n',
     )
     expect(await createSupervisor(paths).running('netq-agent')).toEqual(before)

@@ -47,7 +47,9 @@ it('switches the master over from a server card, and all consoles show the new r
   await page.getByRole('button', { name: `Switch over to ${next.address}` }).click()
   const action = page.getByRole('region', { name: `Switch over to ${next.address}` })
   await action
-    .getByText(`${master.address} is the master now; ${next.address} is to be the master.`, { exact: true })
+    .getByText(`The current master is ${master.address}; the new master will be ${next.address}.`, {
+      exact: true,
+    })
     .waitFor()
   expect(await findA11yViolations(page)).toEqual([])
   expect((await consoles.cluster.master()).address).toBe(master.address)
@@ -70,7 +72,9 @@ it('switches the master over from a server card, and all consoles show the new r
   await masterPage.getByRole('button', { name: `Step down on ${next.address}` }).click()
   const stepping = masterPage.getByRole('region', { name: `Step down on ${next.address}` })
   await stepping.getByRole('button', { name: `Step down on ${next.address}` }).click()
-  await stepping.getByText(/ is the master(; .* may be stopped\.$|, and not all servers agree)/).waitFor()
+  await stepping
+    .getByText(/ is the master(; .* can now be stopped\.$|, but not all servers confirmed)/)
+    .waitFor()
   await stepping.getByText('Done', { exact: true }).waitFor()
   expect(errors).toEqual([])
 })
@@ -102,9 +106,9 @@ it('shows a preview and asks for confirmation before an irreversible action', as
   await page.getByRole('link', { name: 'Cluster' }).click()
   await page.getByRole('button', { name: 'Reset the Sentinels' }).click()
   const rebuilding = page.getByRole('region', { name: 'Reset the Sentinels' })
-  await rebuilding.getByText(/^The Sentinels of .* would be restarted, one after the other/).waitFor()
+  await rebuilding.getByText(/^The Sentinels on .* would be restarted one at a time/).waitFor()
   await rebuilding.getByRole('button', { name: 'Reset the Sentinels' }).click()
-  await rebuilding.getByText(/^The Sentinels of .* are restarted, one after the other/).waitFor()
+  await rebuilding.getByText(/^The Sentinels on .* will be restarted one at a time/).waitFor()
   await rebuilding.getByText('Done', { exact: true }).waitFor()
 })
 

@@ -7,8 +7,9 @@ import { installFakePam, PASSWORD, writePamConfig } from '../../../lab/cluster/f
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { logIn } from '../../../lab/util/browser.ts'
 import { CONSOLE_PORT } from '../../../src/model/protocol/console.ts'
-import { INVALID_CREDENTIALS_MESSAGE } from '../../../src/platform/native/pam.ts'; 
-import type { Row } from '../../../src/tables/core/table.ts'import { linkTable } from '../../../src/tables/link/link.ts'
+import { INVALID_CREDENTIALS_MESSAGE } from '../../../src/platform/native/pam.ts'
+import type { Row } from '../../../src/tables/core/table.ts'
+import { linkTable } from '../../../src/tables/link/link.ts'
 import { findA11yViolations, needsBrowser } from '../../support/browser.ts'
 import { readServerCards, TestConsoles, toConsoleUrl } from '../../support/console.ts'
 import { until } from '../../support/until.ts'
@@ -200,9 +201,12 @@ it('escapes network data in tables, CSV and SQL results, and shows check results
   expect(await findA11yViolations(page)).toEqual([])
   await page.getByRole('link', { name: /^agents / }).click()
   await page.getByRole('heading', { name: 'check agents' }).waitFor()
-  await page.getByText('passed: 1 checked').first().waitFor()
+  await page
+    .getByText(/: passed\s*1 checked/)
+    .first()
+    .waitFor()
 
-  await page.getByLabel('Time').fill('5m')
+  await page.getByLabel('Time', { exact: true }).fill('5m')
   await page.keyboard.press('Enter')
   // netq-history is not running in this cluster.
   await page

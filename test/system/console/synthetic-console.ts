@@ -112,7 +112,7 @@ const buildServer = (server: string, overrides: Partial<ConsoleServer>): Console
 
 const CLUSTER_NOW: ConsoleCluster = {
   ...{ self: '10.0.0.6', at: IN_SECONDS, formed: true, state: 'degraded', writesTaken: true },
-  reasons: ['10.0.0.7 is away for 12m:0s: the others go on, and one more loss would end writes.'],
+  reasons: ['10.0.0.7: unreachable'],
   servers: [
     buildServer('10.0.0.5', { role: 'master', agents: 27, lagSeconds: null }),
     buildServer('10.0.0.6', {}),

@@ -156,9 +156,9 @@ function CheckDetail({ query }: { readonly query: ApiQuery }) {
         {data?.tests.map((test) => (
           <li key={test.number}>
             <StatusBadge level={test.verdict === 'skipped' ? 'unknown' : VERDICT_LEVELS[test.verdict]}>
-              <strong>{test.name}</strong>
+              <strong>{test.name}</strong>: {test.verdict}
               <br />
-              {test.verdict}: {test.verdict === 'skipped' ? 'runs only on request' : formatCounts(test)}
+              {test.verdict === 'skipped' ? 'runs only on request' : formatCounts(test)}
             </StatusBadge>
           </li>
         ))}
