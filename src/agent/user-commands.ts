@@ -1,6 +1,7 @@
 import type { UserCommand } from '../config/user-commands.ts'
 import { readFileIfExists, replaceFile } from '../platform/files.ts'
 import { errorMessage, type Log } from '../platform/log.ts'
+import { type ExecCommand, scriptSource } from '../tables/core/source.ts'
 import { execCommand } from './sources/exec.ts'
 
 /** A command with a shorter period is killed just before its next run. */
@@ -62,11 +63,12 @@ export class UserCommandRunner {
   private async runCommand(command: UserCommand): Promise<void> {
     const name = toCommandName(command)
     const timeoutMs = Math.min(MAX_RUN_SECONDS, command.periodSeconds - 1) * 1000
-    const exec = (argv: readonly string[]) => execCommand(argv, timeoutMs, this.abortController.signal)
+    const exec = (source: ExecCommand) => execCommand(source, timeoutMs, this.abortController.signal)
     const isActive =
-      command.always || (await exec(['systemctl', 'is-active', '--quiet', command.service])).kind === 'output'
+      command.always ||
+      (await exec({ argv: ['systemctl', 'is-active', '--quiet', command.service] })).kind === 'output'
     const result = isActive
-      ? await exec(['sh', '-c', `exec >/dev/null\n${command.command}`, name])
+      ? await exec(scriptSource(name, `exec >/dev/null\n${command.command}`))
       : undefined
     if (this.abortController.signal.aborted) return
     const previous = this.results.get(name)

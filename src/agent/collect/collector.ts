@@ -1,7 +1,7 @@
 import type { CollectionFailure } from '../../model/queries/store-reader.ts'
 import type { Log } from '../../platform/log.ts'
-import { newsSocketOf } from '../../tables/core/script.ts'
-import type { Row, Table, TableSource } from '../../tables/core/table.ts'
+import type { SocketEndpoint, TableSource } from '../../tables/core/source.ts'
+import type { Row, Table } from '../../tables/core/table.ts'
 import { ProcessWatch, SocketWatch } from '../sources/change-watch.ts'
 import { NetlinkMonitor, TRIGGER_BY_KIND, TRIGGER_NAMES } from '../sources/netlink-monitor.ts'
 import { CollectionHealth } from './collection-health.ts'
@@ -71,7 +71,8 @@ export class Collector {
           `a table declares the unknown trigger '${name}'; valid triggers: ${TRIGGER_NAMES.join(', ')}`,
         )
     }
-    for (const { lists } of sources) if (lists) triggers.add(TRIGGER_BY_KIND[lists.kind])
+    for (const source of sources)
+      if (source.kind === 'netlink') triggers.add(TRIGGER_BY_KIND[source.objectKind])
     const netlink = new NetlinkMonitor(
       triggers,
       {
@@ -137,9 +138,9 @@ export class Collector {
   }
 
   private createWatches(sources: readonly TableSource[]): (SocketWatch | ProcessWatch)[] {
-    const byDaemon = Map.groupBy(sources, (one) => JSON.stringify([newsSocketOf(one), one.watch]))
+    const byDaemon = Map.groupBy(sources, (one) => JSON.stringify([getEventsEndpoint(one), one.watch]))
     return [...byDaemon.values()].flatMap((daemonSources): (SocketWatch | ProcessWatch)[] => {
-      const [socket, watch] = [newsSocketOf(daemonSources[0]!), daemonSources[0]!.watch]
+      const [socket, watch] = [getEventsEndpoint(daemonSources[0]!), daemonSources[0]!.watch]
       const affected = new Set(daemonSources)
       const onChange = () => {
         for (const group of this.groups) group.markDue((source) => affected.has(source))
@@ -150,13 +151,19 @@ export class Collector {
   }
 }
 
+/** Returns the endpoint that streams a source's change events, if it has one. */
+function getEventsEndpoint(source: TableSource): SocketEndpoint | undefined {
+  if (source.kind !== 'socket' || source.eventsPath === undefined) return undefined
+  return { name: source.name, path: source.eventsPath, socket: source.socket, pidFile: source.pidFile }
+}
+
 /** Groups tables that share a source, directly or transitively. Each incremental table is its own group. */
 function groupBySharedSources(tables: readonly Table[]): Table[][] {
   let groups: Table[][] = []
   for (const table of tables.filter(({ incremental }) => !incremental)) {
-    const names = new Set(table.sources.map((source) => toSourceKey(source.argv)))
+    const names = new Set(table.sources.map((source) => toSourceKey(source)))
     const sharing = groups.filter((group) =>
-      group.some((other) => other.sources.some((source) => names.has(toSourceKey(source.argv)))),
+      group.some((other) => other.sources.some((source) => names.has(toSourceKey(source)))),
     )
     groups = [...groups.filter((group) => !sharing.includes(group)), [...sharing.flat(), table]]
   }

@@ -1,13 +1,7 @@
 import { setImmediate as others } from 'node:timers/promises'
 import { JsonArrayStream } from '../../tables/core/json-stream.ts'
-import type {
-  JsonObject,
-  KernelEvent,
-  KernelObjectKind,
-  Row,
-  Table,
-  TableSource,
-} from '../../tables/core/table.ts'
+import type { KernelObjectKind, NetlinkSource } from '../../tables/core/source.ts'
+import type { JsonObject, KernelEvent, Row, Table } from '../../tables/core/table.ts'
 import type { OutputSink, SourceResult } from '../sources/exec.ts'
 
 /** Receives a large table in slices, so that it does not block other work. */
@@ -51,12 +45,9 @@ export class IncrementalTable {
    * Replaces the objects of a source with a new dump. They are left unchanged if the dump fails.
    * @param run executes the source's command
    */
-  async dump(
-    { argv, lists }: TableSource,
-    run: (sink: OutputSink) => Promise<SourceResult>,
-  ): Promise<SourceResult> {
-    const { kind, needed } = lists!
-    const stream = new JsonArrayStream(argv, needed)
+  async dump(source: NetlinkSource, run: (sink: OutputSink) => Promise<SourceResult>): Promise<SourceResult> {
+    const kind = source.objectKind
+    const stream = new JsonArrayStream(source)
     const previous = this.objectsByKind.get(kind)
     const objects: ObjectsByName = new Map()
     let dropped = 0

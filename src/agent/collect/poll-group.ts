@@ -1,8 +1,9 @@
 import { errorMessage } from '../../platform/log.ts'
-import type { KernelEvent, Row, Table, TableSource } from '../../tables/core/table.ts'
+import type { TableSource } from '../../tables/core/source.ts'
+import type { KernelEvent, Row, Table } from '../../tables/core/table.ts'
 import { execCommand } from '../sources/exec.ts'
-import { readSource } from '../sources/frr-vty.ts'
 import { type NetlinkMonitor, TRIGGER_BY_KIND } from '../sources/netlink-monitor.ts'
+import { readTableSource } from '../sources/read-source.ts'
 import type { CollectionHealth } from './collection-health.ts'
 import { IncrementalTable, type RowSink } from './incremental-table.ts'
 import { SourceState, toSourceKey } from './source-state.ts'
@@ -27,6 +28,8 @@ export interface PollGroupOptions {
 const COOLDOWN_FACTOR = 4
 /** Beyond this, the queued events are dropped and the table is dumped again. */
 const MAX_QUEUED_EVENTS = 50_000
+
+const getObjectKind = (source: TableSource) => (source.kind === 'netlink' ? source.objectKind : undefined)
 
 /**
  * Schedules the polls of tables that share sources. Groups are independent, so a routing daemon that hangs
@@ -62,7 +65,7 @@ export class PollGroup {
     const [table] = tables
     this.tables = tables
     this.options = options
-    this.sources = new Map(sources.map((source) => [toSourceKey(source.argv), new SourceState(source)]))
+    this.sources = new Map(sources.map((source) => [toSourceKey(source), new SourceState(source)]))
     this.incremental = table?.incremental && new IncrementalTable(table, options.sink, options.maxRows)
   }
 
@@ -93,7 +96,7 @@ export class PollGroup {
   hasPendingChanges(table: Table): boolean {
     return (
       this.tables.includes(table) &&
-      table.sources.some((source) => this.sources.get(toSourceKey(source.argv))!.hasPendingChanges)
+      table.sources.some((source) => this.sources.get(toSourceKey(source))!.hasPendingChanges)
     )
   }
 
@@ -109,16 +112,16 @@ export class PollGroup {
   /** Like trigger(), but also dumps the objects again, because their events were lost or not understood. */
   resync(triggers: ReadonlySet<string>): void {
     this.markDue(
-      ({ triggers: names, lists }) =>
-        names.some((name) => triggers.has(name)) ||
-        (lists !== undefined && triggers.has(TRIGGER_BY_KIND[lists.kind])),
+      (source) =>
+        source.triggers.some((name) => triggers.has(name)) ||
+        (source.kind === 'netlink' && triggers.has(TRIGGER_BY_KIND[source.objectKind])),
     )
   }
 
   /** Queues netlink events for the incremental table, in kernel order. */
   enqueueEvents(events: readonly KernelEvent[]): void {
     if (!this.incremental) return
-    const kinds = this.tables[0]!.sources.map(({ lists }) => lists?.kind)
+    const kinds = this.tables[0]!.sources.map(getObjectKind)
     for (const event of events) if (kinds.includes(event.kind)) this.queuedEvents.push(event)
     if (this.queuedEvents.length > MAX_QUEUED_EVENTS) {
       this.resync(new Set(this.queuedEvents.map(({ kind }) => TRIGGER_BY_KIND[kind])))
@@ -155,7 +158,7 @@ export class PollGroup {
       (other) =>
         other.isDue &&
         other.source.triggers.join() === source.triggers.join() &&
-        !other.source.lists === !source.lists,
+        (other.source.kind === 'netlink') === (source.kind === 'netlink'),
     )
     return Math.max(...related.map(({ earliestStart }) => earliestStart))
   }
@@ -176,7 +179,7 @@ export class PollGroup {
     for (const state of selected) state.begin()
     // Drop queued events for the kinds about to be dumped. The dump includes them, and replaying them
     // afterwards could undo newer changes whose events were lost in an overflow.
-    const dumpedKinds = selected.map(({ source }) => source.lists?.kind)
+    const dumpedKinds = selected.map(({ source }) => getObjectKind(source))
     this.queuedEvents = this.queuedEvents.filter(({ kind }) => !dumpedKinds.includes(kind))
     const [queue, queuedCount] = [this.queuedEvents, this.queuedEvents.length]
     this.running = this.poll(selected, requestedPoll === undefined).finally(() => {
@@ -202,7 +205,7 @@ export class PollGroup {
     }
     const runs = new Map(selected.map((state) => [state, run(state)]))
     const emitTable = async (table: Table) => {
-      const states = table.sources.map((source) => this.sources.get(toSourceKey(source.argv))!)
+      const states = table.sources.map((source) => this.sources.get(toSourceKey(source))!)
       const polled = states.filter((state) => runs.has(state))
       await Promise.all(polled.map((state) => runs.get(state)))
       if (this.incremental) await this.options.ordering.waitForDependency(table)
@@ -221,8 +224,8 @@ export class PollGroup {
   private runSource({ source }: SourceState) {
     const { timeoutMs } = this.options
     const { signal } = this.abortController
-    if (!this.incremental || !source.lists) return readSource(source.argv, timeoutMs, signal)
-    return this.incremental.dump(source, (sink) => execCommand(source.argv, timeoutMs, signal, sink))
+    if (!this.incremental || source.kind !== 'netlink') return readTableSource(source, timeoutMs, signal)
+    return this.incremental.dump(source, (sink) => execCommand(source, timeoutMs, signal, sink))
   }
 
   private async parseAndEmit(table: Table, states: readonly SourceState[], startedAt: number): Promise<void> {
@@ -260,7 +263,7 @@ export class PollGroup {
 
   /** True if a source that provides context for the incremental table's rows is due. */
   private get isContextDue(): boolean {
-    return [...this.sources.values()].some(({ isDue, source }) => isDue && !source.lists)
+    return [...this.sources.values()].some(({ isDue, source }) => isDue && source.kind !== 'netlink')
   }
 
   private applyQueuedEvents(hasWaited = false): void {
@@ -291,7 +294,7 @@ export class PollGroup {
     const shared = new Set(
       this.tables
         .filter((table) => table.sources.length > 1)
-        .flatMap((table) => table.sources.map((source) => toSourceKey(source.argv))),
+        .flatMap((table) => table.sources.map((source) => toSourceKey(source))),
     )
     for (const [name, state] of this.sources) if (!shared.has(name)) state.output = undefined
   }

@@ -1,6 +1,5 @@
-import type { TableSource } from '../../tables/core/table.ts'
+import type { TableSource } from '../../tables/core/source.ts'
 import type { SourceResult } from '../sources/exec.ts'
-import { describeSource } from '../sources/exec.ts'
 import type { ThrottledLog } from './throttled-log.ts'
 
 /**
@@ -78,7 +77,7 @@ export class SourceState {
   /** Records the result of a poll and logs any failure. */
   recordResult(result: SourceResult, log: ThrottledLog): void {
     this.isServingTrigger = false
-    const program = describeSource(this.source.argv)
+    const program = getProgramName(this.source)
     if (result.kind === 'absent') {
       // Absence means "no rows" only if the program was never there. It may vanish during a package upgrade
       // or by accident, while its earlier data is still valid.
@@ -105,4 +104,13 @@ export class SourceState {
 }
 
 /** Sources with the same key share one poll. */
-export const toSourceKey = (argv: readonly string[]) => JSON.stringify(argv)
+export function toSourceKey(source: TableSource): string {
+  if (source.kind === 'vty') return JSON.stringify([source.kind, source.daemon, source.command])
+  return JSON.stringify([source.kind, source.kind === 'socket' ? [source.socket, source.path] : source.argv])
+}
+
+/** Names a source in "not installed" messages: the program, the daemon, or the subject of a script. */
+function getProgramName(source: TableSource): string {
+  if (source.kind === 'vty') return 'vtysh'
+  return source.kind === 'socket' ? source.name : (source.scriptName ?? source.argv[0] ?? '')
+}

@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs'
 import type { ClientRequest, IncomingMessage } from 'node:http'
-import type { SocketEndpoint } from '../../tables/core/script.ts'
-import type { WatchCommand } from '../../tables/core/table.ts'
+import type { SocketEndpoint, WatchCommand } from '../../tables/core/source.ts'
 import { execCommand } from './exec.ts'
 import { loadHttpModule } from './unix-http.ts'
 
@@ -25,10 +24,10 @@ export class ProcessWatch {
 
   /** Starts the program if its daemon is running. Call it periodically, because the daemon may restart. */
   ensureStarted(): void {
-    const { argv, socket } = this.watch
+    const { socket } = this.watch
     if (this.running || !existsSync(socket)) return
     const sink = { write: this.onChange, end: () => {} }
-    this.running = execCommand(argv, MAX_TIMEOUT_MS, this.abortController.signal, sink).then(() => {
+    this.running = execCommand(this.watch, MAX_TIMEOUT_MS, this.abortController.signal, sink).then(() => {
       this.running = undefined
     })
   }

@@ -1,6 +1,6 @@
 import { errorMessage } from '../../platform/log.ts'
 import { type SpawnedProcess, spawnProcess } from '../../platform/native/spawn.ts'
-import { commandLine, isScript, socketIn } from '../../tables/core/script.ts'
+import { type ExecCommand, formatExecCommand } from '../../tables/core/source.ts'
 
 /** Result of reading a source once. */
 export type SourceResult =
@@ -40,24 +40,27 @@ export function commandEnvironment(): NodeJS.ProcessEnv {
  * @param sink receives the output instead; the timeout then restarts with each chunk
  */
 export async function execCommand(
-  argv: readonly string[],
+  command: ExecCommand,
   timeoutMs: number,
   signal: AbortSignal,
   sink?: OutputSink,
 ): Promise<SourceResult> {
-  if (stuckCommands.has(argv.join(' ')))
-    return { kind: 'failed', message: `${commandLine(argv)} was killed but is stuck in the kernel` }
+  if (stuckCommands.has(command.argv.join(' ')))
+    return { kind: 'failed', message: `${formatExecCommand(command)} was killed but is stuck in the kernel` }
   try {
-    const child = await spawnProcess(argv, commandEnvironment())
-    return child ? await collectResult(child, argv, timeoutMs, signal, sink) : { kind: 'absent' }
+    const child = await spawnProcess(command.argv, commandEnvironment())
+    return child ? await collectResult(child, command, timeoutMs, signal, sink) : { kind: 'absent' }
   } catch (error) {
-    return { kind: 'failed', message: `${commandLine(argv)} could not be started: ${errorMessage(error)}` }
+    return {
+      kind: 'failed',
+      message: `${formatExecCommand(command)} could not be started: ${errorMessage(error)}`,
+    }
   }
 }
 
 async function collectResult(
   { pid, stdout, stderr, exited }: SpawnedProcess,
-  argv: readonly string[],
+  command: ExecCommand,
   timeoutMs: number,
   signal: AbortSignal,
   sink: OutputSink | undefined,
@@ -75,8 +78,8 @@ async function collectResult(
     killTimer ??= setTimeout(() => {
       // A descendant in another session could hold the pipes open forever.
       for (const pipe of [stdout, stderr]) pipe.destroy()
-      stuckCommands.add(argv.join(' '))
-      const clearStuck = () => stuckCommands.delete(argv.join(' '))
+      stuckCommands.add(command.argv.join(' '))
+      const clearStuck = () => stuckCommands.delete(command.argv.join(' '))
       exited.then(clearStuck, clearStuck)
       abandoned.resolve(undefined)
     }, KILL_WAIT_MS)
@@ -114,7 +117,8 @@ async function collectResult(
   if (succeeded && sink) feedSink(() => sink.end())
   if (sinkError !== undefined) return { kind: 'failed', message: sinkError }
   if (succeeded) return { kind: 'output', text: Buffer.concat(output).toString() }
-  if (killReason === undefined && status === EXIT_NOT_FOUND && isScript(argv)) return { kind: 'absent' }
+  if (killReason === undefined && status === EXIT_NOT_FOUND && command.scriptName !== undefined)
+    return { kind: 'absent' }
   // Strip the timestamp that lldpcli prints, so that repeated errors are recognized as identical.
   const firstErrorLine = stderrText
     .trim()
@@ -123,13 +127,9 @@ async function collectResult(
   const failure = killReason ?? (killedBy ? `was terminated by ${killedBy}` : `exited with status ${status}`)
   return {
     kind: 'failed',
-    message: `${commandLine(argv)} ${failure}${firstErrorLine ? `: ${firstErrorLine}` : ''}`,
+    message: `${formatExecCommand(command)} ${failure}${firstErrorLine ? `: ${firstErrorLine}` : ''}`,
   }
 }
-
-/** Names a source in "not installed" messages: the program, the daemon, or the subject of a script. */
-export const describeSource = (argv: readonly string[]) =>
-  isScript(argv) ? argv[3]! : (socketIn(argv)?.name ?? argv[0] ?? '')
 
 function killGroup(leader: number): void {
   try {

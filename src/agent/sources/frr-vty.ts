@@ -3,9 +3,9 @@ import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { errorMessage } from '../../platform/log.ts'
 import { findExecutable } from '../../platform/native/spawn.ts'
-import { daemonOf, formatNoDaemonLine, formatPathspaceLine, VTYSH_NO_DAEMON } from '../../tables/core/frr.ts'
+import { formatNoDaemonLine, formatPathspaceLine, VTYSH_NO_DAEMON } from '../../tables/core/frr.ts'
+import { toVtyshCommand, type VtySource } from '../../tables/core/source.ts'
 import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceResult } from './exec.ts'
-import { readCommandOrSocket } from './unix-http.ts'
 
 /** Holds the vty sockets of the FRR daemons. Each pathspace has a subdirectory. */
 const FRR_RUN_DIR = '/run/frr'
@@ -13,34 +13,32 @@ const FRR_RUN_DIR = '/run/frr'
 const HUNG_DAEMON_ERRORS = /TimeoutError|EAGAIN/
 
 /**
- * Reads a source. A vtysh command goes directly to the daemon's vty socket, which costs 1 ms of CPU time
+ * Sends an FRR command directly to the daemon's vty socket, which costs 1 ms of CPU time
  * instead of 37 ms (FRR 8.4.4). A stale socket means that the daemon is not running, which is a valid result;
  * a hung daemon accepts the connection but does not respond. Without local sockets, vtysh may still reach the
  * daemons: on SONiC it is a script that runs in a container.
  */
-export async function readSource(
-  argv: readonly string[],
+export async function readVtySource(
+  source: VtySource,
   timeoutMs: number,
   signal: AbortSignal,
   runDir = FRR_RUN_DIR,
 ): Promise<SourceResult> {
-  const request = daemonOf(argv)
-  if (!request) return readCommandOrSocket(argv, timeoutMs, signal)
   try {
-    const sockets = await findVtySockets(request.daemon, runDir)
-    if (!sockets) return await readViaVtyshScript(request, argv, timeoutMs, signal)
+    const sockets = await findVtySockets(source.daemon, runDir)
+    if (!sockets) return await readViaVtyshScript(source, timeoutMs, signal)
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
     const responses = await Promise.all(
       sockets.map(async ({ path, pathspace }) => {
-        const response = await queryDaemon(path, request.command, deadline)
+        const response = await queryDaemon(path, source.command, deadline)
         return response === undefined ? '' : `${pathspace ? formatPathspaceLine(pathspace) : ''}${response}\n`
       }),
     )
-    return { kind: 'output', text: responses.join('') || formatNoDaemonLine(request.daemon) }
+    return { kind: 'output', text: responses.join('') || formatNoDaemonLine(source.daemon) }
   } catch (error) {
     const isHung = HUNG_DAEMON_ERRORS.test((error as Error).name + (error as NodeJS.ErrnoException).code)
     const reason = isHung ? `no response within ${timeoutMs / 1000} s` : errorMessage(error)
-    return { kind: 'failed', message: `${request.daemon} failed to run "${request.command}": ${reason}` }
+    return { kind: 'failed', message: `${source.daemon} failed to run "${source.command}": ${reason}` }
   }
 }
 
@@ -51,18 +49,18 @@ const VTYSH_CACHE_MS = 40_000
 const vtyshCache = new Map<string, { readonly at: number; readonly outcome: SourceResult }>()
 
 async function readViaVtyshScript(
-  { daemon, command }: { readonly daemon: string; readonly command: string },
-  argv: readonly string[],
+  source: VtySource,
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<SourceResult> {
+  const { daemon, command } = source
   const noDaemonResult: SourceResult = { kind: 'output', text: formatNoDaemonLine(daemon) }
   const vtysh = await findScript('vtysh')
   if (vtysh === undefined) return noDaemonResult
   const key = [vtysh, daemon, command].join('\n')
   const cached = vtyshCache.get(key)
   if (cached && performance.now() - cached.at < VTYSH_CACHE_MS) return cached.outcome
-  const result = await execCommand(argv, timeoutMs, signal)
+  const result = await execCommand(toVtyshCommand(source), timeoutMs, signal)
   const isDaemonMissing = result.kind === 'failed' && VTYSH_NO_DAEMON.test(result.message)
   const response = isDaemonMissing ? noDaemonResult : result
   if (response.kind === 'output') vtyshCache.set(key, { at: performance.now(), outcome: response })

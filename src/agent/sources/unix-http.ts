@@ -2,28 +2,17 @@ import { existsSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { errorMessage } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
-import { type SocketEndpoint, socketIn } from '../../tables/core/script.ts'
-import { execCommand, MAX_OUTPUT_BYTES, type SourceResult } from './exec.ts'
+import type { SocketEndpoint } from '../../tables/core/source.ts'
+import { MAX_OUTPUT_BYTES, type SourceResult } from './exec.ts'
 
 /** Loads node:http lazily. It pulls in `fetch` and WebSocket, which cost 8 MB of memory. */
 export const loadHttpModule = () => process.getBuiltinModule('node:http')
-
-/** Runs a command, or queries the daemon socket that it stands for. */
-export function readCommandOrSocket(
-  argv: readonly string[],
-  timeoutMs: number,
-  signal: AbortSignal,
-): Promise<SourceResult> {
-  const endpoint = socketIn(argv)
-  if (!endpoint) return execCommand(argv, timeoutMs, signal)
-  return fetchFromSocket(endpoint, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))
-}
 
 /**
  * Returns the body of a GET request whatever the status, because errors are JSON too. Never rejects. The
  * output is empty if the daemon is stopped (which may remove its socket) or not installed.
  */
-async function fetchFromSocket(endpoint: SocketEndpoint, signal: AbortSignal): Promise<SourceResult> {
+export async function fetchFromSocket(endpoint: SocketEndpoint, signal: AbortSignal): Promise<SourceResult> {
   const { name, path, socket, pidFile } = endpoint
   if (!existsSync(socket) || !existsSync(pidFile)) return { kind: 'output', text: '' }
   try {

@@ -1,24 +1,10 @@
 import { parseJsonOutput } from './json.ts'
-import type { TableSource } from './table.ts'
-
-/**
- * Declares a command for an FRR daemon. The agent sends it over the daemon's vty socket, because starting
- * vtysh costs 37 ms of CPU. It falls back to vtysh where FRR runs elsewhere, such as in a container.
- */
-export function vtySource(daemon: string, command: string, options: Partial<TableSource> = {}): TableSource {
-  return { argv: ['vtysh', '-d', daemon, '-c', command], triggers: [], ...options }
-}
+import type { TableSource } from './source.ts'
 
 /**
  * Polls again after a link change. FRR daemons took up to 70 ms to drop the neighbors behind a failed link.
  */
 export const AFTER_LINK_CHANGE = { dependsOn: { table: 'link', ms: 100 } }
-
-/** Returns the daemon and command of a `vtySource`, or undefined for any other source. */
-export function daemonOf(argv: readonly string[]): { daemon: string; command: string } | undefined {
-  const [program, , daemon, , command] = argv
-  return program === 'vtysh' && daemon && command ? { daemon, command } : undefined
-}
 
 /** Replaces the response of a daemon that is not running, which is a valid result and not a failure. */
 export const formatNoDaemonLine = (daemon: string) => `no ${daemon}\n`
@@ -39,7 +25,7 @@ export interface FrrResponse {
  * Splits the output into JSON documents: one per pathspace, per ospfd instance and, for ospf6d, per VRF. A
  * daemon that is not running or prints nothing contributes none. Throws on invalid JSON.
  */
-export function parseFrrResponses(output: string | undefined, { argv }: TableSource): FrrResponse[] {
+export function parseFrrResponses(output: string | undefined, source: TableSource): FrrResponse[] {
   const [defaultText = '', ...sections] = (output ?? '').split(/^pathspace (\S+)$/m)
   const pathspaces = sections.flatMap((pathspace, i) =>
     i % 2 === 0 ? [{ pathspace, text: sections[i + 1] ?? '' }] : [],
@@ -48,7 +34,7 @@ export function parseFrrResponses(output: string | undefined, { argv }: TableSou
     text
       .split(/^no \S+$|(?<=^[}\]])\s*\n(?=[{[])/m)
       .filter((document) => document.trim() !== '')
-      .map((document) => ({ pathspace, value: parseJsonOutput(document, argv) })),
+      .map((document) => ({ pathspace, value: parseJsonOutput(document, source) })),
   )
 }
 

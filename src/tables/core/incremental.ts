@@ -1,6 +1,7 @@
 import { uniqueRows } from './dedupe.ts'
-import { type JsonObject, parseJsonObjects } from './json.ts'
-import type { IncrementalSpec, Row, TableSource } from './table.ts'
+import { parseJsonObjects } from './json.ts'
+import type { TableSource } from './source.ts'
+import type { IncrementalSpec, JsonObject, Row } from './table.ts'
 
 /**
  * Derives the full `parse` function of an incremental table from its spec. The table is empty if the source
@@ -18,11 +19,11 @@ export function createFullParser(
     if (outputs[requiredSource] === undefined) return []
     const groups = new Map<string, JsonObject[]>()
     const allObjects: JsonObject[] = []
-    for (const [index, { argv, lists }] of sources.entries()) {
+    for (const [index, source] of sources.entries()) {
       const output = outputs[index]
-      if (!lists || output === undefined) continue
-      for (const item of parseJsonObjects(output, argv, lists.needed)) {
-        const key = spec.groupKey(item, lists.kind)
+      if (source.kind !== 'netlink' || output === undefined) continue
+      for (const item of parseJsonObjects(output, source, source.requiredFields)) {
+        const key = spec.groupKey(item, source.objectKind)
         if (key === undefined) continue
         allObjects.push(item)
         const group = groups.get(key)

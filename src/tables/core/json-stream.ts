@@ -1,4 +1,6 @@
-import { type JsonObject, parseJsonObjects } from './json.ts'
+import { parseJsonObjects } from './json.ts'
+import type { NetlinkSource } from './source.ts'
+import type { JsonObject } from './table.ts'
 
 const QUOTE = 0x22
 const BACKSLASH = 0x5c
@@ -12,8 +14,7 @@ const MAX_OBJECT_BYTES = 16 << 20
  * rejects the same input as `parseJsonObjects`.
  */
 export class JsonArrayStream {
-  private readonly argv: readonly string[]
-  private readonly requiredFields: readonly string[]
+  private readonly source: NetlinkSource
   private pending: Buffer = Buffer.alloc(0)
   /** Scanner state: the position reached in `pending`, and the nesting at that position. */
   private offset = 0
@@ -21,9 +22,8 @@ export class JsonArrayStream {
   private inString = false
   private hasObjects = false
 
-  constructor(argv: readonly string[], requiredFields: readonly string[]) {
-    this.argv = argv
-    this.requiredFields = requiredFields
+  constructor(source: NetlinkSource) {
+    this.source = source
   }
 
   /** Returns the objects completed by this chunk. Throws on invalid input. */
@@ -31,8 +31,7 @@ export class JsonArrayStream {
     const bytes = this.pending.length === 0 ? chunk : Buffer.concat([this.pending, chunk])
     const end = this.findLastObjectEnd(bytes)
     if (end === 0) {
-      if (bytes.length > MAX_OBJECT_BYTES)
-        parseJsonObjects(bytes.toString('utf8', 0, 1000), this.argv, this.requiredFields)
+      if (bytes.length > MAX_OBJECT_BYTES) this.parse(bytes.toString('utf8', 0, 1000))
       this.pending = Buffer.from(bytes)
       return []
     }
@@ -41,15 +40,19 @@ export class JsonArrayStream {
     this.pending = Buffer.from(bytes.subarray(end))
     this.offset -= end
     this.hasObjects = true
-    return parseJsonObjects(`[${text}]`, this.argv, this.requiredFields)
+    return this.parse(`[${text}]`)
   }
 
   /** Signals the end of the output. Throws if it was truncated or was not an array. */
   end(): void {
     const rest = this.pending.toString()
     // No object was seen: the output is empty, an empty array, or invalid.
-    if (!this.hasObjects) parseJsonObjects(rest, this.argv, this.requiredFields)
-    else if (rest.trim() !== ']') parseJsonObjects(`[${rest}`, this.argv, this.requiredFields)
+    if (!this.hasObjects) this.parse(rest)
+    else if (rest.trim() !== ']') this.parse(`[${rest}`)
+  }
+
+  private parse(text: string): JsonObject[] {
+    return parseJsonObjects(text, this.source, this.source.requiredFields)
   }
 
   /** Returns the offset after the last complete object, or 0 if there is none. */

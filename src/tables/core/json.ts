@@ -1,8 +1,9 @@
 import { parseLenientJson } from './lenient-json.ts'
-import { commandLine, isScript } from './script.ts'
+import { formatTableSource, type TableSource } from './source.ts'
 import type { JsonObject } from './table.ts'
 
-export type { JsonObject }
+/** The source that printed an output, or a label for it in error messages. */
+export type OutputOrigin = TableSource | string
 
 /**
  * Parses a JSON array of objects. An object without a string in each of `requiredFields` is skipped, so that
@@ -11,19 +12,19 @@ export type { JsonObject }
  */
 export function parseJsonObjects(
   output: string,
-  argv: readonly string[],
+  origin: OutputOrigin,
   requiredFields: readonly string[],
 ): JsonObject[] {
-  const list = parseJsonOutput(output, argv)
-  if (!Array.isArray(list)) throw unexpectedOutputError(argv, 'expected a JSON array of objects')
+  const list = parseJsonOutput(output, origin)
+  if (!Array.isArray(list)) throw unexpectedOutputError(origin, 'expected a JSON array of objects')
   const nonEmpty = list.filter((entry) => !isJsonObject(entry) || Object.keys(entry).length > 0)
   const items = nonEmpty.filter(
     (entry) => isJsonObject(entry) && requiredFields.every((field) => getString(entry, field)),
   )
   if (items.length > 0 || nonEmpty.length === 0) return items as JsonObject[]
-  if (!isJsonObject(nonEmpty[0])) throw unexpectedOutputError(argv, 'expected a JSON array of objects')
+  if (!isJsonObject(nonEmpty[0])) throw unexpectedOutputError(origin, 'expected a JSON array of objects')
   throw unexpectedOutputError(
-    argv,
+    origin,
     `missing "${requiredFields.join('" or "')}" in ${JSON.stringify(nonEmpty[0]).slice(0, 60)}`,
   )
 }
@@ -34,7 +35,7 @@ export function parseJsonObjects(
 const DUPLICATE_KEY_MARKER = '"encap"'
 
 /** Parses a command's JSON output, tolerating known defects. Throws if it is not JSON. */
-export function parseJsonOutput(output: string, argv: readonly string[]): unknown {
+export function parseJsonOutput(output: string, origin: OutputOrigin): unknown {
   try {
     return output.includes(DUPLICATE_KEY_MARKER) ? parseLenientJson(output) : JSON.parse(output)
   } catch {
@@ -44,14 +45,15 @@ export function parseJsonOutput(output: string, argv: readonly string[]): unknow
     return parseLenientJson(output)
   } catch {
     throw unexpectedOutputError(
-      argv,
+      origin,
       output.trim() === '' ? 'empty output' : `expected JSON, got "${output.trim().slice(0, 60)}"`,
     )
   }
 }
 
-export function unexpectedOutputError(argv: readonly string[], problem: string): Error {
-  const command = isScript(argv) ? commandLine(argv) : `"${commandLine(argv)}"`
+export function unexpectedOutputError(origin: OutputOrigin, problem: string): Error {
+  const name = typeof origin === 'string' ? origin : formatTableSource(origin)
+  const command = typeof origin !== 'string' && 'scriptName' in origin ? name : `"${name}"`
   return new Error(`cannot parse the output of ${command}: ${problem.replace(/[\x00-\x1f]+/g, ' ')}`)
 }
 

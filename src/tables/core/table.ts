@@ -1,3 +1,5 @@
+import type { KernelObjectKind, TableSource } from './source.ts'
+
 /**
  * Types for declaring a network table. The agent collects rows from the declaration, and `netq show` derives
  * its grammar, filters and columns from it. Declarations are data and pure functions.
@@ -28,9 +30,6 @@ export interface StoredRow {
   readonly serverTime: number
 }
 
-/** The kernel objects whose changes netlink reports along with their new state. */
-export type KernelObjectKind = 'ipv4-route' | 'ipv6-route' | 'neighbor' | 'fdb'
-
 /** A netlink notification about one object. */
 export interface KernelEvent {
   readonly kind: KernelObjectKind
@@ -42,7 +41,7 @@ export interface KernelEvent {
 
 /**
  * Describes how to update a large table from netlink events. The agent rebuilds only the affected rows and
- * rarely dumps the whole table. Sources with `lists` supply the objects; the other sources are small and are
+ * rarely dumps the whole table. Netlink sources supply the objects; the other sources are small and are
  * read in full.
  */
 export interface IncrementalSpec {
@@ -66,47 +65,6 @@ export interface IncrementalSpec {
     outputs: readonly (string | undefined)[],
     allObjects: readonly JsonObject[],
   ): (name: string, items: readonly JsonObject[]) => Row[]
-}
-
-/** A long-running command that prints something whenever its daemon's state changes. */
-export interface WatchCommand {
-  readonly argv: readonly string[]
-  /** The daemon's socket, which exists while it runs. */
-  readonly socket: string
-}
-
-/**
- * An input of a table. Tables that declare the same source share one run of it. A command that is not
- * installed is logged once and is not an error.
- */
-export interface TableSource {
-  readonly argv: readonly string[]
-  /**
-   * The kernel changes that trigger a poll: link, address, route, neigh, fdb, nexthop or rule. If empty, the
-   * source is only polled periodically.
-   */
-  readonly triggers: readonly string[]
-  /**
-   * Set if `triggers` cover every change. While netlink works, the periodic poll then runs only every 5
-   * minutes.
-   */
-  readonly isEventDriven?: true
-  /**
-   * Polls the source `ms` after a change in `table`, the time the daemon needs to react. A session that fails
-   * with its link is then reported promptly, and after the link.
-   */
-  readonly dependsOn?: { readonly table: string; readonly ms: number }
-  /** The HTTP path on which the daemon streams one line per change. Each line triggers a poll. */
-  readonly eventsPath?: string
-  /** A command whose output triggers a poll. */
-  readonly watch?: WatchCommand
-  /** Runs the source only on every Nth periodic poll (default 1). For costly sources whose data can wait. */
-  readonly pollEvery?: number
-  /**
-   * Marks the source of an incremental table that lists kernel objects. Each must have the `needed` string
-   * fields.
-   */
-  readonly lists?: { readonly kind: KernelObjectKind; readonly needed: readonly string[] }
 }
 
 /** The arguments of a query, keyed by their names in the usage line. A bare keyword is `true`. */

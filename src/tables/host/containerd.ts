@@ -2,7 +2,7 @@ import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.
 import { uniqueRows } from '../core/dedupe.ts'
 import { createNameFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
 import { unexpectedOutputError } from '../core/json.ts'
-import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
+import { EVERY_SECOND_POLL, scriptSource } from '../core/source.ts'
 import type { Row, Table } from '../core/table.ts'
 
 /**
@@ -74,7 +74,7 @@ function parseNamespace(text: string): Row[] {
   const [, namespace, containers = '', tasks = ''] =
     /^# (\S+)\n(CONTAINER .*?\n)(TASK +PID .*)$/s.exec(text) ?? []
   if (namespace === undefined)
-    throw unexpectedOutputError(source.argv, `expected a container list, got "${text.slice(0, 60)}"`)
+    throw unexpectedOutputError(source, `expected a container list, got "${text.slice(0, 60)}"`)
   const states = new Map(parseCtrList(tasks).map(({ TASK, STATUS }) => [TASK, STATUS?.toLowerCase() ?? null]))
   return parseCtrList(containers).map(({ CONTAINER: name = '', IMAGE = '-', RUNTIME = null }) => ({
     namespace,

@@ -7,13 +7,12 @@ import {
   getObjects,
   getString,
   getStrings,
-  type JsonObject,
   parseJsonObjects,
   parseJsonOutput,
   unexpectedOutputError,
 } from '../core/json.ts'
-import { EVERY_SECOND_POLL, socketSource } from '../core/script.ts'
-import type { QueryArguments, StoredRow, Table } from '../core/table.ts'
+import { EVERY_SECOND_POLL, type SocketSource, type TableSource } from '../core/source.ts'
+import type { JsonObject, QueryArguments, StoredRow, Table } from '../core/table.ts'
 
 /** Excludes exec events, which health checks cause every few seconds. */
 const EVENT_FILTERS = {
@@ -25,11 +24,10 @@ const EVENT_FILTERS = {
 }
 const eventsPath = `/events?filters=${encodeURIComponent(JSON.stringify(EVENT_FILTERS))}`
 
-const dockerSource = (path: string) =>
-  socketSource(
-    { name: 'docker', path, socket: '/run/docker.sock', pidFile: '/run/docker.pid' },
-    { ...EVERY_SECOND_POLL, eventsPath: eventsPath },
-  )
+const dockerSource = (path: string): SocketSource => ({
+  ...{ kind: 'socket', name: 'docker', socket: '/run/docker.sock', pidFile: '/run/docker.pid' },
+  ...{ path, eventsPath, triggers: [], ...EVERY_SECOND_POLL },
+})
 const containerSource = dockerSource('/containers/json?all=1')
 const networkSource = dockerSource('/networks')
 const serviceSource = dockerSource('/services?status=true')
@@ -38,13 +36,13 @@ const infoSource = dockerSource('/info')
 /** Parses a Docker list response. The list is empty if Docker is stopped or not installed. */
 function parseList(
   output: string | undefined,
-  argv: readonly string[],
+  source: TableSource,
   requiredFields: readonly string[],
 ): JsonObject[] {
-  return output ? parseJsonObjects(output, argv, requiredFields) : []
+  return output ? parseJsonObjects(output, source, requiredFields) : []
 }
 
-const parseNetworks = (output: string | undefined) => parseList(output, networkSource.argv, ['Name'])
+const parseNetworks = (output: string | undefined) => parseList(output, networkSource, ['Name'])
 
 /** Bridge networks masquerade outgoing traffic unless they are internal or have the option disabled. */
 function isMasqueraded(network: JsonObject | undefined): boolean {
@@ -72,7 +70,7 @@ const container: Table = {
   keys: ['name'],
   parse([containers, networks]) {
     const byName = new Map(parseNetworks(networks).map((entry) => [getString(entry, 'Name')!, entry]))
-    const rows = parseList(containers, containerSource.argv, ['Id']).map((item) => {
+    const rows = parseList(containers, containerSource, ['Id']).map((item) => {
       const attached = getAttachments(item)
       // Skip `--link` aliases such as `/app/db`.
       const primaryName = getStrings(item, 'Names').find((name) => name.lastIndexOf('/') <= 0)
@@ -147,7 +145,7 @@ const network: Table = {
   types: { integer: ['containers'], boolean: ['ipMasq'], list: ['subnets'] },
   keys: ['name'],
   parse([networks, containers]) {
-    const running = parseList(containers, containerSource.argv, ['Id']).filter(
+    const running = parseList(containers, containerSource, ['Id']).filter(
       (entry) => getString(entry, 'State') === 'running',
     )
     const attachedNetworks = running.flatMap((entry) => getAttachments(entry).map(([name]) => name))
@@ -197,7 +195,7 @@ const dockerServiceTable: Table = {
   keys: ['name'],
   parse([services]) {
     if (!services || isNotManagerResponse(services)) return []
-    const rows = parseJsonObjects(services, serviceSource.argv, ['ID']).map((item) => {
+    const rows = parseJsonObjects(services, serviceSource, ['ID']).map((item) => {
       const spec = getObject(item, 'Spec')
       const status = getObject(item, 'ServiceStatus')
       const [mode = null] = Object.keys(getObject(spec, 'Mode'))
@@ -242,7 +240,7 @@ const dockerServiceTable: Table = {
 
 /** A node that is not a swarm manager returns an error message instead of a list. */
 function isNotManagerResponse(output: string): boolean {
-  const response = parseJsonOutput(output, serviceSource.argv)
+  const response = parseJsonOutput(output, serviceSource)
   const message =
     typeof response === 'object' && response !== null && 'message' in response && response.message
   return typeof message === 'string' && message.includes('swarm manager')
@@ -256,10 +254,10 @@ const dockerSummaryTable: Table = {
   keys: ['version'],
   parse([info]) {
     if (!info) return []
-    const item = getObject({ info: parseJsonOutput(info, infoSource.argv) }, 'info')
+    const item = getObject({ info: parseJsonOutput(info, infoSource) }, 'info')
     const version = getString(item, 'ServerVersion')
     if (version === undefined)
-      throw unexpectedOutputError(infoSource.argv, `expected a server version, got "${info.slice(0, 60)}"`)
+      throw unexpectedOutputError(infoSource, `expected a server version, got "${info.slice(0, 60)}"`)
     const swarm = getObject(item, 'Swarm')
     const role = swarm.ControlAvailable === true ? 'manager' : 'worker'
     return [

@@ -1,5 +1,5 @@
 import { unexpectedOutputError } from '../core/json.ts'
-import { scriptSource } from '../core/script.ts'
+import { scriptSource } from '../core/source.ts'
 
 /**
  * Reads software and configuration inventory every 5 minutes (30 ms of CPU). Each line starts with its
@@ -52,7 +52,7 @@ export function parseSections(output: string, sectionNames: readonly string[]): 
   for (const line of output.split('\n').filter((text) => text !== '')) {
     const [, name = '', rest = ''] = /^(\S+) ?(.*)$/.exec(line) ?? []
     const lines = byName.get(name)
-    if (!lines) throw unexpectedOutputError(['the inventory'], `unknown line "${line.slice(0, 60)}"`)
+    if (!lines) throw unexpectedOutputError('the inventory', `unknown line "${line.slice(0, 60)}"`)
     lines.push(rest)
   }
   return (name) => byName.get(name)!

@@ -2,7 +2,8 @@ import { compileGlob } from '../../text/parse/glob.ts'
 import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import { uniqueRows } from '../core/dedupe.ts'
 import { matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
-import type { Column, QueryArguments, Row, StoredRow, Table, TableSource } from '../core/table.ts'
+import type { TableSource } from '../core/source.ts'
+import type { Column, QueryArguments, Row, StoredRow, Table } from '../core/table.ts'
 import { detectAsic, summarizePorts } from './asic.ts'
 import {
   HARDWARE_SECTIONS,

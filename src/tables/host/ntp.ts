@@ -1,9 +1,10 @@
 import { isIP } from 'node:net'
+import { truncatePrintable } from '../../text/format/table.ts'
 import { fieldColumn, hostnameColumn } from '../core/columns.ts'
-import { createEventBuilder, fieldChange, fieldText, truncatePrintable } from '../core/event-builder.ts'
+import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import { TIME_ARGS_USAGE } from '../core/filters.ts'
 import { unexpectedOutputError } from '../core/json.ts'
-import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
+import { EVERY_SECOND_POLL, scriptSource } from '../core/source.ts'
 import type { EventDraft, Row, Table, TableChange } from '../core/table.ts'
 
 /**
@@ -33,7 +34,7 @@ has chronyc && answer chrony ''
 has ntpq && answer ntp ''
 echo none`
 const source = scriptSource('ntp', script, EVERY_SECOND_POLL)
-const LABEL = ['the', 'time', 'daemon']
+const LABEL = 'the time daemon'
 
 /** Clock synchronization state: one row per host, or none if no time daemon is installed. */
 export const ntpTable: Table = {

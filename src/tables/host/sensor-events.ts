@@ -1,4 +1,5 @@
-import { createEventBuilder, fieldChange, fieldText, truncatePrintable } from '../core/event-builder.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
+import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import type { EventDraft, EventType, TableChange } from '../core/table.ts'
 
 const EVENT_TYPE_BY_SENSOR: Readonly<Record<string, EventType>> = { temp: 'Temp', fan: 'Fan', psu: 'PSU' }

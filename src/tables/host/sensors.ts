@@ -3,7 +3,7 @@ import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.
 import { uniqueRows } from '../core/dedupe.ts'
 import { createNameFilter, matchesFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
 import { unexpectedOutputError } from '../core/json.ts'
-import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
+import { EVERY_SECOND_POLL, scriptSource } from '../core/source.ts'
 import type { QueryArguments, Row, StoredRow, Table } from '../core/table.ts'
 import { toSensorEvent } from './sensor-events.ts'
 
@@ -63,7 +63,7 @@ function parseSensors(output: string): Row[] {
   for (const line of output.split('\n').filter((text) => text !== '')) {
     const match = /^((?:hwmon|power_supply)\/[^/]+)\/(\w+):(.*)$/.exec(line)
     if (!match)
-      throw unexpectedOutputError(['the sensors'], `expected a sensor value, got "${line.slice(0, 60)}"`)
+      throw unexpectedOutputError('the sensors', `expected a sensor value, got "${line.slice(0, 60)}"`)
     const values = devices.get(match[1]!) ?? new Map<string, string>()
     devices.set(match[1]!, values.set(match[2]!, match[3]!.trim()))
   }

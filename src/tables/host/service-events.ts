@@ -1,10 +1,5 @@
-import {
-  createEventBuilder,
-  fieldChange,
-  fieldText,
-  formatVrfSuffix,
-  truncatePrintable,
-} from '../core/event-builder.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
+import { createEventBuilder, fieldChange, fieldText, formatVrfSuffix } from '../core/event-builder.ts'
 import type { EventDraft, TableChange } from '../core/table.ts'
 
 const STATUS_EXPLANATIONS: Readonly<Record<string, string>> = {

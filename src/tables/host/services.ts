@@ -10,7 +10,7 @@ import {
   parseJsonOutput,
   unexpectedOutputError,
 } from '../core/json.ts'
-import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
+import { EVERY_SECOND_POLL, scriptSource } from '../core/source.ts'
 import type { QueryArguments, Row, StoredRow, Table } from '../core/table.ts'
 import { toServiceEvent } from './service-events.ts'
 
@@ -168,7 +168,7 @@ function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
 /** Returns a row for each enabled command that has run at least once. */
 function parseUserCommands(output: string): Row[] {
   if (output === '') return []
-  const response = { file: parseJsonOutput(output, commandSource.argv) }
+  const response = { file: parseJsonOutput(output, commandSource) }
   return getObjects(getObject(response, 'file'), 'commands').flatMap((entry) => {
     const [service, key, status] = ['service', 'key', 'status'].map((field) => getString(entry, field))
     if (!service || !key || !status) return []
@@ -200,7 +200,7 @@ function parseSystemdUnits(output: string): Row[] {
     const id = /^([^@]+)(?:@(.*))?\.service$/.exec(property('Id'))
     if (!id || property('ActiveState') === '')
       throw unexpectedOutputError(
-        ['systemctl', 'show'],
+        'systemctl show',
         `expected a systemd unit, got "${block.trim().slice(0, 60)}"`,
       )
     if (property('LoadState') !== 'loaded') return []
@@ -293,10 +293,7 @@ function parseFrrDaemons(output: string): Row[] {
     else if (daemon?.[1] === 'BootTime') boot = Number(daemon[2])
     else if (daemon) configured.set(daemon[1]!, /^"?yes/.test(daemon[2]!))
     else
-      throw unexpectedOutputError(
-        ['the daemons of FRR'],
-        `expected a daemon entry, got "${line.slice(0, 60)}"`,
-      )
+      throw unexpectedOutputError('the daemons of FRR', `expected a daemon entry, got "${line.slice(0, 60)}"`)
   }
   const multiInstance = new Set([...files.keys()].map(stripInstance))
   const wanted = [...configured].flatMap(([name, isEnabled]) => {

@@ -1,23 +1,20 @@
 import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
 import { subtractList } from '../../text/parse/difference.ts'
 import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
-import {
-  createEventBuilder,
-  type EventBuilder,
-  fieldChange,
-  fieldText,
-  truncatePrintable,
-} from '../core/event-builder.ts'
+import { createEventBuilder, type EventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import { TIME_ARGS_USAGE } from '../core/filters.ts'
-import {
-  getObject,
-  getString,
-  type JsonObject,
-  parseJsonOutput,
-  unexpectedOutputError,
-} from '../core/json.ts'
-import { scriptSource } from '../core/script.ts'
-import type { Column, EventDraft, Row, Table, TableChange, TableQuerySpec } from '../core/table.ts'
+import { getObject, getString, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
+import { scriptSource } from '../core/source.ts'
+import type {
+  Column,
+  EventDraft,
+  JsonObject,
+  Row,
+  Table,
+  TableChange,
+  TableQuerySpec,
+} from '../core/table.ts'
 
 /**
  * Prints the clagd status, then bond members and LLDP neighbors. clagd knows its peer only by IP address, so
@@ -97,14 +94,14 @@ const listGetter = (row: Row | undefined) => (field: string) => {
 function parseClagStatus(output: string): Row[] {
   const lines = output.split('\n')
   const isExtraLine = (line: string) => BOND_MEMBERS_LINE.test(line) || LLDP_NEIGHBOR_LINE.test(line)
-  const response = parseJsonOutput(lines.filter((line) => !isExtraLine(line)).join('\n'), source.argv)
+  const response = parseJsonOutput(lines.filter((line) => !isExtraLine(line)).join('\n'), source)
   if (typeof response !== 'object' || response === null || Array.isArray(response))
-    throw unexpectedOutputError(source.argv, 'expected a JSON object')
+    throw unexpectedOutputError(source, 'expected a JSON object')
   const status = getObject(response as JsonObject, 'status')
   const sysMac = getString(status, 'sysMac')
   if (sysMac === undefined) {
     if (Object.keys(response).length === 0) return []
-    throw unexpectedOutputError(source.argv, 'missing "sysMac" in the status')
+    throw unexpectedOutputError(source, 'missing "sysMac" in the status')
   }
   const ports = Object.entries(getObject(response as JsonObject, 'clagIntfs'))
     .map(([name, port]) => ({

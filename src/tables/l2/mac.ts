@@ -8,9 +8,10 @@ import {
   TIME_ARGS_USAGE,
 } from '../core/filters.ts'
 import { createFullParser } from '../core/incremental.ts'
-import { getNumber, getString, getStrings, type JsonObject } from '../core/json.ts'
+import { getNumber, getString, getStrings } from '../core/json.ts'
 import { isMacAddress } from '../core/mac-address.ts'
-import type { Column, IncrementalSpec, Row, Table, TableSource } from '../core/table.ts'
+import type { TableSource } from '../core/source.ts'
+import type { Column, IncrementalSpec, JsonObject, Row, Table } from '../core/table.ts'
 import {
   expandNexthopGroup,
   indexNexthopObjects,
@@ -26,9 +27,11 @@ import {
 import { createVlanByVniLookup, type VlanByVniLookup, vlanTunnelSource } from './vni-map.ts'
 
 const source: TableSource = {
+  kind: 'netlink',
   argv: ['bridge', '-d', '-j', 'fdb', 'show'],
   triggers: [],
-  lists: { kind: 'fdb', needed: ['mac', 'ifname'] },
+  objectKind: 'fdb',
+  requiredFields: ['mac', 'ifname'],
 }
 const sources: readonly TableSource[] = [source, interfaceSource, vlanTunnelSource, nexthopSource]
 // A bridge has one entry per address and VLAN. The port is not in the key, so that a MAC move is a single

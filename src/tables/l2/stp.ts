@@ -1,11 +1,12 @@
 import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
 import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import { uniqueRows } from '../core/dedupe.ts'
-import { createEventBuilder, fieldChange, fieldText, truncatePrintable } from '../core/event-builder.ts'
+import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import { TIME_ARGS_USAGE } from '../core/filters.ts'
-import { getNumber, getString, type JsonObject, parseJsonObjects } from '../core/json.ts'
-import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
-import type { Column, EventDraft, Row, Table, TableChange } from '../core/table.ts'
+import { getNumber, getString, parseJsonObjects } from '../core/json.ts'
+import { EVERY_SECOND_POLL, scriptSource } from '../core/source.ts'
+import type { Column, EventDraft, JsonObject, Row, Table, TableChange } from '../core/table.ts'
 import { interfaceSource, type LinuxInterface, parseInterfaces } from '../link/ip-link.ts'
 
 /**
@@ -65,7 +66,7 @@ export const stpTable: Table = {
 
 function toStpRows(interfaces: readonly LinuxInterface[], output: string): Row[] {
   const trees = new Map(
-    (output.trim() ? parseJsonObjects(output, mstpSource.argv, ['bridge']) : []).map((entry) => [
+    (output.trim() ? parseJsonObjects(output, mstpSource, ['bridge']) : []).map((entry) => [
       entry.bridge,
       entry,
     ]),

@@ -1,5 +1,5 @@
 import { getNumber, getObjects, getString, parseJsonObjects } from '../core/json.ts'
-import { scriptSource } from '../core/script.ts'
+import { scriptSource } from '../core/source.ts'
 
 /**
  * Lists the VLAN-to-VNI map of single VXLAN devices. If `bridge` or the kernel lacks the command, no such
@@ -23,7 +23,7 @@ export interface VlanVniRange {
 
 /** Parses the output of `vlanTunnelSource`. */
 export function parseVlanVniRanges(output: string | undefined): VlanVniRange[] {
-  const ports = output?.trim() ? parseJsonObjects(output, vlanTunnelSource.argv, ['ifname']) : []
+  const ports = output?.trim() ? parseJsonObjects(output, vlanTunnelSource, ['ifname']) : []
   return ports.flatMap((port) =>
     getObjects(port, 'tunnels').map((tunnel) => {
       const [vlan = 0, vni = 0] = ['vlan', 'tunid'].map((field) => getNumber(tunnel, field))

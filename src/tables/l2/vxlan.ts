@@ -3,7 +3,7 @@ import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.
 import { uniqueRows } from '../core/dedupe.ts'
 import { matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import { getNumber, getObjects, getString, parseJsonObjects, unexpectedOutputError } from '../core/json.ts'
-import { scriptSource } from '../core/script.ts'
+import { scriptSource } from '../core/source.ts'
 import type { Row, Table } from '../core/table.ts'
 import { bridgeVlanSource, parsePortVlans } from '../link/bridge-vlans.ts'
 import {
@@ -135,14 +135,14 @@ function parseFloodLists(output: string): FloodLists {
   for (const line of jsonStart < 0 ? lines : lines.slice(0, jsonStart)) {
     const port = /^00:00:00:00:00:00 dev (\S+) /.exec(line)?.[1]
     if (port === undefined)
-      throw unexpectedOutputError(floodSource.argv, `expected a flood list entry, got "${line.slice(0, 60)}"`)
+      throw unexpectedOutputError(floodSource, `expected a flood list entry, got "${line.slice(0, 60)}"`)
     const to = / dst (\S+)/.exec(line)?.[1]
     const vni = / src_vni (\d+)/.exec(line)?.[1]
     const key = vni === undefined ? port : `${port} ${vni}`
     if (to !== undefined) lists.set(key, [...(lists.get(key) ?? []), to])
   }
   const ports =
-    jsonStart < 0 ? [] : parseJsonObjects(lines.slice(jsonStart).join('\n'), floodSource.argv, ['ifname'])
+    jsonStart < 0 ? [] : parseJsonObjects(lines.slice(jsonStart).join('\n'), floodSource, ['ifname'])
   const vnis = ports.flatMap((port) =>
     getObjects(port, 'vnis').flatMap((range) => {
       const vni = getNumber(range, 'vni')

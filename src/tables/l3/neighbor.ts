@@ -8,24 +8,27 @@ import {
   TIME_ARGS_USAGE,
 } from '../core/filters.ts'
 import { createFullParser } from '../core/incremental.ts'
-import { getString, getStrings, type JsonObject } from '../core/json.ts'
+import { getString, getStrings } from '../core/json.ts'
 import { isMacAddress } from '../core/mac-address.ts'
+import type { TableSource } from '../core/source.ts'
 import type {
   IncrementalSpec,
+  JsonObject,
   QueryArguments,
   Row,
   StoredRow,
   Table,
   TableQuerySpec,
-  TableSource,
 } from '../core/table.ts'
 import { createInterfaceVrfLookup, interfaceSource, parseInterfaces } from '../link/ip-link.ts'
 
 // `nud all` includes NOARP entries, which is the state of neighbors learned through EVPN.
 const source: TableSource = {
+  kind: 'netlink',
   argv: ['ip', '-d', '-j', 'neigh', 'show', 'nud', 'all'],
   triggers: [],
-  lists: { kind: 'neighbor', needed: ['dst', 'dev'] },
+  objectKind: 'neighbor',
+  requiredFields: ['dst', 'dev'],
 }
 const sources: readonly TableSource[] = [source, interfaceSource]
 const keys = ['ipAddress', 'interface']

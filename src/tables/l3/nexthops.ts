@@ -1,5 +1,6 @@
-import { getNumber, getObject, getObjects, type JsonObject, parseJsonObjects } from '../core/json.ts'
-import { scriptSource } from '../core/script.ts'
+import { getNumber, getObject, getObjects, parseJsonObjects } from '../core/json.ts'
+import { scriptSource } from '../core/source.ts'
+import type { JsonObject } from '../core/table.ts'
 
 /**
  * Lists nexthop objects. FDB entries use them for EVPN multihoming. Routes need them only if
@@ -22,7 +23,7 @@ export function indexNexthopObjects(
   routes: readonly JsonObject[],
   output: string | undefined,
 ): NexthopObjects {
-  const listed = output?.trim() ? parseJsonObjects(output, nexthopSource.argv, []) : []
+  const listed = output?.trim() ? parseJsonObjects(output, nexthopSource, []) : []
   return new Map(
     [...routes.map((item) => getObject(item, 'nh_info')), ...listed].flatMap((object) => {
       const id = getNumber(object, 'id')

@@ -4,18 +4,18 @@ import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.
 import { formatVrfSuffix } from '../core/event-builder.ts'
 import { createNameFilter, parsePrefixArgument, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import { createFullParser } from '../core/incremental.ts'
-import { getNumber, getObject, getObjects, getString, getStrings, type JsonObject } from '../core/json.ts'
+import { getNumber, getObject, getObjects, getString, getStrings } from '../core/json.ts'
+import type { KernelObjectKind, TableSource } from '../core/source.ts'
 import type {
   Column,
   IncrementalSpec,
+  JsonObject,
   KernelEvent,
-  KernelObjectKind,
   QueryArguments,
   Row,
   StoredRow,
   Table,
   TableQuerySpec,
-  TableSource,
 } from '../core/table.ts'
 import { createRouteTableVrfLookup, interfaceSource, parseInterfaces } from '../link/ip-link.ts'
 import { expandNexthopGroup, indexNexthopObjects, type NexthopObjects, nexthopSource } from './nexthops.ts'
@@ -23,9 +23,11 @@ import { expandNexthopGroup, indexNexthopObjects, type NexthopObjects, nexthopSo
 // Dump each family separately, because `table all` otherwise includes MPLS and other non-IP routes. The
 // kernel sends no event for IPv4 routes removed with their link or address, so those changes trigger a dump.
 const routeSource = (version: 4 | 6): TableSource => ({
+  kind: 'netlink',
   argv: ['ip', `-${version}`, '-d', '-j', 'route', 'show', 'table', 'all'],
   triggers: ['link', 'address'],
-  lists: { kind: `ipv${version}-route`, needed: ['dst'] },
+  objectKind: `ipv${version}-route`,
+  requiredFields: ['dst'],
 })
 const sources: readonly TableSource[] = [routeSource(4), routeSource(6), interfaceSource, nexthopSource]
 const keys = ['vrf', 'prefix', 'type', 'metric']

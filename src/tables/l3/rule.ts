@@ -1,15 +1,14 @@
 import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import { uniqueRows } from '../core/dedupe.ts'
 import { TIME_ARGS_USAGE } from '../core/filters.ts'
-import { getNumber, getString, type JsonObject, parseJsonObjects } from '../core/json.ts'
-import type { Row, Table, TableQuerySpec, TableSource } from '../core/table.ts'
+import { getNumber, getString, parseJsonObjects } from '../core/json.ts'
+import { execSource, type TableSource } from '../core/source.ts'
+import type { JsonObject, Row, Table, TableQuerySpec } from '../core/table.ts'
 
 /** Netlink reports every rule change, so the periodic poll only catches missed events. */
-const sources: readonly TableSource[] = ([4, 6] as const).map((version) => ({
-  argv: ['ip', `-${version}`, '-d', '-j', 'rule', 'show'],
-  triggers: ['rule'],
-  isAnnounced: true,
-}))
+const sources: readonly TableSource[] = ([4, 6] as const).map((version) =>
+  execSource(['ip', `-${version}`, '-d', '-j', 'rule', 'show'], { triggers: ['rule'], isEventDriven: true }),
+)
 const keys = ['version', 'priority', 'packets', 'action']
 
 /** Policy routing rules. */
@@ -25,9 +24,7 @@ export const ruleTable: Table = {
       outputs.flatMap((output, i) =>
         output === undefined
           ? []
-          : parseJsonObjects(output, sources[i]!.argv, ['src']).map((item) =>
-              toRuleRow(item, i === 0 ? 4 : 6),
-            ),
+          : parseJsonObjects(output, sources[i]!, ['src']).map((item) => toRuleRow(item, i === 0 ? 4 : 6)),
       ),
     ),
   shows: [createQuerySpec('ip', 4), createQuerySpec('ipv6', 6)],

@@ -3,19 +3,18 @@ import {
   getObjects,
   getString,
   getStrings,
-  type JsonObject,
   parseJsonObjects,
   parseJsonOutput,
   unexpectedOutputError,
 } from '../core/json.ts'
-import type { TableSource } from '../core/table.ts'
+import { execSource } from '../core/source.ts'
+import type { JsonObject } from '../core/table.ts'
 
 /** `-compressvlans` prints ranges, so a trunk with 4,094 VLANs is one object instead of 4,094. */
-export const bridgeVlanSource: TableSource = {
-  argv: ['bridge', '-compressvlans', '-j', 'vlan', 'show'],
+export const bridgeVlanSource = execSource(['bridge', '-compressvlans', '-j', 'vlan', 'show'], {
   triggers: ['link'],
   isEventDriven: true,
-}
+})
 
 export interface PortVlans {
   /** VLAN IDs and ranges such as `13` and `20-30`, in ascending order. */
@@ -45,13 +44,12 @@ export function parsePortVlans(output: string): Map<string, PortVlans> {
 
 /** iproute2 before 4.20 prints a single object that maps each port to its VLANs. */
 function parsePorts(output: string): JsonObject[] {
-  const { argv } = bridgeVlanSource
-  const response = parseJsonOutput(output, argv)
+  const response = parseJsonOutput(output, bridgeVlanSource)
   if (typeof response !== 'object' || response === null || Array.isArray(response))
-    return parseJsonObjects(output, argv, ['ifname'])
+    return parseJsonObjects(output, bridgeVlanSource, ['ifname'])
   const ports = Object.entries(response).map(([ifname, vlans]) => ({ ifname, vlans: vlans as unknown }))
   if (!ports.every(({ vlans }) => Array.isArray(vlans)))
-    throw unexpectedOutputError(argv, 'expected a JSON array of objects')
+    throw unexpectedOutputError(bridgeVlanSource, 'expected a JSON array of objects')
   return ports
 }
 

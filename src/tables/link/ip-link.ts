@@ -1,22 +1,14 @@
-import {
-  getNumber,
-  getObject,
-  getObjects,
-  getString,
-  getStrings,
-  type JsonObject,
-  parseJsonObjects,
-} from '../core/json.ts'
-import type { TableSource } from '../core/table.ts'
+import { getNumber, getObject, getObjects, getString, getStrings, parseJsonObjects } from '../core/json.ts'
+import { execSource } from '../core/source.ts'
+import type { JsonObject } from '../core/table.ts'
 
 /**
  * Lists interfaces and their addresses. Every table that needs an interface's kind, master or VRF uses this
  * source, so that one run of `ip` keeps them consistent.
  */
-export const interfaceSource: TableSource = {
-  argv: ['ip', '-d', '-j', 'addr', 'show'],
+export const interfaceSource = execSource(['ip', '-d', '-j', 'addr', 'show'], {
   triggers: ['link', 'address'],
-}
+})
 
 export interface LinuxInterface {
   readonly name: string
@@ -42,7 +34,7 @@ export interface LinuxInterface {
 
 /** Parses the output of `interfaceSource`. */
 export function parseInterfaces(output: string): LinuxInterface[] {
-  return parseJsonObjects(output, interfaceSource.argv, ['ifname']).map((item) => {
+  return parseJsonObjects(output, interfaceSource, ['ifname']).map((item) => {
     const info = getObject(item, 'linkinfo')
     const linkType = getString(item, 'link_type')
     return {

@@ -1,10 +1,5 @@
-import {
-  createEventBuilder,
-  type EventBuilder,
-  fieldChange,
-  fieldText,
-  truncatePrintable,
-} from '../core/event-builder.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
+import { createEventBuilder, type EventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import type { EventDraft, Row, TableChange } from '../core/table.ts'
 
 /** Interface types whose disappearance is unexpected. Other types come and go with their users. */

@@ -1,15 +1,9 @@
 import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import { uniqueRows } from '../core/dedupe.ts'
 import { createNameFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
-import {
-  getObjects,
-  getString,
-  type JsonObject,
-  parseJsonOutput,
-  unexpectedOutputError,
-} from '../core/json.ts'
-import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
-import type { Row, Table } from '../core/table.ts'
+import { getObjects, getString, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
+import { EVERY_SECOND_POLL, scriptSource } from '../core/source.ts'
+import type { JsonObject, Row, Table } from '../core/table.ts'
 
 /**
  * Uses `json0`, the format that lldpd documents as stable. lldpcli before 0.9.8 does not support it and
@@ -31,7 +25,7 @@ esac`,
     watch: { argv: ['lldpcli', '-f', 'keyvalue', 'watch'], socket: '/run/lldpd.socket' },
   },
 )
-const LABEL = ['lldpcli', '-f', 'json0', 'show', 'neighbors']
+const LABEL = 'lldpcli -f json0 show neighbors'
 const keys = ['interface', 'peerHostname', 'peerInterface']
 
 /** LLDP neighbors, as reported by lldpd. */

@@ -1,9 +1,10 @@
+import { truncatePrintable } from '../../text/format/table.ts'
 import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import { uniqueRows } from '../core/dedupe.ts'
-import { createEventBuilder, fieldChange, fieldText, truncatePrintable } from '../core/event-builder.ts'
+import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import { createNameFilter, matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import { unexpectedOutputError } from '../core/json.ts'
-import { scriptSource } from '../core/script.ts'
+import { scriptSource } from '../core/source.ts'
 import type { EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 import { lldpTable } from './lldp.ts'
 
@@ -125,8 +126,7 @@ function parsePorts(links: string, modules: string): Row[] {
   const ports = new Map<string, Map<string, string>>()
   for (const line of splitLines(links)) {
     const match = /^([^/\s]+)\/(operstate|carrier|speed):(.*)$/.exec(line)
-    if (!match)
-      throw unexpectedOutputError(['the ports'], `expected a port state, got "${line.slice(0, 60)}"`)
+    if (!match) throw unexpectedOutputError('the ports', `expected a port state, got "${line.slice(0, 60)}"`)
     const values = ports.get(match[1]!) ?? new Map<string, string>()
     ports.set(match[1]!, values.set(match[2]!, match[3]!))
   }
@@ -168,7 +168,7 @@ function parseModules(output: string): Map<string, Record<string, string>> {
       moduleInfo = {}
       ports.set(start[1]!, moduleInfo)
     } else if (ports.size === 0)
-      throw unexpectedOutputError(['ethtool'], `expected a port name, got "${line.slice(0, 60)}"`)
+      throw unexpectedOutputError('ethtool', `expected a port name, got "${line.slice(0, 60)}"`)
     else if (value) recordModuleField(moduleInfo, value[1]!, value[2]!)
   }
   return ports

@@ -1,16 +1,12 @@
+import { truncatePrintable } from '../../text/format/table.ts'
 import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import { uniqueRows } from '../core/dedupe.ts'
-import {
-  createEventBuilder,
-  fieldChange,
-  fieldText,
-  formatVrfSuffix,
-  truncatePrintable,
-} from '../core/event-builder.ts'
+import { createEventBuilder, fieldChange, fieldText, formatVrfSuffix } from '../core/event-builder.ts'
 import { createNameFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
-import { AFTER_LINK_CHANGE, parseFrrResponses, qualifyVrf, vtySource } from '../core/frr.ts'
-import { getNumber, getObjects, getString, type JsonObject, unexpectedOutputError } from '../core/json.ts'
-import type { EventDraft, Row, Table, TableChange } from '../core/table.ts'
+import { AFTER_LINK_CHANGE, parseFrrResponses, qualifyVrf } from '../core/frr.ts'
+import { getNumber, getObjects, getString, unexpectedOutputError } from '../core/json.ts'
+import { vtySource } from '../core/source.ts'
+import type { EventDraft, JsonObject, Row, Table, TableChange } from '../core/table.ts'
 
 const source = vtySource('bfdd', 'show bfd peers json', AFTER_LINK_CHANGE)
 const ENDPOINT_FIELDS = ['vrf', 'interface', 'localAddress', 'peer']
@@ -38,7 +34,7 @@ export const bfdTable: Table = {
       keys,
       parseFrrResponses(output, source).flatMap((response) => {
         if (!Array.isArray(response.value))
-          throw unexpectedOutputError(source.argv, 'expected a JSON array of peers')
+          throw unexpectedOutputError(source, 'expected a JSON array of peers')
         return getObjects({ peers: response.value }, 'peers').flatMap((item) => {
           const peer = getString(item, 'peer')
           const vrf = qualifyVrf(response, getString(item, 'vrf') ?? 'default')

@@ -1,14 +1,8 @@
 import { uniqueRows } from '../core/dedupe.ts'
-import { parseFrrResponses, qualifyVrf, vtySource } from '../core/frr.ts'
-import {
-  getNumber,
-  getObject,
-  getString,
-  isJsonObject,
-  type JsonObject,
-  unexpectedOutputError,
-} from '../core/json.ts'
-import type { Row, Table } from '../core/table.ts'
+import { parseFrrResponses, qualifyVrf } from '../core/frr.ts'
+import { getNumber, getObject, getString, isJsonObject, unexpectedOutputError } from '../core/json.ts'
+import { vtySource } from '../core/source.ts'
+import type { JsonObject, Row, Table } from '../core/table.ts'
 import { getResetReason } from './bgp-sessions.ts'
 
 /**
@@ -52,7 +46,7 @@ export const bgpDetailsTable: Table = {
       keys,
       parseFrrResponses(output, source).flatMap((response) => {
         const vrfs = response.value
-        if (!isJsonObject(vrfs)) throw unexpectedOutputError(source.argv, 'expected a JSON object of VRFs')
+        if (!isJsonObject(vrfs)) throw unexpectedOutputError(source, 'expected a JSON object of VRFs')
         return Object.keys(vrfs).flatMap((name) => {
           const neighbors = getObject(vrfs, name)
           const vrf = qualifyVrf(response, name)

@@ -4,16 +4,10 @@ import {
   parseFrrResponses,
   parseOptionalFrrResponses,
   qualifyVrf,
-  vtySource,
 } from '../core/frr.ts'
-import {
-  getNumber,
-  getObject,
-  getString,
-  isJsonObject,
-  type JsonObject,
-  unexpectedOutputError,
-} from '../core/json.ts'
+import { getNumber, getObject, getString, isJsonObject, unexpectedOutputError } from '../core/json.ts'
+import { vtySource } from '../core/source.ts'
+import type { JsonObject } from '../core/table.ts'
 
 export const summarySource = vtySource('bgpd', 'show bgp vrf all summary json', AFTER_LINK_CHANGE)
 /** Requires FRR 7.5 or later. It covers only sessions that are not established, so it is cheap. */
@@ -42,7 +36,7 @@ export interface BgpSession {
  * bgpd without neighbors prints an empty object.
  */
 export function parseSessions(output: string | undefined): BgpSession[] {
-  if (output?.trim() === '') throw unexpectedOutputError(summarySource.argv, 'empty output')
+  if (output?.trim() === '') throw unexpectedOutputError(summarySource, 'empty output')
   return parseFrrResponses(output, summarySource).flatMap((response) => {
     const vrfs = getVrfSummaries(response)
     const populatedVrf = Object.entries(response.value as JsonObject).find(
@@ -50,7 +44,7 @@ export function parseSessions(output: string | undefined): BgpSession[] {
     )
     if (populatedVrf && !vrfs.some(({ families }) => families.size > 0))
       throw unexpectedOutputError(
-        summarySource.argv,
+        summarySource,
         `VRF "${populatedVrf[0].slice(0, 30)}" has no address families`,
       )
     return vrfs.flatMap(({ vrf, families }) => {
@@ -105,7 +99,7 @@ interface VrfSummary {
 
 function getVrfSummaries(response: FrrResponse): VrfSummary[] {
   if (!isJsonObject(response.value))
-    throw unexpectedOutputError(summarySource.argv, 'expected a JSON object of VRFs')
+    throw unexpectedOutputError(summarySource, 'expected a JSON object of VRFs')
   const vrfs = response.value
   return Object.keys(vrfs).map((vrf) => {
     const summary = getObject(vrfs, vrf)

@@ -1,7 +1,8 @@
+import { truncatePrintable } from '../../text/format/table.ts'
 import { subtractList } from '../../text/parse/difference.ts'
 import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import { uniqueRows } from '../core/dedupe.ts'
-import { createEventBuilder, fieldText, truncatePrintable } from '../core/event-builder.ts'
+import { createEventBuilder, fieldText } from '../core/event-builder.ts'
 import { matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import {
   type FrrResponse,
@@ -9,7 +10,6 @@ import {
   parseOptionalFrrResponses,
   qualifyDaemon,
   qualifyVrf,
-  vtySource,
 } from '../core/frr.ts'
 import {
   getNumber,
@@ -18,19 +18,18 @@ import {
   getString,
   getStrings,
   isJsonObject,
-  type JsonObject,
   unexpectedOutputError,
 } from '../core/json.ts'
-import { EVERY_SECOND_POLL } from '../core/script.ts'
+import { EVERY_SECOND_POLL, type TableSource, vtySource } from '../core/source.ts'
 import type {
   Column,
   EventDraft,
+  JsonObject,
   QueryArguments,
   Row,
   StoredRow,
   Table,
   TableChange,
-  TableSource,
 } from '../core/table.ts'
 
 const zebraSource = vtySource('zebra', 'show evpn vni detail json')
@@ -71,8 +70,7 @@ export const evpnTable: Table = {
       // FRR 9 and later print `{}` if EVPN is disabled, as on spines.
       const entries =
         isJsonObject(response.value) && Object.keys(response.value).length === 0 ? [] : response.value
-      if (!Array.isArray(entries))
-        throw unexpectedOutputError(zebraSource.argv, 'expected a JSON array of VNIs')
+      if (!Array.isArray(entries)) throw unexpectedOutputError(zebraSource, 'expected a JSON array of VNIs')
       return getObjects({ all: entries }, 'all').flatMap((item) => {
         const vni = getNumber(item, 'vni')
         return vni === undefined
@@ -192,7 +190,7 @@ interface BgpVni {
 function parseBgpVnis(output: string | undefined): BgpVni[] {
   return parseFrrResponses(output, bgpSource).flatMap((response) => {
     const entries = response.value
-    if (!isJsonObject(entries)) throw unexpectedOutputError(bgpSource.argv, 'expected a JSON object of VNIs')
+    if (!isJsonObject(entries)) throw unexpectedOutputError(bgpSource, 'expected a JSON object of VNIs')
     const advertiseAll = parseFlag(getString(entries, 'advertiseAllVnis'))
     return Object.keys(entries)
       .map((name) => getObject(entries, name))

@@ -5,7 +5,6 @@ import {
   parseOptionalFrrResponses,
   qualifyDaemon,
   qualifyVrf,
-  vtySource,
 } from '../core/frr.ts'
 import {
   getNumber,
@@ -13,10 +12,10 @@ import {
   getObjects,
   getString,
   isJsonObject,
-  type JsonObject,
   unexpectedOutputError,
 } from '../core/json.ts'
-import type { Row, TableSource } from '../core/table.ts'
+import { type TableSource, vtySource } from '../core/source.ts'
+import type { JsonObject, Row } from '../core/table.ts'
 
 /** The OSPFv3 commands require FRR 8.2 or later. */
 export const ospfSources = {
@@ -184,8 +183,8 @@ function parseVrfs(output: string | undefined, source: TableSource) {
   })
 }
 
-function requireObject({ value }: FrrResponse, { argv }: TableSource): JsonObject {
-  if (!isJsonObject(value)) throw unexpectedOutputError(argv, 'expected a JSON object')
+function requireObject({ value }: FrrResponse, source: TableSource): JsonObject {
+  if (!isJsonObject(value)) throw unexpectedOutputError(source, 'expected a JSON object')
   return value
 }
 

@@ -1,6 +1,7 @@
+import { truncatePrintable } from '../../text/format/table.ts'
 import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import { uniqueRows } from '../core/dedupe.ts'
-import { createEventBuilder, fieldChange, fieldText, truncatePrintable } from '../core/event-builder.ts'
+import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import { createNameFilter, matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { Column, EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 import { ospfSources, parseOspfv2Interfaces, parseOspfv3Interfaces } from './ospf-interfaces.ts'

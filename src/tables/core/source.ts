@@ -1,0 +1,108 @@
+/** The kernel objects whose changes netlink reports along with their new state. */
+export type KernelObjectKind = 'ipv4-route' | 'ipv6-route' | 'neighbor' | 'fdb'
+
+/** A subprocess to run. */
+export interface ExecCommand {
+  readonly argv: readonly string[]
+  /** Set for a shell script. It names the script in messages, and makes exit status 127 mean "not installed". */
+  readonly scriptName?: string
+}
+
+/** A long-running command that prints something whenever its daemon's state changes. */
+export interface WatchCommand extends ExecCommand {
+  /** The daemon's socket, which exists while it runs. */
+  readonly socket: string
+}
+
+/** An HTTP GET endpoint on a daemon's unix socket. */
+export interface SocketEndpoint {
+  /** The daemon's name, for logs and warnings. */
+  readonly name: string
+  readonly path: string
+  readonly socket: string
+  /** Exists while the daemon runs. Checked first, because connecting would make systemd start the daemon. */
+  readonly pidFile: string
+}
+
+/** Controls when a source is polled. */
+interface PollSchedule {
+  /** The kernel changes that trigger a poll: link, address, route, neigh, fdb, nexthop or rule. */
+  readonly triggers: readonly string[]
+  /** Set if `triggers` cover every change. While netlink works, the periodic poll then runs every 5 minutes. */
+  readonly isEventDriven?: true
+  /**
+   * Polls the source `ms` after a change in `table`, the time the daemon needs to react. A session that fails
+   * with its link is then reported promptly, and after the link.
+   */
+  readonly dependsOn?: { readonly table: string; readonly ms: number }
+  /** A command whose output triggers a poll. */
+  readonly watch?: WatchCommand
+  /** Runs the source only on every Nth periodic poll (default 1). For costly sources whose data can wait. */
+  readonly pollEvery?: number
+}
+
+/** The output of a command. A command that is not installed is logged once and is not an error. */
+export interface ExecSource extends PollSchedule, ExecCommand {
+  readonly kind: 'exec'
+}
+
+/**
+ * A command for an FRR daemon. The agent sends it over the daemon's vty socket, because starting vtysh costs
+ * 37 ms of CPU. It falls back to vtysh where FRR runs elsewhere, such as in a container.
+ */
+export interface VtySource extends PollSchedule {
+  readonly kind: 'vty'
+  readonly daemon: string
+  readonly command: string
+}
+
+/** An HTTP request to a daemon. The output is empty while the daemon is stopped. */
+export interface SocketSource extends PollSchedule, SocketEndpoint {
+  readonly kind: 'socket'
+  /** The path on which the daemon streams one line per change. Each line triggers a poll. */
+  readonly eventsPath?: string
+}
+
+/** Kernel objects that `argv` dumps as a JSON array and netlink events keep current. */
+export interface NetlinkSource extends PollSchedule, ExecCommand {
+  readonly kind: 'netlink'
+  readonly objectKind: KernelObjectKind
+  /** Objects without a string in each of these fields are skipped. */
+  readonly requiredFields: readonly string[]
+}
+
+/** An input of a table. Tables that declare the same source share one poll of it. */
+export type TableSource = ExecSource | VtySource | SocketSource | NetlinkSource
+
+/** For data that may be 30 s old. Keeps the idle agent below 1% CPU. */
+export const EVERY_SECOND_POLL = { pollEvery: 2 }
+
+export function execSource(argv: readonly string[], schedule: Partial<PollSchedule> = {}): ExecSource {
+  return { kind: 'exec', argv, triggers: [], ...schedule }
+}
+
+/**
+ * Declares a short `sh` script, for data that no single command prints. It may use only commands that every
+ * Debian system has, and exits with 127 if the software it inspects is not installed.
+ */
+export function scriptSource(name: string, script: string, schedule: Partial<PollSchedule> = {}): ExecSource {
+  return { ...execSource(['sh', '-c', script, name], schedule), scriptName: name }
+}
+
+export function vtySource(daemon: string, command: string, schedule: Partial<PollSchedule> = {}): VtySource {
+  return { kind: 'vty', daemon, command, triggers: [], ...schedule }
+}
+
+export function toVtyshCommand({ daemon, command }: VtySource): ExecCommand {
+  return { argv: ['vtysh', '-d', daemon, '-c', command] }
+}
+
+/** Formats a command for messages: as it would be typed, or by its name if it is a script. */
+export function formatExecCommand({ argv, scriptName }: ExecCommand): string {
+  return scriptName === undefined ? argv.join(' ') : `the script "${scriptName}"`
+}
+
+export function formatTableSource(source: TableSource): string {
+  if (source.kind === 'socket') return `${source.name} ${source.path}`
+  return formatExecCommand(source.kind === 'vty' ? toVtyshCommand(source) : source)
+}
