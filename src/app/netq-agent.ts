@@ -10,7 +10,7 @@ import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
 import { errorMessage, type LogLevel } from '../platform/log.ts'
 import { toVrfDevice } from '../platform/native/vrf.ts'
 import { requireSupportedFiles } from '../platform/versioned-files.ts'
-import { tables } from '../tables/index.ts'
+import { linuxTables } from '../tables/linux/index.ts'
 import { VERSION } from '../version.ts'
 
 interface AgentDaemonDeps extends Omit<DaemonDeps, 'address'> {
@@ -39,7 +39,7 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
         log,
         createSource: (sink) =>
           new Collector({
-            tables,
+            tables: linuxTables,
             sink,
             onRows: sink.onRows,
             onHealthChange: () => sink.onHealthChange(),

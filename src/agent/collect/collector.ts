@@ -2,6 +2,7 @@ import type { CollectionFailure } from '../../model/queries/store-reader.ts'
 import type { Log } from '../../platform/log.ts'
 import type { SocketEndpoint, TableSource } from '../../tables/core/source.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
+import type { LinuxTable } from '../../tables/linux/core/linux-table.ts'
 import { ProcessWatch, SocketWatch } from '../sources/change-watch.ts'
 import { NetlinkMonitor, TRIGGER_BY_KIND, TRIGGER_NAMES } from '../sources/netlink-monitor.ts'
 import { CollectionHealth } from './collection-health.ts'
@@ -12,7 +13,7 @@ import { TableOrdering } from './table-ordering.ts'
 import { ThrottledLog } from './throttled-log.ts'
 
 export interface CollectorOptions {
-  readonly tables: readonly Table[]
+  readonly tables: readonly LinuxTable[]
   /**
    * Receives every complete snapshot of a table, changed or not. If it throws, the error is logged (once an
    * hour per message) and the table is offered again after the next poll.
@@ -92,7 +93,7 @@ export class Collector {
       () => this.groups,
       () => netlink.drain(),
     )
-    const emit = (table: Table, rows: Row[]) => {
+    const emit = (table: LinuxTable, rows: Row[]) => {
       if (ordering.shouldDefer(table)) return
       onRows(table, rows)
       ordering.recordEmitted(table, rows)
@@ -158,8 +159,8 @@ function getEventsEndpoint(source: TableSource): SocketEndpoint | undefined {
 }
 
 /** Groups tables that share a source, directly or transitively. Each incremental table is its own group. */
-function groupBySharedSources(tables: readonly Table[]): Table[][] {
-  let groups: Table[][] = []
+function groupBySharedSources(tables: readonly LinuxTable[]): LinuxTable[][] {
+  let groups: LinuxTable[][] = []
   for (const table of tables.filter(({ incremental }) => !incremental)) {
     const names = new Set(table.sources.map((source) => toSourceKey(source)))
     const sharing = groups.filter((group) =>

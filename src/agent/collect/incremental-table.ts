@@ -1,7 +1,8 @@
 import { setImmediate as others } from 'node:timers/promises'
-import { JsonArrayStream } from '../../tables/core/json-stream.ts'
-import type { KernelObjectKind, NetlinkSource } from '../../tables/core/source.ts'
-import type { JsonObject, KernelEvent, Row, Table } from '../../tables/core/table.ts'
+import type { JsonObject, KernelEvent, KernelObjectKind, NetlinkSource } from '../../tables/core/source.ts'
+import type { Row, Table } from '../../tables/core/table.ts'
+import { JsonArrayStream } from '../../tables/linux/core/json-stream.ts'
+import type { LinuxTable } from '../../tables/linux/core/linux-table.ts'
 import type { OutputSink, SourceResult } from '../sources/exec.ts'
 
 /** Receives a large table in slices, so that it does not block other work. */
@@ -22,7 +23,7 @@ type ObjectsByName = Map<string, string>
 
 /** Holds the kernel objects of a large table: a dump, kept current by netlink events. */
 export class IncrementalTable {
-  private readonly table: Table
+  private readonly table: LinuxTable
   private readonly sink: RowSink
   private readonly maxNames: number
   private readonly objectsByKind = new Map<KernelObjectKind, ObjectsByName>()
@@ -31,7 +32,7 @@ export class IncrementalTable {
   private toRows: ((name: string, items: readonly JsonObject[]) => Row[]) | undefined
 
   /** @param maxNames limit on stored object names; the host's own objects are exempt */
-  constructor(table: Table, rowSink: RowSink, maxNames: number) {
+  constructor(table: LinuxTable, rowSink: RowSink, maxNames: number) {
     this.table = table
     this.sink = rowSink
     this.maxNames = maxNames

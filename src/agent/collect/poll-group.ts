@@ -1,6 +1,7 @@
 import { errorMessage } from '../../platform/log.ts'
-import type { TableSource } from '../../tables/core/source.ts'
-import type { KernelEvent, Row, Table } from '../../tables/core/table.ts'
+import type { KernelEvent, TableSource } from '../../tables/core/source.ts'
+import type { Row } from '../../tables/core/table.ts'
+import type { LinuxTable } from '../../tables/linux/core/linux-table.ts'
 import { execCommand } from '../sources/exec.ts'
 import { type NetlinkMonitor, TRIGGER_BY_KIND } from '../sources/netlink-monitor.ts'
 import { readTableSource } from '../sources/read-source.ts'
@@ -14,11 +15,11 @@ export interface PollGroupOptions {
   readonly log: ThrottledLog
   readonly health: CollectionHealth
   readonly maxRows: number
-  emit(table: Table, rows: Row[]): void
+  emit(table: LinuxTable, rows: Row[]): void
   /** Receives incremental tables. */
   readonly sink: RowSink
   readonly netlink: Pick<NetlinkMonitor, 'isListening' | 'drain'>
-  readonly ordering: { waitForDependency(table: Table): Promise<void> }
+  readonly ordering: { waitForDependency(table: LinuxTable): Promise<void> }
 }
 
 /**
@@ -47,7 +48,7 @@ const getObjectKind = (source: TableSource) => (source.kind === 'netlink' ? sour
  * interface). Events that a dump already reflects are replayed, and the latest one wins.
  */
 export class PollGroup {
-  readonly tables: readonly Table[]
+  readonly tables: readonly LinuxTable[]
   private readonly sources: ReadonlyMap<string, SourceState>
   private readonly options: PollGroupOptions
   private readonly incremental: IncrementalTable | undefined
@@ -60,7 +61,7 @@ export class PollGroup {
   private queuedEvents: KernelEvent[] = []
   private dependencyWait: Promise<void> | undefined
 
-  constructor(tables: readonly Table[], options: PollGroupOptions) {
+  constructor(tables: readonly LinuxTable[], options: PollGroupOptions) {
     const sources = tables.flatMap((table) => table.sources)
     const [table] = tables
     this.tables = tables
@@ -93,7 +94,7 @@ export class PollGroup {
   }
 
   /** Returns true if the table was triggered and has not been emitted since. */
-  hasPendingChanges(table: Table): boolean {
+  hasPendingChanges(table: LinuxTable): boolean {
     return (
       this.tables.includes(table) &&
       table.sources.some((source) => this.sources.get(toSourceKey(source))!.hasPendingChanges)
@@ -204,7 +205,7 @@ export class PollGroup {
       if (!this.abortController.signal.aborted) state.recordResult(result, this.options.log)
     }
     const runs = new Map(selected.map((state) => [state, run(state)]))
-    const emitTable = async (table: Table) => {
+    const emitTable = async (table: LinuxTable) => {
       const states = table.sources.map((source) => this.sources.get(toSourceKey(source))!)
       const polled = states.filter((state) => runs.has(state))
       await Promise.all(polled.map((state) => runs.get(state)))
@@ -228,7 +229,11 @@ export class PollGroup {
     return this.incremental.dump(source, (sink) => execCommand(source, timeoutMs, signal, sink))
   }
 
-  private async parseAndEmit(table: Table, states: readonly SourceState[], startedAt: number): Promise<void> {
+  private async parseAndEmit(
+    table: LinuxTable,
+    states: readonly SourceState[],
+    startedAt: number,
+  ): Promise<void> {
     const { emit, health, maxRows } = this.options
     const problem = states.find((state) => state.problem !== undefined)?.problem
     if (problem !== undefined) {
@@ -252,7 +257,7 @@ export class PollGroup {
     }
   }
 
-  private handleFailure(table: Table, startedAt: number, error: unknown): void {
+  private handleFailure(table: LinuxTable, startedAt: number, error: unknown): void {
     // The emitted state of an incremental table is now unknown, so dump it again in the next cycle.
     if (this.incremental) for (const state of this.sources.values()) state.status = 'unread'
     this.options.log.warn(

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Row, Table } from '../../tables/core/table.ts'
+import type { Row } from '../../tables/core/table.ts'
+import type { LinuxTable } from '../../tables/linux/core/linux-table.ts'
 import type { PollGroup } from './poll-group.ts'
 
 /** Limit on deferring a dependent table, because flapping links always have pending changes. */
@@ -13,7 +14,7 @@ const INCREMENTAL_WAIT = { maxMs: 1000, pollMs: 20 }
  * afterwards.
  */
 export class TableOrdering {
-  private readonly tables: readonly Table[]
+  private readonly tables: readonly LinuxTable[]
   private readonly groups: () => readonly Pick<PollGroup, 'hasPendingChanges' | 'pollDependents'>[]
   private readonly drainNetlink: () => void
   /** Only for tables that have dependents. */
@@ -22,7 +23,7 @@ export class TableOrdering {
   private readonly deferredSince = new Map<string, number>()
 
   constructor(
-    tables: readonly Table[],
+    tables: readonly LinuxTable[],
     groups: () => readonly Pick<PollGroup, 'hasPendingChanges' | 'pollDependents'>[],
     drainNetlink: () => void,
   ) {
@@ -32,7 +33,7 @@ export class TableOrdering {
   }
 
   /** Returns true if a snapshot of this table would overtake a pending change of a table it depends on. */
-  shouldDefer({ name, sources }: Table): boolean {
+  shouldDefer({ name, sources }: LinuxTable): boolean {
     const dependencyNames = new Set(sources.flatMap(({ dependsOn }) => dependsOn?.table ?? []))
     if (dependencyNames.size === 0) return false
     this.drainNetlink()
@@ -50,7 +51,7 @@ export class TableOrdering {
    * Resolves when the rows of an incremental table may be emitted. On carrier loss, the kernel reports the
    * removed routes before the link change, and polling the link takes about 130 ms.
    */
-  async waitForDependency({ incremental }: Table): Promise<void> {
+  async waitForDependency({ incremental }: LinuxTable): Promise<void> {
     const dependency = this.tables.find(({ name }) => name === incremental?.dependsOn)
     if (!dependency) return
     const deadline = performance.now() + INCREMENTAL_WAIT.maxMs
@@ -64,7 +65,7 @@ export class TableOrdering {
   }
 
   /** Polls the dependents of a table if it changed or if any snapshot was deferred. */
-  recordEmitted({ name }: Table, rows: readonly Row[]): void {
+  recordEmitted({ name }: LinuxTable, rows: readonly Row[]): void {
     const hasDependents = this.tables.some(({ sources }) =>
       sources.some(({ dependsOn }) => dependsOn?.table === name),
     )

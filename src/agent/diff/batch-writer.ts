@@ -123,11 +123,11 @@ export class BatchWriter implements RowSink, DeliveryListener {
     }
   }
 
-  private write({ name, incremental }: Table, payloads: readonly string[]): void {
+  private write({ name, isLarge }: Table, payloads: readonly string[]): void {
     if (payloads.length === 0) return
     const failure = this.source?.unreadable?.[getTableTitle(name)]
     if (failure) this.recovering.set(name, { failure })
-    if (incremental) this.backlog.add(name, payloads)
+    if (isLarge) this.backlog.add(name, payloads)
     else for (const payload of payloads) this.append(payload)
   }
 

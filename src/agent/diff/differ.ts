@@ -1,5 +1,6 @@
 import { batchLines, MAX_KEY_BYTES, PayloadBuilder } from '../../model/protocol/batch.ts'
-import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
+import type { Row, Table } from '../../tables/core/table.ts'
+import { formatRowKey } from '../../tables/core/table.ts'
 
 /**
  * Turns table snapshots into batch payloads (model/protocol/batch.ts). Stores only the JSON text of each

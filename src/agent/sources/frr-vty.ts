@@ -3,8 +3,8 @@ import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { errorMessage } from '../../platform/log.ts'
 import { findExecutable } from '../../platform/native/spawn.ts'
-import { formatNoDaemonLine, formatPathspaceLine, VTYSH_NO_DAEMON } from '../../tables/core/frr.ts'
 import { toVtyshCommand, type VtySource } from '../../tables/core/source.ts'
+import { formatNoDaemonLine, formatPathspaceLine, VTYSH_NO_DAEMON } from '../../tables/linux/core/frr.ts'
 import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceResult } from './exec.ts'
 
 /** Holds the vty sockets of the FRR daemons. Each pathspace has a subdirectory. */

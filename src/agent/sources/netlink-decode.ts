@@ -1,5 +1,4 @@
-import type { KernelObjectKind } from '../../tables/core/source.ts'
-import type { JsonObject, KernelEvent } from '../../tables/core/table.ts'
+import type { JsonObject, KernelEvent, KernelObjectKind } from '../../tables/core/source.ts'
 
 /**
  * A decoded rtnetlink message: a bare trigger, an event with the object's new state, or `needsDump` if the

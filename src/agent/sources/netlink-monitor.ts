@@ -6,8 +6,7 @@ import {
   type NetlinkSocket,
   openNetlinkSocket,
 } from '../../platform/native/netlink.ts'
-import type { KernelObjectKind } from '../../tables/core/source.ts'
-import type { KernelEvent } from '../../tables/core/table.ts'
+import type { KernelEvent, KernelObjectKind } from '../../tables/core/source.ts'
 import { readIprouteNames } from './iproute-names.ts'
 import { decodeNetlinkMessages } from './netlink-decode.ts'
 

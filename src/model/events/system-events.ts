@@ -1,11 +1,7 @@
-import {
-  createEventBuilder,
-  fieldChange,
-  fieldText,
-  truncatePrintable,
-} from '../../tables/core/event-builder.ts'
+import { createEventBuilder, fieldChange, fieldText } from '../../tables/core/event-builder.ts'
 import type { EventDraft, Row, TableChange } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
 import { formatWriteGap } from '../../text/format/write-gap.ts'
 import { parseMasterChangeCause } from '../messages/failover-causes.ts'
 import { decodeStatusCode, toStatusLevel } from '../messages/server-status.ts'

@@ -1,8 +1,6 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import type { EventDraft, EventType, Row } from './table.ts'
 
-export { truncatePrintable }
-
 /**
  * Returns a field as message text: one line, without control characters, at most 120 characters. Returns
  * undefined unless it is a non-empty string or a number, because rows are untrusted: any agent version or

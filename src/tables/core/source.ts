@@ -1,6 +1,18 @@
 /** The kernel objects whose changes netlink reports along with their new state. */
 export type KernelObjectKind = 'ipv4-route' | 'ipv6-route' | 'neighbor' | 'fdb'
 
+/** An unvalidated object from a command's JSON output. */
+export type JsonObject = Readonly<Record<string, unknown>>
+
+/** A netlink notification about one object. */
+export interface KernelEvent {
+  readonly kind: KernelObjectKind
+  /** `replaced` means that the object overwrites one with the same identity in the kernel. */
+  readonly op: 'added' | 'replaced' | 'gone'
+  /** The object as `ip` or `bridge` would print it. For a removed object, its last state. */
+  readonly item: JsonObject
+}
+
 /** A subprocess to run. */
 export interface ExecCommand {
   readonly argv: readonly string[]

@@ -1,13 +1,3 @@
-import type { KernelObjectKind, TableSource } from './source.ts'
-
-/**
- * Types for declaring a network table. The agent collects rows from the declaration, and `netq show` derives
- * its grammar, filters and columns from it. Declarations are data and pure functions.
- */
-
-/** An unvalidated object from a command's JSON output. */
-export type JsonObject = Readonly<Record<string, unknown>>
-
 /** Rows are flat except for string lists, so two rows are equal exactly when their JSON text is. */
 export type FieldValue = string | number | boolean | readonly string[] | null
 
@@ -28,43 +18,6 @@ export interface StoredRow {
   readonly agentTime: number
   /** The time the master received the change. */
   readonly serverTime: number
-}
-
-/** A netlink notification about one object. */
-export interface KernelEvent {
-  readonly kind: KernelObjectKind
-  /** `replaced` means that the object overwrites one with the same identity in the kernel. */
-  readonly op: 'added' | 'replaced' | 'gone'
-  /** The object as `ip` or `bridge` would print it. For a removed object, its last state. */
-  readonly item: JsonObject
-}
-
-/**
- * Describes how to update a large table from netlink events. The agent rebuilds only the affected rows and
- * rarely dumps the whole table. Netlink sources supply the objects; the other sources are small and are
- * read in full.
- */
-export interface IncrementalSpec {
-  /** The table whose changes cause changes in this one, and are therefore reported first. */
-  readonly dependsOn?: string
-  /**
-   * Returns the key of the group of objects that together produce rows, such as a route prefix or a MAC
-   * address. Objects without a key produce no rows and are dropped.
-   */
-  groupKey(item: JsonObject, kind: KernelObjectKind): string | undefined
-  /** Returns true for an object that is kept even when the table is at its size limit. */
-  isEssential?(item: JsonObject): boolean
-  /** Applies an event to a group. Returns undefined if the result is ambiguous, which forces a full dump. */
-  applyEvent(items: readonly JsonObject[], event: KernelEvent): readonly JsonObject[] | undefined
-  /**
-   * Creates the function that turns one group into rows.
-   * @param outputs the source outputs in declared order, except those of sources that list objects
-   * @param allObjects all objects, when available
-   */
-  createRowBuilder(
-    outputs: readonly (string | undefined)[],
-    allObjects: readonly JsonObject[],
-  ): (name: string, items: readonly JsonObject[]) => Row[]
 }
 
 /** The arguments of a query, keyed by their names in the usage line. A bare keyword is `true`. */
@@ -173,26 +126,23 @@ export interface EventDraft {
   readonly recovers?: true
 }
 
+/**
+ * The schema and views of a network table: everything needed to store, query and report on its rows. The
+ * agent's `LinuxTable` adds how the rows are collected.
+ */
 export interface Table {
   /** The name in the store, in `Matching <name> records:` and in JSON output. Matches `[a-z][a-z0-9-]*`. */
   readonly name: string
   /** Replaces `name` in output when several tables appear as one to operators. */
   readonly title?: string
-  readonly sources: readonly TableSource[]
   /** The field names in row order. Every row has exactly these fields. */
   readonly fields: readonly string[]
   /** The fields that are not strings, by type. Any field may be null. */
   readonly types?: Readonly<Partial<Record<Exclude<FieldType, 'text'>, readonly string[]>>>
   /** The fields that identify a row on its host. */
   readonly keys: readonly string[]
-  /**
-   * Builds rows from the outputs of `sources`, in the same order. An output is undefined if its command is
-   * not installed. Throws on unexpected output.
-   * @param at the time of the poll in milliseconds since the epoch; defaults to the current time
-   */
-  parse(outputs: readonly (string | undefined)[], at?: number): Row[]
-  /** Set for a table that can be large. */
-  readonly incremental?: IncrementalSpec
+  /** Set for a table that can have many rows. The agent sends its changes in slices, between those of others. */
+  readonly isLarge?: true
   /** The largest difference, per field, that is not a change. For timestamps computed from rounded ages. */
   readonly tolerances?: Readonly<Record<string, number>>
   readonly shows: readonly TableQuerySpec[]

@@ -1,49 +1,15 @@
-import { isIP } from 'node:net'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { fieldColumn, hostnameColumn } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import { TIME_ARGS_USAGE } from '../core/filters.ts'
-import { unexpectedOutputError } from '../core/json.ts'
-import { EVERY_SECOND_POLL, scriptSource } from '../core/source.ts'
-import type { EventDraft, Row, Table, TableChange } from '../core/table.ts'
-
-/**
- * Queries the first time daemon that responds. If none does, it reports the first one installed, which should
- * have been running.
- * Every daemon keeps reporting "in sync" long after losing its servers (chronyd until its error estimate
- * grows, timesyncd forever), so the script also prints when the clock was last set.
- * ntpq truncates IPv6 addresses unless it supports `-w`. `timedatectl show` is avoided because it would start
- * systemd-timedated on every poll.
- */
-const script = `
-answer() { echo "$1"; printf '%s\\n' "$2"; exit 0; }
-has() { command -v "$1" >/dev/null; }
-has chronyc && out=$(chronyc -n -c tracking 2>/dev/null) && answer chrony "$out
-now $(date +%s)"
-has ntpq && for how in -pnw -pn; do
-  out=$(ntpq $how 2>/dev/null) && [ -n "$out" ] && answer ntp "$out"
-done
-if [ -d /run/systemd/timesync ]; then
-  out=$(timedatectl show-timesync -p ServerAddress -p NTPMessage -p PollIntervalMaxUSec 2>/dev/null)
-  set_at=$(stat -c %Y /run/systemd/timesync/synchronized 2>/dev/null) &&
-    out="Synchronized $out
-Age=$(($(date +%s) - set_at))"
-  answer timesyncd "$out"
-fi
-has chronyc && answer chrony ''
-has ntpq && answer ntp ''
-echo none`
-const source = scriptSource('ntp', script, EVERY_SECOND_POLL)
-const LABEL = 'the time daemon'
+import type { EventDraft, Table, TableChange } from '../core/table.ts'
 
 /** Clock synchronization state: one row per host, or none if no time daemon is installed. */
 export const ntpTable: Table = {
   name: 'ntp',
-  sources: [source],
   fields: ['ntpApp', 'ntpSync', 'currentServer', 'stratum'],
   types: { integer: ['stratum'] },
   keys: ['ntpApp'],
-  parse: ([output]) => (output === undefined ? [] : parseNtpStatus(output)),
   shows: [
     {
       name: 'ntp',
@@ -63,104 +29,6 @@ export const ntpTable: Table = {
     },
   ],
   toEvent: toEvent,
-}
-
-function parseNtpStatus(output: string): Row[] {
-  const [app = '', ...lines] = output.trim().split('\n')
-  const text = lines.join('\n')
-  if (app === 'none') return []
-  if (app === 'chrony') return [toRow(app, parseChronyTracking(text))]
-  if (app === 'ntp') return [toRow(app, parseNtpqPeers(text))]
-  if (app === 'timesyncd') return [toRow(app, parseTimesyncd(text))]
-  throw unexpectedOutputError(LABEL, `unknown time daemon "${app.slice(0, 40)}"`)
-}
-
-/** The server that the clock is synchronized to. */
-interface SyncSource {
-  readonly server: string
-  readonly stratum: number | null
-}
-
-function toRow(ntpApp: string, syncSource: SyncSource | undefined): Row {
-  return {
-    ntpApp,
-    ntpSync: syncSource ? 'yes' : 'no',
-    currentServer: syncSource?.server ?? null,
-    stratum: syncSource?.stratum ?? null,
-  }
-}
-
-/** The size of NTP's reachability register. A clock that missed this many polls is out of sync. */
-const MAX_MISSED_POLLS = 8
-/** A clock set within the last hour is in sync, however short the poll interval is. */
-const MIN_STALE_AGE_SECONDS = 3600
-
-function isStale(age: number, pollSeconds: number): boolean {
-  return age > Math.max(MIN_STALE_AGE_SECONDS, MAX_MISSED_POLLS * pollSeconds)
-}
-
-/** Stratum 16 means unsynchronized. */
-function isValidStratum(stratum: number): boolean {
-  return Number.isInteger(stratum) && stratum < 16
-}
-
-/**
- * Parses `chronyc -c tracking` (reference ID, server, stratum, last update time, ..., update interval, leap
- * status) followed by `now <time>`. The text is empty if chronyd is not running.
- */
-function parseChronyTracking(text: string): SyncSource | undefined {
-  if (text === '') return undefined
-  const [tracking = '', now] = text.split('\n')
-  const fields = tracking.split(',')
-  const [, server = '', stratum, setAt] = fields
-  if (fields.length < 14 || !Number.isInteger(Number(stratum)))
-    throw unexpectedOutputError(LABEL, `expected chrony tracking data, got "${text.slice(0, 60)}"`)
-  // A clock that uses its local reference (127.127.1.1) is not synchronized.
-  const isLocalClock = server === '' || server.startsWith('127.127.')
-  const age = Number(now?.replace('now ', '')) - Number(setAt)
-  if (fields.at(-1) === 'Not synchronised' || isLocalClock || isStale(age, Number(fields[12])))
-    return undefined
-  return isValidStratum(Number(stratum)) ? { server, stratum: Number(stratum) } : undefined
-}
-
-/**
- * Parses `ntpq -pnw`. The selected peer has the tally code `*`, or `o` with PPS. A long address is printed on
- * a line of its own. `reach` is an octal bitmap of the last 8 polls.
- */
-function parseNtpqPeers(text: string): SyncSource | undefined {
-  if (text !== '' && !/^\s*remote\s+refid\s+st\s/m.test(text))
-    throw unexpectedOutputError(LABEL, `expected the ntpd peer list, got "${text.slice(0, 60)}"`)
-  const peer = /^[*o](\S+)\s+(\S+)\s+(\d+)\s+\S+\s+\S+\s+\S+\s+(\d+)\s/m.exec(text)
-  if (!peer) return undefined
-  const [, server = '', refid = '', stratum, reach] = peer
-  const isLocalClock = server.startsWith('127.127.1.') || /^\.LOCL\.$/.test(refid)
-  // Report this host's stratum, which is the server's plus one, as chrony does.
-  const hostStratum = Number(stratum) + 1
-  return isLocalClock || Number(reach) === 0 || !isValidStratum(hostStratum)
-    ? undefined
-    : { server: markTruncated(server), stratum: hostStratum }
-}
-
-/** Appends `...` to an IPv6 address that an old ntpq cut at 15 characters. */
-function markTruncated(server: string): string {
-  return server.length === 15 && server.includes(':') && isIP(server) === 0 ? `${server}...` : server
-}
-
-/** `Age` is the number of seconds since the clock was set. The default maximum poll interval is 2048 s. */
-function parseTimesyncd(text: string): SyncSource | undefined {
-  const server = /\bServerAddress=(\S+)/.exec(text)?.[1]
-  const stratum = /\bStratum=(\d+)/.exec(text)?.[1]
-  const age = Number(/^Age=(-?\d+)$/m.exec(text)?.[1] ?? 0)
-  const poll = parseTimeSpan(/^PollIntervalMaxUSec=(.*)$/m.exec(text)?.[1] ?? '') || 2048
-  if (!text.startsWith('Synchronized ') || isStale(age, poll)) return undefined
-  return { server: server ?? 'unknown', stratum: stratum === undefined ? null : Number(stratum) + 1 }
-}
-
-/** Converts a systemd time span such as `34min 8s` to seconds. */
-function parseTimeSpan(span: string): number {
-  const units: Readonly<Record<string, number>> = { d: 86_400, h: 3600, min: 60, s: 1 }
-  const matches = [...span.matchAll(/(\d+)(d|h|min|s)\b/g)]
-  return matches.reduce((sum, [, count, unit]) => sum + Number(count) * units[unit!]!, 0)
 }
 
 function toEvent(change: TableChange): EventDraft | undefined {

@@ -1,22 +1,9 @@
-import { compareStrings } from '../../text/format/natural-sort.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
 import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
-import { uniqueRows } from '../core/dedupe.ts'
+import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import { createNameFilter, matchesFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
-import { unexpectedOutputError } from '../core/json.ts'
-import { EVERY_SECOND_POLL, scriptSource } from '../core/source.ts'
-import type { QueryArguments, Row, StoredRow, Table } from '../core/table.ts'
-import { toSensorEvent } from './sensor-events.ts'
+import type { EventDraft, EventType, QueryArguments, StoredRow, Table, TableChange } from '../core/table.ts'
 
-/** Reads sysfs directly, so that no vendor tool is needed. */
-const source = scriptSource(
-  'sensors',
-  `cd /sys/class 2>/dev/null || exit 0
-grep -sH . hwmon/hwmon*/name hwmon/hwmon*/temp*_* hwmon/hwmon*/fan*_* hwmon/hwmon*/in1_* \
-  hwmon/hwmon*/in*_*alarm hwmon/hwmon*/curr*_*alarm hwmon/hwmon*/power*_*alarm \
-  power_supply/*/type power_supply/*/online power_supply/*/present power_supply/*/health
-[ $? -le 2 ]`,
-  EVERY_SECOND_POLL,
-)
 const keys = ['type', 'name']
 
 /**
@@ -26,10 +13,8 @@ const keys = ['type', 'name']
  */
 export const sensorsTable: Table = {
   name: 'sensors',
-  sources: [source],
   fields: [...keys, 'description', 'state', 'message'],
   keys,
-  parse: ([output]) => (output === undefined ? [] : uniqueRows(keys, parseSensors(output))),
   shows: [
     {
       name: 'sensors',
@@ -55,139 +40,44 @@ function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   return ({ row }) => matchesFilter(type, row.type) && name(row.name)
 }
 
-/** The sysfs attributes of one chip or power supply, keyed by file name, e.g. `temp1_input`. */
-type SysfsValues = ReadonlyMap<string, string>
-
-function parseSensors(output: string): Row[] {
-  const devices = new Map<string, Map<string, string>>()
-  for (const line of output.split('\n').filter((text) => text !== '')) {
-    const match = /^((?:hwmon|power_supply)\/[^/]+)\/(\w+):(.*)$/.exec(line)
-    if (!match)
-      throw unexpectedOutputError('the sensors', `expected a sensor value, got "${line.slice(0, 60)}"`)
-    const values = devices.get(match[1]!) ?? new Map<string, string>()
-    devices.set(match[1]!, values.set(match[2]!, match[3]!.trim()))
-  }
-  const chipCounts = new Map<string, number>()
-  return [...devices]
-    .sort(([a], [b]) => a.length - b.length || compareStrings(a, b))
-    .flatMap(([path, values]) => {
-      if (path.startsWith('power_supply/'))
-        return toPowerSupplyRows(path.slice('power_supply/'.length), values)
-      const chip = (values.get('name') ?? path.slice('hwmon/'.length)).replace(/\s+/g, '_')
-      // hwmon numbers can change across reboots, so use the chip name and number only the duplicates.
-      const number = (chipCounts.get(chip) ?? 0) + 1
-      chipCounts.set(chip, number)
-      return toChipRows(number === 1 ? chip : `${chip}.${number}`, values)
-    })
+const EVENT_TYPE_BY_SENSOR: Readonly<Record<string, EventType>> = { temp: 'Temp', fan: 'Fan', psu: 'PSU' }
+const SEVERITY_BY_STATE: Readonly<Record<string, EventDraft['severity']>> = {
+  ok: 'INFO',
+  high: 'WARNING',
+  crit: 'CRITICAL',
+  absent: 'WARNING',
+  bad: 'ERROR',
 }
 
-function toChipRows(chip: string, values: SysfsValues): Row[] {
-  const sensorsTable = [...values.keys()].map((file) => /^((?:temp|fan)\d+)_/.exec(file)?.[1])
-  // Skip disabled sensors.
-  const enabled = sensorsTable.filter(
-    (sensor) => sensor !== undefined && values.get(`${sensor}_enable`) !== '0',
+/**
+ * Reports state changes, e.g. `SENSORS: leaf01 temp coretemp-temp1 (Core 0): state changed from ok to high`.
+ */
+function toSensorEvent(change: TableChange): EventDraft | undefined {
+  const row = change.after ?? change.before
+  const [kind, name, previous] = [
+    fieldText(row, 'type'),
+    fieldText(row, 'name'),
+    fieldText(change.before, 'state'),
+  ]
+  const type =
+    kind === undefined || !Object.hasOwn(EVENT_TYPE_BY_SENSOR, kind) ? undefined : EVENT_TYPE_BY_SENSOR[kind]
+  if (type === undefined || name === undefined || previous === undefined) return undefined
+  const description = fieldText(row, 'description')
+  const event = createEventBuilder(
+    type,
+    `SENSORS: ${truncatePrintable(change.hostname)} ${kind} ${name}${description ? ` (${description})` : ''}`,
+    name,
   )
-  const rows = [...new Set(enabled as string[])].map((sensor): Row => {
-    const number = (attribute: string) => getInteger(values, `${sensor}_${attribute}`)
-    const type = sensor.startsWith('fan') ? 'fan' : 'temp'
-    const { state, message } = type === 'fan' ? evaluateFan(number) : evaluateTemperature(number)
-    return {
-      type,
-      name: `${chip}-${sensor}`,
-      description: values.get(`${sensor}_label`) ?? null,
-      state,
-      message,
-    }
-  })
-  // PMBus power supplies label their input voltage `vin`.
-  if (values.get('in1_label') === 'vin') rows.push(toPmbusSupplyRow(chip, values))
-  return rows
-}
-
-type AttributeReader = (attribute: string) => number | undefined
-
-interface SensorState {
-  readonly state: string
-  readonly message: string | null
-}
-
-function evaluateTemperature(attribute: AttributeReader): SensorState {
-  const input = attribute('input')
-  const [max, crit] = ['max', 'crit'].map((name) => toLimit(attribute(name)))
-  const emergency = toLimit(attribute('emergency'))
-  const isOn = (...alarms: string[]) => alarms.some((alarm) => attribute(alarm) === 1)
-  const limits = [
-    ...(max === undefined ? [] : [`max ${max / 1000} C`]),
-    ...(crit === undefined ? [] : [`crit ${crit / 1000} C`]),
-  ].join(', ')
-  const message = limits || null
-  if (attribute('fault') === 1) return { state: 'bad', message: 'the sensor reports a fault' }
-  if (input === undefined) return { state: 'absent', message: 'the sensor cannot be read' }
-  if (isOn('crit_alarm', 'emergency_alarm') || isOver(input, crit) || isOver(input, emergency))
-    return { state: 'crit', message }
-  if (isOn('max_alarm') || isOver(input, max)) return { state: 'high', message }
-  if (isOn('min_alarm', 'lcrit_alarm')) return { state: 'bad', message: 'it is too cold' }
-  if (isOn('alarm')) return { state: 'bad', message: appendLimits('the sensor reports an alarm', message) }
-  return { state: 'ok', message }
-}
-
-function appendLimits(attribute: string, limits: string | null): string {
-  return limits ? `${attribute} (${limits})` : attribute
-}
-
-/** Many drivers report an unset limit as 0. */
-function toLimit(value: number | undefined): number | undefined {
-  return value !== undefined && value > 0 ? value : undefined
-}
-
-function isOver(input: number, limit: number | undefined): boolean {
-  return limit !== undefined && input >= limit
-}
-
-function evaluateFan(attribute: AttributeReader): SensorState {
-  const [input, min] = ['input', 'min'].map(attribute)
-  const message = min === undefined ? null : `min ${min} RPM`
-  if (attribute('fault') === 1) return { state: 'bad', message: 'the fan reports a fault' }
-  if (input === undefined) return { state: 'absent', message: 'the fan cannot be read' }
-  // A stopped fan without a minimum speed is not a fault: many fans stop when the system is cool.
-  const alarm = ['alarm', 'min_alarm', 'max_alarm'].some((name) => attribute(name) === 1)
-  if (alarm || (min !== undefined && input < min)) return { state: 'bad', message }
-  return { state: 'ok', message }
-}
-
-function toPmbusSupplyRow(chip: string, values: SysfsValues): Row {
-  const input = getInteger(values, 'in1_input')
-  const alarms = [...values].filter(
-    ([file, on]) => /^(in|curr|power)\d+_(\w+_)?alarm$/.test(file) && on === '1',
-  )
-  const low = alarms.some(([file]) => /^in1_(lcrit|min)_alarm$/.test(file))
-  const [state, message] =
-    input === undefined
-      ? ['absent', 'the supply cannot be read']
-      : input <= 0 || low
-        ? ['bad', 'no or too little voltage comes in']
-        : alarms.length > 0
-          ? ['bad', `it reports ${alarms.map(([file]) => file).join(', ')}`]
-          : ['ok', null]
-  return { type: 'psu', name: chip, description: null, state: state!, message: message ?? null }
-}
-
-/** Reports only mains supplies, because an offline battery or USB port is not a fault. */
-function toPowerSupplyRows(name: string, values: SysfsValues): Row[] {
-  if (values.get('type') !== 'Mains') return []
-  const health = values.get('health') ?? 'Good'
-  const [state, message] =
-    values.get('present') === '0'
-      ? ['absent', 'not plugged in']
-      : values.get('online') === '0'
-        ? ['bad', 'no power comes in']
-        : health !== 'Good' && health !== 'Unknown'
-          ? ['bad', `its health is "${health}"`]
-          : ['ok', null]
-  return [{ type: 'psu', name, description: null, state: state!, message: message ?? null }]
-}
-
-function getInteger(values: SysfsValues, file: string): number | undefined {
-  const text = values.get(file)
-  return text !== undefined && /^-?\d+$/.test(text) ? Number(text) : undefined
+  if (!change.after)
+    return event(
+      previous === 'ok' ? 'WARNING' : 'INFO',
+      `is gone; its state was ${previous}`,
+      previous !== 'ok',
+    )
+  const state = fieldChange(change, 'state')
+  if (!state) return undefined
+  const message = fieldText(change.after, 'message')
+  const text = `state changed from ${state.from} to ${state.to}${message ? ` (${message})` : ''}`
+  const severity = Object.hasOwn(SEVERITY_BY_STATE, state.to) ? SEVERITY_BY_STATE[state.to]! : 'ERROR'
+  return event(severity, text, state.to === 'ok')
 }

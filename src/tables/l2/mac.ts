@@ -1,5 +1,4 @@
 import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
-import { uniqueRows } from '../core/dedupe.ts'
 import {
   createNameFilter,
   matchesFilter,
@@ -7,76 +6,11 @@ import {
   parseVlanArgument,
   TIME_ARGS_USAGE,
 } from '../core/filters.ts'
-import { createFullParser } from '../core/incremental.ts'
-import { getNumber, getString, getStrings } from '../core/json.ts'
-import { isMacAddress } from '../core/mac-address.ts'
-import type { TableSource } from '../core/source.ts'
-import type { Column, IncrementalSpec, JsonObject, Row, Table } from '../core/table.ts'
-import {
-  expandNexthopGroup,
-  indexNexthopObjects,
-  type NexthopObjects,
-  nexthopSource,
-} from '../l3/nexthops.ts'
-import {
-  createVlanAwareLookup,
-  interfaceSource,
-  type LinuxInterface,
-  parseInterfaces,
-} from '../link/ip-link.ts'
-import { createVlanByVniLookup, type VlanByVniLookup, vlanTunnelSource } from './vni-map.ts'
+import type { Column, Table } from '../core/table.ts'
 
-const source: TableSource = {
-  kind: 'netlink',
-  argv: ['bridge', '-d', '-j', 'fdb', 'show'],
-  triggers: [],
-  objectKind: 'fdb',
-  requiredFields: ['mac', 'ifname'],
-}
-const sources: readonly TableSource[] = [source, interfaceSource, vlanTunnelSource, nexthopSource]
 // A bridge has one entry per address and VLAN. The port is not in the key, so that a MAC move is a single
 // change.
 const keys = ['macAddress', 'vlan', 'bridge']
-
-const incremental: IncrementalSpec = {
-  dependsOn: 'link',
-  groupKey: (item) => {
-    const address = getString(item, 'mac')!
-    return isMacAddress(address) && isUnicast(address) && hasDestination(item) ? address : undefined
-  },
-  applyEvent: (items, { op, item }) => {
-    const others = items.filter((entry) => getEntryKey(entry) !== getEntryKey(item))
-    return op === 'gone' ? others : [...others, item]
-  },
-  createRowBuilder: (outputs) => {
-    const interfaces = parseInterfaces(outputs[1] ?? '[]')
-    const isVlanAware = createVlanAwareLookup(interfaces)
-    const vlanByVni = createVlanByVniLookup(outputs[2], isVlanAware)
-    const vxlans = new Map(
-      interfaces.filter(({ kind }) => kind === 'vxlan').map((entry) => [entry.name, entry]),
-    )
-    const nexthops = indexNexthopObjects([], outputs[3])
-    return (_, items) => toMacRows(items, { isVlanAware, vlanByVni, vxlans, nexthops })
-  },
-}
-
-/**
- * A bridge entry points to a port, and a VXLAN entry to a VTEP. Other entries are NIC filters, or the
- * duplicate notification without a VTEP that kernels such as 6.1 send.
- */
-function hasDestination(item: JsonObject): boolean {
-  return ['master', 'dst', 'nhid'].some((field) => item[field] !== undefined)
-}
-
-/**
- * Returns the identity of an FDB entry in the kernel: bridge and VLAN, or device and VNI. A bridge entry's
- * port is left out, because a move does not delete the entry on the old port.
- */
-function getEntryKey(item: JsonObject): string {
-  const master = getString(item, 'master')
-  if (master !== undefined) return `${master} ${getNumber(item, 'vlan')}`
-  return `${getString(item, 'ifname')} self ${getNumber(item, 'src_vni')}`
-}
 
 const egressPortColumn: Column = {
   header: 'Egress Port',
@@ -89,12 +23,10 @@ const egressPortColumn: Column = {
  */
 export const macTable: Table = {
   name: 'mac',
-  sources,
   fields: ['macAddress', 'vlan', 'bridge', 'origin', 'egressPort', 'vtep', 'remote'],
   types: { integer: ['vlan'], boolean: ['origin', 'remote'] },
   keys,
-  parse: createFullParser(incremental, { sources, keys, requiredSource: 1 }),
-  incremental: incremental,
+  isLarge: true,
   shows: [
     {
       name: 'macs',
@@ -121,143 +53,4 @@ export const macTable: Table = {
       },
     },
   ],
-}
-
-interface FdbEntry {
-  readonly macAddress: string
-  readonly port: string
-  readonly vlan: number | null
-  readonly item: JsonObject
-}
-
-interface BridgeContext {
-  readonly isVlanAware: (port: string) => boolean
-  readonly vlanByVni: VlanByVniLookup
-  readonly vxlans: ReadonlyMap<string, LinuxInterface>
-  readonly nexthops: NexthopObjects
-}
-
-/** Builds the rows of one MAC address from all of its FDB entries. */
-function toMacRows(
-  items: readonly JsonObject[],
-  { isVlanAware, vlanByVni, vxlans, nexthops }: BridgeContext,
-): Row[] {
-  const entries = items.map((item): FdbEntry => {
-    const port = getString(item, 'ifname')!
-    const vlan = isVlanAware(port) ? (getNumber(item, 'vlan') ?? null) : null
-    return { macAddress: getString(item, 'mac')!, port, vlan, item }
-  })
-  const bridged = entries.filter(({ item }) => getString(item, 'master') !== undefined)
-  const vlans = Map.groupBy(bridged, getPortKey)
-  const vxlanEntries = entries.filter(
-    ({ port, item }) => vxlans.has(port) && getStrings(item, 'flags').includes('self'),
-  )
-  const tunneled = [...Map.groupBy(vxlanEntries, getPortKey)].flatMap(([key, group]) =>
-    assignVlans(group, vlans.get(key) ?? [], vlanByVni),
-  )
-  const vteps = indexVteps(tunneled, nexthops)
-  const inVlans = new Set(bridged.filter(({ vlan }) => vlan !== null).map(getPortKey))
-  const inBridge = new Set(bridged.map(getPortVlanKey))
-  // After a move, a VXLAN device can keep a stale entry, so the bridge entry wins.
-  return uniqueRows(keys, [
-    ...bridged
-      // A VLAN-aware bridge lists a port's own address a second time, without a VLAN.
-      .filter((entry) => entry.vlan !== null || !inVlans.has(getPortKey(entry)))
-      .map((entry) => toBridgedRow(entry, vxlans, vteps)),
-    ...tunneled
-      .filter((entry) => !inBridge.has(getPortVlanKey(entry)))
-      .map((entry) => ({
-        macAddress: entry.macAddress,
-        vlan: entry.vlan,
-        // A VXLAN device outside a bridge has its own FDB, so its name keeps the key unique.
-        bridge: vxlans.get(entry.port)?.master ?? entry.port,
-        origin: false,
-        egressPort: entry.port,
-        vtep: vteps.get(getPortVlanKey(entry)) ?? null,
-        remote: true,
-      })),
-  ])
-}
-
-function toBridgedRow(
-  entry: FdbEntry,
-  vxlans: ReadonlyMap<string, LinuxInterface>,
-  vteps: ReadonlyMap<string, string>,
-): Row {
-  const { macAddress, port, vlan, item } = entry
-  const isLocal =
-    getString(item, 'state') === 'permanent' && !getStrings(item, 'flags').includes('extern_learn')
-  const vtep = vteps.get(getPortVlanKey(entry)) ?? null
-  return {
-    macAddress,
-    vlan,
-    bridge: getString(item, 'master') ?? null,
-    origin: isLocal && vtep === null,
-    egressPort: port,
-    vtep,
-    // On a VXLAN port, every address except the device's own is remote.
-    remote: vtep !== null || (vxlans.has(port) && !isLocal),
-  }
-}
-
-/**
- * Assigns bridge VLANs to the entries of an address on a VXLAN device. An entry with a VNI gets that VNI's
- * VLAN. An entry without one gets every VLAN in which the bridge learned the address.
- * If the kernel has no VLAN-to-VNI map, the VLAN is inferred from the common convention that the VNI ends in
- * the VLAN ID.
- */
-function assignVlans(
-  group: readonly FdbEntry[],
-  bridged: readonly FdbEntry[],
-  vlanByVni: VlanByVniLookup,
-): FdbEntry[] {
-  const vnis = new Set(group.map(({ item }) => getNumber(item, 'src_vni')).filter((vni) => vni !== undefined))
-  const inferred = inferVlans([...vnis], bridged)
-  return group.flatMap((entry) => {
-    const vni = getNumber(entry.item, 'src_vni')
-    if (vni === undefined)
-      return bridged.length === 0 ? [entry] : bridged.map(({ vlan }) => ({ ...entry, vlan }))
-    const reported = vlanByVni(entry.port, vni)
-    return [{ ...entry, vlan: reported === undefined ? (inferred.get(vni) ?? null) : reported }]
-  })
-}
-
-/** Maps each VNI to a distinct VLAN. Returns an empty map if any of them is ambiguous. */
-function inferVlans(vnis: readonly number[], bridged: readonly FdbEntry[]): Map<number, number> {
-  const vlanByVni = new Map<number, number>()
-  for (const vni of vnis) {
-    const candidates = bridged.filter(({ vlan }) => vlan !== null && String(vni).endsWith(String(vlan)))
-    if (candidates.length === 1) vlanByVni.set(vni, candidates[0]!.vlan!)
-  }
-  return vlanByVni.size === vnis.length && new Set(vlanByVni.values()).size === vlanByVni.size
-    ? vlanByVni
-    : new Map()
-}
-
-/** Collects VTEP addresses from the VXLAN device's entries. The bridge entry names only the device. */
-function indexVteps(tunneled: readonly FdbEntry[], nexthops: NexthopObjects): Map<string, string> {
-  const byEntry = Map.groupBy(tunneled, getPortVlanKey)
-  const vteps = [...byEntry].map(([key, group]): [string, string] => {
-    const addresses = group.flatMap(({ item }) => {
-      const id = getNumber(item, 'nhid')
-      const groupGateways =
-        id === undefined ? [] : expandNexthopGroup(id, nexthops).map((hop) => getString(hop, 'gateway'))
-      return [getString(item, 'dst'), ...groupGateways].filter((address) => address !== undefined)
-    })
-    return [key, [...new Set(addresses)].sort().join(' ')]
-  })
-  return new Map(vteps.filter(([, addresses]) => addresses !== ''))
-}
-
-function getPortKey({ macAddress, port }: FdbEntry): string {
-  return `${macAddress} ${port}`
-}
-
-function getPortVlanKey(entry: FdbEntry): string {
-  return `${getPortKey(entry)} ${entry.vlan}`
-}
-
-/** The lowest bit of the first byte marks multicast. The all-zero address is the VXLAN flood list. */
-function isUnicast(address: string): boolean {
-  return (Number.parseInt(address.slice(0, 2), 16) & 1) === 0 && address !== '00:00:00:00:00:00'
 }

@@ -1,28 +1,13 @@
-import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
 import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
-import { uniqueRows } from '../core/dedupe.ts'
+import { createEventBuilder, type EventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import { createNameFilter, matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
-import { getNumber, getString } from '../core/json.ts'
-import type { Column, JsonObject, QueryArguments, Row, StoredRow, Table } from '../core/table.ts'
-import { getLacpState, isActiveBondMember } from './bonds.ts'
-import { bridgeVlanSource, type PortVlans, parsePortVlans } from './bridge-vlans.ts'
-import {
-  createInterfaceVrfLookup,
-  createVlanAwareLookup,
-  interfaceSource,
-  type LinuxInterface,
-  parseInterfaces,
-} from './ip-link.ts'
-import { isPhysicalPortName, toLinkEvent } from './link-events.ts'
+import type { Column, EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 
 const LINK_TYPES = [
   ...['bond', 'bridge', 'dummy', 'eth', 'geneve', 'gre', 'loopback', 'macvlan', 'swp', 'veth', 'vlan'],
   ...['vrf', 'vxlan', 'wireguard'],
 ]
-/** Link kinds that are never treated as ports, whatever the interface is named. */
-const NON_PORT_KINDS = new Set(['bond', 'bridge', 'macvlan', 'vlan', 'vrf', 'vxlan'])
-/** Link kinds that have a VNI. */
-const OVERLAY_KINDS: readonly unknown[] = ['vxlan', 'geneve']
 const keys = ['interface']
 export const LINK_STATES: readonly string[] = ['up', 'down', 'testing', 'dormant']
 
@@ -45,7 +30,6 @@ const columns: readonly Column[] = [
  */
 export const linkTable: Table = {
   name: 'link',
-  sources: [interfaceSource, bridgeVlanSource],
   fields: [
     ...[
       'interface',
@@ -68,13 +52,6 @@ export const linkTable: Table = {
     list: ['members', 'vlans', 'active'],
   },
   keys,
-  parse: ([interfaces, vlans]) => {
-    if (interfaces === undefined) return []
-    return uniqueRows(
-      keys,
-      toLinkRows(parseInterfaces(interfaces), vlans === undefined ? new Map() : parsePortVlans(vlans)),
-    )
-  },
   shows: [
     {
       name: 'interfaces',
@@ -104,79 +81,6 @@ function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
     (matchesFilter(type, row.type) || row.kind === type)
 }
 
-function toLinkRows(interfaces: readonly LinuxInterface[], ports: ReadonlyMap<string, PortVlans>): Row[] {
-  const vrf = createInterfaceVrfLookup(interfaces)
-  const members = indexMembers(interfaces)
-  const isVlanAware = createVlanAwareLookup(interfaces)
-  const byName = new Map(interfaces.map((device) => [device.name, device]))
-  return interfaces.map((device) => {
-    const port = isVlanAware(device.name) ? ports.get(device.name) : undefined
-    const memberNames = members.get(device.name) ?? []
-    const id = getNumber(device.data, 'id')
-    return {
-      interface: device.name,
-      type: getLinkType(device),
-      state: getLinkState(device),
-      adminState: device.flags.includes('UP') ? 'up' : 'down',
-      vrf: vrf(device.name),
-      mtu: device.mtu,
-      macAddress: device.macAddress,
-      master: device.master,
-      // A veth's `link` is its peer, not a parent.
-      parent: device.kind === undefined || device.kind === 'veth' ? null : device.parent,
-      members: memberNames,
-      vlans: device.kind === 'vlan' && id !== undefined ? [`${id}`] : (port?.vlans ?? []),
-      pvid: port?.pvid ?? null,
-      vni: OVERLAY_KINDS.includes(device.kind) && device.data.external !== true ? (id ?? null) : null,
-      vtep: device.kind === 'vxlan' ? getTunnelAddress(device.data, 'local', 'local6') : null,
-      mode: getString(device.data, 'mode') ?? null,
-      tableId: device.kind === 'vrf' ? (getNumber(device.data, 'table') ?? null) : null,
-      kind: device.kind ?? null,
-      lacp:
-        device.masterKind === 'bond' && device.master
-          ? getLacpState(device, byName.get(device.master))
-          : null,
-      active:
-        device.kind === 'bond' ? memberNames.filter((name) => isActiveBondMember(byName.get(name)!)) : [],
-      local: device.kind === 'vxlan' ? null : getTunnelAddress(device.data, 'local', 'local6'),
-      remote: getTunnelAddress(device.data, 'remote', 'remote6', 'group', 'group6'),
-      learning: typeof device.data.learning === 'boolean' ? device.data.learning : null,
-    }
-  })
-}
-
-function indexMembers(interfaces: readonly LinuxInterface[]): Map<string, string[]> {
-  const members = new Map<string, string[]>()
-  for (const { name, master } of interfaces) {
-    if (master) members.set(master, [...(members.get(master) ?? []), name])
-  }
-  for (const names of members.values()) names.sort(naturalCompare)
-  return members
-}
-
-/** Returns the tunnel address in the first of `fields` that is set, or null for `any`. */
-function getTunnelAddress(data: JsonObject, ...fields: readonly string[]): string | null {
-  const address = fields.map((field) => getString(data, field)).find((text) => text !== undefined)
-  return address === undefined || address === 'any' ? null : address
-}
-
-/**
- * Returns the link kind, except for interfaces named like ports, which are virtual on a containerized node.
- */
-function getLinkType({ name, kind, linkType }: LinuxInterface): string {
-  if (linkType === 'loopback') return 'loopback'
-  if (kind !== undefined && (NON_PORT_KINDS.has(kind) || linkType !== 'ether' || !isPhysicalPortName(name)))
-    return kind
-  return linkType === 'ether' ? (name.startsWith('swp') ? 'swp' : 'eth') : (linkType ?? 'unknown')
-}
-
-/** Drivers without carrier detection (loopback, VXLAN) report UNKNOWN, so LOWER_UP decides. */
-function getLinkState({ operstate, flags }: LinuxInterface): string {
-  if (operstate === 'UP') return 'up'
-  if (operstate === 'UNKNOWN') return flags.includes('LOWER_UP') ? 'up' : 'down'
-  return operstate === 'TESTING' || operstate === 'DORMANT' ? operstate.toLowerCase() : 'down'
-}
-
 function formatDetails(row: Row): string {
   const vlans = row.vlans as readonly string[]
   const members = row.members as readonly string[]
@@ -204,4 +108,86 @@ function formatDetails(row: Row): string {
     .filter(([, value]) => value != null && value !== '')
     .map(([name, value]) => `${name}: ${value}`)
     .join(', ')
+}
+
+/** Interface types whose disappearance is unexpected. Other types come and go with their users. */
+const PERMANENT_TYPES = new Set(['bond', 'eth', 'swp'])
+/** Virtual link kinds that behave like hardware: link aggregates and switch chip ports. */
+const HARDWARE_LIKE_KINDS = new Set(['bond', 'dsa', 'hsr', 'team'])
+/** Interface types that are created by configuration and are expected to stay up while they exist. */
+const CONFIGURED_TYPES = new Set([
+  ...['bridge', 'vlan', 'vrf', 'vxlan', 'macvlan', 'wireguard', 'geneve', 'gre', 'gretap', 'ip6gre'],
+  ...['ip6gretap', 'ipip', 'ip6tnl', 'sit', 'vti', 'vti6', 'xfrm'],
+])
+const PHYSICAL_PORT_NAME = /^(swp|eth|em|lan|wan)\d|^en[opsxv][\da-fs]|^Ethernet\d/
+/**
+ * Matches guest interfaces by name, for those without a link kind (Xen, VirtualBox, VMware) and for older
+ * agents, which do not report the kind.
+ */
+const GUEST_INTERFACE_NAME =
+  /^(azv|cali|eni[\da-f]{8}|fwln|fwpr|genev_sys|gke|lxc|macvtap|qg-|qr-|qv[bo]|tap|vboxnet|veth|vif\d|vmnet|vnet)/
+
+/** Matches the usual port names. On a node that is itself a container, ports are virtual interfaces. */
+export const isPhysicalPortName = (name: string) => PHYSICAL_PORT_NAME.test(name)
+
+/** Returns true for an interface that belongs to a container or VM and disappears with it. */
+function isGuestInterface(row: Row | undefined, name: string): boolean {
+  const kind = fieldText(row, 'kind')
+  return (
+    GUEST_INTERFACE_NAME.test(name) ||
+    (kind !== undefined && !HARDWARE_LIKE_KINDS.has(kind) && !isPhysicalPortName(name))
+  )
+}
+
+/**
+ * Reports links that go down, come up or disappear. Administrative changes are INFO. New interfaces are not
+ * reported, because every interface is new in a host's first poll.
+ */
+export function toLinkEvent(change: TableChange): EventDraft | undefined {
+  const name = fieldText(change.after ?? change.before, 'interface')
+  const previous = fieldText(change.before, 'state')
+  if (name === undefined || previous === undefined) return undefined
+  const event = createEventBuilder('Link', `LINK: ${truncatePrintable(change.hostname)} ${name}`, name)
+  if (!change.after) return toRemovalEvent(change, name, previous, event)
+
+  const isShutDown = fieldChange(change, 'adminState')?.to === 'down'
+  const state = fieldChange(change, 'state')
+  if (isShutDown && previous !== 'up')
+    return event('INFO', 'was shut down by configuration; it was down already', true)
+  if (state?.to === 'up') return event('INFO', `state changed from ${state.from} to up`, true)
+  // Transitions between down, dormant and testing do not affect traffic.
+  if (state?.from !== 'up') return state ? undefined : toLacpEvent(change, event)
+  const text = `state changed from up to ${state.to}`
+  if (fieldText(change.after, 'adminState') === 'down') return event('INFO', `${text}: administratively down`)
+  // A stopping guest drops the carrier just before its interface is removed.
+  const isConfigured =
+    CONFIGURED_TYPES.has(fieldText(change.after, 'type') ?? '') && !GUEST_INTERFACE_NAME.test(name)
+  return isGuestInterface(change.after, name) && !isConfigured
+    ? event('INFO', `${text}: its container or VM stopped`)
+    : event('ERROR', `${text} (admin up)`)
+}
+
+/**
+ * Reports LACP changes on a bond member whose link stays up. If the link changes too, only the link is
+ * reported.
+ */
+function toLacpEvent(change: TableChange, event: EventBuilder): EventDraft | undefined {
+  const lacp = fieldChange(change, 'lacp')
+  const master = fieldText(change.after, 'master')
+  if (!lacp || master === undefined || fieldText(change.after, 'state') !== 'up') return undefined
+  if (lacp.to === 'up') return event('INFO', `LACP of ${master} is up again`, true)
+  if (lacp.from !== 'up') return undefined
+  return event('ERROR', `LACP of ${master} went down, though the link is up: ${lacp.to}`)
+}
+
+function toRemovalEvent(
+  { before }: TableChange,
+  name: string,
+  previous: string,
+  event: EventBuilder,
+): EventDraft {
+  // Removing a down interface resolves its alert. Removing a permanent interface that was up is a warning.
+  if (previous !== 'up') return event('INFO', `is gone; it was ${previous}`, true)
+  const isUnexpected = PERMANENT_TYPES.has(fieldText(before, 'type') ?? '') && !isGuestInterface(before, name)
+  return event(isUnexpected ? 'WARNING' : 'INFO', 'is gone; it was up')
 }

@@ -1,14 +1,9 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
-import { uniqueRows } from '../core/dedupe.ts'
 import { createEventBuilder, fieldChange, fieldText, formatVrfSuffix } from '../core/event-builder.ts'
 import { createNameFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
-import { AFTER_LINK_CHANGE, parseFrrResponses, qualifyVrf } from '../core/frr.ts'
-import { getNumber, getObjects, getString, unexpectedOutputError } from '../core/json.ts'
-import { vtySource } from '../core/source.ts'
-import type { EventDraft, JsonObject, Row, Table, TableChange } from '../core/table.ts'
+import type { EventDraft, Row, Table, TableChange } from '../core/table.ts'
 
-const source = vtySource('bfdd', 'show bfd peers json', AFTER_LINK_CHANGE)
 const ENDPOINT_FIELDS = ['vrf', 'interface', 'localAddress', 'peer']
 const keys = [...ENDPOINT_FIELDS, 'multihop']
 
@@ -19,7 +14,6 @@ const keys = [...ENDPOINT_FIELDS, 'multihop']
  */
 export const bfdTable: Table = {
   name: 'bfd',
-  sources: [source],
   fields: [
     ...[...ENDPOINT_FIELDS, 'state', 'diagnostic', 'peerDiagnostic', 'multihop'],
     ...['transmitInterval', 'receiveInterval', 'multiplier', 'detectionTime'],
@@ -29,19 +23,6 @@ export const bfdTable: Table = {
     boolean: ['multihop'],
   },
   keys,
-  parse: ([output]) =>
-    uniqueRows(
-      keys,
-      parseFrrResponses(output, source).flatMap((response) => {
-        if (!Array.isArray(response.value))
-          throw unexpectedOutputError(source, 'expected a JSON array of peers')
-        return getObjects({ peers: response.value }, 'peers').flatMap((item) => {
-          const peer = getString(item, 'peer')
-          const vrf = qualifyVrf(response, getString(item, 'vrf') ?? 'default')
-          return peer ? [{ vrf, ...toSessionRow(peer, item) }] : []
-        })
-      }),
-    ),
   shows: [
     {
       name: 'bfd',
@@ -67,33 +48,6 @@ export const bfdTable: Table = {
     },
   ],
   toEvent: toEvent,
-}
-
-function toSessionRow(peer: string, item: JsonObject): Row {
-  const state = getString(item, 'status') ?? 'unknown'
-  const number = (field: string) => getNumber(item, field) ?? null
-  // The detection time is the negotiated receive interval times the peer's multiplier.
-  const intervalMs = Math.max(number('receive-interval') ?? 0, number('remote-transmit-interval') ?? 0)
-  const multiplier = number('remote-detect-multiplier')
-  return {
-    interface: getString(item, 'interface') ?? null,
-    localAddress: getString(item, 'local') ?? null,
-    peer,
-    state,
-    diagnostic: getDiagnostic(item, 'diagnostic'),
-    peerDiagnostic: getDiagnostic(item, 'remote-diagnostic'),
-    multihop: item.multihop === true,
-    transmitInterval: number('transmit-interval'),
-    receiveInterval: number('receive-interval'),
-    multiplier: number('detect-multiplier'),
-    detectionTime: state === 'up' && multiplier !== null && intervalMs > 0 ? intervalMs * multiplier : null,
-  }
-}
-
-/** FRR reports `ok` when there is no diagnostic, even for a session that was never up. */
-function getDiagnostic(item: JsonObject, field: string): string | null {
-  const text = getString(item, field)
-  return text === undefined || text === 'ok' ? null : text
 }
 
 function getDownReason(row: Row): string | undefined {

@@ -1,19 +1,52 @@
+import { truncatePrintable } from '../../text/format/table.ts'
 import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
-import { uniqueRows } from '../core/dedupe.ts'
-import { fieldText, formatVrfSuffix } from '../core/event-builder.ts'
+import { createEventBuilder, fieldChange, fieldText, formatVrfSuffix } from '../core/event-builder.ts'
 import { createNameFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
-import type { Column, QueryArguments, Row, StoredRow, Table } from '../core/table.ts'
-import { bgpDetailsTable } from './bgp-details.ts'
-import { toBgpEvent } from './bgp-events.ts'
-import {
-  failedSource,
-  getExtraPrefixCounts,
-  parseFailureReasons,
-  parseSessions,
-  summarySource,
-} from './bgp-sessions.ts'
+import type { Column, EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 
+/** The address families in `pfxRx`, in order. A session can have others. */
+export const BGP_PFX_RX_FAMILIES = ['ipv4Unicast', 'ipv6Unicast', 'l2VpnEvpn']
+
+/** The `state` of an administratively disabled session. */
+export const BGP_STATE_SHUT_DOWN = 'shut down'
+
+/** Returns the prefix counts of the address families that `pfxRx` does not cover. */
+function getExtraPrefixCounts(prefixes: unknown): string[] {
+  const entries = Array.isArray(prefixes) ? prefixes.map(String) : []
+  return entries.filter((entry) => !BGP_PFX_RX_FAMILIES.includes(entry.split(':')[0]!))
+}
 const keys = ['vrf', 'peerName']
+
+/**
+ * BGP session parameters and counters, joined into `bgp`. This is a separate table because it is polled less
+ * often. Timers are in seconds; `holdTime` and `keepalive` are the negotiated values. `lastReset` is in
+ * seconds since the epoch. The family lists are null until an OPEN message has been exchanged.
+ */
+export const bgpDetailsTable: Table = {
+  name: 'bgp-details',
+  fields: [
+    ...keys,
+    ...['routerId', 'peerRouterId', 'localAddress', 'peerAddress', 'holdTime', 'keepalive'],
+    ...['configuredHoldTime', 'configuredKeepalive', 'sentFamilies', 'receivedFamilies', 'stalePathTimes'],
+    ...['timesEstablished', 'timesDropped', 'lastReset', 'lastResetReason', 'bfd'],
+  ],
+  types: {
+    integer: [
+      'holdTime',
+      'keepalive',
+      'configuredHoldTime',
+      'configuredKeepalive',
+      'timesEstablished',
+      'timesDropped',
+      'lastReset',
+    ],
+    list: ['sentFamilies', 'receivedFamilies', 'stalePathTimes'],
+  },
+  keys,
+  // FRR reports the age of the reset in whole seconds.
+  tolerances: { lastReset: 5 },
+  shows: [],
+}
 
 const session: readonly Column[] = [
   hostnameColumn,
@@ -29,15 +62,9 @@ const session: readonly Column[] = [
  */
 export const bgpPrefixesTable: Table = {
   name: 'bgp-prefixes',
-  sources: [summarySource],
   fields: [...keys, 'pfxRx', 'prefixes'],
   types: { list: ['prefixes'] },
   keys,
-  parse: ([output]) =>
-    uniqueRows(
-      keys,
-      parseSessions(output).map(({ vrf, peerName, pfxRx, prefixes }) => ({ vrf, peerName, pfxRx, prefixes })),
-    ),
   shows: [],
 }
 
@@ -48,20 +75,9 @@ export const bgpPrefixesTable: Table = {
  */
 export const bgpTable: Table = {
   name: 'bgp',
-  sources: [summarySource, failedSource],
   fields: [...keys, 'peerHostname', 'asn', 'peerAsn', 'state', 'reason'],
   types: { integer: ['asn', 'peerAsn'] },
   keys,
-  parse: ([output, failed]) => {
-    const findReason = parseFailureReasons(failed)
-    return uniqueRows(
-      keys,
-      parseSessions(output).map(({ pfxRx, prefixes, ...session }) => ({
-        ...session,
-        reason: session.state === 'failed' ? (findReason(session.vrf, session.peerName) ?? null) : null,
-      })),
-    )
-  },
   shows: [
     {
       name: 'bgp',
@@ -113,4 +129,33 @@ function formatPrefixCounts(row: Row): string {
 function formatState(row: Row): string {
   const state = fieldText(row, 'state') ?? '-'
   return row.reason ? `${state} (${fieldText(row, 'reason')})` : state
+}
+
+/** Reports sessions that fail, come up, are shut down or disappear. */
+function toBgpEvent(change: TableChange): EventDraft | undefined {
+  const neighbor = fieldText(change.after ?? change.before, 'peerName')
+  const previous = fieldText(change.before, 'state')
+  if (neighbor === undefined || previous === undefined) return undefined
+  const vrf = fieldText(change.after ?? change.before, 'vrf') ?? 'default'
+  const event = createEventBuilder(
+    'BgpSession',
+    `BGP: ${truncatePrintable(change.hostname)} ${neighbor}${formatVrfSuffix(vrf)}`,
+    `${vrf} ${neighbor}`,
+  )
+  if (!change.after) {
+    // The row does not show which of the two happened. The services table reports a bgpd crash.
+    const reason = 'bgpd stopped, or the neighbor was removed from the configuration'
+    return previous === 'established'
+      ? event('WARNING', `session is gone; it was established: ${reason}`)
+      : event('INFO', `session is gone; it was ${previous}`, true)
+  }
+  const state = fieldChange(change, 'state')
+  if (!state) return undefined
+  const text = `session state changed from ${state.from} to ${state.to}`
+  if (state.to === 'established') return event('INFO', text, true)
+  if (state.to === BGP_STATE_SHUT_DOWN) return event('INFO', `${text} by configuration`, true)
+  // A session that was just enabled needs time to come up, so this is not a failure.
+  if (state.from !== 'established') return undefined
+  const reason = fieldText(change.after, 'reason')
+  return event('ERROR', reason === undefined ? text : `${text}: ${reason}`)
 }

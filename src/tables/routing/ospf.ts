@@ -1,14 +1,10 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
-import { uniqueRows } from '../core/dedupe.ts'
 import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import { createNameFilter, matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { Column, EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
-import { ospfSources, parseOspfv2Interfaces, parseOspfv3Interfaces } from './ospf-interfaces.ts'
-import { createPeerResolver } from './ospf-peers.ts'
 
 const keys = ['interface', 'daemon']
-const { interfaces, neighbors, interfaces6, neighbors6 } = ospfSources
 
 const localColumns: readonly Column[] = [
   hostnameColumn,
@@ -25,7 +21,6 @@ const localColumns: readonly Column[] = [
  */
 export const ospfTable: Table = {
   name: 'ospf',
-  sources: [interfaces, neighbors, interfaces6, neighbors6],
   fields: [
     ...[...keys, 'vrf', 'area', 'type', 'state', 'neighbors', 'neighborStates', 'neighborAddresses'],
     ...['routerId', 'address', 'cost', 'mtu', 'helloInterval', 'deadInterval', 'passive'],
@@ -36,11 +31,6 @@ export const ospfTable: Table = {
     list: ['neighbors', 'neighborStates', 'neighborAddresses'],
   },
   keys,
-  parse: ([interfaceOutput, neighborOutput, interfaceOutput6, neighborOutput6]) =>
-    uniqueRows(keys, [
-      ...parseOspfv2Interfaces(interfaceOutput, neighborOutput),
-      ...parseOspfv3Interfaces(interfaceOutput6, neighborOutput6),
-    ]),
   shows: [
     {
       name: 'ospf',
@@ -119,4 +109,64 @@ function toEvent(change: TableChange): EventDraft | undefined {
 function getAdjacencies(row: Row): Map<string, string> {
   const [ids, states] = [row.neighbors, row.neighborStates].map((list) => (Array.isArray(list) ? list : []))
   return new Map(ids!.map((id, i) => [String(id), String(states![i])]))
+}
+
+/**
+ * Resolves OSPF router IDs and neighbor addresses to hostnames and interfaces, using the rows of all hosts.
+ * An ambiguous match, as with unnumbered interfaces that share an address, stays unresolved. A neighbor
+ * without an agent is shown by its router ID.
+ */
+function createPeerResolver(allRows: readonly StoredRow[]): (stored: StoredRow) => Row {
+  const byAddress = createPeerLookup(allRows, ({ row }) => `${getOspfVersion(row)} ${row.address}`)
+  const byRouter = createPeerLookup(allRows, ({ row }) => String(row.routerId))
+  return ({ hostname, row }) => {
+    const ids = Array.isArray(row.neighbors) ? row.neighbors.map(String) : []
+    const addresses = Array.isArray(row.neighborAddresses) ? row.neighborAddresses : []
+    const version = getOspfVersion(row)
+    const peers = ids.map((id, i) => {
+      const addressMatch = addresses[i] ? byAddress(hostname, `${version} ${addresses[i]}`) : undefined
+      return {
+        hostname: (addressMatch ?? byRouter(hostname, id))?.hostname ?? id,
+        interface: addressMatch?.interface,
+      }
+    })
+    return {
+      peerHostname: peers.map((peer) => peer.hostname).join(', ') || null,
+      peerInterface: peers.flatMap((peer) => peer.interface ?? []).join(', ') || null,
+    }
+  }
+}
+
+/** The hostname and interface of a peer, each undefined if ambiguous. */
+interface PeerMatch {
+  readonly hostname: string | undefined
+  readonly interface: string | undefined
+}
+
+/**
+ * Creates a lookup of the rows of other hosts by key. Results are cached, because an agent could list the
+ * same neighbor 100,000 times.
+ */
+function createPeerLookup(allRows: readonly StoredRow[], getKey: (stored: StoredRow) => string) {
+  const rows = Map.groupBy(allRows, getKey)
+  const cache = new Map<string, PeerMatch | undefined>()
+  return (hostname: string, key: string): PeerMatch | undefined => {
+    const cacheKey = `${hostname} ${key}`
+    if (cache.has(cacheKey)) return cache.get(cacheKey)
+    const others = (rows.get(key) ?? []).filter((other) => other.hostname !== hostname)
+    const match = {
+      hostname: getUniqueValue(others.map((other) => other.hostname)),
+      interface: getUniqueValue(others.map(({ row }) => String(row.interface))),
+    }
+    cache.set(cacheKey, others.length > 0 ? match : undefined)
+    return cache.get(cacheKey)
+  }
+}
+
+const getOspfVersion = ({ daemon }: Row) => (String(daemon).endsWith('ospf6d') ? 3 : 2)
+
+/** Returns the common value if all values are equal. */
+function getUniqueValue(names: readonly string[]): string | undefined {
+  const unique = new Set(names)
+  return unique.size === 1 ? names[0] : undefined
 }

@@ -17,8 +17,9 @@ import type { StoreStats } from '../../../src/server/health/types.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { LocalStoreReader } from '../../../src/store/read/reader.ts'
-import type { Table } from '../../../src/tables/core/table.ts'
-import { bgpPrefixesTable, bgpTable } from '../../../src/tables/routing/bgp.ts'
+import { execSource } from '../../../src/tables/core/source.ts'
+import type { LinuxTable } from '../../../src/tables/linux/core/linux-table.ts'
+import { linuxBgpPrefixesTable, linuxBgpTable } from '../../../src/tables/linux/routing/bgp.ts'
 import { createTempDir } from '../../support/agent/helpers.ts'
 import { show } from '../../support/query/fake-reader.ts'
 import { startStore } from '../../support/redis.ts'
@@ -51,7 +52,7 @@ function createNode() {
     chmodSync(`${vtysh}.new`, 0o755)
     renameSync(`${vtysh}.new`, vtysh)
   }
-  const withFakeVtysh = (table: Table): Table => ({ ...table, sources: [{ argv: [vtysh], triggers: [] }] })
+  const withFakeVtysh = (table: LinuxTable): LinuxTable => ({ ...table, sources: [execSource([vtysh])] })
   const start = (timeoutMs = 700) => {
     mkdirSync(join(directory, 'root'), { recursive: true })
     const agent = new Agent({
@@ -63,7 +64,7 @@ function createNode() {
       log: createLog(host, 'error'),
       createSource: (sink) =>
         new Collector({
-          tables: [withFakeVtysh(bgpTable), withFakeVtysh(bgpPrefixesTable)],
+          tables: [withFakeVtysh(linuxBgpTable), withFakeVtysh(linuxBgpPrefixesTable)],
           onRows: sink.onRows,
           onHealthChange: () => sink.onHealthChange(),
           sink,

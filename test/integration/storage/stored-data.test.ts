@@ -184,7 +184,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
       log: createLog(),
       getAgentStatus: evaluateLiveness,
       listUnreadableTables: listUnreadableTables,
-      setLogLevel: ignore,
+      logLevel: ignore,
       onPollEnd: ignore,
     })
     notifier.start()

@@ -3,8 +3,9 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import type { ExecSource } from '../../../src/tables/core/source.ts'
 import { findTable } from '../../../src/tables/index.ts'
-import { captured, caseFixture, handwritten } from '../../support/tables/fixtures.ts'
+import { captured, caseFixture, getLinuxTable, handwritten } from '../../support/tables/fixtures.ts'
 
 /** Standard Debian tools that the scripts need. A directory of fake programs contains nothing else. */
 const standard = Object.fromEntries(
@@ -22,7 +23,8 @@ function runSources(
 ) {
   const relocate = (text: string) =>
     Object.entries(replacements).reduce((all, [from, to]) => all.replaceAll(from, to), text)
-  return findTable(name)!.sources.map(({ argv }) => {
+  return getLinuxTable(name).sources.map((source) => {
+    const { argv } = source as ExecSource
     const path = programs ? createProgramDir(programs) : process.env.PATH
     const shell = programs ? '/bin/sh' : argv[0]!
     const args = programs ? argv.slice(1).map(relocate) : argv.slice(1)
@@ -36,7 +38,7 @@ function collectRows(...run: Parameters<typeof runSources>) {
     expect([0, 127]).toContain(status)
     return status === 0 ? stdout.toString() : undefined
   })
-  return findTable(run[0])!.parse(outputs)
+  return getLinuxTable(run[0]).parse(outputs)
 }
 
 function createProgramDir(programs: Record<string, string>): string {

@@ -7,7 +7,7 @@ import type { SpoolOptions } from '../../../src/agent/spool/spool.ts'
 import { Spool } from '../../../src/agent/spool/spool.ts'
 import type { Batch } from '../../../src/model/protocol/batch.ts'
 import type { Log } from '../../../src/platform/log.ts'
-import type { Table } from '../../../src/tables/core/table.ts'
+import type { LinuxTable } from '../../../src/tables/linux/core/linux-table.ts'
 
 /** Creates a temporary directory that is removed after the test. */
 export function createTempDir(): string {
@@ -80,10 +80,14 @@ export const UNUSED_ROW_SINK: RowSink = {
 }
 
 /** A table that parses one `name number` pair per line of a program's output. */
-export function sampleTable(name: string, argv: readonly string[], triggers: readonly string[] = []): Table {
+export function sampleTable(
+  name: string,
+  argv: readonly string[],
+  triggers: readonly string[] = [],
+): LinuxTable {
   return {
     name,
-    sources: [{ argv, triggers }],
+    sources: [{ kind: 'exec', argv, triggers }],
     fields: ['name', 'size'],
     keys: ['name'],
     parse: ([text]) =>

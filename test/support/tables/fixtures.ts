@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Row, StoredRow, TableQuerySpec } from '../../../src/tables/core/table.ts'
+import type { LinuxTable } from '../../../src/tables/linux/core/linux-table.ts'
+import { linuxTables } from '../../../src/tables/linux/index.ts'
 
 /**
  * Output captured on a leaf built from network namespaces: a bridge, VXLAN and MACVLAN interfaces, and two
@@ -30,4 +32,10 @@ export function renderRows(show: TableQuerySpec, rows: readonly Row[], args = {}
     .map((row): StoredRow => ({ hostname: 'leaf01', row, agentTime: 0, serverTime: 0 }))
     .filter(show.filter?.(args) ?? (() => true))
     .map((stored) => columns.map((column) => column.cell(stored, 0)).join(' | '))
+}
+
+export function getLinuxTable(name: string): LinuxTable {
+  const table = linuxTables.find((candidate) => candidate.name === name)
+  if (!table) throw new Error(`unknown table ${name}`)
+  return table
 }

@@ -2,17 +2,23 @@
  * Runs a collector in the current network namespace until stdin ends. Prints a JSON line {table, rows, at}
  * per snapshot (`at` in ms) and {log} per log message.
  */
+
 import { Collector } from '../../../src/agent/collect/collector.ts'
-import type { Table } from '../../../src/tables/core/table.ts'
+import type { LinuxTable } from '../../../src/tables/linux/core/linux-table.ts'
 import { UNUSED_ROW_SINK } from '../../support/agent/helpers.ts'
 
 const print = (value: object) => process.stdout.write(`${JSON.stringify(value)}\n`)
 
 /** A table of the values of one field in the JSON output of `ip`. */
-function names(name: string, argv: readonly string[], field: string, triggers: readonly string[]): Table {
+function names(
+  name: string,
+  argv: readonly string[],
+  field: string,
+  triggers: readonly string[],
+): LinuxTable {
   return {
     name,
-    sources: [{ argv, triggers }],
+    sources: [{ kind: 'exec', argv, triggers }],
     fields: ['name'],
     keys: ['name'],
     parse: ([text]) => {

@@ -5,6 +5,7 @@
  *
  * Arguments: number of bursts, changes per burst, netlink buffer size in bytes.
  */
+
 import { execFile, spawn } from 'node:child_process'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -12,11 +13,12 @@ import { Collector } from '../../../src/agent/collect/collector.ts'
 import { RowDiffer } from '../../../src/agent/diff/differ.ts'
 import { commandEnvironment } from '../../../src/agent/sources/exec.ts'
 import { parsePayload } from '../../../src/model/protocol/batch.ts'
-import { tables } from '../../../src/tables/index.ts'
+import { type ExecCommand, formatTableSource } from '../../../src/tables/core/source.ts'
+import { linuxTables } from '../../../src/tables/linux/index.ts'
 import { createRandom, generateChanges, SETUP_COMMANDS } from './random-changes.ts'
 
 const [bursts = 1, size = 1, bufferBytes] = process.argv.slice(2).map(Number)
-const incrementalTables = tables.filter((table) => table.incremental)
+const incrementalTables = linuxTables.filter((table) => table.incremental)
 const differ = new RowDiffer()
 /** The state of a store that has applied every payload. */
 const stored = new Map<string, string>()
@@ -33,7 +35,9 @@ function applyPayloads(payloads: readonly string[]): void {
 
 async function dumpRows(): Promise<Set<string>> {
   const argvs = new Map(
-    incrementalTables.flatMap(({ sources }) => sources.map(({ argv }) => [argv.join(' '), argv])),
+    incrementalTables.flatMap(({ sources }) =>
+      sources.map((source) => [formatTableSource(source), (source as ExecCommand).argv] as const),
+    ),
   )
   const outputs = new Map<string, string>()
   const choices = [...argvs].map(async ([name, [program = '', ...args]]) => {
@@ -43,7 +47,7 @@ async function dumpRows(): Promise<Set<string>> {
   return new Set(
     incrementalTables.flatMap((table) =>
       table
-        .parse(table.sources.map(({ argv }) => outputs.get(argv.join(' '))))
+        .parse(table.sources.map((source) => outputs.get(formatTableSource(source))))
         .map((row) => `${table.name} ${JSON.stringify(row)}`),
     ),
   )

@@ -1,14 +1,15 @@
 import { describe, expect, it } from 'vitest'
-import { JsonArrayStream } from '../../../src/tables/core/json-stream.ts'
+import type { NetlinkSource } from '../../../src/tables/core/source.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
-import { findTable } from '../../../src/tables/index.ts'
-import { captured, caseFixture, renderRows } from '../../support/tables/fixtures.ts'
+import { JsonArrayStream } from '../../../src/tables/linux/core/json-stream.ts'
+import { captured, caseFixture, getLinuxTable, renderRows } from '../../support/tables/fixtures.ts'
 
 /**
  * Inputs modeled on public bug reports, covering tool versions and systems that the captured fixtures lack.
  * The number in a title identifies the fixture in test/fixtures/cases.
  */
-const parseRows = (name: string, outputs: readonly (string | undefined)[]) => findTable(name)!.parse(outputs)
+const parseRows = (name: string, outputs: readonly (string | undefined)[]) =>
+  getLinuxTable(name).parse(outputs)
 const parseFields = (name: string, outputs: readonly (string | undefined)[], ...fields: string[]) =>
   parseRows(name, outputs).map((row) => fields.map((field) => String(row[field])).join(' | '))
 const interfaces = captured('addr')
@@ -122,7 +123,7 @@ describe('iproute2 output', () => {
     expect(parseRows('route', [route, '[]', output])).toHaveLength(1)
     const fdb = `[{"mac":"02:00:00:00:00:09","ifname":"ifb-pp\x01","master":"br0","flags":[],"state":""}]`
     expect(parseRows('mac', [fdb, output])).toHaveLength(1)
-    expect(renderRows(findTable('link')!.shows[0]!, parseRows('link', [output, '[]']))).toHaveLength(3)
+    expect(renderRows(getLinuxTable('link').shows[0]!, parseRows('link', [output, '[]']))).toHaveLength(3)
   })
 
   it('27: parses a duplicate dst key in encapsulated routes (before iproute2 6.3)', () => {
@@ -146,7 +147,7 @@ describe('iproute2 output', () => {
     ['when ip lacks the command', undefined, 'nexthop 31 (weight 2)'],
   ])('28: resolves nexthop objects %s', (_, listed, second) => {
     const outputs = [caseFixture('28-route-nexthop-objects'), '[]', interfaces, listed]
-    expect(renderRows(findTable('route')!.shows[0]!, parseRows('route', outputs))).toEqual([
+    expect(renderRows(getLinuxTable('route').shows[0]!, parseRows('route', outputs))).toEqual([
       `no | default | 198.51.100.0/26 | 192.0.2.2: swp1, ${second}`,
       'no | default | 198.51.100.128/26 | 192.0.2.2: swp1',
       'no | default | 198.51.100.64/26 | Blackhole (metric 20)',
@@ -155,7 +156,7 @@ describe('iproute2 output', () => {
 
   it('31: streams a full routing table in arbitrary chunks', () => {
     const line = caseFixture('31-route-full-table-line').trim()
-    const stream = new JsonArrayStream(['ip', 'route'], ['dst'])
+    const stream = new JsonArrayStream(getLinuxTable('route').sources[0] as NetlinkSource)
     const items = [...`[${line},\n${line}]`].flatMap((char) => stream.push(Buffer.from(char)))
     stream.end()
     expect(items).toEqual([JSON.parse(line), JSON.parse(line)])
@@ -252,7 +253,7 @@ describe('link events', () => {
   const rows = parseRows('link', [caseFixture('39-link-guest-interfaces'), '[]'])
   const eno1 = rows.find((row) => row.interface === 'eno1')!
   const toEvent = (before: Row, after?: Row) =>
-    findTable('link')!.toEvent!({ hostname: 'hv1', before, ...(after && { after }) })!
+    getLinuxTable('link').toEvent!({ hostname: 'hv1', before, ...(after && { after }) })!
 
   it('39: reports a removed guest interface as INFO and removed hardware as WARNING', () => {
     const severities = rows.map((row) => [row.interface, toEvent(row).severity])
@@ -318,7 +319,7 @@ describe('ports', () => {
     const [before] = parseRows('port', [up, 'port swp1\n\tIdentifier : 0x11 (QSFP28)\n'])
     const [after] = parseRows('port', [up, caseFixture('40-ethtool-dac-eio.txt')])
     const change = { hostname: 'leaf01', before: before!, after: after! }
-    expect(findTable('port')!.toEvent!(change)).toBeUndefined()
+    expect(getLinuxTable('port').toEvent!(change)).toBeUndefined()
   })
 
   it('40: reports an unresponsive cage without carrier as empty', () => {

@@ -1,14 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import type { Row, StoredRow } from '../../../src/tables/core/table.ts'
-import { findTable } from '../../../src/tables/index.ts'
-import { captured } from '../../support/tables/fixtures.ts'
+import { captured, getLinuxTable } from '../../support/tables/fixtures.ts'
 
 /*
  * Output of other FRR versions and configurations, derived from FRR's source and tests. The fixtures are from
  * 8.4.4.
  */
 const frrFixture = (name: string) => captured(`frr/${name}`)
-const parseRows = (table: string, ...outputs: (string | undefined)[]) => findTable(table)!.parse(outputs)
+const parseRows = (table: string, ...outputs: (string | undefined)[]) => getLinuxTable(table).parse(outputs)
 const formatFields = (rows: readonly Row[], ...fields: string[]) =>
   rows.map((row) => fields.map((field) => String(row[field])).join(' | '))
 
@@ -62,7 +61,7 @@ describe('OSPF', () => {
     expect(parseRows('ospf', '{\n}\n', '{\n}\n', '\n', '\n')).toEqual([])
   })
 
-  const show = findTable('ospf')!.shows[0]!
+  const show = getLinuxTable('ospf').shows[0]!
   const stored = (hostname: string, row: Row): StoredRow => ({ hostname, row, agentTime: 0, serverTime: 0 })
   const leaf01 = parseRows(
     'ospf',

@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest'
+import { toSourceKey } from '../../../src/agent/collect/source-state.ts'
 import { formatRowKey } from '../../../src/tables/core/table.ts'
 import { findTable, tables } from '../../../src/tables/index.ts'
-import { captured, handwritten } from '../../support/tables/fixtures.ts'
+import { linuxTables } from '../../../src/tables/linux/index.ts'
+import { captured, getLinuxTable, handwritten } from '../../support/tables/fixtures.ts'
 
 /** The source outputs of each table, in declared order. */
 const outputs = {
@@ -12,10 +14,9 @@ const outputs = {
   mac: [captured('fdb'), captured('addr')],
   lldp: [captured('lldp')],
 }
-const getTable = (name: string) => findTable(name)!
 
 describe.each(Object.entries(outputs))('table %s', (name, texts) => {
-  const table = getTable(name)
+  const table = getLinuxTable(name)
   const rows = table.parse(texts)
 
   it('builds rows with exactly the declared fields, in order', () => {
@@ -60,13 +61,22 @@ describe.each(Object.entries(outputs))('table %s', (name, texts) => {
 describe('all tables', () => {
   it('declare the same triggers for a shared source', () => {
     const triggers = new Map<string, string>()
-    const all = tables.flatMap(({ sources }) => sources)
-    for (const { argv, triggers: own } of all) {
-      const command = argv.join(' ')
+    const all = linuxTables.flatMap(({ sources }) => sources)
+    for (const source of all) {
+      const [command, own] = [toSourceKey(source), source.triggers]
       expect(triggers.get(command) ?? String(own)).toBe(String(own))
       triggers.set(command, String(own))
     }
     expect(triggers.size).toBeLessThan(all.length)
+  })
+
+  it('are each collected on Linux, in the same order', () => {
+    expect(linuxTables.map(({ name }) => name)).toEqual(tables.map(({ name }) => name))
+  })
+
+  it('are marked as large exactly if they are incremental', () => {
+    for (const table of linuxTables)
+      expect(table.isLarge === true, table.name).toBe(table.incremental !== undefined)
   })
 
   it('have valid names and keys', () => {
@@ -81,7 +91,7 @@ describe('all tables', () => {
 describe('VRFs', () => {
   it('come from the master of an interface and the table of a route', () => {
     const vrf = Object.fromEntries(
-      getTable('link')
+      getLinuxTable('link')
         .parse([handwritten('addr'), '[]'])
         .map((row) => [row.interface, row.vrf]),
     )
@@ -92,7 +102,7 @@ describe('VRFs', () => {
       bond01: 'default',
       swp1: 'default',
     })
-    const routes = getTable('route').parse([handwritten('route4'), '[]', handwritten('addr')])
+    const routes = getLinuxTable('route').parse([handwritten('route4'), '[]', handwritten('addr')])
     expect(routes.map(({ vrf, prefix, type }) => `${vrf} ${prefix} ${type}`).sort()).toEqual([
       'default 10.0.0.21/32 unicast',
       'mgmt 0.0.0.0/0 unicast',
@@ -106,7 +116,7 @@ describe('VRFs', () => {
 describe('a bridge without VLAN filtering', () => {
   it('omits VLAN settings that have no effect', () => {
     const vlans = JSON.stringify([{ ifname: 'swp1', vlans: [{ vlan: 1, flags: ['PVID'] }] }])
-    const swp1 = getTable('link')
+    const swp1 = getLinuxTable('link')
       .parse([captured('addr'), vlans])
       .find((row) => row.interface === 'swp1')
     expect(swp1).toMatchObject({ vlans: [], pvid: null })
@@ -115,7 +125,7 @@ describe('a bridge without VLAN filtering', () => {
 
 describe('LLDP', () => {
   it('returns no rows without neighbors', () => {
-    expect(getTable('lldp').parse([captured('lldp-none')])).toEqual([])
+    expect(getLinuxTable('lldp').parse([captured('lldp-none')])).toEqual([])
   })
 
   it('falls back to the chassis ID and prefers the port ID to the description', () => {
@@ -123,7 +133,7 @@ describe('LLDP', () => {
       JSON.stringify({ lldp: [{ interface: [{ name: 'swp7', chassis: [chassis], port: [port] }] }] })
     const chassis = { id: [{ type: 'mac', value: '02:00:00:00:00:01' }] }
     const port = { id: [{ type: 'ifname', value: 'swp3' }], descr: [{ value: 'to the rack' }] }
-    expect(getTable('lldp').parse([lldpOutput(chassis, port)])).toEqual([
+    expect(getLinuxTable('lldp').parse([lldpOutput(chassis, port)])).toEqual([
       { interface: 'swp7', peerHostname: '02:00:00:00:00:01', peerInterface: 'swp3' },
     ])
   })

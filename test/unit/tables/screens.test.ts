@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Row } from '../../../src/tables/core/table.ts'
-import { findTable } from '../../../src/tables/index.ts'
-import { captured, handwritten, renderRows } from '../../support/tables/fixtures.ts'
+import { captured, getLinuxTable, handwritten, renderRows } from '../../support/tables/fixtures.ts'
 
 function render(
   name: string,
@@ -9,7 +8,7 @@ function render(
   outputs: readonly string[],
   args: Record<string, string | true> = {},
 ) {
-  const table = findTable(name)!
+  const table = getLinuxTable(name)
   const rows: Row[] = table.parse(outputs)
   return renderRows(table.shows[show]!, rows, args)
 }
@@ -92,7 +91,7 @@ describe('show ip|ipv6 addresses', () => {
   })
 
   it('rejects an invalid address and the wrong IP version', () => {
-    const table = findTable('address')!
+    const table = getLinuxTable('address')
     expect(() => table.shows[0]!.filter!({ ip: '10.0.0.300' })).toThrow(
       'invalid IPv4 address or prefix "10.0.0.300"',
     )
@@ -108,7 +107,7 @@ describe('show ip|ipv6 routes', () => {
     [1, '::1'],
     [1, 'FE80:0::1'],
   ])('query %i rejects the unroutable address %s', (show, ip) => {
-    expect(() => findTable('route')!.shows[show]!.filter!({ ip })).toThrow(
+    expect(() => getLinuxTable('route').shows[show]!.filter!({ ip })).toThrow(
       `${ip} is a loopback or link-local address`,
     )
   })
@@ -211,7 +210,7 @@ describe('show ip|ipv6 neighbors', () => {
     expect(render('neighbor', 0, leaf, { ip: '10.9.2.7' })).toHaveLength(1)
     expect(render('neighbor', 0, leaf, { 'remote-interface': 'swp2' })).toHaveLength(2)
     expect(render('neighbor', 1, leaf, { mac: '7E:D4:60:86:3F:19' })).toHaveLength(2)
-    expect(() => findTable('neighbor')!.shows[0]!.filter!({ mac: 'swp1' })).toThrow(
+    expect(() => getLinuxTable('neighbor').shows[0]!.filter!({ mac: 'swp1' })).toThrow(
       'invalid MAC address "swp1"',
     )
   })
@@ -243,7 +242,9 @@ describe('show macs', () => {
     expect(render('mac', 0, leaf, { mac: '02:00:00:00:55:01', vlan: true, '1-4096': '13' })).toHaveLength(1)
     expect(render('mac', 0, leaf, { vlan: true, '1-4096': '14' })).toEqual([])
     expect(render('mac', 0, leaf, { origin: true })).toHaveLength(2)
-    expect(() => findTable('mac')!.shows[0]!.filter!({ '1-4096': '5000' })).toThrow('invalid VLAN ID "5000"')
+    expect(() => getLinuxTable('mac').shows[0]!.filter!({ '1-4096': '5000' })).toThrow(
+      'invalid VLAN ID "5000"',
+    )
   })
 })
 

@@ -7,6 +7,8 @@ import { queryWarnings } from '../../../src/model/messages/warnings.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import { formatRowKey, getFieldType, type Row, type Table } from '../../../src/tables/core/table.ts'
 import { tables } from '../../../src/tables/index.ts'
+import type { LinuxTable } from '../../../src/tables/linux/core/linux-table.ts'
+import { linuxTables } from '../../../src/tables/linux/index.ts'
 import { agent, FakeReader, NOW, show, stored } from '../../support/query/fake-reader.ts'
 import {
   getFixtureOutputs,
@@ -23,7 +25,7 @@ async function runQuery(typed: string, outputs: ReadonlyMap<string, string>): Pr
   const found = findCommand(commands, typed.split(' ').slice(1))
   if ('problem' in found) return `${found.problem}\n`
   if (found.command.handledBy !== 'netqd') return 'Not a query.\n'
-  const rowsByTable = tables.map((table) => [
+  const rowsByTable = linuxTables.map((table) => [
     table.name,
     parseFixtureRows(table, outputs).map((row) => stored(NODE, row)),
   ])
@@ -37,7 +39,7 @@ async function runQuery(typed: string, outputs: ReadonlyMap<string, string>): Pr
 describe.each(screenFixtureFiles.map((file) => [basename(file), file] as const))('%s', (_, file) => {
   const parts = readFixtureSections(file)
   const outputs = getFixtureOutputs(parts)
-  const coveredTables = tables.filter(({ sources }) =>
+  const coveredTables = linuxTables.filter(({ sources }) =>
     sources.every((source) => outputs.has(getFixtureSourceName(source))),
   )
 
@@ -52,7 +54,7 @@ describe.each(screenFixtureFiles.map((file) => [basename(file), file] as const))
   })
 
   it('names only declared sources', () => {
-    const known = tables.flatMap(({ sources }) => sources.map(getFixtureSourceName))
+    const known = linuxTables.flatMap(({ sources }) => sources.map(getFixtureSourceName))
     expect(known).toEqual(expect.arrayContaining([...outputs.keys()]))
   })
 
@@ -89,7 +91,7 @@ describe.each(screenFixtureFiles.map((file) => [basename(file), file] as const))
 
 it('the fixtures cover every table', () => {
   const printed = screenFixtureFiles.map((file) => getFixtureOutputs(readFixtureSections(file)))
-  const missing = tables.filter(
+  const missing = linuxTables.filter(
     ({ sources }) =>
       !printed.some((outputs) => sources.every((source) => outputs.has(getFixtureSourceName(source)))),
   )
@@ -104,12 +106,14 @@ it('the fixtures cover every table query, as text and as JSON', () => {
       ? `${found.command.queryName} ${found.args.json ? 'json' : 'text'}`
       : ''
   })
-  const all = tables.flatMap(({ shows }) => shows).flatMap(({ name }) => [`${name} text`, `${name} json`])
+  const all = linuxTables
+    .flatMap(({ shows }) => shows)
+    .flatMap(({ name }) => [`${name} text`, `${name} json`])
   expect(all.filter((entry) => !shown.includes(entry))).toEqual([])
 })
 
 /** Returns the rows, or none on a parse error. Any other error fails the test. */
-function parseOrEmpty(table: Table, texts: readonly string[]): Row[] {
+function parseOrEmpty(table: LinuxTable, texts: readonly string[]): Row[] {
   try {
     return table.parse(texts)
   } catch (error) {

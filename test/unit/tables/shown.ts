@@ -1,8 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { commandLine } from '../../../src/tables/core/script.ts'
-import type { Row, Table, TableSource } from '../../../src/tables/core/table.ts'
+import { formatTableSource, type TableSource } from '../../../src/tables/core/source.ts'
+import type { Row, Table } from '../../../src/tables/core/table.ts'
+import type { LinuxTable } from '../../../src/tables/linux/core/linux-table.ts'
 import { NOW } from '../../support/query/fake-reader.ts'
+import { getLinuxTable } from '../../support/tables/fixtures.ts'
 
 /*
  * Each file of test/fixtures/shown holds the source outputs of one node and the expected netq output:
@@ -36,8 +38,8 @@ export function readFixtureSections(file: string): FixtureSection[] {
   })
 }
 
-export const getFixtureSourceName = ({ argv }: TableSource) =>
-  argv[0] === 'sh' ? argv[3]! : commandLine(argv)
+export const getFixtureSourceName = (source: TableSource) =>
+  (source.kind === 'exec' && source.scriptName) || formatTableSource(source)
 
 /** Returns a fixture's source outputs, keyed by source name. */
 export function getFixtureOutputs(parts: readonly FixtureSection[]): Map<string, string> {
@@ -51,7 +53,7 @@ export function getFixtureOutputs(parts: readonly FixtureSection[]): Map<string,
   )
 }
 
-export function parseFixtureRows(table: Table, outputs: ReadonlyMap<string, string>): Row[] {
+export function parseFixtureRows(table: LinuxTable, outputs: ReadonlyMap<string, string>): Row[] {
   return table.parse(
     table.sources.map((source) => outputs.get(getFixtureSourceName(source))),
     NOW,
@@ -61,6 +63,6 @@ export function parseFixtureRows(table: Table, outputs: ReadonlyMap<string, stri
 /** Returns a table's rows from all fixtures. */
 export function readAllFixtureRows(table: Table): Row[] {
   return screenFixtureFiles.flatMap((file) =>
-    parseFixtureRows(table, getFixtureOutputs(readFixtureSections(file))),
+    parseFixtureRows(getLinuxTable(table.name), getFixtureOutputs(readFixtureSections(file))),
   )
 }

@@ -7,6 +7,7 @@ import { readNetqConfig } from '../../../src/config/netq-yml.ts'
 import { readFileIfExists } from '../../../src/platform/files.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { servicesTable } from '../../../src/tables/host/services.ts'
+import { linuxServicesTable } from '../../../src/tables/linux/host/services.ts'
 import { renderRows } from '../../support/tables/fixtures.ts'
 
 function node(yml: string) {
@@ -61,7 +62,7 @@ it('runs user-defined commands and shows them as services', async () => {
   const shown = (args = {}) =>
     renderRows(
       servicesTable.shows[0]!,
-      servicesTable.parse(['', '', readFileIfExists(paths.agentCommands)]),
+      linuxServicesTable.parse(['', '', readFileIfExists(paths.agentCommands)]),
       args,
     ).map((line) =>
       line

@@ -1,13 +1,11 @@
 import { expect, test } from 'vitest'
-import { findTable } from '../../../src/tables/index.ts'
-import { parseOspfv3Interfaces } from '../../../src/tables/routing/ospf-interfaces.ts'
-import { captured } from '../../support/tables/fixtures.ts'
+import { captured, getLinuxTable } from '../../support/tables/fixtures.ts'
 
 // Synthetic output for tool versions and states that the lab cannot produce.
 
 const AT = 1_795_446_000
 const rows = (table: string, ...outputs: unknown[]) =>
-  findTable(table)!.parse(
+  getLinuxTable(table).parse(
     outputs.map((entry) => JSON.stringify(entry)),
     1000 * AT,
   )
@@ -25,7 +23,7 @@ test('an L3 VNI without an interface is not in the kernel, even if bgpd says it 
 
 test('OSPFv3 states use the OSPFv2 names', () => {
   const neighbors = captured('frr/ospf6-neighbors').replaceAll('"Full"', '"Twoway"')
-  const all = parseOspfv3Interfaces(captured('frr/ospf6-interfaces'), neighbors)
+  const all = getLinuxTable('ospf').parse([undefined, undefined, captured('frr/ospf6-interfaces'), neighbors])
   expect(new Set(all.flatMap(({ neighborStates }) => neighborStates))).toEqual(new Set(['2-Way']))
 })
 
@@ -81,5 +79,7 @@ test('BFD can have two sessions between the same addresses', () => {
 })
 
 test('the stratum is null if timesyncd does not report one', () => {
-  expect(findTable('ntp')!.parse(['timesyncd\nSynchronized \nAge=20\n'])).toMatchObject([{ stratum: null }])
+  expect(getLinuxTable('ntp').parse(['timesyncd\nSynchronized \nAge=20\n'])).toMatchObject([
+    { stratum: null },
+  ])
 })

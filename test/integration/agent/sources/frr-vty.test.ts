@@ -2,18 +2,17 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { readSource } from '../../../../src/agent/sources/frr-vty.ts'
-import { vtySource } from '../../../../src/tables/core/frr.ts'
-import { findTable } from '../../../../src/tables/index.ts'
-import { summarySource } from '../../../../src/tables/routing/bgp-sessions.ts'
+import { readVtySource } from '../../../../src/agent/sources/frr-vty.ts'
+import { vtySource } from '../../../../src/tables/core/source.ts'
+import { bgpSummarySource } from '../../../../src/tables/linux/routing/bgp.ts'
 import { skip } from '../../../setup/skip.ts'
 import { createTempDir } from '../../../support/agent/helpers.ts'
-import { captured } from '../../../support/tables/fixtures.ts'
+import { captured, getLinuxTable } from '../../../support/tables/fixtures.ts'
 import { until } from '../../../support/until.ts'
 
 const BGPD = '/usr/lib/frr/bgpd'
-const query = (directory: string, { argv } = summarySource, timeoutMs = 60_000) =>
-  readSource(argv, timeoutMs, new AbortController().signal, directory)
+const query = (directory: string, source = bgpSummarySource, timeoutMs = 60_000) =>
+  readVtySource(source, timeoutMs, new AbortController().signal, directory)
 
 /** Creates a temporary directory that the frr user can enter. */
 function createRunDir(): string {
@@ -58,7 +57,7 @@ describe('an FRR daemon', () => {
     const frr = join(createRunDir(), 'frr')
     const pid = startBgpd(frr)
     process.kill(pid, 'SIGSTOP')
-    expect(await query(frr, summarySource, 300)).toEqual({
+    expect(await query(frr, bgpSummarySource, 300)).toEqual({
       kind: 'failed',
       message: 'bgpd failed to run "show bgp vrf all summary json": no response within 0.3 s',
     })
@@ -70,7 +69,7 @@ describe('an FRR daemon', () => {
     }
     await until('bgpd is reported as not running', isNotRunning)
     expect(existsSync(join(frr, 'bgpd.vty'))).toBe(true)
-    expect(findTable('bgp')!.parse(['no bgpd\n', 'no bgpd\n'])).toEqual([])
+    expect(getLinuxTable('bgp').parse(['no bgpd\n', 'no bgpd\n'])).toEqual([])
   })
 
   it('counts as not running without a socket', async () => {

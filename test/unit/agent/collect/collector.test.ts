@@ -8,8 +8,9 @@ import { PollGroup } from '../../../../src/agent/collect/poll-group.ts'
 import { ThrottledLog } from '../../../../src/agent/collect/throttled-log.ts'
 import { execCommand } from '../../../../src/agent/sources/exec.ts'
 import { readFileIfExists } from '../../../../src/platform/files.ts'
-import { socketSource } from '../../../../src/tables/core/script.ts'
-import type { Row, Table } from '../../../../src/tables/core/table.ts'
+import { type SocketSource, scriptSource } from '../../../../src/tables/core/source.ts'
+import type { Row } from '../../../../src/tables/core/table.ts'
+import type { LinuxTable } from '../../../../src/tables/linux/core/linux-table.ts'
 import { createTempDir, recordingLog, sampleTable, UNUSED_ROW_SINK } from '../../../support/agent/helpers.ts'
 
 const FAST_POLL = { interval: 10 }
@@ -36,10 +37,10 @@ class Programs {
   }
 }
 
-function collect(tables: readonly Table[], periodMs = 100, timeoutMs = 60_000) {
+function collect(tables: readonly LinuxTable[], periodMs = 100, timeoutMs = 60_000) {
   const snapshots: { table: string; rows: Row[] }[] = []
   const log = recordingLog()
-  const onRows = (table: Table, rows: Row[]) => void snapshots.push({ table: table.name, rows })
+  const onRows = (table: LinuxTable, rows: Row[]) => void snapshots.push({ table: table.name, rows })
   const collector = new Collector({ tables, onRows, sink: UNUSED_ROW_SINK, log, periodMs, timeoutMs })
   onTestFinished(() => collector.stop())
   const last = (table: string) => snapshots.findLast((entry) => entry.table === table)?.rows
@@ -147,13 +148,11 @@ it('keeps the rows of a program that disappears, and marks the table unreadable 
 
 it("distinguishes a script's subject that was never installed from one that disappeared", async () => {
   const programs = new Programs()
-  const argv = [
-    'sh',
-    '-c',
-    `command -v ${programs.path('lldpcli')} >/dev/null || exit 127; echo swp1 1`,
+  const source = scriptSource(
     'lldpcli',
-  ]
-  const { collector, log, last } = collect([sampleTable('lldp', argv)], 20)
+    `command -v ${programs.path('lldpcli')} >/dev/null || exit 127; echo swp1 1`,
+  )
+  const { collector, log, last } = collect([{ ...sampleTable('lldp', []), sources: [source] }], 20)
   collector.start()
   await expect.poll(() => last('lldp'), FAST_POLL).toEqual([])
   expect(collector.unreadable).toEqual({})
@@ -171,9 +170,9 @@ it('parses a multi-source table only when all outputs are known, passing undefin
   const programs = new Programs()
   const seen: (readonly (string | undefined)[])[] = []
   const argvs = [[programs.write('a', 'echo a')], [programs.path('absent')], [programs.write('c', 'exit 1')]]
-  const table: Table = {
+  const table: LinuxTable = {
     ...sampleTable('joined', []),
-    sources: argvs.map((argv) => ({ argv, triggers: [] })),
+    sources: argvs.map((argv) => ({ kind: 'exec', argv, triggers: [] })),
     parse: (outputs) => {
       seen.push(outputs)
       return []
@@ -210,7 +209,11 @@ it('kills a hung program and its children without delaying other sources', async
 })
 
 it('31: kills a program that exceeds the output limit and reports that as the reason', async () => {
-  const result = await execCommand(['sh', '-c', 'cat /dev/zero'], 200_000, new AbortController().signal)
+  const result = await execCommand(
+    { argv: ['sh', '-c', 'cat /dev/zero'] },
+    200_000,
+    new AbortController().signal,
+  )
   expect(result).toEqual({
     kind: 'failed',
     message: expect.stringMatching(/cat \/dev\/zero.* printed more than 128 MB and was killed$/),
@@ -248,11 +251,11 @@ it('runs a source with pollEvery in every Nth cycle and reuses its output in bet
   const programs = new Programs()
   const frequent = [programs.write('often', 'echo swp1 1')]
   const rare = [programs.write('seldom', 'echo module 7')]
-  const table: Table = {
+  const table: LinuxTable = {
     ...sampleTable('both', frequent),
     sources: [
-      { argv: frequent, triggers: [] },
-      { argv: rare, triggers: [], pollEvery: 4 },
+      { kind: 'exec', argv: frequent, triggers: [] },
+      { kind: 'exec', argv: rare, triggers: [], pollEvery: 4 },
     ],
     parse: (texts) => texts.map((text) => ({ name: text ?? '', size: 0 })),
   }
@@ -271,12 +274,17 @@ it('runs a source with pollEvery in every Nth cycle and reuses its output in bet
 
 it('polls an event-driven source rarely only while netlink is subscribed', async () => {
   const programs = new Programs()
-  const table: Table = {
+  const table: LinuxTable = {
     ...sampleTable('both', []),
     sources: [
-      { argv: [programs.write('polled', 'echo polled')], triggers: [] },
-      { argv: [programs.write('announced', 'echo announced')], triggers: ['link'], isEventDriven: true },
-      { argv: ['/nowhere/not-installed'], triggers: [] },
+      { kind: 'exec', argv: [programs.write('polled', 'echo polled')], triggers: [] },
+      {
+        kind: 'exec',
+        argv: [programs.write('announced', 'echo announced')],
+        triggers: ['link'],
+        isEventDriven: true,
+      },
+      { kind: 'exec', argv: ['/nowhere/not-installed'], triggers: [] },
     ],
     parse: () => [],
   }
@@ -298,7 +306,7 @@ it('polls an event-driven source rarely only while netlink is subscribed', async
 
 it('names a failing script instead of quoting its code', async () => {
   const { collector, log } = collect([
-    sampleTable('one', ['sh', '-c', 'echo "no such bus" >&2\nexit 3', 'services']),
+    { ...sampleTable('one', []), sources: [scriptSource('services', 'echo "no such bus" >&2\nexit 3')] },
   ])
   collector.start()
   await expect
@@ -321,9 +329,9 @@ it('treats errors that differ only by a timestamp as identical', async () => {
 it('polls sources with the same trigger together, even if one is slow', async () => {
   const programs = new Programs()
   const [slow, fast] = [programs.write('slow', 'sleep 0.15; echo a 1'), programs.write('fast', 'echo b 1')]
-  const table: Table = {
+  const table: LinuxTable = {
     ...sampleTable('both', [slow]),
-    sources: [slow, fast].map((path) => ({ argv: [path], triggers: ['route'] })),
+    sources: [slow, fast].map((path) => ({ kind: 'exec', argv: [path], triggers: ['route'] })),
     parse: (outputs) => outputs.map((text) => ({ name: String(text).trim(), size: 1 })),
   }
   let emitted = 0
@@ -343,15 +351,17 @@ it('polls sources with the same trigger together, even if one is slow', async ()
 it('does not replay queued events after a newer dump', async () => {
   const programs = new Programs()
   const routeAdded = (dst: string) => ({ kind: 'ipv4-route', op: 'added', item: { dst } }) as const
-  const table: Table = {
+  const table: LinuxTable = {
     ...sampleTable('route', []),
     sources: [
       {
         argv: [programs.write('routes', `echo '[{"dst":"a"}]'`)],
         triggers: [],
-        lists: { kind: 'ipv4-route', needed: ['dst'] },
+        kind: 'netlink',
+        objectKind: 'ipv4-route',
+        requiredFields: ['dst'],
       },
-      { argv: [programs.write('links', 'echo')], triggers: ['link'] },
+      { kind: 'exec', argv: [programs.write('links', 'echo')], triggers: ['link'] },
     ],
     incremental: {
       groupKey: ({ dst }) => String(dst),
@@ -382,7 +392,7 @@ it('does not replay queued events after a newer dump', async () => {
 })
 
 function createGroup(
-  table: Table,
+  table: LinuxTable,
   emit: (rows: Row[]) => void,
   sink = UNUSED_ROW_SINK,
   netlink = { isListening: false, drain: () => {} },
@@ -421,9 +431,9 @@ it("polls immediately on an event from a daemon's socket, also after the daemon 
     onTestFinished(stop)
     return stop
   }
-  const { argv } = socketSource({ name: 'docker', path: '/all', socket, pidFile })
-  const table = sampleTable('all', argv)
-  const source = { ...table.sources[0]!, eventsPath: '/events' }
+  const table = sampleTable('all', [])
+  const endpoint = { name: 'docker', path: '/all', socket, pidFile }
+  const source: SocketSource = { kind: 'socket', ...endpoint, eventsPath: '/events', triggers: [] }
   // Periodic polls are disabled, so every poll is caused by an event.
   const { collector, last } = collect([{ ...table, sources: [{ ...source, pollEvery: 1e9 }] }], 20)
   const stop = start()

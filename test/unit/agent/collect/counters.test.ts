@@ -44,7 +44,7 @@ test('skips samples, but not changes, while the spool is half full', async () =>
   const warnings: string[] = []
   const log = { ...createLog('test', 'error'), warning: (message: string) => void warnings.push(message) }
   let push: (mtu: number) => void = () => {}
-  const table = { name: 'link', sources: [], fields: ['interface', 'mtu'], keys: ['interface'], shows: [] }
+  const table = { name: 'link', fields: ['interface', 'mtu'], keys: ['interface'], shows: [] }
   const agent = new Agent({
     paths: resolvePaths(root),
     host: 'leaf01',
@@ -54,7 +54,7 @@ test('skips samples, but not changes, while the spool is half full', async () =>
     spoolCapBytes: 8000,
     log,
     createSource: ({ onRows }) => {
-      push = (mtu) => onRows({ ...table, parse: () => [] }, [{ interface: 'swp1', mtu }])
+      push = (mtu) => onRows(table, [{ interface: 'swp1', mtu }])
       return { start() {}, readAll() {}, async stop() {} }
     },
     sample: { lines: () => ['A\tinterface-stats\tswp1\t{"rx_bytes":1}'], everyMs: 1 },

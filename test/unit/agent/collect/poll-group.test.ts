@@ -5,14 +5,20 @@ import { CollectionHealth } from '../../../../src/agent/collect/collection-healt
 import { PollGroup } from '../../../../src/agent/collect/poll-group.ts'
 import { ThrottledLog } from '../../../../src/agent/collect/throttled-log.ts'
 import { execCommand } from '../../../../src/agent/sources/exec.ts'
-import type { Table } from '../../../../src/tables/core/table.ts'
+import type { LinuxTable } from '../../../../src/tables/linux/core/linux-table.ts'
 import { createTempDir, recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
 
-const table: Table = {
+const table: LinuxTable = {
   ...sampleTable('route', []),
   sources: [
-    { argv: ['echo', '[]'], triggers: [], lists: { kind: 'ipv4-route', needed: ['dst'] } },
-    { argv: ['true'], triggers: ['link'] },
+    {
+      kind: 'netlink',
+      argv: ['echo', '[]'],
+      triggers: [],
+      objectKind: 'ipv4-route',
+      requiredFields: ['dst'],
+    },
+    { kind: 'exec', argv: ['true'], triggers: ['link'] },
   ],
   incremental: {
     groupKey: ({ dst }) => String(dst),
@@ -62,7 +68,7 @@ it('reports rows dropped when events push a table over its limit', async () => {
 it('a command finishes even if a descendant survives the kill and holds its output open', async () => {
   const [pid, abortController] = [join(createTempDir(), 'pid'), new AbortController()]
   const argv = ['setsid', '--fork', 'sh', '-c', `echo $$ > ${pid}; echo there; exec sleep 1000`]
-  const result = await execCommand(argv, 60_000, abortController.signal, {
+  const result = await execCommand({ argv }, 60_000, abortController.signal, {
     write: () => abortController.abort(),
     end: () => {},
   })

@@ -1,20 +1,20 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { TableOrdering } from '../../../../src/agent/collect/table-ordering.ts'
-import type { Table } from '../../../../src/tables/core/table.ts'
-import { routeTable } from '../../../../src/tables/l3/route.ts'
+import type { LinuxTable } from '../../../../src/tables/linux/core/linux-table.ts'
+import { linuxRouteTable } from '../../../../src/tables/linux/l3/route.ts'
 import { sampleTable } from '../../../support/agent/helpers.ts'
 
 const link = sampleTable('link', ['ip'], ['link'])
-const bgp: Table = {
+const bgp: LinuxTable = {
   ...sampleTable('bgp', ['vtysh']),
-  sources: [{ argv: ['vtysh'], triggers: [], dependsOn: { table: 'link', ms: 100 } }],
+  sources: [{ kind: 'exec', argv: ['vtysh'], triggers: [], dependsOn: { table: 'link', ms: 100 } }],
 }
 
 /** Orders link and bgp. `state` controls whether a link change is pending or still queued in the kernel. */
 function createOrdering() {
   const state = { isPending: false, isQueued: false, polled: [] as string[] }
   const group = {
-    hasPendingChanges: (table: Table) => table === link && state.isPending,
+    hasPendingChanges: (table: LinuxTable) => table === link && state.isPending,
     pollDependents: (name: string) => void state.polled.push(name),
   }
   const drainNetlink = () => {
@@ -60,9 +60,9 @@ it.each([
     pollDependents: () => {},
   }
   await new TableOrdering(
-    [link, routeTable],
+    [link, linuxRouteTable],
     () => [group],
     () => void drainCount++,
-  ).waitForDependency(routeTable)
+  ).waitForDependency(linuxRouteTable)
   expect(drainCount).toBe(waited)
 })

@@ -3,6 +3,7 @@ import { afterEach, expect, it, vi } from 'vitest'
 import { ThrottledLog } from '../../../../src/agent/collect/throttled-log.ts'
 import { BatchClock, NtpSyncState, readUptimeMs, StartTime } from '../../../../src/agent/identity/clock.ts'
 import { ntpTable } from '../../../../src/tables/host/ntp.ts'
+import { linuxNtpTable } from '../../../../src/tables/linux/host/ntp.ts'
 import { recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
 import { caseFixture } from '../../../support/tables/fixtures.ts'
 
@@ -13,15 +14,15 @@ it('58: the NTP sync flag agrees with `show ntp` until the data expires', () => 
   const clock = new NtpSyncState()
   expect(clock.isSynchronized).toBeUndefined()
   const synchronizedOutput = 'chrony\n0A090102,192.0.2.1,3,0,0,0,0,0,0,0,0,0,64.0,Normal\n'
-  clock.update(ntpTable, ntpTable.parse([synchronizedOutput]))
+  clock.update(ntpTable, linuxNtpTable.parse([synchronizedOutput]))
   expect(clock.isSynchronized).toBe(true)
   clock.update(sampleTable('port', []), [])
   expect(clock.isSynchronized).toBe(true)
-  clock.update(ntpTable, ntpTable.parse(['chrony\n']))
+  clock.update(ntpTable, linuxNtpTable.parse(['chrony\n']))
   expect(clock.isSynchronized).toBe(false)
   vi.advanceTimersByTime(121_000)
   expect(clock.isSynchronized).toBeUndefined()
-  clock.update(ntpTable, ntpTable.parse(['none\n']))
+  clock.update(ntpTable, linuxNtpTable.parse(['none\n']))
   expect(clock.isSynchronized).toBeUndefined()
 })
 

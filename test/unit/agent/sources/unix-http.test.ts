@@ -4,8 +4,7 @@ import { createServer, type RequestListener } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { readCommandOrSocket } from '../../../../src/agent/sources/unix-http.ts'
-import { socketSource } from '../../../../src/tables/core/script.ts'
+import { readTableSource } from '../../../../src/agent/sources/read-source.ts'
 
 /** A fake Docker daemon. Real responses are in test/fixtures/shown. */
 async function startDaemon(handler?: RequestListener) {
@@ -24,7 +23,7 @@ async function startDaemon(handler?: RequestListener) {
 }
 
 const query = (endpoint: Awaited<ReturnType<typeof startDaemon>>, timeoutMs = 60_000) =>
-  readCommandOrSocket(socketSource(endpoint).argv, timeoutMs, new AbortController().signal)
+  readTableSource({ kind: 'socket', triggers: [], ...endpoint }, timeoutMs, new AbortController().signal)
 
 it('returns the response body, also for an error status', async () => {
   const docker = await startDaemon(

@@ -4,10 +4,8 @@ import type { Table, TableQuerySpec } from '../../../../src/tables/core/table.ts
 const show = (usage: string): TableQuerySpec => ({ name: usage, usage, summary: usage, columns: [] })
 const table = (name: string, usages: readonly string[]): Table => ({
   name,
-  sources: [],
   fields: [],
   keys: [],
-  parse: () => [],
   shows: usages.map(show),
 })
 

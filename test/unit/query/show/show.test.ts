@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest'
 import { queryWarnings } from '../../../../src/model/messages/warnings.ts'
 import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
-import { findTable } from '../../../../src/tables/index.ts'
 import { wrapText } from '../../../../src/text/format/wrap.ts'
 import {
   agent,
@@ -14,9 +13,9 @@ import {
   show,
   stored,
 } from '../../../support/query/fake-reader.ts'
-import { captured, handwritten } from '../../../support/tables/fixtures.ts'
+import { captured, getLinuxTable, handwritten } from '../../../support/tables/fixtures.ts'
 
-const interfaces = findTable('link')!.parse([handwritten('addr'), handwritten('vlan')])
+const interfaces = getLinuxTable('link').parse([handwritten('addr'), handwritten('vlan')])
 const uplinks = interfaces.filter((row) => ['swp1', 'swp2', 'swp10'].includes(String(row.interface)))
 
 function storedRows(
@@ -212,7 +211,7 @@ describe('the show command', () => {
   })
 
   it('renders 200,000 rows from 100 hosts within seconds', async () => {
-    const routes = findTable('route')!.parse([captured('route4'), '[]', captured('addr')])
+    const routes = getLinuxTable('route').parse([captured('route4'), '[]', captured('addr')])
     const hosts = Array.from({ length: 100 }, (_, i) => `leaf${i}`)
     const rows = hosts.flatMap((host) =>
       Array.from({ length: 2000 }, (_, i) =>

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import type { JsonObject, KernelEvent } from '../../../../src/tables/core/table.ts'
-import { macTable } from '../../../../src/tables/l2/mac.ts'
-import { routeTable } from '../../../../src/tables/l3/route.ts'
+import type { JsonObject, KernelEvent } from '../../../../src/tables/core/source.ts'
+import { linuxMacTable } from '../../../../src/tables/linux/l2/mac.ts'
+import { linuxRouteTable } from '../../../../src/tables/linux/l3/route.ts'
 
 const via = (gateway: string, overrides: JsonObject = {}): JsonObject => ({
   ...{ type: 'unicast', dst: '10.0.0.0/24', gateway, dev: 'swp1', table: 'main', protocol: 'bgp' },
@@ -13,7 +13,7 @@ const kernelEvent = (
   kind: KernelEvent['kind'] = 'ipv4-route',
 ): KernelEvent => ({ kind, op, item })
 const applyEvent = (items: readonly JsonObject[], event: KernelEvent) =>
-  routeTable.incremental!.applyEvent(items, event)
+  linuxRouteTable.incremental!.applyEvent(items, event)
 const [a, b] = [via('192.0.2.1'), via('192.0.2.2')]
 
 it('adds, replaces and removes a route without affecting its siblings', () => {
@@ -47,7 +47,7 @@ it('ignores a duplicate FDB notification without a VTEP', () => {
     flags: ['self', 'extern_learn'],
     state: '',
   }
-  const groupKey = (item: JsonObject) => macTable.incremental!.groupKey(item, 'fdb')
+  const groupKey = (item: JsonObject) => linuxMacTable.incremental!.groupKey(item, 'fdb')
   expect(groupKey({ ...localEntry, dst: '192.0.2.1' })).toBe('02:00:00:00:00:01')
   expect(groupKey({ ...localEntry, nhid: 7 })).toBe('02:00:00:00:00:01')
   expect(groupKey(localEntry)).toBeUndefined()

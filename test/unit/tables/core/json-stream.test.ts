@@ -1,14 +1,15 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { JsonArrayStream } from '../../../../src/tables/core/json-stream.ts'
-import type { JsonObject } from '../../../../src/tables/core/table.ts'
+import type { JsonObject, NetlinkSource } from '../../../../src/tables/core/source.ts'
+import { JsonArrayStream } from '../../../../src/tables/linux/core/json-stream.ts'
+import { linuxRouteTable } from '../../../../src/tables/linux/l3/route.ts'
 
-const argv = ['ip', 'route']
+const source = linuxRouteTable.sources[0] as NetlinkSource
 
 /** Parses the output in chunks, cycling through the given lengths. */
 function read(output: string, lengths: readonly number[]): JsonObject[] {
   const bytes = Buffer.from(output)
-  const stream = new JsonArrayStream(argv, ['dst'])
+  const stream = new JsonArrayStream(source)
   const items: JsonObject[] = []
   for (let at = 0, n = 0; at < bytes.length; n++) {
     const length = lengths[n % lengths.length]!

@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { ntpTable } from '../../../../src/tables/host/ntp.ts'
+import { linuxNtpTable } from '../../../../src/tables/linux/host/ntp.ts'
 import { captured, handwritten, renderRows } from '../../../support/tables/fixtures.ts'
 
-const render = (output: string, args = {}) => renderRows(ntpTable.shows[0]!, ntpTable.parse([output]), args)
+const render = (output: string, args = {}) =>
+  renderRows(ntpTable.shows[0]!, linuxNtpTable.parse([output]), args)
 /** Captured from chronyd 4.3, once with a reachable server and once with an unreachable one. */
 const synchronized = `chrony\n${captured('chrony-sync.txt')}`
 const unsynchronized = `chrony\n${captured('chrony-unsync.txt')}`
@@ -39,17 +41,17 @@ describe('show ntp', () => {
 
 describe('NTP', () => {
   it('returns no rows if no time daemon is installed', () => {
-    expect(ntpTable.parse(['none\n'])).toEqual([])
+    expect(linuxNtpTable.parse(['none\n'])).toEqual([])
   })
 
   it('ignores changing offsets', () => {
     const later = synchronized.replace(/-?0\.0\d+/g, '0.5')
     expect(later).not.toBe(synchronized)
-    expect(ntpTable.parse([later])).toEqual(ntpTable.parse([synchronized]))
+    expect(linuxNtpTable.parse([later])).toEqual(linuxNtpTable.parse([synchronized]))
   })
 
   it('throws on unexpected output', () => {
     for (const wrong of ['', 'sundial\n', 'chrony\nwhat?\n', 'ntp\nwhat?\n'])
-      expect(() => ntpTable.parse([wrong])).toThrow(/^cannot parse the output of "the time daemon": .+$/)
+      expect(() => linuxNtpTable.parse([wrong])).toThrow(/^cannot parse the output of "the time daemon": .+$/)
   })
 })

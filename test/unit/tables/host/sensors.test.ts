@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { sensorsTable } from '../../../../src/tables/host/sensors.ts'
+import { linuxSensorsTable } from '../../../../src/tables/linux/host/sensors.ts'
 import { handwritten, renderRows } from '../../../support/tables/fixtures.ts'
 
 /** Modeled on the kernel's hwmon and power_supply classes, which the capture machine lacks. */
 const output = handwritten('hwmon.txt')
-const rows = sensorsTable.parse([output])
+const rows = linuxSensorsTable.parse([output])
 const render = (args: Record<string, string | true>) => renderRows(sensorsTable.shows[0]!, rows, args)
 
 describe('show sensors', () => {
@@ -54,7 +55,7 @@ describe('sensors', () => {
       .replace(/(temp1_input):45000/, '$1:52000')
       .replace('fan1_input:8200', 'fan1_input:8140')
     expect(later).not.toBe(output)
-    expect(sensorsTable.parse([later])).toEqual(rows)
+    expect(linuxSensorsTable.parse([later])).toEqual(rows)
   })
 
   it.each([
@@ -65,16 +66,16 @@ describe('sensors', () => {
     ['fan1_input:500\nhwmon/hwmon0/fan1_alarm:1', 'bad'],
     ['fan1_input:500\nhwmon/hwmon0/fan1_fault:1', 'bad'],
   ])('maps %j to state %s', (values, state) => {
-    expect(sensorsTable.parse([`hwmon/hwmon0/${values}\n`])).toMatchObject([{ state }])
+    expect(linuxSensorsTable.parse([`hwmon/hwmon0/${values}\n`])).toMatchObject([{ state }])
   })
 
   it('returns no rows on a host without sensors', () => {
-    expect(sensorsTable.parse([''])).toEqual([])
-    expect(sensorsTable.parse([undefined])).toEqual([])
+    expect(linuxSensorsTable.parse([''])).toEqual([])
+    expect(linuxSensorsTable.parse([undefined])).toEqual([])
   })
 
   it('throws on unexpected output', () => {
-    expect(() => sensorsTable.parse(['no such thing\n'])).toThrow(
+    expect(() => linuxSensorsTable.parse(['no such thing\n'])).toThrow(
       /^cannot parse the output of "the sensors": expected a sensor value, got .+$/,
     )
   })

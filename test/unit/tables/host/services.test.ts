@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { StoredRow } from '../../../../src/tables/core/table.ts'
 import { servicesTable } from '../../../../src/tables/host/services.ts'
+import { linuxServicesTable } from '../../../../src/tables/linux/host/services.ts'
 import { captured, renderRows } from '../../../support/tables/fixtures.ts'
 
 /**
@@ -8,7 +9,7 @@ import { captured, renderRows } from '../../../support/tables/fixtures.ts'
  * disabled and killed, and ospfd was killed and not yet restarted by watchfrr.
  */
 const outputs = [captured('services.txt'), captured('frr-daemons.txt')]
-const rows = servicesTable.parse(outputs)
+const rows = linuxServicesTable.parse(outputs)
 const named = (name: string) => rows.find((row) => row.service === name)
 const withoutPid = (line: string) => line.replace(/\| \d+ \|/, '| PID |').replace(/\| [^|]+$/, '')
 
@@ -53,7 +54,7 @@ describe('show services', () => {
   })
 
   it('computes the uptime from the start time', () => {
-    const row = servicesTable.parse([
+    const row = linuxServicesTable.parse([
       unit({ ActiveEnterTimestamp: 'Mon 2026-11-23 18:33:07 UTC' }),
       undefined,
     ])[0]!
@@ -72,12 +73,12 @@ describe('services', () => {
     [{ ActiveState: 'inactive', UnitFileState: 'disabled' }, 'ok'],
     [{ ActiveState: 'failed', UnitFileState: 'disabled' }, 'fail'],
   ])('maps %j to status %s', (values, status) => {
-    expect(servicesTable.parse([unit(values), undefined])[0]).toMatchObject({ status })
+    expect(linuxServicesTable.parse([unit(values), undefined])[0]).toMatchObject({ status })
   })
 
   it('uses the instance name of a template unit as the VRF', () => {
     const output = unit({ Id: 'ntp@mgmt.service', UnitFileState: 'enabled' }) + unit({ Id: 'ntp.service' })
-    expect(servicesTable.parse([output, undefined]).map(({ service, vrf }) => [service, vrf])).toEqual([
+    expect(linuxServicesTable.parse([output, undefined]).map(({ service, vrf }) => [service, vrf])).toEqual([
       ['ntp', 'default'],
       ['ntp', 'mgmt'],
     ])
@@ -85,12 +86,12 @@ describe('services', () => {
 
   it('skips missing and masked units', () => {
     const output = unit({ LoadState: 'not-found' }) + unit({ LoadState: 'masked' })
-    expect(servicesTable.parse([output, 'bgpd=no\n'])).toEqual([])
-    expect(servicesTable.parse(['', ''])).toEqual([])
+    expect(linuxServicesTable.parse([output, 'bgpd=no\n'])).toEqual([])
+    expect(linuxServicesTable.parse(['', ''])).toEqual([])
   })
 
   it('reports an enabled FRR daemon without a PID file as error', () => {
-    expect(servicesTable.parse(['', 'bgpd=yes\nospfd=no\n'])).toMatchObject([
+    expect(linuxServicesTable.parse(['', 'bgpd=yes\nospfd=no\n'])).toMatchObject([
       { service: 'bgpd', status: 'error' },
     ])
   })
@@ -100,10 +101,10 @@ describe('services', () => {
   })
 
   it('throws on unexpected output', () => {
-    expect(() => servicesTable.parse(['Failed to connect to bus\n', ''])).toThrow(
+    expect(() => linuxServicesTable.parse(['Failed to connect to bus\n', ''])).toThrow(
       /^cannot parse the output of "systemctl show": expected a systemd unit/,
     )
-    expect(() => servicesTable.parse(['', 'what?\n'])).toThrow(
+    expect(() => linuxServicesTable.parse(['', 'what?\n'])).toThrow(
       /^cannot parse the output of "the daemons of FRR": expected a daemon entry/,
     )
   })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { mergeVlanRanges } from '../../../../src/tables/link/bridge-vlans.ts'
+import { mergeVlanRanges } from '../../../../src/tables/linux/link/bridge-vlans.ts'
 import { isInRanges } from '../../../../src/text/parse/ranges.ts'
 
 it.each([

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { portTable } from '../../../../src/tables/link/port.ts'
+import { linuxPortTable } from '../../../../src/tables/linux/link/port.ts'
 import { handwritten, renderRows } from '../../../support/tables/fixtures.ts'
 
 /** In ethtool 6.1's format. The eth0 entry was captured from a virtual machine. */
 const outputs = [handwritten('ports.txt'), handwritten('ethtool.txt')]
-const render = (args = {}) => renderRows(portTable.shows[0]!, portTable.parse(outputs), args)
+const render = (args = {}) => renderRows(portTable.shows[0]!, linuxPortTable.parse(outputs), args)
 
 describe('show interfaces physical', () => {
   it('shows ports and their modules', () => {
@@ -31,7 +32,7 @@ describe('show interfaces physical', () => {
 
 describe('ports', () => {
   it('lists ports without ethtool', () => {
-    const rows = portTable.parse([outputs[0], ''])
+    const rows = linuxPortTable.parse([outputs[0], ''])
     expect(rows.map((row) => [row.interface, row.speed, row.module])).toEqual([
       ['eth0', null, null],
       ['swp1', '100G', null],
@@ -43,14 +44,14 @@ describe('ports', () => {
   })
 
   it('returns no rows on a host without physical ports', () => {
-    expect(portTable.parse(['', ''])).toEqual([])
+    expect(linuxPortTable.parse(['', ''])).toEqual([])
   })
 
   it('throws on unexpected output', () => {
-    expect(() => portTable.parse(['what?\n', ''])).toThrow(
+    expect(() => linuxPortTable.parse(['what?\n', ''])).toThrow(
       /^cannot parse the output of "the ports": expected a port state, got .+$/,
     )
-    expect(() => portTable.parse(['', 'what?\n'])).toThrow(
+    expect(() => linuxPortTable.parse(['', 'what?\n'])).toThrow(
       /^cannot parse the output of "ethtool": expected a port name, got .+$/,
     )
   })

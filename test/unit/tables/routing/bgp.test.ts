@@ -1,8 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { RowDiffer } from '../../../../src/agent/diff/differ.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
-import { bgpPrefixesTable, bgpTable } from '../../../../src/tables/routing/bgp.ts'
-import { bgpDetailsTable } from '../../../../src/tables/routing/bgp-details.ts'
+import {
+  linuxBgpDetailsTable,
+  linuxBgpPrefixesTable,
+  linuxBgpTable,
+} from '../../../../src/tables/linux/routing/bgp.ts'
+import { bgpDetailsTable, bgpTable } from '../../../../src/tables/routing/bgp.ts'
 import { captured, renderRows } from '../../../support/tables/fixtures.ts'
 
 /**
@@ -14,8 +18,12 @@ const render = (args = {}) => renderRows(bgpTable.shows[0]!, joinedRows(), args)
 
 /** Joins the prefix counts into the sessions, as netqd does. */
 function joinedRows(): Row[] {
-  const prefixes = new Map(bgpPrefixesTable.parse([output]).map((row) => [`${row.vrf} ${row.peerName}`, row]))
-  return bgpTable.parse([output]).map((row) => ({ ...prefixes.get(`${row.vrf} ${row.peerName}`), ...row }))
+  const prefixes = new Map(
+    linuxBgpPrefixesTable.parse([output]).map((row) => [`${row.vrf} ${row.peerName}`, row]),
+  )
+  return linuxBgpTable
+    .parse([output])
+    .map((row) => ({ ...prefixes.get(`${row.vrf} ${row.peerName}`), ...row }))
 }
 
 describe('show bgp', () => {
@@ -54,23 +62,23 @@ describe('BGP sessions', () => {
       .replace(/"(msgRcvd|msgSent|peerUptimeMsec|peerUptimeEstablishedEpoch|pfxRcd)":\d+/g, '"$1":4711')
       .replaceAll('"Active"', '"Connect"')
     expect(later).not.toBe(output)
-    expect(bgpTable.parse([later])).toEqual(bgpTable.parse([output]))
-    expect(bgpPrefixesTable.parse([later])).not.toEqual(bgpPrefixesTable.parse([output]))
+    expect(linuxBgpTable.parse([later])).toEqual(linuxBgpTable.parse([output]))
+    expect(linuxBgpPrefixesTable.parse([later])).not.toEqual(linuxBgpPrefixesTable.parse([output]))
   })
 
   it('are empty if bgpd is stopped, unconfigured or not installed', () => {
-    for (const none of ['no bgpd\n', '{\n}\n', undefined]) expect(bgpTable.parse([none])).toEqual([])
+    for (const none of ['no bgpd\n', '{\n}\n', undefined]) expect(linuxBgpTable.parse([none])).toEqual([])
   })
 
   it('throw on unexpected output', () => {
     for (const wrong of ['', '[]', '"text"', '{"default": {"a": 1}}', `${output.slice(0, 500)}\nno bgpd\n`])
-      expect(() => bgpTable.parse([wrong])).toThrow(/^cannot parse the output of "vtysh .*": .+$/)
+      expect(() => linuxBgpTable.parse([wrong])).toThrow(/^cannot parse the output of "vtysh .*": .+$/)
   })
 })
 
 describe('BGP session details', () => {
   const neighbors = captured('frr/bgp-neighbors')
-  const at = (ms: number, text = neighbors) => bgpDetailsTable.parse([text], ms)
+  const at = (ms: number, text = neighbors) => linuxBgpDetailsTable.parse([text], ms)
 
   it('compute the last reset time from the poll time', () => {
     const [first] = at(1_795_446_000_000)

@@ -1,0 +1,194 @@
+import { EVERY_SECOND_POLL, type JsonObject, type SocketSource, type TableSource } from '../../core/source.ts'
+import {
+  dockerContainerTable,
+  dockerNetworkTable,
+  dockerServiceTable,
+  dockerSummaryTable,
+} from '../../host/docker.ts'
+import {
+  getNumber,
+  getObject,
+  getObjects,
+  getString,
+  getStrings,
+  parseJsonObjects,
+  parseJsonOutput,
+  unexpectedOutputError,
+} from '../core/json.ts'
+import { defineLinuxTable, type LinuxTable } from '../core/linux-table.ts'
+
+/** Excludes exec events, which health checks cause every few seconds. */
+const EVENT_FILTERS = {
+  type: ['container', 'network', 'service'],
+  event: [
+    ...['create', 'start', 'die', 'destroy', 'remove', 'rename', 'update'],
+    ...['pause', 'unpause', 'connect', 'disconnect'],
+  ],
+}
+const eventsPath = `/events?filters=${encodeURIComponent(JSON.stringify(EVENT_FILTERS))}`
+
+const dockerSource = (path: string): SocketSource => ({
+  ...{ kind: 'socket', name: 'docker', socket: '/run/docker.sock', pidFile: '/run/docker.pid' },
+  ...{ path, eventsPath, triggers: [], ...EVERY_SECOND_POLL },
+})
+const containerSource = dockerSource('/containers/json?all=1')
+const networkSource = dockerSource('/networks')
+const serviceSource = dockerSource('/services?status=true')
+const infoSource = dockerSource('/info')
+
+/** Parses a Docker list response. The list is empty if Docker is stopped or not installed. */
+function parseList(
+  output: string | undefined,
+  source: TableSource,
+  requiredFields: readonly string[],
+): JsonObject[] {
+  return output ? parseJsonObjects(output, source, requiredFields) : []
+}
+
+const parseNetworks = (output: string | undefined) => parseList(output, networkSource, ['Name'])
+
+/** Bridge networks masquerade outgoing traffic unless they are internal or have the option disabled. */
+function isMasqueraded(network: JsonObject | undefined): boolean {
+  if (!network || getString(network, 'Driver') !== 'bridge' || network.Internal === true) return false
+  return (
+    getString(getObject(network, 'Options'), 'com.docker.network.bridge.enable_ip_masquerade') !== 'false'
+  )
+}
+
+/** Returns a container's networks, each with its endpoint settings. */
+function getAttachments(container: JsonObject): [string, JsonObject][] {
+  const networks = getObject(getObject(container, 'NetworkSettings'), 'Networks')
+  return Object.keys(networks).map((name) => [name, getObject(networks, name)])
+}
+
+const linuxDockerContainerTable = defineLinuxTable(dockerContainerTable, {
+  sources: [containerSource, networkSource],
+  parse([containers, networks]) {
+    const byName = new Map(parseNetworks(networks).map((entry) => [getString(entry, 'Name')!, entry]))
+    const rows = parseList(containers, containerSource, ['Id']).map((item) => {
+      const attached = getAttachments(item)
+      // Skip `--link` aliases such as `/app/db`.
+      const primaryName = getStrings(item, 'Names').find((name) => name.lastIndexOf('/') <= 0)
+      return {
+        name: primaryName?.replace(/^\//, '') || getString(item, 'Id')!.slice(0, 12),
+        state: getString(item, 'State') ?? null,
+        ip: attached.flatMap(([, entry]) => formatAddresses(entry)).sort(),
+        ipMasq: attached.some(([name]) => isMasqueraded(byName.get(name))),
+        network: attached.map(([name]) => name).sort(),
+        serviceName: getString(getObject(item, 'Labels'), 'com.docker.swarm.service.name') ?? null,
+        image: getString(item, 'Image') ?? null,
+        ports: [...new Set(getObjects(item, 'Ports').flatMap(formatPort))].sort(),
+      }
+    })
+    return rows
+  },
+})
+
+function formatAddresses(attachment: JsonObject): string[] {
+  return (
+    [
+      ['IPAddress', 'IPPrefixLen'],
+      ['GlobalIPv6Address', 'GlobalIPv6PrefixLen'],
+    ] as const
+  ).flatMap(([address, length]) => {
+    const text = getString(attachment, address)
+    return text ? [`${text}/${getNumber(attachment, length) ?? ''}`] : []
+  })
+}
+
+/** Formats a port as `docker ps` does: `5432->5432/tcp`, or `5432/tcp` if it is not published. */
+function formatPort(port: JsonObject): string[] {
+  const [privatePort, publicPort] = [getNumber(port, 'PrivatePort'), getNumber(port, 'PublicPort')]
+  if (privatePort === undefined) return []
+  return [
+    `${publicPort === undefined ? '' : `${publicPort}->`}${privatePort}/${getString(port, 'Type') ?? 'tcp'}`,
+  ]
+}
+
+const linuxDockerNetworkTable = defineLinuxTable(dockerNetworkTable, {
+  sources: [networkSource, containerSource],
+  parse([networks, containers]) {
+    const running = parseList(containers, containerSource, ['Id']).filter(
+      (entry) => getString(entry, 'State') === 'running',
+    )
+    const attachedNetworks = running.flatMap((entry) => getAttachments(entry).map(([name]) => name))
+    const rows = parseNetworks(networks).map((item) => ({
+      name: getString(item, 'Name')!,
+      driver: getString(item, 'Driver') ?? null,
+      scope: getString(item, 'Scope') ?? null,
+      subnets: getObjects(getObject(item, 'IPAM'), 'Config').flatMap(
+        (entry) => getString(entry, 'Subnet') ?? [],
+      ),
+      ipMasq: isMasqueraded(item),
+      containers: attachedNetworks.filter((name) => name === getString(item, 'Name')).length,
+    }))
+    return rows
+  },
+})
+
+const linuxDockerServiceTable = defineLinuxTable(dockerServiceTable, {
+  sources: [serviceSource],
+  parse([services]) {
+    if (!services || isNotManagerResponse(services)) return []
+    const rows = parseJsonObjects(services, serviceSource, ['ID']).map((item) => {
+      const spec = getObject(item, 'Spec')
+      const status = getObject(item, 'ServiceStatus')
+      const [mode = null] = Object.keys(getObject(spec, 'Mode'))
+      const replicas = getNumber(getObject(getObject(spec, 'Mode'), 'Replicated'), 'Replicas')
+      const ports = getObjects(getObject(item, 'Endpoint'), 'Ports').flatMap((port) => {
+        const [targetPort, publicPort] = [getNumber(port, 'TargetPort'), getNumber(port, 'PublishedPort')]
+        return targetPort === undefined
+          ? []
+          : [`${publicPort ?? ''}->${targetPort}/${getString(port, 'Protocol') ?? 'tcp'}`]
+      })
+      return {
+        name: getString(spec, 'Name') ?? getString(item, 'ID')!,
+        mode: mode?.toLowerCase() ?? null,
+        running: getNumber(status, 'RunningTasks') ?? null,
+        wanted: getNumber(status, 'DesiredTasks') ?? replicas ?? null,
+        image:
+          getString(getObject(getObject(spec, 'TaskTemplate'), 'ContainerSpec'), 'Image')?.split('@')[0] ??
+          null,
+        ports: ports.sort(),
+      }
+    })
+    return rows
+  },
+})
+
+/** A node that is not a swarm manager returns an error message instead of a list. */
+function isNotManagerResponse(output: string): boolean {
+  const response = parseJsonOutput(output, serviceSource)
+  const message =
+    typeof response === 'object' && response !== null && 'message' in response && response.message
+  return typeof message === 'string' && message.includes('swarm manager')
+}
+
+const linuxDockerSummaryTable = defineLinuxTable(dockerSummaryTable, {
+  sources: [infoSource],
+  parse([info]) {
+    if (!info) return []
+    const item = getObject({ info: parseJsonOutput(info, infoSource) }, 'info')
+    const version = getString(item, 'ServerVersion')
+    if (version === undefined)
+      throw unexpectedOutputError(infoSource, `expected a server version, got "${info.slice(0, 60)}"`)
+    const swarm = getObject(item, 'Swarm')
+    const role = swarm.ControlAvailable === true ? 'manager' : 'worker'
+    return [
+      {
+        version,
+        installed: getNumber(item, 'Containers') ?? null,
+        running: getNumber(item, 'ContainersRunning') ?? null,
+        images: getNumber(item, 'Images') ?? null,
+        swarm: getString(swarm, 'LocalNodeState') === 'active' ? role : null,
+      },
+    ]
+  },
+})
+
+export const linuxDockerTables: readonly LinuxTable[] = [
+  linuxDockerSummaryTable,
+  linuxDockerContainerTable,
+  linuxDockerNetworkTable,
+  linuxDockerServiceTable,
+]

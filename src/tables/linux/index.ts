@@ -1,0 +1,51 @@
+import type { LinuxTable } from './core/linux-table.ts'
+import { linuxContainerdTable } from './host/containerd.ts'
+import { linuxDockerTables } from './host/docker.ts'
+import { linuxInventoryTables } from './host/inventory.ts'
+import { linuxNtpTable } from './host/ntp.ts'
+import { linuxSensorsTable } from './host/sensors.ts'
+import { linuxServicesTable } from './host/services.ts'
+import { linuxClagTable } from './l2/clag.ts'
+import { linuxMacTable } from './l2/mac.ts'
+import { linuxStpTable } from './l2/stp.ts'
+import { linuxVlanTable } from './l2/vlan.ts'
+import { linuxVxlanTable } from './l2/vxlan.ts'
+import { linuxAddressTable } from './l3/address.ts'
+import { linuxNeighborTable } from './l3/neighbor.ts'
+import { linuxRouteTable } from './l3/route.ts'
+import { linuxRuleTable } from './l3/rule.ts'
+import { linuxLinkTable } from './link/link.ts'
+import { linuxLldpTable } from './link/lldp.ts'
+import { linuxPortTable } from './link/port.ts'
+import { linuxBfdTable } from './routing/bfd.ts'
+import { linuxBgpDetailsTable, linuxBgpPrefixesTable, linuxBgpTable } from './routing/bgp.ts'
+import { linuxEvpnTable } from './routing/evpn.ts'
+import { linuxOspfTable } from './routing/ospf.ts'
+
+/** The tables that the agent collects, in the order of `tables`. */
+export const linuxTables: readonly LinuxTable[] = [
+  linuxLinkTable,
+  linuxPortTable,
+  linuxAddressTable,
+  linuxRouteTable,
+  linuxRuleTable,
+  linuxNeighborTable,
+  linuxMacTable,
+  linuxStpTable,
+  linuxClagTable,
+  linuxVlanTable,
+  linuxVxlanTable,
+  linuxLldpTable,
+  linuxBgpTable,
+  linuxBgpPrefixesTable,
+  linuxBgpDetailsTable,
+  linuxOspfTable,
+  linuxBfdTable,
+  linuxEvpnTable,
+  linuxServicesTable,
+  linuxSensorsTable,
+  linuxNtpTable,
+  ...linuxDockerTables,
+  linuxContainerdTable,
+  ...linuxInventoryTables,
+]

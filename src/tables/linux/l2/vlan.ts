@@ -1,0 +1,52 @@
+import type { Row } from '../../core/table.ts'
+import { vlanTable } from '../../l2/vlan.ts'
+import { getNumber } from '../core/json.ts'
+import { defineLinuxTable } from '../core/linux-table.ts'
+import { bridgeVlanSource, mergeVlanRanges, type PortVlans, parsePortVlans } from '../link/bridge-vlans.ts'
+import {
+  createVlanAwareLookup,
+  interfaceSource,
+  type LinuxInterface,
+  parseInterfaces,
+} from '../link/ip-link.ts'
+
+export const linuxVlanTable = defineLinuxTable(vlanTable, {
+  sources: [interfaceSource, bridgeVlanSource],
+  parse: ([interfaces, vlans]) =>
+    interfaces === undefined
+      ? []
+      : toVlanRows(parseInterfaces(interfaces), vlans === undefined ? new Map() : parsePortVlans(vlans)),
+})
+
+function toVlanRows(interfaces: readonly LinuxInterface[], portVlans: ReadonlyMap<string, PortVlans>): Row[] {
+  const isVlanAware = createVlanAwareLookup(interfaces)
+  const parents = Map.groupBy(
+    interfaces.filter(({ kind }) => kind === 'vlan'),
+    ({ parent }) => parent,
+  )
+  return interfaces.flatMap(({ name, kind }) => {
+    const isBridge = kind === 'bridge'
+    const ports = interfaces.filter(({ master }) => isBridge && master === name && isVlanAware(name))
+    const tagged = ports.flatMap((port) => {
+      const vlans = portVlans.get(port.name)?.vlans ?? []
+      return vlans.length > 0 ? [{ port: port.name, vlans }] : []
+    })
+    const subinterfaceIds = (parents.get(name) ?? []).flatMap(({ data }) => getNumber(data, 'id') ?? [])
+    const subinterfaceVlans = mergeVlanRanges(subinterfaceIds.map(String))
+    const inBridge = isBridge && isVlanAware(name) ? (portVlans.get(name)?.vlans ?? []) : []
+    const vlans = mergeVlanRanges([
+      ...subinterfaceVlans,
+      ...inBridge,
+      ...tagged.flatMap((port) => port.vlans),
+    ])
+    if (vlans.length === 0) return []
+    return [
+      {
+        interface: name,
+        vlans,
+        svis: isBridge ? subinterfaceVlans : [],
+        ports: isBridge ? tagged.map((port) => `${port.port} ${port.vlans.join(' ')}`) : [],
+      },
+    ]
+  })
+}

@@ -1,0 +1,47 @@
+import { type JsonObject, scriptSource } from '../../core/source.ts'
+import { getNumber, getObject, getObjects, parseJsonObjects } from '../core/json.ts'
+
+/**
+ * Lists nexthop objects. FDB entries use them for EVPN multihoming. Routes need them only if
+ * net.ipv4.nexthop_compat_mode is 0; otherwise each route includes its hops. If `ip` lacks the command, the
+ * routes' `nh_info` is used.
+ */
+export const nexthopSource = scriptSource(
+  'nexthops',
+  `read -r compat 2>/dev/null </proc/sys/net/ipv4/nexthop_compat_mode
+[ "$compat" = 0 ] || only=fdb
+ip -j nexthop show $only 2>/dev/null || :`,
+  { triggers: ['nexthop'], isEventDriven: true },
+)
+
+/** Nexthop objects by ID. Each has `gateway` and `dev`, or a `group` of IDs. */
+export type NexthopObjects = ReadonlyMap<number, JsonObject>
+
+/** Combines the `nh_info` of the routes with the output of `nexthopSource`. */
+export function indexNexthopObjects(
+  routes: readonly JsonObject[],
+  output: string | undefined,
+): NexthopObjects {
+  const listed = output?.trim() ? parseJsonObjects(output, nexthopSource, []) : []
+  return new Map(
+    [...routes.map((item) => getObject(item, 'nh_info')), ...listed].flatMap((object) => {
+      const id = getNumber(object, 'id')
+      return id === undefined ? [] : [[id, object]]
+    }),
+  )
+}
+
+/**
+ * Returns the members of a nexthop group, or the nexthop itself. An unknown one has only its ID. Groups do
+ * not nest.
+ */
+export function expandNexthopGroup(id: number, objects: NexthopObjects): JsonObject[] {
+  const object = objects.get(id) ?? { id }
+  const group = getObjects(object, 'group')
+  if (group.length === 0) return [object]
+  return group.map((member) => {
+    const [memberId, weight] = [getNumber(member, 'id'), getNumber(member, 'weight')]
+    const resolved = memberId === undefined ? undefined : objects.get(memberId)
+    return { ...(resolved ?? { id: memberId }), ...(weight === undefined ? {} : { weight }) }
+  })
+}

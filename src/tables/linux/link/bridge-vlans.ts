@@ -1,0 +1,68 @@
+import { execSource, type JsonObject } from '../../core/source.ts'
+import {
+  getNumber,
+  getObjects,
+  getString,
+  getStrings,
+  parseJsonObjects,
+  parseJsonOutput,
+  unexpectedOutputError,
+} from '../core/json.ts'
+
+/** `-compressvlans` prints ranges, so a trunk with 4,094 VLANs is one object instead of 4,094. */
+export const bridgeVlanSource = execSource(['bridge', '-compressvlans', '-j', 'vlan', 'show'], {
+  triggers: ['link'],
+  isEventDriven: true,
+})
+
+export interface PortVlans {
+  /** VLAN IDs and ranges such as `13` and `20-30`, in ascending order. */
+  readonly vlans: readonly string[]
+  /** The VLAN of untagged incoming frames. */
+  readonly pvid: number | null
+}
+
+/** Parses the output of `bridgeVlanSource` into a map keyed by interface name. */
+export function parsePortVlans(output: string): Map<string, PortVlans> {
+  const ports = parsePorts(output).map((port): [string, PortVlans] => {
+    const entries = getObjects(port, 'vlans')
+      .map((entry) => ({
+        first: getNumber(entry, 'vlan') ?? 0,
+        last: getNumber(entry, 'vlanEnd'),
+        untagged: getStrings(entry, 'flags').includes('PVID'),
+      }))
+      .sort((a, b) => a.first - b.first)
+    const vlans = entries.map(({ first, last }) => (last === undefined ? `${first}` : `${first}-${last}`))
+    return [
+      getString(port, 'ifname')!,
+      { vlans, pvid: entries.find((entry) => entry.untagged)?.first ?? null },
+    ]
+  })
+  return new Map(ports)
+}
+
+/** iproute2 before 4.20 prints a single object that maps each port to its VLANs. */
+function parsePorts(output: string): JsonObject[] {
+  const response = parseJsonOutput(output, bridgeVlanSource)
+  if (typeof response !== 'object' || response === null || Array.isArray(response))
+    return parseJsonObjects(output, bridgeVlanSource, ['ifname'])
+  const ports = Object.entries(response).map(([ifname, vlans]) => ({ ifname, vlans: vlans as unknown }))
+  if (!ports.every(({ vlans }) => Array.isArray(vlans)))
+    throw unexpectedOutputError(bridgeVlanSource, 'expected a JSON array of objects')
+  return ports
+}
+
+/** Sorts VLAN ranges and merges those that overlap or are adjacent. */
+export function mergeVlanRanges(vlans: readonly string[]): string[] {
+  const ranges = vlans
+    .map((text) => text.split('-').map(Number))
+    .map(([first = 0, last = first]) => ({ first, last }))
+    .sort((a, b) => a.first - b.first)
+  const merged: { first: number; last: number }[] = []
+  for (const { first, last } of ranges) {
+    const previous = merged.at(-1)
+    if (previous && first <= previous.last + 1) previous.last = Math.max(previous.last, last)
+    else merged.push({ first, last })
+  }
+  return merged.map(({ first, last }) => (first === last ? `${first}` : `${first}-${last}`))
+}

@@ -1,0 +1,100 @@
+import { execSource, type JsonObject } from '../../core/source.ts'
+import { getNumber, getObject, getObjects, getString, getStrings, parseJsonObjects } from '../core/json.ts'
+
+/**
+ * Lists interfaces and their addresses. Every table that needs an interface's kind, master or VRF uses this
+ * source, so that one run of `ip` keeps them consistent.
+ */
+export const interfaceSource = execSource(['ip', '-d', '-j', 'addr', 'show'], {
+  triggers: ['link', 'address'],
+})
+
+export interface LinuxInterface {
+  readonly name: string
+  /** The link kind of a virtual interface, such as `bridge`. Undefined for a physical interface. */
+  readonly kind: string | undefined
+  /** For example `ether`, `loopback` or `none`. */
+  readonly linkType: string | undefined
+  readonly flags: readonly string[]
+  readonly operstate: string
+  readonly mtu: number | null
+  readonly macAddress: string | null
+  readonly master: string | null
+  /** The link kind of the master: `bridge`, `bond` or `vrf`. */
+  readonly masterKind: string | undefined
+  /** The lower device of a VLAN or MACVLAN interface. */
+  readonly parent: string | null
+  /** Attributes specific to the link kind (`info_data`). */
+  readonly data: JsonObject
+  /** The interface's attributes as a bridge port or bond member (`info_slave_data`). */
+  readonly port: JsonObject
+  readonly addresses: readonly JsonObject[]
+}
+
+/** Parses the output of `interfaceSource`. */
+export function parseInterfaces(output: string): LinuxInterface[] {
+  return parseJsonObjects(output, interfaceSource, ['ifname']).map((item) => {
+    const info = getObject(item, 'linkinfo')
+    const linkType = getString(item, 'link_type')
+    return {
+      name: getString(item, 'ifname')!,
+      kind: getString(info, 'info_kind'),
+      linkType,
+      flags: getStrings(item, 'flags'),
+      operstate: getString(item, 'operstate') ?? 'UNKNOWN',
+      mtu: getNumber(item, 'mtu') ?? null,
+      macAddress: linkType === 'ether' ? (getString(item, 'address') ?? null) : null,
+      master: getString(item, 'master') ?? null,
+      masterKind: getString(info, 'info_slave_kind'),
+      parent: getString(item, 'link') ?? null,
+      data: getObject(info, 'info_data'),
+      port: getObject(info, 'info_slave_data'),
+      addresses: getObjects(item, 'addr_info'),
+    }
+  })
+}
+
+/**
+ * Creates a predicate for VLAN-aware bridges and their ports. Without VLAN filtering, the kernel still lists
+ * VLAN 1 on every port, which must not be shown.
+ */
+export function createVlanAwareLookup(interfaces: readonly LinuxInterface[]): (name: string) => boolean {
+  const byName = new Map(interfaces.map((entry) => [entry.name, entry]))
+  return (name) => {
+    const bridge = byName.get(name)?.kind === 'bridge' ? name : byName.get(name)?.master
+    return Boolean(bridge) && getNumber(byName.get(bridge!)?.data ?? {}, 'vlan_filtering') !== 0
+  }
+}
+
+/**
+ * Creates a lookup from interface name to VRF. A VRF device belongs to its own VRF, because it holds the
+ * VRF's loopback addresses.
+ */
+export function createInterfaceVrfLookup(interfaces: readonly LinuxInterface[]): (name: string) => string {
+  const vrfs = new Map<string, string>()
+  for (const { name, kind, master, masterKind } of interfaces) {
+    if (kind === 'vrf') vrfs.set(name, name)
+    else if (masterKind === 'vrf' && master) vrfs.set(name, master)
+  }
+  return (name) => vrfs.get(name) ?? 'default'
+}
+
+/**
+ * Creates a lookup from an `ip route` table name to its VRF. ifupdown2 names the table after the VRF; other
+ * tools leave the number. A policy routing table maps to `table-<name>`, to keep its routes out of the
+ * default VRF.
+ */
+export function createRouteTableVrfLookup(interfaces: readonly LinuxInterface[]): (table: string) => string {
+  const vrfs = new Map(['main', 'local'].map((table) => [table, 'default']))
+  for (const { name, kind, data } of interfaces) {
+    if (kind !== 'vrf') continue
+    vrfs.set(name, name)
+    vrfs.set(String(data.table), name)
+  }
+  return (table) => vrfs.get(table) ?? `table-${table}`
+}
+
+/** Accepts Ethernet (6-byte) and InfiniBand (20-byte) addresses in the kernel's notation. */
+export function isMacAddress(text: string): boolean {
+  return /^[\da-f]{2}(:[\da-f]{2}){5}((:[\da-f]{2}){14})?$/i.test(text)
+}

@@ -1,0 +1,102 @@
+import { EVERY_SECOND_POLL, type JsonObject, scriptSource } from '../../core/source.ts'
+import type { Row } from '../../core/table.ts'
+import { lldpTable } from '../../link/lldp.ts'
+import { getObjects, getString, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
+import { defineLinuxTable } from '../core/linux-table.ts'
+
+/**
+ * Uses `json0`, the format that lldpd documents as stable. lldpcli before 0.9.8 does not support it and
+ * prints plain text, so the script falls back to `json`.
+ */
+const source = scriptSource(
+  'lldpcli',
+  `command -v lldpcli >/dev/null || exit 127
+out=$(lldpcli -f json0 show neighbors) || exit
+case $out in
+  *'{'*) printf '%s\\n' "$out" ;;
+  *) exec lldpcli -f json show neighbors ;;
+esac`,
+  {
+    ...EVERY_SECOND_POLL,
+    // lldpd waits one second before it acts on a link change.
+    dependsOn: { table: 'link', ms: 1100 },
+    // A neighbor appears with its first advertisement, which can be long after the link comes up.
+    watch: { argv: ['lldpcli', '-f', 'keyvalue', 'watch'], socket: '/run/lldpd.socket' },
+  },
+)
+const LABEL = 'lldpcli -f json0 show neighbors'
+
+export const linuxLldpTable = defineLinuxTable(lldpTable, {
+  sources: [source],
+  parse: ([output]) => (output === undefined ? [] : parseLldpNeighbors(output)),
+})
+
+function parseLldpNeighbors(output: string): Row[] {
+  const response = parseJsonOutput(output, LABEL)
+  if (typeof response !== 'object' || response === null || !('lldp' in response))
+    throw unexpectedOutputError(LABEL, 'missing the "lldp" key')
+  const interfaces = toObjects(response.lldp).flatMap((part) => toNamedObjects(part.interface, 'port'))
+  const rows = interfaces.flatMap((neighbor) => {
+    const name = toText(neighbor.name)
+    const chassis = toNamedObjects(neighbor.chassis, 'id')[0] ?? {}
+    const peerName = getPeerHostname(chassis)
+    if (name === '' || peerName === '') return []
+    return [
+      { interface: name, peerHostname: peerName, peerInterface: getPeerInterface(toObject(neighbor.port)) },
+    ]
+  })
+  if (rows.length === 0 && interfaces.length > 0)
+    throw unexpectedOutputError(
+      LABEL,
+      `missing the interface name or chassis in ${JSON.stringify(interfaces[0]).slice(0, 60)}`,
+    )
+  return rows
+}
+
+/** The system name is optional in LLDP; the chassis ID is mandatory. */
+function getPeerHostname(chassis: JsonObject): string {
+  return toText(chassis.name) || toText(chassis.id)
+}
+
+/**
+ * Most switches send the interface name as the port ID, and SONiC sends it as a locally assigned ID. Hosts
+ * send a MAC address and some devices a number, with the name in the description. The description is only a
+ * fallback, because on switches it is free text.
+ */
+function getPeerInterface(port: JsonObject): string {
+  const id = toText(port.id)
+  const type = getString(toObject(port.id), 'type')
+  const isName = type === 'ifname' || (type === 'local' && /[g-z]/i.test(id) && !/^0x/i.test(id))
+  return isName ? id : toText(port.descr) || id
+}
+
+/**
+ * Normalizes a value to a list of objects. `json0` always prints lists, while `json` unwraps a single
+ * element.
+ */
+function toObjects(value: unknown): JsonObject[] {
+  const list: unknown[] = Array.isArray(value) ? value : [value]
+  return getObjects({ list }, 'list')
+}
+
+function toObject(value: unknown): JsonObject {
+  return toObjects(value)[0] ?? {}
+}
+
+/**
+ * Normalizes `json`'s `{NAME: {...}}` to `json0`'s `{name: NAME, ...}`. Every such object has `markerField`.
+ */
+function toNamedObjects(value: unknown, markerField: string): JsonObject[] {
+  return toObjects(value).flatMap((item) => {
+    if (markerField in item || 'name' in item) return [item]
+    return Object.entries(item).flatMap(([name, entry]) =>
+      toObjects(entry).map((inner) => ({ name, ...inner })),
+    )
+  })
+}
+
+/** Accepts `"text"`, `{"value": "text"}`, or a list of either, whose first element is used. */
+function toText(field: unknown): string {
+  const first: unknown = Array.isArray(field) ? field[0] : field
+  return typeof first === 'string' ? first : (getString(toObject(first), 'value') ?? '')
+}

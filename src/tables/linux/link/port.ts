@@ -1,0 +1,134 @@
+import { scriptSource } from '../../core/source.ts'
+import type { Row } from '../../core/table.ts'
+import { portTable } from '../../link/port.ts'
+import { unexpectedOutputError } from '../core/json.ts'
+import { defineLinuxTable } from '../core/linux-table.ts'
+
+/**
+ * Lists interfaces backed by hardware. Carrier and speed are unreadable while a port is admin down, hence
+ * `grep -s`; `operstate` is always readable and keeps the port listed.
+ */
+const linkSource = scriptSource(
+  'ports',
+  `cd /sys/class/net || exit 0
+for port in *; do [ -e "$port/device" ] && set -- "$@" "$port/operstate" "$port/carrier" "$port/speed"; done
+[ $# = 0 ] || grep -sH . "$@"
+[ $? -le 2 ]`,
+  { triggers: ['link'], isEventDriven: true },
+)
+
+/**
+ * Runs ethtool twice per port (1 ms of CPU each, plus the module's slow bus), so only once a minute. Link
+ * events still report a plugged cable immediately. The error text is kept, because it distinguishes an empty
+ * cage (no response) from a port without a cage (not supported).
+ */
+const moduleSource = scriptSource(
+  'modules',
+  `command -v ethtool >/dev/null || exit 0
+cd /sys/class/net || exit 0
+for port in *; do
+  [ -e "$port/device" ] || continue
+  echo "port $port"
+  ethtool "$port" 2>/dev/null | grep -E '^\\s*(Auto-negotiation|Port):'
+  ethtool -m "$port" 2>&1 | grep -E '^\\s*(Identifier|Connector|Transceiver type|Length .*|Vendor name|Vendor PN|Vendor SN)\\s*:|rror:|annot|not supported'
+done
+:`,
+  { pollEvery: 4 },
+)
+
+export const linuxPortTable = defineLinuxTable(portTable, {
+  sources: [linkSource, moduleSource],
+  parse: ([links, modules]) => parsePorts(links ?? '', modules ?? ''),
+})
+
+function parsePorts(links: string, modules: string): Row[] {
+  const moduleInfo = parseModules(modules)
+  const ports = new Map<string, Map<string, string>>()
+  for (const line of splitLines(links)) {
+    const match = /^([^/\s]+)\/(operstate|carrier|speed):(.*)$/.exec(line)
+    if (!match) throw unexpectedOutputError('the ports', `expected a port state, got "${line.slice(0, 60)}"`)
+    const values = ports.get(match[1]!) ?? new Map<string, string>()
+    ports.set(match[1]!, values.set(match[2]!, match[3]!))
+  }
+  return [...ports].map(([name, values]) => {
+    const up = values.get('carrier') === '1'
+    const { silent, ...reported } = moduleInfo.get(name) ?? {}
+    return {
+      interface: name,
+      state: up ? 'up' : 'down',
+      speed: formatSpeed(Number(values.get('speed'))),
+      autoneg: null,
+      // Some cables and drivers do not respond either, so a port with carrier is never reported as empty.
+      module: silent !== undefined && !up ? 'empty' : null,
+      vendor: null,
+      model: null,
+      serial: null,
+      transceiver: null,
+      connector: null,
+      length: null,
+      ...reported,
+    }
+  })
+}
+
+/** @param megabits the speed in Mbit/s; -1 or NaN without a link */
+function formatSpeed(megabits: number): string | null {
+  if (!(megabits > 0)) return null
+  return megabits >= 1000 ? `${megabits / 1000}G` : `${megabits}M`
+}
+
+/** Parses the ethtool output per port. `silent` holds the error text if the cage did not respond. */
+function parseModules(output: string): Map<string, Record<string, string>> {
+  const ports = new Map<string, Record<string, string>>()
+  let moduleInfo: Record<string, string> = {}
+  for (const line of splitLines(output)) {
+    const start = /^port (\S+)$/.exec(line)
+    const value = /^\s*([^:]+?)\s*:\s*(.*?)\s*$/.exec(line)
+    if (start) {
+      moduleInfo = {}
+      ports.set(start[1]!, moduleInfo)
+    } else if (ports.size === 0)
+      throw unexpectedOutputError('ethtool', `expected a port name, got "${line.slice(0, 60)}"`)
+    else if (value) recordModuleField(moduleInfo, value[1]!, value[2]!)
+  }
+  return ports
+}
+
+function recordModuleField(moduleInfo: Record<string, string>, name: string, value: string): void {
+  const fields: Readonly<Record<string, string>> = {
+    'Vendor name': 'vendor',
+    'Vendor PN': 'model',
+    'Vendor SN': 'serial',
+  }
+  const field = fields[name]
+  if (field !== undefined) {
+    if (value !== '') moduleInfo[field] = value
+  } else if (name === 'Auto-negotiation') moduleInfo.autoneg = value
+  else if (name === 'Port') {
+    if (/twisted pair/i.test(value)) moduleInfo.module ??= 'RJ45'
+  } else if (name === 'Identifier') moduleInfo.module = parseIdentifier(value)
+  else if (name === 'Connector') moduleInfo.connector = parseIdentifier(value)
+  // A module lists several types, and the first is the primary one.
+  else if (name === 'Transceiver type') moduleInfo.transceiver ??= value
+  // There is one line per fiber type, and most are 0.
+  else if (name.startsWith('Length ')) {
+    if (/^[1-9]/.test(value)) moduleInfo.length ??= value
+  } else if (EMPTY_CAGE_ERROR.test(value)) moduleInfo.silent = value
+}
+
+/**
+ * Matches driver errors for an empty cage (ENXIO, ENODEV, EIO). A port without a cage reports "not
+ * supported".
+ */
+const EMPTY_CAGE_ERROR =
+  /no such device|input\/output error|remote i\/o|no data available|not present|unplugged|no module/i
+
+/** Extracts `QSFP28` from `0x11 (QSFP28)`, dropping any nested parentheses. */
+function parseIdentifier(identifier: string): string {
+  const inside = /\((.*)\)/.exec(identifier)?.[1] ?? identifier
+  return inside.replace(/\s*\(.*\)/, '')
+}
+
+function splitLines(output: string): string[] {
+  return output.split('\n').filter((line) => line !== '')
+}

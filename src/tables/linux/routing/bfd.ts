@@ -1,0 +1,49 @@
+import { type JsonObject, vtySource } from '../../core/source.ts'
+import type { Row } from '../../core/table.ts'
+import { bfdTable } from '../../routing/bfd.ts'
+import { AFTER_LINK_CHANGE, parseFrrResponses, qualifyVrf } from '../core/frr.ts'
+import { getNumber, getObjects, getString, unexpectedOutputError } from '../core/json.ts'
+import { defineLinuxTable } from '../core/linux-table.ts'
+
+const source = vtySource('bfdd', 'show bfd peers json', AFTER_LINK_CHANGE)
+
+export const linuxBfdTable = defineLinuxTable(bfdTable, {
+  sources: [source],
+  parse: ([output]) =>
+    parseFrrResponses(output, source).flatMap((response) => {
+      if (!Array.isArray(response.value))
+        throw unexpectedOutputError(source, 'expected a JSON array of peers')
+      return getObjects({ peers: response.value }, 'peers').flatMap((item) => {
+        const peer = getString(item, 'peer')
+        const vrf = qualifyVrf(response, getString(item, 'vrf') ?? 'default')
+        return peer ? [{ vrf, ...toSessionRow(peer, item) }] : []
+      })
+    }),
+})
+
+function toSessionRow(peer: string, item: JsonObject): Row {
+  const state = getString(item, 'status') ?? 'unknown'
+  const number = (field: string) => getNumber(item, field) ?? null
+  // The detection time is the negotiated receive interval times the peer's multiplier.
+  const intervalMs = Math.max(number('receive-interval') ?? 0, number('remote-transmit-interval') ?? 0)
+  const multiplier = number('remote-detect-multiplier')
+  return {
+    interface: getString(item, 'interface') ?? null,
+    localAddress: getString(item, 'local') ?? null,
+    peer,
+    state,
+    diagnostic: getDiagnostic(item, 'diagnostic'),
+    peerDiagnostic: getDiagnostic(item, 'remote-diagnostic'),
+    multihop: item.multihop === true,
+    transmitInterval: number('transmit-interval'),
+    receiveInterval: number('receive-interval'),
+    multiplier: number('detect-multiplier'),
+    detectionTime: state === 'up' && multiplier !== null && intervalMs > 0 ? intervalMs * multiplier : null,
+  }
+}
+
+/** FRR reports `ok` when there is no diagnostic, even for a session that was never up. */
+function getDiagnostic(item: JsonObject, field: string): string | null {
+  const text = getString(item, field)
+  return text === undefined || text === 'ok' ? null : text
+}

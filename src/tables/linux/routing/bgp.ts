@@ -1,0 +1,244 @@
+import { type JsonObject, vtySource } from '../../core/source.ts'
+import type { Row } from '../../core/table.ts'
+import {
+  BGP_PFX_RX_FAMILIES,
+  BGP_STATE_SHUT_DOWN,
+  bgpDetailsTable,
+  bgpPrefixesTable,
+  bgpTable,
+} from '../../routing/bgp.ts'
+import {
+  AFTER_LINK_CHANGE,
+  type FrrResponse,
+  parseFrrResponses,
+  parseOptionalFrrResponses,
+  qualifyVrf,
+} from '../core/frr.ts'
+import { getNumber, getObject, getString, isJsonObject, unexpectedOutputError } from '../core/json.ts'
+import { defineLinuxTable } from '../core/linux-table.ts'
+
+export const bgpSummarySource = vtySource('bgpd', 'show bgp vrf all summary json', AFTER_LINK_CHANGE)
+/** Requires FRR 7.5 or later. It covers only sessions that are not established, so it is cheap. */
+const failedSource = vtySource('bgpd', 'show bgp vrf all summary failed json', AFTER_LINK_CHANGE)
+
+interface BgpSession {
+  readonly vrf: string
+  readonly peerName: string
+  readonly peerHostname: string | null
+  readonly asn: number | null
+  readonly peerAsn: number | null
+  readonly state: string
+  readonly pfxRx: string
+  /** The received prefix count per address family, e.g. `ipv4Vpn: 12`. */
+  readonly prefixes: readonly string[]
+}
+
+/**
+ * Returns the sessions of all VRFs and bgpd instances. A peer with several address families is one session. A
+ * bgpd without neighbors prints an empty object.
+ */
+function parseSessions(output: string | undefined): BgpSession[] {
+  if (output?.trim() === '') throw unexpectedOutputError(bgpSummarySource, 'empty output')
+  return parseFrrResponses(output, bgpSummarySource).flatMap((response) => {
+    const vrfs = getVrfSummaries(response)
+    const populatedVrf = Object.entries(response.value as JsonObject).find(
+      ([, entry]) => isJsonObject(entry) && hasFields(entry),
+    )
+    if (populatedVrf && !vrfs.some(({ families }) => families.size > 0))
+      throw unexpectedOutputError(
+        bgpSummarySource,
+        `VRF "${populatedVrf[0].slice(0, 30)}" has no address families`,
+      )
+    return vrfs.flatMap(({ vrf, families }) => {
+      const names = [...families.values()].flatMap((family) => Object.keys(getObject(family, 'peers')))
+      return [...new Set(names)].map((name) => toSession(vrf, name, families))
+    })
+  })
+}
+
+/** Returns a lookup of FRR's reason for each session that is not established. */
+function parseFailureReasons(
+  output: string | undefined,
+): (vrf: string, peerName: string) => string | undefined {
+  const reasons = new Map<string, string>()
+  for (const { vrf, families } of parseOptionalFrrResponses(output, failedSource).flatMap(getVrfSummaries)) {
+    for (const peers of [...families.values()].map((family) => getObject(family, 'peers'))) {
+      for (const name of Object.keys(peers)) {
+        const reason = getResetReason(getObject(peers, name))
+        if (reason !== undefined) reasons.set(`${vrf} ${name}`, reason)
+      }
+    }
+  }
+  return (vrf, peerName) => reasons.get(`${vrf} ${peerName}`)
+}
+
+/**
+ * Returns the reason for a peer's last reset, with the NOTIFICATION and the RFC 8203 shutdown message if
+ * present. FRR 10.7 reports the reason that a session cannot come up in a separate field, the only one set
+ * for a session that was never up.
+ */
+function getResetReason(peer: JsonObject): string | undefined {
+  const text = (field: string) => getString(peer, field)?.trim() || undefined
+  const cause = text('lastResetDueTo') ?? text('downLastResetDueTo')
+  if (!cause || !/notification/i.test(cause)) return cause
+  const shutdownMessage = text('lastShutdownDescription')
+  return [cause, text('lastNotificationReason'), shutdownMessage && `"${shutdownMessage}"`]
+    .filter(Boolean)
+    .join(': ')
+}
+
+/** With `bgp as-notation dot`, FRR prints AS numbers as strings, e.g. `1.10` for 65546. */
+function getAsn(item: JsonObject, field: string): number | undefined {
+  const [, high, low] = /^(?:(\d+)\.)?(\d+)$/.exec(getString(item, field) ?? '') ?? []
+  return getNumber(item, field) ?? (low === undefined ? undefined : Number(high ?? 0) * 65536 + Number(low))
+}
+
+interface VrfSummary {
+  readonly vrf: string
+  /** Address families by name. The set depends on the FRR version. */
+  readonly families: ReadonlyMap<string, JsonObject>
+}
+
+function getVrfSummaries(response: FrrResponse): VrfSummary[] {
+  if (!isJsonObject(response.value))
+    throw unexpectedOutputError(bgpSummarySource, 'expected a JSON object of VRFs')
+  const vrfs = response.value
+  return Object.keys(vrfs).map((vrf) => {
+    const summary = getObject(vrfs, vrf)
+    const families = Object.keys(summary).map((name): [string, JsonObject] => [
+      name,
+      getObject(summary, name),
+    ])
+    const addressFamilies = families.filter(
+      ([name, family]) => BGP_PFX_RX_FAMILIES.includes(name) || 'peers' in family,
+    )
+    return { vrf: qualifyVrf(response, vrf), families: new Map(addressFamilies) }
+  })
+}
+
+const hasFields = (item: JsonObject) => Object.keys(item).length > 0
+
+function toSession(vrf: string, peerName: string, families: ReadonlyMap<string, JsonObject>): BgpSession {
+  const entries = [...families].flatMap(([family, { peers, as }]) => {
+    const hasPeer = isJsonObject(peers) && Object.hasOwn(peers, peerName)
+    return hasPeer ? [{ ...getObject(peers, peerName), as, family }] : []
+  })
+  const first: JsonObject = entries[0] ?? {}
+  const states = entries.map((peer) => getString(peer, 'state') ?? '')
+  const established = states.includes('Established')
+  const isShutDown = states.some((state) => /\((Admin|PG)\)/.test(state))
+  const received = new Map(entries.map((peer) => [peer.family, getPrefixCount(peer)]))
+  return {
+    vrf,
+    peerName,
+    peerHostname: getString(first, 'hostname') ?? null,
+    // FRR before 8 has no per-peer local AS, so fall back to the instance's AS.
+    asn: getAsn(first, 'localAs') ?? getAsn(first, 'as') ?? null,
+    peerAsn: getAsn(first, 'remoteAs') ?? null,
+    state: established ? 'established' : isShutDown ? BGP_STATE_SHUT_DOWN : 'failed',
+    pfxRx: BGP_PFX_RX_FAMILIES.map((name) => received.get(name) ?? '-').join('/'),
+    prefixes: [...received].flatMap(([name, count]) => (count === undefined ? [] : [`${name}: ${count}`])),
+  }
+}
+
+/** FRR before 7 calls the field `prefixReceivedCount`. */
+function getPrefixCount(peer: JsonObject): number | undefined {
+  return getNumber(peer, 'pfxRcd') ?? getNumber(peer, 'prefixReceivedCount')
+}
+
+/**
+ * Polled only once a minute. With 300 sessions, this takes bgpd 32 ms and the summary 8 ms (measured on FRR
+ * 8.4.4 with three address families each).
+ */
+const neighborsSource = vtySource('bgpd', 'show bgp vrf all neighbors json', { pollEvery: 4 })
+
+export const linuxBgpDetailsTable = defineLinuxTable(bgpDetailsTable, {
+  sources: [neighborsSource],
+  parse: ([output], at = Date.now()) =>
+    parseFrrResponses(output, neighborsSource).flatMap((response) => {
+      const vrfs = response.value
+      if (!isJsonObject(vrfs)) throw unexpectedOutputError(neighborsSource, 'expected a JSON object of VRFs')
+      return Object.keys(vrfs).flatMap((name) => {
+        const neighbors = getObject(vrfs, name)
+        const vrf = qualifyVrf(response, name)
+        return Object.keys(neighbors)
+          .filter((peerName) => isJsonObject(neighbors[peerName]))
+          .map((peerName) => ({ vrf, peerName, ...toDetailsRow(getObject(neighbors, peerName), at) }))
+      })
+    }),
+})
+
+function toDetailsRow(peer: JsonObject, at: number): Row {
+  const seconds = (field: string) => toSeconds(getNumber(peer, field))
+  const capabilities = getObject(peer, 'neighborCapabilities').multiprotocolExtensions
+  const restart = getObject(peer, 'gracefulRestartInfo')
+  const up = getString(peer, 'bgpState') === 'Established'
+  const sinceReset = restoreDays(seconds('lastResetTimerMsecs'), seconds('bgpTimerUpMsec') ?? 0)
+  return {
+    routerId: getAddress(peer, 'localRouterId'),
+    peerRouterId: getAddress(peer, 'remoteRouterId'),
+    localAddress: getAddress(peer, 'hostLocal'),
+    peerAddress: getAddress(peer, 'hostForeign'),
+    holdTime: up ? seconds('bgpTimerHoldTimeMsecs') : null,
+    keepalive: up ? seconds('bgpTimerKeepAliveIntervalMsecs') : null,
+    configuredHoldTime: seconds('bgpTimerConfiguredHoldTimeMsecs'),
+    configuredKeepalive: seconds('bgpTimerConfiguredKeepAliveIntervalMsecs'),
+    sentFamilies: getFamilies(capabilities, /^advertised/),
+    receivedFamilies: getFamilies(capabilities, /received$/i),
+    stalePathTimes: Object.keys(restart).flatMap((family) => {
+      const time = getNumber(getObject(getObject(restart, family), 'timers'), 'stalePathTimer')
+      return time === undefined ? [] : [`${family}: ${time}`]
+    }),
+    timesEstablished: getNumber(peer, 'connectionsEstablished') ?? null,
+    timesDropped: getNumber(peer, 'connectionsDropped') ?? null,
+    lastReset: sinceReset === null ? null : Math.round(at / 1000 - sinceReset),
+    lastResetReason: getResetReason(peer) ?? null,
+    bfd: getString(getObject(peer, 'peerBfdInfo'), 'status')?.toLowerCase() ?? null,
+  }
+}
+
+/**
+ * FRR up to 10.5 omits whole days from the time since the last reset. This restores them from the uptime;
+ * days that the session spent down cannot be recovered. All values are in seconds.
+ */
+function restoreDays(sinceReset: number | null, up: number): number | null {
+  // A connection collision can cause a reset shortly after the session comes up.
+  const [daySeconds, marginSeconds] = [86_400, 60]
+  if (sinceReset === null) return null
+  return sinceReset + daySeconds * Math.max(0, Math.ceil((up - marginSeconds - sinceReset) / daySeconds))
+}
+
+const toSeconds = (ms: number | undefined) => (ms === undefined ? null : Math.round(ms / 1000))
+
+/** Returns null for FRR's placeholders for an unknown address. */
+function getAddress(peer: JsonObject, field: string): string | null {
+  const text = getString(peer, field)
+  return text === undefined || /^(unknown|0\.0\.0\.0|\(unspec\))$/i.test(text) ? null : text
+}
+
+/**
+ * Returns the address families with a capability flag that matches `direction`, e.g. `advertisedAndReceived`.
+ */
+function getFamilies(capabilities: unknown, direction: RegExp): string[] | null {
+  if (!isJsonObject(capabilities)) return null
+  return Object.keys(capabilities).filter((family) =>
+    Object.keys(getObject(capabilities, family)).some((flag) => direction.test(flag)),
+  )
+}
+
+export const linuxBgpPrefixesTable = defineLinuxTable(bgpPrefixesTable, {
+  sources: [bgpSummarySource],
+  parse: ([output]) =>
+    parseSessions(output).map(({ vrf, peerName, pfxRx, prefixes }) => ({ vrf, peerName, pfxRx, prefixes })),
+})
+
+export const linuxBgpTable = defineLinuxTable(bgpTable, {
+  sources: [bgpSummarySource, failedSource],
+  parse: ([output, failed]) => {
+    const findReason = parseFailureReasons(failed)
+    return parseSessions(output).map(({ pfxRx, prefixes, ...session }) => ({
+      ...session,
+      reason: session.state === 'failed' ? (findReason(session.vrf, session.peerName) ?? null) : null,
+    }))
+  },
+})

@@ -1,0 +1,146 @@
+import { EVERY_SECOND_POLL, type JsonObject, type TableSource, vtySource } from '../../core/source.ts'
+import type { Row } from '../../core/table.ts'
+import { evpnTable } from '../../routing/evpn.ts'
+import {
+  type FrrResponse,
+  parseFrrResponses,
+  parseOptionalFrrResponses,
+  qualifyDaemon,
+  qualifyVrf,
+} from '../core/frr.ts'
+import {
+  getNumber,
+  getObject,
+  getObjects,
+  getString,
+  getStrings,
+  isJsonObject,
+  unexpectedOutputError,
+} from '../core/json.ts'
+import { defineLinuxTable } from '../core/linux-table.ts'
+
+const zebraSource = vtySource('zebra', 'show evpn vni detail json')
+const bgpSource = vtySource('bgpd', 'show bgp l2vpn evpn vni json')
+/** These commands scan every address that zebra knows, so they run less often. */
+const macSource = vtySource('zebra', 'show evpn mac vni all duplicate json', EVERY_SECOND_POLL)
+const ipSource = vtySource('zebra', 'show evpn arp-cache vni all duplicate json', EVERY_SECOND_POLL)
+
+export const linuxEvpnTable = defineLinuxTable(evpnTable, {
+  sources: [zebraSource, bgpSource, macSource, ipSource],
+  parse: ([vnis, bgpOutput, macs, ips]) => {
+    const bgpVni = parseBgpVnis(bgpOutput)
+    const duplicates = [...parseDuplicates(macs, macSource), ...parseDuplicates(ips, ipSource)]
+    const zebraVnis = parseFrrResponses(vnis, zebraSource).flatMap((response) => {
+      // FRR 9 and later print `{}` if EVPN is disabled, as on spines.
+      const entries =
+        isJsonObject(response.value) && Object.keys(response.value).length === 0 ? [] : response.value
+      if (!Array.isArray(entries)) throw unexpectedOutputError(zebraSource, 'expected a JSON array of VNIs')
+      return getObjects({ all: entries }, 'all').flatMap((item) => {
+        const vni = getNumber(item, 'vni')
+        return vni === undefined
+          ? []
+          : [{ daemon: qualifyDaemon(response, 'zebra'), vni, answer: response, item }]
+      })
+    })
+    const isBgpOnly = (entry: BgpVni) =>
+      !zebraVnis.some(({ daemon, vni }) => daemon === entry.daemon && vni === entry.vni)
+    const bgpOnlyVnis = bgpVni
+      .filter(isBgpOnly)
+      .map((entry) => ({ ...entry, item: { type: getString(entry.item, 'type') } }))
+    return [...zebraVnis, ...bgpOnlyVnis].map(({ daemon, vni, answer: response, item }) => {
+      const isSameVni = (entry: { daemon: string; vni: number }) =>
+        entry.daemon === daemon && entry.vni === vni
+      const found = duplicates.filter(isSameVni).map(({ address }) => address)
+      return { daemon, vni, ...toVniRow(response, item, bgpVni.find(isSameVni)), duplicates: found.sort() }
+    })
+  },
+})
+
+function toVniRow(response: FrrResponse, item: JsonObject, bgpVni: BgpVni | undefined): Row {
+  const { item: bgpItem, advertiseAll } = bgpVni ?? { item: {}, advertiseAll: null }
+  const firstValue = (...fields: string[]) =>
+    fields.map((field) => dropPlaceholder(getString(item, field))).find(Boolean) ?? null
+  const vrf = firstValue('vrf', 'tenantVrf')
+  // bgpd reports `True` for every L3 VNI, so trust it only if zebra has no `vxlanIntf` (`None` if it is
+  // missing).
+  const isReportedByBgp = item.vxlanIntf === undefined && getString(bgpItem, 'inKernel') === 'True'
+  return {
+    type: getString(item, 'type') ?? null,
+    vrf: vrf === null ? null : qualifyVrf(response, vrf),
+    interface: firstValue('vxlanInterface', 'vxlanIntf'),
+    svi: firstValue('sviInterface', 'sviIntf'),
+    vtepIp:
+      firstValue('vtepIp', 'localVtepIp') ?? dropPlaceholder(getString(bgpItem, 'originatorIp')) ?? null,
+    inKernel: firstValue('vxlanInterface', 'vxlanIntf') !== null || isReportedByBgp,
+    rd: getString(bgpItem, 'rd') ?? null,
+    exportRt: getRouteTargets(bgpItem, 'exportRTs', 'exportRts'),
+    importRt: getRouteTargets(bgpItem, 'importRTs', 'importRts'),
+    remoteVteps: getRemoteVteps(item),
+    multicastGroup: dropPlaceholder(getString(item, 'mcastGroup')) ?? null,
+    routerMac: dropPlaceholder(getString(item, 'routerMac')) ?? null,
+    advertiseAll,
+    advertiseGateway: parseFlag(getString(item, 'advertiseGatewayMacip')),
+  }
+}
+
+/** FRR up to 9 lists the addresses under `numRemoteVteps`; later versions list objects with `ip`. */
+function getRemoteVteps(item: JsonObject): string[] {
+  const lists = ['remoteVteps', 'numRemoteVteps']
+  const texts = lists.flatMap((field) => getStrings(item, field))
+  return [
+    ...texts,
+    ...lists.flatMap((field) => getObjects(item, field)).flatMap((entry) => getString(entry, 'ip') ?? []),
+  ]
+}
+
+const getRouteTargets = (item: JsonObject, ...fields: string[]) =>
+  fields.flatMap((field) => getStrings(item, field)).sort()
+
+/** Maps FRR's placeholders for an unset address or name to undefined. */
+function dropPlaceholder(text: string | undefined): string | undefined {
+  return text === undefined || /^(0\.0\.0\.0|00:00:00:00:00:00|none|n\/a|unknown)?$/i.test(text)
+    ? undefined
+    : text
+}
+
+function parseFlag(text: string | undefined): boolean | null {
+  return text === undefined ? null : /^(yes|enabled|true)$/i.test(text)
+}
+
+interface BgpVni {
+  readonly daemon: string
+  readonly vni: number
+  readonly answer: FrrResponse
+  readonly item: JsonObject
+  readonly advertiseAll: boolean | null
+}
+
+function parseBgpVnis(output: string | undefined): BgpVni[] {
+  return parseFrrResponses(output, bgpSource).flatMap((response) => {
+    const entries = response.value
+    if (!isJsonObject(entries)) throw unexpectedOutputError(bgpSource, 'expected a JSON object of VNIs')
+    const advertiseAll = parseFlag(getString(entries, 'advertiseAllVnis'))
+    return Object.keys(entries)
+      .map((name) => getObject(entries, name))
+      .flatMap((item) => {
+        const vni = getNumber(item, 'vni')
+        return vni === undefined
+          ? []
+          : [{ daemon: qualifyDaemon(response, 'zebra'), vni, answer: response, item, advertiseAll }]
+      })
+  })
+}
+
+/** MAC addresses are nested under `macs`, while IP addresses are keys of the VNI object. */
+function parseDuplicates(output: string | undefined, source: TableSource) {
+  return parseOptionalFrrResponses(output, source).flatMap((response) => {
+    const vnis = isJsonObject(response.value) ? response.value : {}
+    return Object.keys(vnis).flatMap((name) => {
+      const vni = getObject(vnis, name)
+      const entries = isJsonObject(vni.macs) ? vni.macs : vni
+      return Object.keys(entries)
+        .filter((address) => isJsonObject(entries[address]))
+        .map((address) => ({ daemon: qualifyDaemon(response, 'zebra'), vni: Number(name), address }))
+    })
+  })
+}

@@ -1,0 +1,227 @@
+import { type JsonObject, type TableSource, vtySource } from '../../core/source.ts'
+import type { Row } from '../../core/table.ts'
+import { ospfTable } from '../../routing/ospf.ts'
+import {
+  AFTER_LINK_CHANGE,
+  type FrrResponse,
+  parseFrrResponses,
+  parseOptionalFrrResponses,
+  qualifyDaemon,
+  qualifyVrf,
+} from '../core/frr.ts'
+import {
+  getNumber,
+  getObject,
+  getObjects,
+  getString,
+  isJsonObject,
+  unexpectedOutputError,
+} from '../core/json.ts'
+import { defineLinuxTable } from '../core/linux-table.ts'
+
+/** The OSPFv3 commands require FRR 8.2 or later. */
+const ospfSources = {
+  interfaces: vtySource('ospfd', 'show ip ospf vrf all interface json', AFTER_LINK_CHANGE),
+  neighbors: vtySource('ospfd', 'show ip ospf vrf all neighbor detail json', AFTER_LINK_CHANGE),
+  interfaces6: vtySource('ospf6d', 'show ipv6 ospf6 vrf all interface json', AFTER_LINK_CHANGE),
+  neighbors6: vtySource('ospf6d', 'show ipv6 ospf6 vrf all neighbor detail json', AFTER_LINK_CHANGE),
+}
+
+interface OspfNeighbor {
+  /** The local daemon and interface, as `daemon interface`. */
+  readonly interfaceKey: string
+  readonly id: string
+  readonly address: string | null
+  /** The adjacency state, such as `Full` or `2-Way`, without the `/DR` role suffix. */
+  readonly state: string
+}
+
+/** Returns one row per OSPF-enabled interface of each ospfd instance. */
+function parseOspfv2Interfaces(interfaces: string | undefined, neighbors: string | undefined): Row[] {
+  const parsedNeighbors = parseOspfv2Neighbors(neighbors)
+  return parseVrfs(interfaces, ospfSources.interfaces).flatMap(({ daemon, vrf, value }) => {
+    const entries = getObject(value, 'interfaces')
+    return Object.keys(entries)
+      .map((name) => ({ name, item: getObject(entries, name) }))
+      .filter(({ item }) => item.ospfEnabled === true)
+      .map(({ name, item }) =>
+        toOspfRow(daemon, name, parsedNeighbors, {
+          vrf,
+          area: parseAreaId(getString(item, 'area')),
+          type: normalizeNetworkType(getString(item, 'networkType')),
+          up: item.ifUp !== false && item.ifDown !== true,
+          passive: item.timerPassiveIface === true,
+          routerId: getString(item, 'routerId') ?? null,
+          address: getString(item, 'ipAddress') ?? null,
+          cost: getNumber(item, 'cost') ?? null,
+          mtu: getNumber(item, 'mtuBytes') ?? null,
+          hello: toSeconds(getNumber(item, 'timerMsecs')),
+          // FRR before 7.3 reports this in milliseconds, under another key.
+          dead: getNumber(item, 'timerDeadSecs') ?? toSeconds(getNumber(item, 'timerDeadMsecs')),
+        }),
+      )
+  })
+}
+
+/** Returns one row per OSPFv3 interface. ospf6d reports neither VRF names nor a per-interface router ID. */
+function parseOspfv3Interfaces(interfaces: string | undefined, neighbors: string | undefined): Row[] {
+  const parsedNeighbors = parseOspfv3Neighbors(neighbors)
+  return parseOptionalFrrResponses(interfaces, ospfSources.interfaces6).flatMap((response) => {
+    const entries = requireObject(response, ospfSources.interfaces6)
+    return Object.keys(entries)
+      .map((name) => ({ name, item: getObject(entries, name) }))
+      .filter(({ item }) => item.attachedToArea === true)
+      .map(({ name, item }) =>
+        toOspfRow(qualifyDaemon(response, 'ospf6d'), name, parsedNeighbors, {
+          vrf: null,
+          area: parseAreaId(getString(item, 'areaId')),
+          type: normalizeNetworkType(getString(item, 'operatingAsType') ?? getString(item, 'type')),
+          up: getString(item, 'status') !== 'down',
+          passive: item.timerPassiveIface === true,
+          routerId: null,
+          address: getLinkLocalAddress(item),
+          cost: getNumber(item, 'cost') ?? null,
+          mtu: getNumber(item, 'interfaceMtu') ?? null,
+          hello: getNumber(item, 'timerIntervalsConfigHello') ?? null,
+          dead: getNumber(item, 'timerIntervalsConfigDead') ?? null,
+        }),
+      )
+  })
+}
+
+interface OspfInterface {
+  readonly vrf: string | null
+  readonly area: string | null
+  readonly type: string
+  readonly up: boolean
+  readonly passive: boolean
+  readonly routerId: string | null
+  readonly address: string | null
+  readonly cost: number | null
+  readonly mtu: number | null
+  readonly hello: number | null
+  readonly dead: number | null
+}
+
+function toOspfRow(
+  daemon: string,
+  name: string,
+  allNeighbors: readonly OspfNeighbor[],
+  settings: OspfInterface,
+): Row {
+  const { up, passive, hello, dead, vrf, area, type, ...rest } = settings
+  const neighbors = allNeighbors.filter(({ interfaceKey }) => interfaceKey === `${daemon} ${name}`)
+  const states = [...new Set(neighbors.map(({ state }) => state))]
+  const idleState = !up ? 'Down' : type === 'Loopback' ? type : passive ? 'Passive' : 'No neighbor'
+  return {
+    interface: name,
+    daemon,
+    vrf,
+    area,
+    type,
+    state: states.join(', ') || idleState,
+    neighbors: neighbors.map(({ id }) => id),
+    neighborStates: neighbors.map(({ state }) => state),
+    neighborAddresses: neighbors.map(({ address }) => address ?? ''),
+    ...rest,
+    helloInterval: hello,
+    deadInterval: dead,
+    passive,
+  }
+}
+
+function parseOspfv2Neighbors(output: string | undefined): OspfNeighbor[] {
+  return parseVrfs(output, ospfSources.neighbors).flatMap(({ daemon, value }) => {
+    // FRR before 7.5 lists neighbors directly in the VRF object, with one object each.
+    const byId = isJsonObject(value.neighbors) ? value.neighbors : value
+    return Object.keys(byId).flatMap((id) => {
+      const items = Array.isArray(byId[id]) ? getObjects(byId, id) : [getObject(byId, id)]
+      return items.flatMap((item) => {
+        const [name, state] = [getString(item, 'ifaceName'), getString(item, 'nbrState')]
+        if (!name || !state) return []
+        const address = getString(item, 'ifaceAddress') ?? null
+        return [{ interfaceKey: `${daemon} ${name}`, id, address, state: stripRole(state) }]
+      })
+    })
+  })
+}
+
+/** Maps ospf6d's state names to those of ospfd and RFC 2328. */
+const OSPFV2_STATE_NAMES = new Map([
+  ['Twoway', '2-Way'],
+  ['ExChange', 'Exchange'],
+])
+
+function parseOspfv3Neighbors(output: string | undefined): OspfNeighbor[] {
+  return parseOptionalFrrResponses(output, ospfSources.neighbors6).flatMap((response) => {
+    const entries = requireObject(response, ospfSources.neighbors6)
+    return Object.keys(entries).flatMap((key) => {
+      const item = getObject(entries, key)
+      const [name, state] = [getString(item, 'interface'), getString(item, 'neighborState')]
+      if (!name || !state) return []
+      const interfaceKey = `${qualifyDaemon(response, 'ospf6d')} ${name}`
+      const address = getString(item, 'linkLocalAddress') ?? null
+      return [
+        {
+          interfaceKey,
+          id: key.split('%')[0]!,
+          address,
+          state: OSPFV2_STATE_NAMES.get(state) ?? stripRole(state),
+        },
+      ]
+    })
+  })
+}
+
+/** Returns the VRFs of each ospfd. An instance is named after its process, e.g. `ospfd-1`. */
+function parseVrfs(output: string | undefined, source: TableSource) {
+  return parseFrrResponses(output, source).flatMap((response) => {
+    const entries = requireObject(response, source)
+    const instance = getNumber(entries, 'ospfInstance')
+    const daemon = qualifyDaemon(response, instance ? `ospfd-${instance}` : 'ospfd')
+    return Object.keys(entries)
+      .filter((name) => isJsonObject(entries[name]))
+      .map((name) => ({ daemon, vrf: qualifyVrf(response, name), value: getObject(entries, name) }))
+  })
+}
+
+function requireObject({ value }: FrrResponse, source: TableSource): JsonObject {
+  if (!isJsonObject(value)) throw unexpectedOutputError(source, 'expected a JSON object')
+  return value
+}
+
+const NETWORK_TYPES: Readonly<Record<string, string>> = {
+  POINTOPOINT: 'Point-to-point',
+  POINTOMULTIPOINT: 'Point-to-multipoint',
+  BROADCAST: 'Broadcast',
+  LOOPBACK: 'Loopback',
+  VIRTUALLINK: 'Virtual link',
+}
+
+/** FRR prints either `POINTOPOINT` or `POINT-TO-POINT`. Unknown types are returned unchanged. */
+function normalizeNetworkType(type: string | undefined): string {
+  const name = (type ?? 'unknown')
+    .toUpperCase()
+    .replace(/[^A-Z]/g, '')
+    .replace('POINTTO', 'POINTO')
+  return Object.hasOwn(NETWORK_TYPES, name) ? NETWORK_TYPES[name]! : (type ?? 'unknown')
+}
+
+/** Strips a suffix such as `[NSSA]` from the area ID. */
+const parseAreaId = (text: string | undefined) => text?.split(' ')[0] || null
+const stripRole = (state: string) => state.split('/')[0]!
+const toSeconds = (ms: number | undefined) => (ms === undefined ? null : ms / 1000)
+
+function getLinkLocalAddress(item: JsonObject): string | null {
+  const addresses = getObjects(item, 'internetAddress').map((entry) => getString(entry, 'address') ?? '')
+  return addresses.find((address) => address.startsWith('fe80:'))?.split('/')[0] ?? null
+}
+const { interfaces, neighbors, interfaces6, neighbors6 } = ospfSources
+
+export const linuxOspfTable = defineLinuxTable(ospfTable, {
+  sources: [interfaces, neighbors, interfaces6, neighbors6],
+  parse: ([interfaceOutput, neighborOutput, interfaceOutput6, neighborOutput6]) => [
+    ...parseOspfv2Interfaces(interfaceOutput, neighborOutput),
+    ...parseOspfv3Interfaces(interfaceOutput6, neighborOutput6),
+  ],
+})
