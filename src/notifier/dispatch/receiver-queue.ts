@@ -177,7 +177,7 @@ export class ReceiverQueue {
     cursor: ReceiverCursor,
   ): Promise<{ events: PositionedEvent[]; end: ReceiverCursor; hasMore: boolean }> {
     const partialEntry = isAtEntryEnd(cursor) ? undefined : await store.entry(cursor.entry)
-    const { entries: entries, isLastPage } = await this.pageSize.read(
+    const { entries, isLastPage } = await this.pageSize.read(
       (count) => store.entriesAfter(cursor.entry, count),
       ({ text, before }) => text.length + before.join('').length,
     )

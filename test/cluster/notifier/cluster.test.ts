@@ -156,7 +156,7 @@ describe('notifier in a cluster', () => {
     appendFileSync(fileOf('ts01'), 'notifier-silences:\n  - {name: x, ruel: {}}\n')
     await until('the error is shown with its line', async () => {
       const { out } = await config('ts01', 'show', 'notifier')
-      return /netq\.yml, line \d+: .*`ruel` is not known/.test(out)
+      return /netq\.yml, line \d+: .*unknown key `ruel`/.test(out)
     })
     const refused = await config('ts01', 'add', 'notifier', 'loglevel', 'debug')
     expect(refused.status).toBe(1)
@@ -167,9 +167,7 @@ describe('notifier in a cluster', () => {
     const unknown = await config('ts02', 'add', 'notifier', 'filter', 'a', 'output', 'nobody')
     expect(unknown).toMatchObject({ status: 1, out: '' })
     expect(unknown.err).toContain('nobody')
-    expect((await config('ts02', 'del', 'notifier', 'slack', 'x')).err).toContain(
-      'There is no slack called x',
-    )
+    expect((await config('ts02', 'del', 'notifier', 'slack', 'x')).err).toContain('Unknown slack x')
   })
 
   test('recovers from a failing receiver, and supports silences, explain, test and flap detection', async () => {
@@ -195,7 +193,7 @@ describe('notifier in a cluster', () => {
     await waitForEvent('the event arrives', /^LINK: leaf01 swp1/)
 
     const silence = await config('ts02', 'add', 'notifier', 'silence', 'hostname', 'leaf02', 'for', '2h')
-    expect(silence.out).toMatch(/^silence-1: nobody is told of events with hostname leaf02 until /)
+    expect(silence.out).toMatch(/^Added silence silence-1: events with hostname leaf02 are not sent until /)
     await waitForConfigText('silence-1')
     await until('the silence is active', async () => {
       second.set(1, 'down')
@@ -205,22 +203,22 @@ describe('notifier in a cluster', () => {
     const explained = await config('ts03', 'notifier', 'explain', 'hostname', 'leaf02')
     expect(explained.out).toContain('Sent to: nowhere, silenced by silence-1')
     expect((await config('ts03', 'notifier', 'explain', 'severity', 'bogus')).err).toContain(
-      'There is no severity bogus. It is one of INFO, WARNING, ERROR, CRITICAL',
+      'Unknown severity bogus. Valid severities: INFO, WARNING, ERROR, CRITICAL',
     )
     expect((await config('ts03', 'notifier', 'explain', 'type', 'bogus')).err).toContain(
-      'There is no type bogus. It is one of Link, BgpSession, ',
+      'Unknown event type bogus. Valid types: Link, BgpSession, ',
     )
     await config('ts03', 'del', 'notifier', 'silence', 'silence-1')
 
     const before = receiver.events.length
-    expect((await config('ts02', 'notifier', 'test', 'hook')).out).toBe('hook has taken the test\n')
+    expect((await config('ts02', 'notifier', 'test', 'hook')).out).toBe(
+      'hook accepted the test notification\n',
+    )
     const messages = receiver.events.slice(before).map(({ message }) => message)
     expect(messages.filter((message) => message.startsWith('TEST'))).toEqual([
       'TEST: test notification for hook, sent by an operator',
     ])
-    expect((await config('ts02', 'notifier', 'test', 'nobody')).err).toContain(
-      'There is no integration nobody',
-    )
+    expect((await config('ts02', 'notifier', 'test', 'nobody')).err).toContain('Unknown integration nobody')
 
     for (let i = 0; i < 3; i++) {
       first.set(2, 'down')

@@ -88,7 +88,7 @@ describe('ClusterObserver', () => {
     }
     expect(of(61)).toEqual([])
     expect(of(5)).toEqual([
-      'limit reached {"state":"limited","why":"it has 9 rows, and no host may have more"}',
+      'limit reached {"state":"limited","why":"it has reached the per-host limit of 9 rows"}',
     ])
     expect(of(3, 10)).toEqual([])
     expect(of(61)).toEqual(['limit reached {"state":"free"}'])

@@ -28,7 +28,7 @@ describe('table usage lines', () => {
     ['show services active json', { active: true, json: true }],
     ['show sensors all', { all: true }],
     ['show sensors temp coretemp-temp1 json', { temp: true, name: 'coretemp-temp1', json: true }],
-    ['show sensors', '`show sensors` is not complete: all, psu, temp or fan is missing.'],
+    ['show sensors', '`show sensors` is incomplete: expected all, psu, temp or fan.'],
     ['show ntp out-of-sync', { 'out-of-sync': true }],
     ['show interfaces physical', {}],
     ['show interfaces physical swp1 plugged', { 'physical-port': 'swp1', plugged: true }],
@@ -47,7 +47,7 @@ describe('table usage lines', () => {
     ['show inventory license status missing', { status: true, missing: true }],
     ['show interfaces type ipvlan state up', { kind: 'ipvlan', state: 'up' }],
     ['sho serv', {}],
-    ['sh se', '`se` could be sensors or services: type more of it.'],
+    ['sh se', '`se` is ambiguous: it could be sensors or services.'],
   ])('%s', (typed, args) => {
     expect(read(typed)).toEqual(args)
   })

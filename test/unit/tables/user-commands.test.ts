@@ -76,8 +76,8 @@ it('runs user-defined commands and shows them as services', async () => {
   expect(existsSync(join(root, 'mark'))).toBe(true)
   expect(shown({ name: 'web', status: true, ok: true })).toEqual(['web:words ok'])
   expect(logged.sort()).toEqual([
-    'the command web:missing does not succeed: a program of it is not installed',
-    'the command web:ping does not succeed: the script "web:ping" exited with 7',
+    'user command web:missing failed: a program that it needs is not installed',
+    'user command web:ping failed: the script "web:ping" exited with status 7',
   ])
 })
 
@@ -93,10 +93,10 @@ it('reports every configuration error with its line', async () => {
   const errors = await readNetqConfig(paths).catch((error: Error) => error.message.split('\n'))
   const file = join(paths.netqConfigDir, 'netq-agent-commands.yml')
   expect(errors).toEqual([
-    `${file}, line 4: \`period\` must be whole seconds, from 10 to 86400`,
-    `${file}, line 5: \`command\` must be a line for the shell, or a list of a program and its arguments`,
-    `${file}, line 6: \`key\` must be a name: letters, digits, dots, dashes, underscores, at most 64`,
-    `${file}, line 6: \`run\` must be always, or be left out`,
-    `${file}, line 7: the key \`always\` is not known (known: period, key, command, run)`,
+    `${file}, line 4: \`period\` must be a whole number of seconds from 10 to 86400`,
+    `${file}, line 5: \`command\` must be a shell command line, or a list with a program and its arguments`,
+    `${file}, line 6: \`key\` must be 1 to 64 letters, digits, dots, dashes or underscores`,
+    `${file}, line 6: \`run\` must be \`always\` or omitted`,
+    `${file}, line 7: unknown key \`always\` (valid keys: period, key, command, run)`,
   ])
 })

@@ -91,9 +91,7 @@ test('the master creates and removes receiver cursors from the published setting
 })
 
 test('rejects invalid or oversized settings without changes', async () => {
-  await expect(store.publish(0, '{"notifier-filters":[{"nam":"a"}]}')).rejects.toThrow(
-    'the key `nam` is not known',
-  )
+  await expect(store.publish(0, '{"notifier-filters":[{"nam":"a"}]}')).rejects.toThrow('unknown key `nam`')
   await expect(store.publish(0, filters('a'.repeat(1_000_001)))).rejects.toThrow(
     'that is no question for this server (text: Too big',
   )

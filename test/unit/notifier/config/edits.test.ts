@@ -33,7 +33,7 @@ describe('integrations', () => {
       { name: 'ops', type: 'slack', webhook: 'https://c/d', severity: 'ERROR' },
     ])
     expect(() => applyNotifierEdit(sections, { ...slack, type: 'webhook' }, NOW)).toThrow(
-      'ops is an integration of type slack. Nothing was changed. Take another name',
+      'An integration named ops already exists with type slack. Nothing was changed. Choose another name',
     )
   })
 
@@ -49,13 +49,11 @@ describe('integrations', () => {
   test('deleting an unknown integration lists the existing ones', () => {
     const sections = applyEdits(slack)
     const del = (what: string, name: string) => applyAndFormat(sections, { do: 'del', what, name })
-    expect(() => del('slack', 'pos')).toThrow(
-      'There is no slack called pos. Nothing was changed. There are: ops',
-    )
+    expect(() => del('slack', 'pos')).toThrow('Unknown slack pos. Nothing was changed. Configured: ops')
     expect(() => del('webhook', 'ops')).toThrow(
-      'There is no webhook called ops. Nothing was changed. No webhook is configured',
+      'Unknown webhook ops. Nothing was changed. No webhook is configured',
     )
-    expect(del('slack', 'ops')).toBe('The slack ops is deleted.')
+    expect(del('slack', 'ops')).toBe('Deleted slack ops.')
     expect(sections['notifier-integrations']).toEqual([])
   })
 })
@@ -67,11 +65,13 @@ describe('an integration used by filters', () => {
     const entry = applyEdits(slack, filter('f1', { output: 'ops' }), filter('f2', { output: 'pd' }))
     const before = structuredClone(entry)
     expect(() => applyNotifierEdit(entry, del, NOW)).toThrow(
-      'The filter f1 uses ops: change that first. Nothing was changed. E.g.: netq config ts del notifier filter f1',
+      'ops is still used by filter f1. Nothing was changed. Change or delete it first, for example: netq config ts del notifier filter f1',
     )
     expect(entry).toEqual(before)
     const two = applyEdits(slack, filter('f1', { output: 'ops' }), filter('f2', { output: 'pd,ops' }))
-    expect(() => applyNotifierEdit(two, del, NOW)).toThrow('The filters f1, f2 use ops: change that first.')
+    expect(() => applyNotifierEdit(two, del, NOW)).toThrow(
+      'ops is still used by filters f1, f2. Nothing was changed.',
+    )
   })
 
   test('can be deleted once no filter names it', () => {
@@ -80,10 +80,8 @@ describe('an integration used by filters', () => {
       what: 'filter',
       name: 'f1',
     })
-    expect(applyAndFormat(sections, del)).toBe('The slack ops is deleted.')
-    expect(applyAndFormat(applyEdits(slack, filter('f1', { output: 'ALL' })), del)).toBe(
-      'The slack ops is deleted.',
-    )
+    expect(applyAndFormat(sections, del)).toBe('Deleted slack ops.')
+    expect(applyAndFormat(applyEdits(slack, filter('f1', { output: 'ALL' })), del)).toBe('Deleted slack ops.')
   })
 })
 
@@ -91,10 +89,10 @@ describe('the remote syslog server', () => {
   test('can be set, changed and deleted without affecting other keys', () => {
     const sections = applyEdits({ do: 'set-loglevel', level: 'debug' })
     const set = (server: string) => applyAndFormat(sections, { do: 'set-syslog', server })
-    expect(set('udp://10.0.0.9:514')).toBe('Everything that goes to syslog goes to udp://10.0.0.9:514 too.')
+    expect(set('udp://10.0.0.9:514')).toBe('Syslog notifications are now also sent to udp://10.0.0.9:514.')
     set('tcp://10.0.0.9:601')
     expect(sections['netq-notifier']).toEqual({ log_level: 'debug', syslog_server: 'tcp://10.0.0.9:601' })
-    expect(applyAndFormat(sections, { do: 'del-syslog' })).toBe('The syslog server is told no more.')
+    expect(applyAndFormat(sections, { do: 'del-syslog' })).toBe('Removed the remote syslog server.')
     expect(sections['netq-notifier']).toEqual({ log_level: 'debug' })
     expect(() => applyNotifierEdit(sections, { do: 'del-syslog' }, NOW)).toThrow(
       'No syslog server is set. Nothing was changed',
@@ -204,7 +202,7 @@ describe('filters', () => {
   test('an unknown anchor is rejected without changes', () => {
     const sections = applyEdits(filter('a'))
     expect(() => applyNotifierEdit(sections, filter('b', { before: 'x' }), NOW)).toThrow(
-      'There is no filter x. Nothing was changed. The filters are a, default',
+      'Unknown filter x. Nothing was changed. Configured filters: a, default',
     )
     expect(names(sections)).toEqual(['a', 'default'])
   })
@@ -214,7 +212,7 @@ describe('silences', () => {
   test('each gets a unique name and an end time, and expired ones are removed', () => {
     const sections = applyEdits({ do: 'add-silence', rule: ['hostname', 'leaf01'], forMs: 7_200_000 })
     expect(applyAndFormat(sections, { do: 'add-silence', rule: ['type', 'Link'], forMs: 60_000 })).toContain(
-      'silence-2: nobody is told of events with type Link until 2026-11-23T15:01:00Z',
+      'silence-2: events with type Link are not sent until 2026-11-23T15:01:00Z',
     )
     applyNotifierEdit(sections, { do: 'add-silence', rule: ['type', 'Fan'], forMs: 60_000 }, NOW + 3_600_000)
     expect(sections['notifier-silences']).toEqual([
@@ -231,7 +229,7 @@ test('a silence accepts a future end time and rejects a past one without changes
   expect(before['notifier-silences']).toMatchObject([{ until: '2026-11-23T15:01:00Z' }])
   for (const until of [NOW, NOW - 1000])
     expect(() => applyNotifierEdit(sections, silence(until), NOW)).toThrow(
-      'The end of that silence is past. Nothing was changed. Give it a later end',
+      'The end of the silence must be in the future. Nothing was changed',
     )
   expect(sections).toEqual(before)
 })
@@ -246,6 +244,6 @@ test('None and ALL are case-insensitive', () => {
 test('a silence longer than a year is rejected with a hint', () => {
   const silence = { do: 'add-silence', rule: ['hostname', 'leaf01'], forMs: 1e17 } as const
   expect(() => applyEdits(silence)).toThrow(
-    'A silence lasts for a year at most. Nothing was changed. For longer use a filter with output None',
+    'A silence can last at most one year. Nothing was changed. To drop events permanently, add a filter with output None',
   )
 })
