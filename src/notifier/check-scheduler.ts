@@ -7,7 +7,7 @@ import {
   type ValidationResult,
   withBuiltinValidations,
 } from '../model/settings/validation.ts'
-import { errorMessage } from '../platform/log.ts'
+import { describeUnexpectedError, errorMessage, isProgrammingError, type Log } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { Paths } from '../platform/paths.ts'
 import { formatValidationResultField } from '../store/settings/read.ts'
@@ -42,10 +42,12 @@ type CheckOutcome = Pick<ValidationResult, 'verdict' | 'judged' | 'failed' | 'un
 export class CheckScheduler {
   private readonly paths: Paths
   private readonly local: NotifierConnections
+  private readonly log: Log
 
-  constructor(paths: Paths, local: NotifierConnections) {
+  constructor(paths: Paths, local: NotifierConnections, log: Log) {
     this.paths = paths
     this.local = local
+    this.log = log
   }
 
   /** Runs the due checks one at a time and returns the delay until the next poll, in milliseconds. */
@@ -82,9 +84,8 @@ export class CheckScheduler {
   private async runCheck({ check, args }: Validation): Promise<CheckOutcome> {
     const query = { question: `check-${check}`, args: { ...args, json: true } }
     try {
-      const as = checkResponseSchema
       const response = await callDaemon(this.paths.netqdSocket, '/v1/show', query, CHECK_TIMEOUT_MS, {
-        schema: as,
+        schema: checkResponseSchema,
       })
       const { verdict, failedNodes, unknownNodes, judged } = response
       const [first] = [...failedNodes, ...unknownNodes]
@@ -93,7 +94,11 @@ export class CheckScheduler {
         ...(first ? { what: formatFinding(first) } : {}),
       }
     } catch (error) {
-      return { verdict: 'unknown', judged: 0, failed: 0, unknown: 0, what: errorMessage(error) }
+      const isBug = isProgrammingError(error)
+      if (isBug)
+        this.log.error(`internal error while running check ${check}: ${describeUnexpectedError(error)}`)
+      const what = isBug ? 'internal error; see the netq-notifier log for details' : errorMessage(error)
+      return { verdict: 'unknown', judged: 0, failed: 0, unknown: 0, what }
     }
   }
 }

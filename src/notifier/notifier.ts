@@ -58,7 +58,7 @@ export class Notifier {
     this.paths = deps.paths
     this.log = deps.log
     this.local = new NotifierConnections(deps.paths)
-    this.checkScheduler = new CheckScheduler(deps.paths, this.local)
+    this.checkScheduler = new CheckScheduler(deps.paths, this.local, deps.log)
     this.observer = new ClusterObserver(deps.getAgentStatus, deps.listUnreadableTables)
     this.pendingRecords = new PendingRecords(deps.paths.notifierUnrecorded, deps.log)
     this.dispatcher = new NotificationDispatcher(this.local, deps.log, deps.paths.notifierLog, (records) =>

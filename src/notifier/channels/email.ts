@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { isIP } from 'node:net'
 import type { z } from 'zod'
-import type { Log } from '../../platform/log.ts'
+import { isProgrammingError, type Log } from '../../platform/log.ts'
 import type { DeliveryResult } from './adaptive-batcher.ts'
 import { AdaptiveBatcher } from './adaptive-batcher.ts'
 import {
@@ -106,6 +106,7 @@ class Mailer {
         const problem = `${server}:${port} did not accept the mail within ${this.timeoutMs / 1000} s`
         return { outcome: 'retry', problem }
       }
+      if (isProgrammingError(error)) throw error
       return classifySmtpError(error, `${server}:${port}`)
     }
   }

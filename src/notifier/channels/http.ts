@@ -1,4 +1,5 @@
 import { STATUS_CODES } from 'node:http'
+import { isProgrammingError } from '../../platform/log.ts'
 import type { DeliveryResult } from './adaptive-batcher.ts'
 import { classifyResponse } from './classify-response.ts'
 import { ProxyError, postViaProxy, selectProxy } from './proxy.ts'
@@ -38,6 +39,8 @@ export async function postToReceiver(request: ReceiverRequest): Promise<Delivery
     if (timeout.aborted) {
       return { outcome: 'retry', problem: `${host} did not respond within ${timeoutMs / 1000} s` }
     }
+    // fetch reports a network failure as a TypeError too, but with a cause.
+    if (isProgrammingError(error) && !(error as Error).cause) throw error
     if (error instanceof ProxyError) return { outcome: 'retry', problem: `${host}: ${error.message}` }
     return { outcome: 'retry', problem: `cannot connect to ${host} (${getErrorCode(error)})` }
   }

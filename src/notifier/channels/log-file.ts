@@ -1,7 +1,7 @@
 import { constants } from 'node:fs'
 import { type FileHandle, mkdir, open } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { errorMessage } from '../../platform/log.ts'
+import { errorMessage, isProgrammingError } from '../../platform/log.ts'
 import type { ChannelContext } from './integration-type.ts'
 import { formatLogFileLine } from './syslog-format.ts'
 import type { Channel, Notification, SendResult } from './types.ts'
@@ -41,6 +41,7 @@ export class LogFileChannel implements Channel {
       this.hasPartialLine = false
       return { accepted: notifications.length }
     } catch (error) {
+      if (isProgrammingError(error)) throw error
       const { accepted, rest } = countCompleteLines(lines, written - prefixBytes)
       if (written > 0) this.hasPartialLine = rest > 0
       return { accepted: accepted, problem: `cannot write to ${this.path} (${errorMessage(error)})` }

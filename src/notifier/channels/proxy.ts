@@ -1,6 +1,7 @@
 import { type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { request as secureRequest } from 'node:https'
 import { BlockList, isIP, type Socket } from 'node:net'
+import { unescape as percentDecode } from 'node:querystring'
 import { connect } from 'node:tls'
 import type { z } from 'zod'
 import { requiredStringSchema } from './integration-type.ts'
@@ -144,8 +145,8 @@ function connectRejectedError(proxy: URL, status: number | undefined): ProxyErro
   return new ProxyError(`proxy ${proxy.host} returned HTTP ${status} to CONNECT${hint}`)
 }
 
-function unreachableError(proxy: URL, { code }: NodeJS.ErrnoException): ProxyError {
-  return new ProxyError(`cannot connect to proxy ${proxy.host} (${code ?? 'network error'})`)
+function unreachableError(proxy: URL, cause: NodeJS.ErrnoException): ProxyError {
+  return new ProxyError(`cannot connect to proxy ${proxy.host} (${cause.code ?? 'network error'})`, { cause })
 }
 
 function awaitResponse(outgoing: ClientRequest, body: string): Promise<IncomingMessage> {
@@ -162,6 +163,6 @@ function toHostAndPort({ hostname, port }: URL) {
 
 function toAuthHeaders({ username, password }: URL): Record<string, string> {
   if (username === '') return {}
-  const credentials = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`
+  const credentials = `${percentDecode(username)}:${percentDecode(password)}`
   return { 'proxy-authorization': `Basic ${Buffer.from(credentials).toString('base64')}` }
 }

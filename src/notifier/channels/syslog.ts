@@ -2,6 +2,7 @@ import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { BlockList, connect, isIP, type Socket } from 'node:net'
 import type { z } from 'zod'
+import { isProgrammingError } from '../../platform/log.ts'
 import type { ChannelContext } from './integration-type.ts'
 import { encodeRfc5424Message } from './syslog-format.ts'
 import type { Channel, Notification, SendResult } from './types.ts'
@@ -67,6 +68,7 @@ class UdpSyslogChannel implements Channel {
       try {
         await this.sendOne(truncateDatagram(encodeRfc5424Message(notification, this.server, process.pid)))
       } catch (error) {
+        if (isProgrammingError(error)) throw error
         const { code } = error as NodeJS.ErrnoException
         return { accepted: accepted, problem: `cannot send to syslog server ${this.target.host} (${code})` }
       }
@@ -136,6 +138,7 @@ class TcpSyslogChannel implements Channel {
     } catch (error) {
       // A partial message may have been sent, so the connection cannot be reused.
       this.socket?.destroy()
+      if (isProgrammingError(error)) throw error
       const endpoint = `syslog server ${this.target.host} port ${this.target.port}`
       if (signal.aborted) return { accepted: 0, problem: `sending to ${endpoint} was canceled` }
       if (timeout.aborted) {

@@ -22,7 +22,7 @@ export interface SendResult {
 
 /** Delivers notifications to one receiver. */
 export interface Channel {
-  /** Sends 1 to 500 notifications in order, possibly combined into one message. Never rejects. */
+  /** Sends 1 to 500 notifications in order, possibly combined into one message. Rejects only on a bug. */
   send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult>
   close(): Promise<void>
 }

@@ -1,7 +1,7 @@
 import type { DeliveryRecord } from '../../model/events/notifications.ts'
 import { MAX_RECORDS_PER_REQUEST } from '../../model/protocol/peer.ts'
 import { readFileIfExists, replaceFile } from '../../platform/files.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
+import { describeError, type Log } from '../../platform/log.ts'
 
 /** An outage and its recovery each produce one record per receiver. */
 const MAX_PENDING_RECORDS = 1000
@@ -43,7 +43,7 @@ export class PendingRecords {
       }
     } catch (error) {
       this.log.info(
-        `cannot record the notifications sent during the write outage yet: ${errorMessage(error)}`,
+        `cannot record the notifications sent during the write outage yet: ${describeError(error)}`,
       )
     }
   }
@@ -55,7 +55,7 @@ export class PendingRecords {
       replaceFile(this.path, JSON.stringify(records))
     } catch (error) {
       this.log.warning(
-        `cannot save pending notification records to disk; keeping them in memory: ${errorMessage(error)}`,
+        `cannot save pending notification records to disk; keeping them in memory: ${describeError(error)}`,
       )
     }
   }

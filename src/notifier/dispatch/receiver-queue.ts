@@ -1,6 +1,6 @@
 import type { DeliveryRecord } from '../../model/events/notifications.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
-import type { Log } from '../../platform/log.ts'
+import { describeUnexpectedError, isProgrammingError, type Log } from '../../platform/log.ts'
 import { AdaptivePageSize } from '../../store/client/paging.ts'
 import type { Channel, Event, Notification, SendResult } from '../channels/types.ts'
 import type { NotifierStore } from '../store/notifier-store.ts'
@@ -106,7 +106,7 @@ export class ReceiverQueue {
   /** Sends the queued direct events. Works without the store. */
   async flushDirect(signal: AbortSignal): Promise<void> {
     if (this.direct.length === 0 || performance.now() < this.notBefore) return
-    const sent = await this.deps.channel.send(this.direct.slice(0, MAX_BATCH_SIZE), signal)
+    const sent = await this.deliver(this.direct.slice(0, MAX_BATCH_SIZE), signal)
     const tries = this.failures + 1
     const done = this.direct.splice(0, sent.accepted + (sent.refused ? 1 : 0))
     this.recordResult(sent)
@@ -211,8 +211,7 @@ export class ReceiverQueue {
     await store.saveCursor(this.integration, formatCursor(this.cursor!), [])
     const routed = batch.map(({ event }) => ({ event, ...this.deps.route(event)! }))
     const outgoing = routed.filter(({ silenced }) => !silenced)
-    const sent: SendResult =
-      outgoing.length === 0 ? { accepted: 0 } : await this.deps.channel.send(outgoing, signal)
+    const sent: SendResult = outgoing.length === 0 ? { accepted: 0 } : await this.deliver(outgoing, signal)
     const tries = this.failures + 1
     this.deps.log.debug(`${this.integration}: ${sent.accepted} of ${outgoing.length} notifications accepted`)
     this.recordResult(sent)
@@ -234,6 +233,19 @@ export class ReceiverQueue {
       records,
     )
     return done < events.length && sent.problem === undefined
+  }
+
+  /** Sends a batch. A bug in the channel is logged with its stack, then shown and retried like any failure. */
+  private async deliver(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
+    try {
+      return await this.deps.channel.send(notifications, signal)
+    } catch (error) {
+      if (!isProgrammingError(error)) throw error
+      const problem = 'internal error; see the netq-notifier log for details'
+      if (problem !== this.trouble?.problem)
+        this.deps.log.error(`${this.integration}: ${describeUnexpectedError(error)}`)
+      return { accepted: 0, problem }
+    }
   }
 
   private toRecord(

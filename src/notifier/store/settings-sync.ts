@@ -3,7 +3,7 @@ import { chmodSync, chownSync, realpathSync, statSync } from 'node:fs'
 import { ConfigError } from '../../config/yml-file.ts'
 import { readServiceAccount } from '../../platform/accounts.ts'
 import { readFileIfExists, replaceFile } from '../../platform/files.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
+import { describeUnexpectedError, errorMessage, isProgrammingError, type Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { listReceivers } from '../channels/index.ts'
 import {
@@ -79,7 +79,7 @@ export class NotifierSettingsSync {
       await this.reconcile(localState, shared, (file) => this.publish(master, version, file))
       this.reportErrors([])
     } catch (error) {
-      this.reportErrors(...this.describeError(error))
+      this.reportErrors(...this.explainFailure(error))
     }
   }
 
@@ -105,7 +105,8 @@ export class NotifierSettingsSync {
       if (file !== '') this.restrictPermissions()
       else if (action === 'nothing' || action === 'agree') this.idleFingerprint = fingerprint
     } catch (error) {
-      throw error instanceof ConfigError ? error : new FileWriteError(errorMessage(error))
+      if (error instanceof ConfigError || isProgrammingError(error)) throw error
+      throw new FileWriteError(errorMessage(error), { cause: error })
     }
   }
 
@@ -117,10 +118,14 @@ export class NotifierSettingsSync {
     }
   }
 
-  private describeError(error: unknown): [errors: readonly string[], consequence: string] {
+  private explainFailure(error: unknown): [errors: readonly string[], logDetail: string] {
     const { netqConfig } = this.paths
     const unchanged = 'The previous notifier settings remain in effect until this is fixed.'
     if (error instanceof ConfigError) return [error.lines, unchanged]
+    if (isProgrammingError(error)) {
+      const problem = `${netqConfig} could not be synchronized: internal error; see the cts-auth log for details`
+      return [[problem], describeUnexpectedError(error)]
+    }
     if (!(error instanceof FileWriteError)) {
       const reason = `could not be synchronized with the cluster settings: ${errorMessage(error)}`
       return [[`${netqConfig} ${reason}`], unchanged]
@@ -129,9 +134,9 @@ export class NotifierSettingsSync {
     return [[`${netqConfig} could not be written: ${error.message}`], consequence]
   }
 
-  private reportErrors(errors: readonly string[], consequence = ''): void {
+  private reportErrors(errors: readonly string[], logDetail = ''): void {
     if (errors.length > 0 && errors.join() !== this.errors.join())
-      for (const line of [...errors, consequence]) this.log.error(line)
+      for (const line of [...errors, logDetail]) this.log.error(line)
     this.errors = errors
   }
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { CheckScheduler } from '../../../src/notifier/check-scheduler.ts'
 import type { NotifierConnections } from '../../../src/notifier/store/notifier-store.ts'
+import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 
 /** Fakes the store of a master that has been writable since the given time and has no results yet. */
@@ -21,6 +22,10 @@ test.each([
   ['writable for a day', Date.now() - 86_400_000, 20],
 ])('runs built-in validations only after the master has settled: %s', async (_, since, expectedCount) => {
   const written: unknown[] = []
-  await new CheckScheduler(resolvePaths('/nowhere'), fakeConnections(since, written)).runDueChecks()
+  await new CheckScheduler(
+    resolvePaths('/nowhere'),
+    fakeConnections(since, written),
+    createLog('test', 'error'),
+  ).runDueChecks()
   expect(written).toHaveLength(expectedCount)
 })

@@ -432,3 +432,26 @@ test('notifications sent during a write outage are recorded once, even after a r
   await pendingRecords.flush(written)
   expect(await shown()).toEqual([...wanted, `taking sent ${event.id}-end`].sort())
 })
+
+test('a bug in a channel is logged once with its stack, shown as an internal error and retried', async () => {
+  const errors: string[] = []
+  const channel = new FakeChannel()
+  const queue = new ReceiverQueue({
+    integration: 'buggy',
+    channel,
+    route: toAll,
+    flapDetector: new FlapDetector(),
+    log: { ...createLog('test', 'error'), error: (line) => void errors.push(line) },
+    record: () => {},
+  })
+  await queue.step(store, neverAborted)
+  channel.respond = () => {
+    throw new TypeError('event is not iterable')
+  }
+  await rotten('a')
+  await stepUntil(queue, 'two sends are attempted', () => channel.batchSizes.length === 2)
+  expect(errors).toEqual([expect.stringMatching(/^buggy: event is not iterable \[at /)])
+  expect(queue.status.trouble?.problem).toMatch(/^internal error/)
+  channel.respond = (all) => ({ accepted: all.length })
+  await stepUntil(queue, 'the event is accepted', () => channel.accepted.length === 1)
+})

@@ -210,3 +210,13 @@ test('decideSyncAction handles each combination on the first sync', () => {
   expect(decideSyncAction('', 'x', '')).toBe('adopt')
   expect(decideSyncAction('y', 'x', '')).toBe('conflict')
 })
+
+test('a bug during a sync is logged with its stack and shown as an internal error', async () => {
+  const logged: string[] = []
+  const log = { ...createLog('test', 'error'), error: (line: string) => void logged.push(line) }
+  const settingsSync = new NotifierSettingsSync(servers[0]!.paths, log)
+  write(0, filters('a'))
+  await settingsSync.sync(store, () => Promise.reject(new TypeError('view is undefined')))
+  expect(settingsSync.errors).toEqual([expect.stringContaining('internal error')])
+  expect(logged.at(-1)).toMatch(/^view is undefined \[at /)
+})

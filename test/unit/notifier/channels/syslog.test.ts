@@ -247,3 +247,14 @@ describe('remote syslog channel', () => {
     expect((await sending).problem).toMatch(/^sending to .* was canceled$/)
   })
 })
+
+it.each(['udp', 'tcp'] as const)('does not report a bug as a network failure (%s)', async (protocol) => {
+  // Node rejects this port with a RangeError before it opens a connection.
+  const server = { protocol, host: '127.0.0.1', port: -1 }
+  const channel = createChannel(
+    { type: 'syslog-server', name: 'syslog-server', server },
+    createChannelContext(),
+  )
+  cleanups.push(() => channel.close())
+  await expect(channel.send([notification(0)], neverAborted)).rejects.toThrow(RangeError)
+})
