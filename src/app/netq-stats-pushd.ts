@@ -37,7 +37,7 @@ export class StatsDaemon extends Daemon {
     shutdownHooks.add('statistics writer', () => writerLoop.stop())
     const backfillLoop = new BackgroundLoop('statistics backfill', log, (signal) => backfill.step(signal))
     shutdownHooks.add('statistics backfill', () => backfillLoop.stop())
-    const proxy = new InfluxReadProxy(toInfluxEndpoint(paths))
+    const proxy = new InfluxReadProxy(toInfluxEndpoint(paths), log)
     shutdownHooks.add('Grafana proxy', () => proxy.close())
     try {
       await proxy.open(resolveInfluxHost(address), INFLUX_PROXY_PORT)

@@ -1,9 +1,10 @@
-import { type IncomingMessage, request, type ServerResponse } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { EXIT_HEADER } from '../model/protocol/local-api.ts'
+import { requestUnixSocket } from '../platform/net/unix-http-client.ts'
 import type { Paths } from '../platform/paths.ts'
 
-/** Matches the time that netqd allows for a history query. */
+/** Covers the 55 s that netqd allows a queued query. */
 const QUERY_TIMEOUT_MS = 60_000
 /** Only these response headers are passed on to the browser. */
 const FORWARDED_HEADERS = ['content-type', 'cache-control', 'retry-after', EXIT_HEADER]
@@ -19,27 +20,21 @@ export async function proxyToNetqd(
   incoming: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const headers = { authorization: `Bearer ${encodeURIComponent(user)}` }
-  const upstream = await new Promise<IncomingMessage>((resolve, reject) => {
-    const options = {
-      socketPath: paths.netqdSocket,
-      path: incoming.url ?? '/',
-      agent: false,
-      timeout: QUERY_TIMEOUT_MS,
-    }
-    const outgoing = request({ ...options, headers }, resolve)
-    outgoing.on('timeout', () => outgoing.destroy())
-    outgoing.on('error', () =>
-      reject(new Error('netqd is not responding on this server; try another server')),
-    )
-    // Cancel the query if the client disconnects.
-    response.once('close', () => outgoing.destroy())
-    outgoing.end()
+  // Cancel the query if the client disconnects.
+  const controller = new AbortController()
+  response.once('close', () => controller.abort())
+  const upstream = await requestUnixSocket(paths.netqdSocket, {
+    path: incoming.url ?? '/',
+    headers: { authorization: `Bearer ${encodeURIComponent(user)}` },
+    idleTimeoutMs: QUERY_TIMEOUT_MS,
+    signal: controller.signal,
+  }).catch((cause: unknown) => {
+    throw new Error('netqd is not responding on this server; try another server', { cause })
   })
   for (const name of FORWARDED_HEADERS) {
-    const value = upstream.headers[name]
+    const value = upstream.getHeader(name)
     if (value !== undefined) response.setHeader(name, value)
   }
-  response.statusCode = upstream.statusCode ?? 502
-  await pipeline(upstream, response)
+  response.statusCode = upstream.status
+  await pipeline(upstream.body, response)
 }

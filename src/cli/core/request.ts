@@ -4,17 +4,13 @@ import { EXIT } from '../../model/messages/exit.ts'
 import { HTTP_RETRY_STATUS } from '../../model/messages/problem.ts'
 import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../model/protocol/local-api.ts'
 import { formatDemoCommand } from '../../platform/installation.ts'
+import { TruncatedResponseError } from '../../platform/net/unix-http-client.ts'
 import { resolvePaths } from '../../platform/paths.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { ensurePeriod } from '../../text/format/prose.ts'
 import { type ParsedProblem, parseProblem } from '../../text/parse/problem.ts'
 import type { CliCommand, CommandContext } from './command.ts'
-import {
-  DaemonConnectError,
-  type DaemonResponse,
-  postToDaemon,
-  TruncatedResponseError,
-} from './http-client.ts'
+import { DaemonConnectError, type DaemonResponse, postToDaemon } from './http-client.ts'
 import type { CommandIo } from './io.ts'
 import { NOT_CONFIRMED_ERROR, printCommandError } from './io.ts'
 import { type CliTarget, formatTarget, getTargetByName } from './targets.ts'

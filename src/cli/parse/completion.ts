@@ -44,7 +44,7 @@ if [ "$funcstack[1]" = _netq ]; then _netq "$@"; else compdef _netq netq; fi
 }
 
 /** Keeps the prompt responsive. If the lookup times out, keywords are still offered. */
-const LOOKUP_TIMEOUT_MS = 1000
+const LOOKUP_TIMEOUTS = { firstByteTimeoutMs: 1000, processingTimeoutMs: 5000 }
 
 /**
  * Returns completions for the last word, which may be empty. `words` follow `netq` and are split as bash
@@ -152,13 +152,16 @@ function toNetqdLookup(args: ShowRequest['args'], hostname?: string): NameLookup
 
 /** Returns no names on any failure, because completion must not print errors. */
 async function fetchNames(lookup: NameLookup, target: CliTarget): Promise<readonly string[]> {
-  const client = await import('../core/http-client.ts')
+  const { requestUnixSocket } = await import('../../platform/net/unix-http-client.ts')
   const paths = resolvePaths(target.root)
   try {
     const fromNetqd = lookup.daemon === 'netqd'
-    const response = fromNetqd
-      ? await client.postToDaemon(paths.netqdSocket, '/v1/show', lookup.body, LOOKUP_TIMEOUT_MS)
-      : await client.postToDaemon(paths.ctsAuthSocket, lookup.path, {}, LOOKUP_TIMEOUT_MS)
+    const response = await requestUnixSocket(fromNetqd ? paths.netqdSocket : paths.ctsAuthSocket, {
+      path: fromNetqd ? '/v1/show' : lookup.path,
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(fromNetqd ? lookup.body : {}),
+      ...LOOKUP_TIMEOUTS,
+    })
     const chunks: Buffer[] = []
     for await (const chunk of response.body) chunks.push(chunk)
     if (response.status !== 200) return []

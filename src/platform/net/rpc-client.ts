@@ -1,7 +1,7 @@
-import { type IncomingMessage, request } from 'node:http'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { parseProblem } from '../../text/parse/problem.ts'
 import { readBodyText } from './body.ts'
+import { requestUnixSocket } from './unix-http-client.ts'
 
 /** Generous, because cts-auth may query its peers first. */
 const DEFAULT_TIMEOUT_MS = 5000
@@ -15,51 +15,24 @@ interface ResponseOptions<T> {
 }
 
 /** POSTs JSON to a local daemon's unix socket and returns its JSON response. Rejects on any failure. */
-export function callDaemon<T>(
+export async function callDaemon<T>(
   socketPath: string,
   path: string,
   body: object = {},
   timeoutMs = DEFAULT_TIMEOUT_MS,
   { maxBytes = MAX_RESPONSE_BYTES, schema }: ResponseOptions<T> = {},
 ): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const headers = { 'content-type': 'application/json' }
-    // Use a new connection: a pooled one could close mid-request, and would not show whether the daemon still
-    // accepts connections.
-    const options = { socketPath, path, method: 'POST', timeout: timeoutMs, headers, agent: false }
-    const call = request(options, (response) => {
-      readResponse(response, socketPath, path, { maxBytes, schema }).then(resolve, reject)
-    })
-    call.on('timeout', () =>
-      call.destroy(new Error(`${socketPath} did not respond within ${timeoutMs / 1000} s`)),
-    )
-    call.on('error', (error) => reject(toReadableError(error, socketPath)))
-    call.end(JSON.stringify(body))
-  })
-}
-
-/** Replaces errno codes with text for operators. */
-function toReadableError(error: Error & { code?: string }, socketPath: string): Error {
-  const descriptions = {
-    ENOENT: 'does not exist',
-    ECONNREFUSED: 'refused the connection',
-    ECONNRESET: 'closed the connection',
+  const headers = { 'content-type': 'application/json' }
+  const fail = (error: Error): never => {
+    throw toReadableError(error, socketPath, timeoutMs)
   }
-  const description = Object.entries(descriptions).find(([code]) => code === error.code)?.[1]
-  return description === undefined ? error : new Error(`${socketPath} ${description}`, { cause: error })
-}
-
-async function readResponse<T>(
-  response: IncomingMessage,
-  socketPath: string,
-  path: string,
-  { maxBytes, schema }: { maxBytes: number; schema: ResponseOptions<T>['schema'] },
-): Promise<T> {
-  const text = await readBodyText(response, maxBytes)
+  const request = { path, headers, body: JSON.stringify(body), idleTimeoutMs: timeoutMs }
+  const response = await requestUnixSocket(socketPath, request).catch(fail)
+  const text = await readBodyText(response.body, maxBytes).catch(fail)
   if (text === undefined)
     throw new Error(`${socketPath} sent a response larger than ${formatSiUnits(maxBytes, 'B')}`)
-  if (response.statusCode !== 200)
-    throw new Error(parseProblem(text).sentence || `HTTP status ${response.statusCode}`)
+  if (response.status !== 200)
+    throw new Error(parseProblem(text).sentence || `HTTP status ${response.status}`)
   let value: unknown
   try {
     value = JSON.parse(text)
@@ -71,4 +44,17 @@ async function readResponse<T>(
   } catch {
     throw new Error(`${socketPath} sent an unexpected response to ${path}`)
   }
+}
+
+/** Replaces errno codes with text for operators. */
+function toReadableError(error: NodeJS.ErrnoException, socketPath: string, timeoutMs: number): Error {
+  const descriptions: Partial<Record<string, string>> = {
+    ENOENT: 'does not exist',
+    ECONNREFUSED: 'refused the connection',
+    ECONNRESET: 'closed the connection',
+    ETIMEDOUT: `did not respond within ${timeoutMs / 1000} s`,
+  }
+  const { code = '' } = (error.cause ?? error) as NodeJS.ErrnoException
+  const description = descriptions[code]
+  return description === undefined ? error : new Error(`${socketPath} ${description}`, { cause: error })
 }

@@ -1,4 +1,5 @@
-import { type OutgoingHttpHeaders, request } from 'node:http'
+import { readBodyText } from '../../platform/net/body.ts'
+import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
 import { INFLUX_ADMIN_USER } from './constants.ts'
 import { type InfluxEndpoint, readInfluxPassword } from './credentials.ts'
 
@@ -55,7 +56,7 @@ export class InfluxClient {
     return this.post('/query', body, { accept, 'content-type': 'application/x-www-form-urlencoded' })
   }
 
-  private async post(path: string, body: string, headers: OutgoingHttpHeaders = {}): Promise<string> {
+  private async post(path: string, body: string, headers: Record<string, string> = {}): Promise<string> {
     const { socket, passwordFile } = this.endpoint
     const password = readInfluxPassword(passwordFile)
     const authorization =
@@ -87,26 +88,18 @@ interface InfluxResponse {
 }
 
 /** Sends a POST request to InfluxDB's unix socket. Rejects with the raw system error. */
-export function postToInflux(
+export async function postToInflux(
   socketPath: string,
   path: string,
   body: string,
-  headers: OutgoingHttpHeaders,
+  headers: Record<string, string>,
 ): Promise<InfluxResponse> {
-  return new Promise((resolve, reject) => {
-    const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
-    const outgoing = request({ socketPath, path, method: 'POST', headers, signal }, (response) => {
-      const chunks: Buffer[] = []
-      response.on('error', reject)
-      response.on('data', (chunk: Buffer) => chunks.push(chunk))
-      response.on('end', () => {
-        const { statusCode: status = 0, headers } = response
-        resolve({ status, type: headers['content-type'], text: Buffer.concat(chunks).toString() })
-      })
-    })
-    outgoing.on('error', reject)
-    outgoing.end(body)
+  const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
+  const response = await requestUnixSocket(socketPath, { path, headers, body, signal })
+  const text = await readBodyText(response.body, Number.POSITIVE_INFINITY).catch((error: unknown) => {
+    throw signal.aborted ? signal.reason : error
   })
+  return { status: response.status, type: response.getHeader('content-type'), text: text! }
 }
 
 function parseErrorBody(text: string): string | undefined {

@@ -1,5 +1,8 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
+import { readBodyText } from '../../platform/net/body.ts'
 import { postToInflux } from './client.ts'
 import type { InfluxEndpoint } from './credentials.ts'
 
@@ -17,11 +20,13 @@ export class InfluxReadProxy {
   private readonly endpoint: InfluxEndpoint
   private readonly server: Server
 
-  constructor(endpoint: InfluxEndpoint) {
+  constructor(endpoint: InfluxEndpoint, log: Pick<Log, 'error'>) {
     this.endpoint = endpoint
     this.server = createServer((request, response) => {
       this.handle(request, response).catch((error: unknown) =>
-        sendError(response, 502, String((error as Error).message)),
+        isUnexpectedError(error)
+          ? sendError(response, 500, reportUnexpectedError(error, log).detail)
+          : sendError(response, 502, errorMessage(error)),
       )
     })
     this.server.maxConnections = MAX_CONNECTIONS
@@ -40,10 +45,14 @@ export class InfluxReadProxy {
   }
 
   private async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { pathname, searchParams } = new URL(request.url ?? '/', 'http://localhost')
+    const url = URL.parse(request.url ?? '/', 'http://localhost')
+    if (!url) return sendError(response, 400, 'invalid URL')
+    const { pathname, searchParams } = url
     if (pathname === '/ping') return void response.writeHead(204, { 'x-influxdb-version': '1' }).end()
     if (pathname !== '/query') return sendError(response, 404, 'not found: only /query and /ping are served')
-    const form = new URLSearchParams(await readBody(request))
+    const body = await readBodyText(request, MAX_BODY_BYTES)
+    if (body === undefined) throw new Error('request body too large')
+    const form = new URLSearchParams(body)
     const param = (name: string) => form.get(name) ?? searchParams.get(name)
     const query = param('q') ?? ''
     if (!/^\s*(SELECT|SHOW)\s/i.test(query))
@@ -68,15 +77,4 @@ export class InfluxReadProxy {
 function sendError(response: ServerResponse, status: number, error: string): void {
   if (response.headersSent) return
   response.writeHead(status, { 'content-type': 'application/json' }).end(`${JSON.stringify({ error })}\n`)
-}
-
-async function readBody(request: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = []
-  let bytes = 0
-  for await (const chunk of request as AsyncIterable<Buffer>) {
-    bytes += chunk.length
-    if (bytes > MAX_BODY_BYTES) throw new Error('request body too large')
-    chunks.push(chunk)
-  }
-  return Buffer.concat(chunks).toString()
 }

@@ -1,6 +1,7 @@
 import { rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { createLog } from '../../../src/platform/log.ts'
 import { formatBasicAuth } from '../../../src/stats/influx/client.ts'
 import { INFLUX_HTTP_PORT, INFLUX_PROXY_PORT } from '../../../src/stats/influx/constants.ts'
 import { InfluxReadProxy } from '../../../src/stats/influx/read-proxy.ts'
@@ -14,7 +15,7 @@ let database: InfluxStore
 beforeEach(async () => {
   needsInflux()
   influx = new TestInflux()
-  proxy = new InfluxReadProxy(influx.place)
+  proxy = new InfluxReadProxy(influx.place, createLog('proxy'))
   database = new InfluxStore(influx.place)
   await proxy.open(influx.address, INFLUX_PROXY_PORT)
 })

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
+import { createLog } from '../../../src/platform/log.ts'
 import { formatBasicAuth } from '../../../src/stats/influx/client.ts'
 import { INFLUX_PROXY_PORT } from '../../../src/stats/influx/constants.ts'
 import { entryToPoints } from '../../../src/stats/influx/line-protocol.ts'
@@ -33,7 +34,7 @@ beforeAll(async () => {
   const sample = (n: number) => ({ id: '', host: 'leaf01', time: String(Date.now() - n * 15_000) })
   const entries = [1, 2, 3, 4, 5, 6].map((n) => ({ ...sample(n), lines: `swp1\t${counters(100 - n)}` }))
   await database.write(entries.flatMap(entryToPoints))
-  proxy = new InfluxReadProxy(influx.place)
+  proxy = new InfluxReadProxy(influx.place, createLog('proxy'))
   await proxy.open(influx.address, INFLUX_PROXY_PORT)
 })
 afterAll(async () => {

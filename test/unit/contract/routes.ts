@@ -49,7 +49,7 @@ export async function listRouteFacts(): Promise<string[]> {
     staticFiles: { respondTo: () => undefined },
     sessions: { fetchAccount: async () => ({ user: 'alice' }) },
   } as never
-  const influxProxy = new InfluxReadProxy(deps) as unknown as { handle: RequestListener }
+  const influxProxy = new InfluxReadProxy(deps, { error: () => {} }) as unknown as { handle: RequestListener }
   return [
     ...Object.entries(PORTS).map(([name, port]) => `port ${name}: ${port}`),
     ...(await listFastifyRoutes('cts-auth', () => createSampleApi(paths))),

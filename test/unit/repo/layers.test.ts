@@ -24,8 +24,8 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/agent': ['store', 'model', 'http', 'tables', 'config', 'platform', 'text'],
   'src/notifier': ['store', 'model', 'tables', 'config', 'platform', 'text'],
   'src/support': ['store', 'config', 'platform'],
-  'src/stats': ['store', 'model', 'config', 'platform', 'text'],
-  'src/history': ['store', 'model', 'tables', 'config', 'platform', 'text'],
+  'src/stats': ['http', 'store', 'model', 'config', 'platform', 'text'],
+  'src/history': ['http', 'store', 'model', 'tables', 'config', 'platform', 'text'],
   'src/query': [
     'history',
     'stats',

@@ -17,7 +17,7 @@ const EXEMPT = /^src\/(model|tables|text)\//
 const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {
   'src/query/sql/handler.ts': { why: 'SQLite', literals: ['/^no such /'] },
   'src/query/rest/handler.ts': { why: 'HTTP', literals: ['/^Bearer +(\\S+) *$/i'] },
-  'src/cli/core/http-client.ts': { why: 'HTTP', literals: ['/chunked/i'] },
+  'src/platform/net/unix-http-client.ts': { why: 'HTTP', literals: ['/chunked/i'] },
   'src/cli/main.ts': { why: 'command syntax', literals: ['/^(config show|help|example) /'] },
   'src/agent/hostname-watcher.ts': {
     why: 'default hostnames',
