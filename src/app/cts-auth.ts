@@ -193,6 +193,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   shutdownHooks.add('Redis health connection', () => store.close())
   const api = createAdminApi({
     self,
+    log,
     address,
     paths,
     ownAddresses: () => (configuredAddress === undefined ? listLocalAddresses() : [configuredAddress]),
@@ -244,6 +245,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   await openSockets(api, callers, deps)
   const statsStore = new InfluxStore(toInfluxEndpoint(paths))
   const server = createPeerServer(identity, state, {
+    log,
     report: () => controller.report(),
     clusterKey: (ip) => {
       state.requireMember()

@@ -358,8 +358,8 @@ export const errorCodeToHttpStatus = (code: ErrorValue['code']) =>
 export class ApiError extends UserError {
   readonly reason: ErrorValue
 
-  constructor(reason: ErrorValue) {
-    super(apiErrors.format(reason))
+  constructor(reason: ErrorValue, options?: ErrorOptions) {
+    super(apiErrors.format(reason), options)
     this.reason = reason
   }
 }

@@ -85,7 +85,7 @@ export const suppressionSetting: NamedSetting<Suppression> = {
       compileFailureMatcher(about ?? '')
     } catch (error) {
       const problem = `${toPrintable((error as Error).message)}. Nothing was changed.`
-      throw new ApiError(apiErrors.create('bad-argument', { problem }))
+      throw new ApiError(apiErrors.create('bad-argument', { problem }), { cause: error })
     }
     return {
       ...base,

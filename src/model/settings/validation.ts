@@ -122,6 +122,7 @@ export const validationSetting: NamedSetting<Validation> = {
     const isValid =
       SETTING_NAME_PATTERN.test(base.name) &&
       Number.isSafeInteger(every) &&
+      args !== null &&
       Object.entries(args).every(
         ([name, value]) => ARGUMENT_NAMES.includes(name) && argumentSchema.safeParse(value).success,
       )

@@ -2,6 +2,7 @@ import { PassThrough } from 'node:stream'
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
 import { validateServers } from '../../config/servers.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
 import { type ClusterHealth, formatClusterHealth } from '../../model/cluster/health.ts'
 import {
   errorToOperatorProblem,
@@ -29,7 +30,7 @@ import {
   type TrustRequest,
 } from '../../model/protocol/local-api.ts'
 import { peerRequestSchemas } from '../../model/protocol/peer.ts'
-import { errorMessage } from '../../platform/log.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup } from '../../store/history-backup.ts'
 import { toSafeJson } from '../../text/format/json.ts'
@@ -65,6 +66,7 @@ export interface AdminApiDeps extends ServerStatusDeps {
   /** The address that this server is using. Undefined until it has one. */
   readonly address: string | undefined
   readonly paths: Paths
+  readonly log: Log
   /** Returns the local addresses by which a server list may refer to this server. */
   ownAddresses(): readonly string[]
   /** Exits, so that cts-auth is restarted with a different address. */
@@ -78,7 +80,10 @@ export interface AdminApiDeps extends ServerStatusDeps {
 export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   const server = fastify({ ...FASTIFY_NO_SCHEMA_OPTIONS, bodyLimit: 64 * 1024, forceCloseConnections: true })
   const replyWithError = (reply: FastifyReply, error: unknown) => {
-    const problem = errorToOperatorProblem(error)
+    const known = errorToOperatorProblem(error)
+    // Fastify rejects a malformed request with a SyntaxError or RangeError, which is not a bug.
+    const problem =
+      known.status >= 500 && isUnexpectedError(error) ? reportUnexpectedError(error, deps.log) : known
     const exitStatus = problemToExitStatus(problem)
     if (exitStatus !== undefined) reply.header(EXIT_HEADER, exitStatus)
     return reply.code(problem.status).type(PROBLEM_CONTENT_TYPE).send(problem)
@@ -100,6 +105,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
       throw new ApiError(apiErrors.create('starting-anew', { why: reason }))
     }
     return streamSteps(
+      deps.log,
       reply,
       (emit, isClientConnected) => applyServerList(deps, change, emit, isClientConnected),
       request.body,
@@ -107,12 +113,13 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   })
   server.post<{ Body: TrustRequest }>('/v1/servers/trust', async (request, reply) => {
     const command = parseTrustRequest(deps, request.body)
-    return streamSteps(reply, (emit) => trustServer(deps, command, emit), request.body)
+    return streamSteps(deps.log, reply, (emit) => trustServer(deps, command, emit), request.body)
   })
   server.post<{ Body: DecommissionRequest }>('/v1/decommission', async (request, reply) => {
     const { hostname, yes } = request.body ?? {}
     if (typeof hostname !== 'string' || hostname === '') throw new ApiError(apiErrors.create('host-missing'))
     return streamSteps(
+      deps.log,
       reply,
       (emit) => decommissionHosts(deps, { hostname, yes: yes === true }, emit),
       request.body,
@@ -120,26 +127,32 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   })
   server.post<{ Body: AcceptAgentRequest }>('/v1/enrolment/accept', async (request, reply) => {
     const command = parseAcceptRequest(request.body ?? {})
-    return streamSteps(reply, (emit) => acceptAgents(deps, command, emit), request.body)
+    return streamSteps(deps.log, reply, (emit) => acceptAgents(deps, command, emit), request.body)
   })
   server.post<{ Body: ConfirmRequest }>('/v1/servers/delete', async (request, reply) => {
     return streamSteps(
+      deps.log,
       reply,
       (emit, isClientConnected) => disableHa(deps, request.body?.yes === true, emit, isClientConnected),
       request.body,
     )
   })
   server.post<{ Body: JsonRequest }>('/v1/cancel', async (request, reply) => {
-    return streamSteps(reply, (emit) => cancelPendingChanges(deps, emit), request.body)
+    return streamSteps(deps.log, reply, (emit) => cancelPendingChanges(deps, emit), request.body)
   })
   server.post<{ Body: ConfirmRequest }>('/v1/reset', async (request, reply) => {
-    return streamSteps(reply, (emit) => resetCluster(deps, request.body?.yes === true, emit), request.body)
+    return streamSteps(
+      deps.log,
+      reply,
+      (emit) => resetCluster(deps, request.body?.yes === true, emit),
+      request.body,
+    )
   })
   server.post<{ Body: JsonRequest }>('/v1/step-down', async (request, reply) => {
-    return streamSteps(reply, (emit) => stepDown(deps, emit), request.body)
+    return streamSteps(deps.log, reply, (emit) => stepDown(deps, emit), request.body)
   })
   server.post<{ Body: JsonRequest }>('/v1/backup', async (request, reply) => {
-    return streamSteps(reply, (emit) => createBackupNow(deps, emit), request.body)
+    return streamSteps(deps.log, reply, (emit) => createBackupNow(deps, emit), request.body)
   })
   server.post<{ Body: RestoreRequest }>('/v1/restore', async (request, reply) => {
     const { file, yes } = request.body ?? {}
@@ -149,6 +162,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
       throw new ApiError(apiErrors.create('not-listed'))
     const command = { file, yes: yes === true }
     return streamSteps(
+      deps.log,
       reply,
       (emit, isClientConnected) => restoreBackup(deps, command, emit, isClientConnected),
       request.body,
@@ -221,6 +235,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
  * fails with anything but an ApiError may already have changed something.
  */
 function streamSteps(
+  log: Log,
   reply: FastifyReply,
   run: (emit: EmitProgress, isClientConnected: ClientConnectedCheck) => Promise<number>,
   body: JsonRequest | undefined,
@@ -233,10 +248,14 @@ function streamSteps(
   run(emit, () => !reply.raw.destroyed)
     .catch((error: unknown) => {
       if (error instanceof ApiError) {
+        if (error.cause !== undefined && isUnexpectedError(error.cause)) reportUnexpectedError(error, log)
         emit(progressSteps.create('declined', { why: error.reason }))
         return EXIT.negative
       }
-      const problem = errorMessage(error)
+      // The status line has been sent, so a bug can only be reported as a failed step.
+      const problem = isUnexpectedError(error)
+        ? reportUnexpectedError(error, log).detail
+        : errorMessage(error)
       const reason = explainWriteRejection(problem)
       emit(
         progressSteps.create('failed', {

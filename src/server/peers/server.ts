@@ -3,6 +3,7 @@ import { type FastifyInstance, fastify } from 'fastify'
 import type { z } from 'zod'
 import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../../http/connection-limiter.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
 import type { ServerReport } from '../../model/cluster/report.ts'
 import { errorToProblem, validateRequest } from '../../model/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
@@ -26,6 +27,7 @@ import {
   type SettingKind,
   type SettingWriteResult,
 } from '../../model/protocol/setting-writes.ts'
+import type { Log } from '../../platform/log.ts'
 import { getPeerFingerprint } from '../../platform/net/tls-connect.ts'
 import type { ServerIdentity } from '../pki/identity.ts'
 import type { ClusterState } from './cluster-state.ts'
@@ -73,6 +75,7 @@ export interface PeerHandlers {
   /** Reads from the local netq-history. */
   past(request: HistoryPeerRequest): Promise<object>
   candidates: CandidateSource
+  readonly log: Pick<Log, 'error'>
 }
 
 /** Creates the peer API server. Listen with `{ host: address, port: PEER_PORT }`. */
@@ -110,7 +113,9 @@ export function createPeerServer(
     verifyPeerCertificate(state, request.ip, fingerprint256, handlers.candidates)
   })
   server.setErrorHandler(async (error, request, reply) => {
-    const problem = error instanceof UntrustedPeerError ? toUntrustedProblem(error) : errorToProblem(error)
+    const known = error instanceof UntrustedPeerError ? toUntrustedProblem(error) : errorToProblem(error)
+    const problem =
+      known.status >= 500 && isUnexpectedError(error) ? reportUnexpectedError(error, handlers.log) : known
     if (request.headers.accept === PROBLEM_CONTENT_TYPE)
       return reply.code(problem.status).type(PROBLEM_CONTENT_TYPE).send(problem)
     // Older releases understand only these two statuses and a plain-text message.

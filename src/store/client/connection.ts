@@ -89,10 +89,12 @@ function translateCommandErrors(
   redis.sendCommand = (command, stream) => {
     const { reject } = command
     command.reject = (error) => {
+      const options = { cause: error }
       if (error.message === 'Command timed out')
-        reject(Object.assign(new Error(timedOut), { code: 'ETIMEDOUT' }))
-      else if (isDisconnectError(error)) reject(Object.assign(new Error(closed), { code: 'ECONNRESET' }))
-      else reject(error.message.startsWith('Unknown RESP type') ? new Error(notRedis) : error)
+        reject(Object.assign(new Error(timedOut, options), { code: 'ETIMEDOUT' }))
+      else if (isDisconnectError(error))
+        reject(Object.assign(new Error(closed, options), { code: 'ECONNRESET' }))
+      else reject(error.message.startsWith('Unknown RESP type') ? new Error(notRedis, options) : error)
     }
     return send(command, stream)
   }
@@ -115,7 +117,7 @@ function selectConnector(
       verifyCertificate(socket)
     } catch (error) {
       socket.destroy()
-      throw new CertificateRejectedError((error as Error).message)
+      throw new CertificateRejectedError((error as Error).message, { cause: error })
     }
     return socket
   }

@@ -73,7 +73,9 @@ export function createAgentDialer(
       // An error reply also proves that the server speaks clear text.
       if ((error as Error).name !== 'ReplyError') {
         redis.disconnect()
-        throw new Error(`${host}:${port} closes clear-text connections (${errorMessage(error)})`)
+        throw new Error(`${host}:${port} closes clear-text connections (${errorMessage(error)})`, {
+          cause: error,
+        })
       }
     }
     return { redis, secure: false }

@@ -261,7 +261,7 @@ export class MasterFinder {
       const reply = await redis.call(name, ...args).catch((error: unknown) => {
         const reason = errorMessage(error)
         // Some errors already name the endpoint (store/client/connection.ts).
-        throw new Error(reason.startsWith(key) ? reason : `${key}: ${reason}`)
+        throw new Error(reason.startsWith(key) ? reason : `${key}: ${reason}`, { cause: error })
       })
       return { redis, secure, reply }
     } catch (error) {

@@ -217,7 +217,7 @@ function parseFunctionReply(reply: unknown, batch?: Batch): FunctionReply {
     )
   if (message.startsWith('OOM'))
     throw new RetryLaterError('the master is rejecting updates: its memory is full', OUT_OF_MEMORY_RETRY_MS)
-  throw new Error(describeRedisError(message))
+  throw new Error(describeRedisError(message), { cause: reply })
 }
 
 /** Converts the REFUSED reply of netq_push, which names one of the submitted batches, to an error. */

@@ -100,7 +100,8 @@ test('a scheduled check survives a failover and notifies once on failure and onc
 
   const [master] = cluster.servers
   const { prefix } = readSecrets(master!.paths)!
-  const { validations, log } = buildStoreKeys(prefix)
+  const { namedSetting, log } = buildStoreKeys(prefix)
+  const validations = namedSetting({ key: 'validations' })
   await callAsAdmin(master!, 'redis', 'HSET', validations, 'watch', JSON.stringify(watch))
   expect(await shows('ts02', 'passed')).toMatchObject({
     judged: 1,

@@ -70,7 +70,7 @@ export async function restoreBackup(
   } catch (error) {
     history.discard()
     const problem = error instanceof Error ? error.message : String(error)
-    throw new ApiError(apiErrors.create('not-restored', { problem }))
+    throw new ApiError(apiErrors.create('not-restored', { problem }), { cause: error })
   } finally {
     await tempRedis.close()
   }

@@ -36,7 +36,7 @@ export function registerCheckInputRoutes(
     '/v1/blueprint/add',
     { bodyLimit: 2 * MAX_CHECK_INPUT_CHARS },
     async (request, reply) => {
-      const cables = await parseBlueprintRequest(request.body)
+      const cables = await parseBlueprintRequest(request.body ?? {})
       const text = JSON.stringify(cables)
       if (text.length > MAX_CHECK_INPUT_CHARS) throw new ApiError(apiErrors.create('large-blueprint'))
       await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text })
@@ -119,7 +119,7 @@ async function parseBlueprintRequest({ file, text }: BlueprintRequest): Promise<
     return await parseBlueprint(typeof file === 'string' ? file : 'the blueprint', text)
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
-    throw new ApiError(apiErrors.create('mistakes', { mistakes: error.lines }))
+    throw new ApiError(apiErrors.create('mistakes', { mistakes: error.lines }), { cause: error })
   }
 }
 

@@ -59,6 +59,7 @@ beforeEach(async () => {
     stats: vi.fn(async () => ({ counts: [], upTo: 0 })),
     past: vi.fn(async () => span),
     candidates: vi.fn(() => []),
+    log: { error: vi.fn() },
   }
   server = createPeerServer(serverIdentity, state, handlers) as never
   await server.listen({ host: a, port: PEER_PORT })
@@ -150,7 +151,7 @@ test('rejects a client with no certificate, a different certificate, or an unlis
   state.setPin(b, serverIdentity.fingerprint)
   expect(await send('/v1/join', {})).toMatchObject({
     status: 403,
-    text: expect.stringContaining(`the certificate of ${b} is not the known one`),
+    text: expect.stringContaining(`the certificate of ${b} has changed`),
   })
   state.setPin(b, clientIdentity.fingerprint)
   state.setDesired({ order: [a, c], clusterId: 'x', generation: 2, formed: true })
@@ -208,4 +209,12 @@ test("returns a handler's error message, and never passes invalid requests to a 
   expect(handlers.writeSetting).not.toHaveBeenCalled()
   expect(handlers.vote).not.toHaveBeenCalled()
   expect(handlers.restartSentinel).not.toHaveBeenCalled()
+})
+
+test('answers a bug in a handler with 500, and logs its stack', async () => {
+  handlers.writeSetting.mockRejectedValueOnce(new TypeError('x is not a function'))
+  expect(await send('/v1/token', edit)).toMatchObject({ status: 500, code: 'internal-error' })
+  expect(handlers.log.error).toHaveBeenCalledExactlyOnceWith(
+    expect.stringMatching(/x is not a function.*server\.test\.ts/),
+  )
 })

@@ -139,6 +139,7 @@ test('times out on both open and new connections when Redis hangs', async () => 
   const { redis } = await connection.get()
   await whileSuspended(async () => {
     await expect(redis.ping()).rejects.toThrow(/^\S+ did not respond within [\d.]+ s$/)
+    await expect(redis.ping()).rejects.toMatchObject({ cause: { message: 'Command timed out' } })
     connection.drop()
     // Concurrent callers share this attempt too, and the abandoned connection is closed.
     const results = await Promise.allSettled([connection.get(), connection.get()])

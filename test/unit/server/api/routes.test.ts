@@ -1,12 +1,16 @@
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import type { ServerReport } from '../../../../src/model/cluster/report.ts'
 import { PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../../../src/model/messages/problem.ts'
 import { type AdminApiDeps, createAdminApi } from '../../../../src/server/api/routes.ts'
 import { A, asMaster, B, C, D, healthy, ORDER } from '../../../support/server/model/reports.ts'
 
+const log = { error: vi.fn<(message: string) => void>() }
+
 /** The admin API of A, a member of three servers, backed by fake reports. */
 const api = createAdminApi({
   self: A,
+  log,
+  check: () => (undefined as unknown as { run(): never }).run(),
   address: A,
   ownAddresses: () => [A],
   controller: {
@@ -22,6 +26,7 @@ const api = createAdminApi({
 beforeAll(async () => {
   await api.ready()
 })
+beforeEach(() => void log.error.mockClear())
 afterAll(() => api.close())
 
 const E = '10.0.0.9'
@@ -38,6 +43,7 @@ test.each<[what: string, path: string, body: string | object, status: number, co
     /^None of /,
   ],
   ['truncated JSON', '/v1/servers', '{"addresses":', 400, 'malformed', /JSON/],
+  ['an oversized body', '/v1/servers', `"${'x'.repeat(70_000)}"`, 413, 'malformed', /too large/],
   ['a restore without a file', '/v1/restore', {}, 400, 'file-missing', /^No file was given/],
   [
     'an incomplete statistics query',
@@ -85,4 +91,13 @@ test.each<[what: string, path: string, body: string | object, status: number, co
   expect(problem).toMatchObject({ type: 'about:blank', status, code, title: expect.any(String) })
   expect(problem.detail).toMatch(detail)
   expect(problem.title).not.toBe('Error')
+  expect(log.error).not.toHaveBeenCalled()
+})
+
+test('a bug is answered with 500, and logged with its stack', async () => {
+  const response = await api.inject({ method: 'POST', url: '/v1/check', payload: {} })
+  expect(response.statusCode).toBe(500)
+  expect(response.json()).toMatchObject({ code: 'internal-error' })
+  expect(response.body).not.toContain('undefined')
+  expect(log.error).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/undefined.*at .*routes\.test\.ts/))
 })

@@ -126,8 +126,10 @@ test('step-down and reset fail on a standalone server, and step-down succeeds on
 })
 
 describe('an operation that throws', () => {
+  const log = { error: vi.fn<(message: string) => void>() }
   let directory: string
   beforeEach(() => {
+    log.error.mockClear()
     directory = mkdtempSync(join(tmpdir(), 'exit-'))
   })
   afterEach(() => rmSync(directory, { recursive: true, force: true }))
@@ -136,7 +138,7 @@ describe('an operation that throws', () => {
   async function requestStepDown(error: Error, body = {}): Promise<string> {
     const deps = cluster()
     Object.assign(deps.controller, { report: async () => Promise.reject(error) })
-    const api = createAdminApi(deps)
+    const api = createAdminApi({ ...deps, log } as unknown as AdminApiDeps)
     const socket = join(directory, 'socket')
     await api.listen({ path: socket })
     try {
@@ -152,6 +154,23 @@ describe('an operation that throws', () => {
     expect(await requestStepDown(new Error('Redis closed the connection'))).toBe(
       `Redis closed the connection.\nThe change may or may not have been applied. To check: netq config ts show server\n${EXIT_LINE_PREFIX}2\n`,
     )
+  })
+
+  test('logs a bug with its stack, but not an outage', async () => {
+    await requestStepDown(new Error('Redis closed the connection'))
+    expect(log.error).not.toHaveBeenCalled()
+    const output = await requestStepDown(new TypeError('x is not a function'))
+    expect(output).toMatch(new RegExp(`^Internal error in netq\\..*${EXIT_LINE_PREFIX}2\n$`, 's'))
+    expect(log.error).toHaveBeenCalledExactlyOnceWith(
+      expect.stringMatching(/x is not a function.*exit\.test\.ts/),
+    )
+  })
+
+  test('logs a bug that caused an ApiError', async () => {
+    const cause = new TypeError('x is not a function')
+    const error = new ApiError(apiErrors.create('not-restored', { problem: 'It failed' }), { cause })
+    expect(await requestStepDown(error)).toContain('Nothing was changed')
+    expect(log.error).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/caused by: x is not a function/))
   })
 
   test('prints each step and the exit status as a JSON line if JSON is requested', async () => {
