@@ -43,7 +43,7 @@ export interface ValidationStatus extends Pick<Validation, 'name' | 'check' | 'e
 }
 
 /** A check of 1,000 nodes takes seconds of CPU time, so it must not run more often than this. */
-export const MIN_VALIDATION_INTERVAL_MS = 60_000
+const MIN_VALIDATION_INTERVAL_MS = 60_000
 
 const BUILTIN_DEFAULTS = { created: 0, by: 'netq', every: 3_600_000 } as const
 

@@ -77,7 +77,7 @@ export function createSampleApi(paths: Paths): FastifyInstance {
     },
     local: { redis: async () => store, store: async () => createNotifierStore(now) },
     services: { running: async () => ({ pid: 7 }) },
-    keeper: { mistakes: MISTAKES },
+    settingsSync: { errors: MISTAKES },
     agents: async () => undefined,
     view: async () => ({ servers: [{ role: 'master', notifierSilentSeconds: DURATION_SECONDS }] }),
     check: () => checkClusterHealth(healthSnapshot(master)),

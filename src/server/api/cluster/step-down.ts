@@ -18,7 +18,7 @@ const AVOID_AS_MASTER_MS = 30_000
 /**
  * Switches the master role over to the next in-sync server without changing the server list, so that this
  * server can be stopped without a failover. Gives up after SWITCHOVER_TIMEOUT_MS.
- * @returns the exit status of the command: `EXIT.done` if this server is not, or no longer, the master
+ * @returns the exit status of the command: `EXIT.success` if this server is not, or no longer, the master
  */
 export async function stepDown(deps: CommandDeps, emit: EmitProgress): Promise<number> {
   const { self, controller, state, peers } = deps

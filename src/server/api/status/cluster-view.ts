@@ -22,14 +22,7 @@ export async function fetchClusterView({
     formed: localReport.desired?.formed === true,
     servers: rows.map(({ server, role, status }) => {
       const report = reports.find(({ ip }) => ip === server)
-      const {
-        redis,
-        clock,
-        certificate,
-        backups,
-        policed,
-        notifierSilentSeconds: notifierSilentSeconds,
-      } = report ?? {}
+      const { redis, clock, certificate, backups, policed, notifierSilentSeconds } = report ?? {}
       const dates = certificate === undefined ? undefined : parseValidity(certificate)
       return {
         ...{ server, role, status },

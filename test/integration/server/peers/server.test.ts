@@ -22,7 +22,8 @@ let directory: string
 let serverIdentity: ServerIdentity
 let clientIdentity: ServerIdentity
 let state: ClusterState
-let handlers: { [K in keyof PeerHandlers]: ReturnType<typeof vi.fn<PeerHandlers[K]>> }
+const log = { error: vi.fn() }
+let handlers: { [K in Exclude<keyof PeerHandlers, 'log'>]: ReturnType<typeof vi.fn<PeerHandlers[K]>> }
 let server: FastifyInstance<never>
 let https: PinnedHttpsClient
 
@@ -59,9 +60,8 @@ beforeEach(async () => {
     stats: vi.fn(async () => ({ counts: [], upTo: 0 })),
     past: vi.fn(async () => span),
     candidates: vi.fn(() => []),
-    log: { error: vi.fn() },
   }
-  server = createPeerServer(serverIdentity, state, handlers) as never
+  server = createPeerServer(serverIdentity, state, { ...handlers, log }) as never
   await server.listen({ host: a, port: PEER_PORT })
   https = new PinnedHttpsClient({
     identity: clientIdentity,
@@ -214,7 +214,7 @@ test("returns a handler's error message, and never passes invalid requests to a 
 test('answers a bug in a handler with 500, and logs its stack', async () => {
   handlers.writeSetting.mockRejectedValueOnce(new TypeError('x is not a function'))
   expect(await send('/v1/token', edit)).toMatchObject({ status: 500, code: 'internal-error' })
-  expect(handlers.log.error).toHaveBeenCalledExactlyOnceWith(
+  expect(log.error).toHaveBeenCalledExactlyOnceWith(
     expect.stringMatching(/x is not a function.*server\.test\.ts/),
   )
 })

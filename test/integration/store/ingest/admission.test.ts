@@ -6,10 +6,7 @@ import type { PendingAgent } from '../../../../src/model/settings/enrollment.ts'
 import { NOTIFIER_USER } from '../../../../src/store/client/constants.ts'
 import { buildLuaLibrary, loadLuaLibrary } from '../../../../src/store/client/functions.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
-import {
-  generateEnrollmentToken,
-  hashEnrollmentToken,
-} from '../../../../src/store/settings/tokens.ts'
+import { generateEnrollmentToken, hashEnrollmentToken } from '../../../../src/store/settings/tokens.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -287,7 +284,9 @@ describe('enrollment', () => {
     const token = generateEnrollmentToken()
     const digest = hashEnrollmentToken(token)
     const fixture = { name: 'rack7', created: 7, by: 'alice on 10.0.0.5' }
-    expect(await applySettingEdit(store.admin, 1, 'enrollment', { do: 'add', digest, token: fixture })).toMatchObject({
+    expect(
+      await applySettingEdit(store.admin, 1, 'enrollment', { do: 'add', digest, token: fixture }),
+    ).toMatchObject({
       outcome: 'OK',
     })
     const fresh = newAgent()
