@@ -93,7 +93,7 @@ test('the master creates and removes receiver cursors from the published setting
 test('rejects invalid or oversized settings without changes', async () => {
   await expect(store.publish(0, '{"notifier-filters":[{"nam":"a"}]}')).rejects.toThrow('unknown key `nam`')
   await expect(store.publish(0, filters('a'.repeat(1_000_001)))).rejects.toThrow(
-    'that is no question for this server (text: Too big',
+    'invalid peer request (text: Too big',
   )
   await expect(store.publish(0, filters('a'.repeat(5_000_000)))).rejects.toThrow('too large')
   expect((await masterStore.settings()).version).toBe(0)
