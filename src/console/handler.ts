@@ -1,6 +1,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { sendReply, toErrorReply } from '../http/reply.ts'
 import { TokenBucket } from '../http/token-bucket.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../http/unexpected-error.ts'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../model/messages/problem.ts'
 import type { ConsoleCompletion, ConsoleSession } from '../model/protocol/console.ts'
 import { errorMessage, type Log } from '../platform/log.ts'
@@ -53,11 +54,11 @@ export function createConsoleListener(deps: ConsoleHandlerDeps): RequestListener
   return (request, response) => {
     for (const [name, value] of Object.entries(SECURITY_HEADERS)) response.setHeader(name, value)
     handler.handle(request, response).catch((error: unknown) => {
-      // A client disconnect is not an error.
-      if (response.destroyed) return
-      if (!response.headersSent)
+      if (!response.headersSent && !response.destroyed)
         return void sendReply(response, toErrorReply(error, deps.log)).catch(() => {})
-      deps.log.warning(errorMessage(error))
+      if (isUnexpectedError(error)) reportUnexpectedError(error, deps.log)
+      // A client disconnect is not an error.
+      else if (!response.destroyed) deps.log.warning(errorMessage(error))
       response.destroy()
     })
   }

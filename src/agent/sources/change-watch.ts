@@ -1,8 +1,7 @@
 import { existsSync } from 'node:fs'
-import type { ClientRequest, IncomingMessage } from 'node:http'
+import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
 import type { SocketEndpoint, WatchCommand } from '../../tables/core/source.ts'
 import { execCommand } from './exec.ts'
-import { loadHttpModule } from './unix-http.ts'
 
 /** The longest delay that Node supports. A program that is silent for these 24 days is restarted. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1
@@ -45,7 +44,8 @@ export class ProcessWatch {
 export class SocketWatch {
   private readonly daemon: SocketEndpoint
   private readonly onChange: () => void
-  private request: ClientRequest | undefined
+  /** Aborted unless a subscription is open or being opened. */
+  private subscription: AbortController | undefined
 
   /** @param onChange also called on connect, because earlier changes may have been missed */
   constructor(daemon: SocketEndpoint, onChange: () => void) {
@@ -58,30 +58,23 @@ export class SocketWatch {
    * ignored here: the daemon's sources report them.
    */
   ensureStarted(): void {
-    const { name, path, socket, pidFile } = this.daemon
-    if (this.request || !existsSync(socket) || !existsSync(pidFile)) return
-    const request = loadHttpModule().request({
-      socketPath: socket,
-      path,
-      headers: { host: name },
-      agent: false,
-    })
-    this.request = request
-    const onClose = () => {
-      if (this.request === request) this.request = undefined
-    }
-    request.on('response', (response: IncomingMessage) => {
-      if (response.statusCode !== 200) return request.destroy()
-      this.onChange()
-      response.on('data', this.onChange)
-    })
-    request.on('error', () => {})
-    request.on('close', onClose)
-    request.end()
+    const { socket, pidFile } = this.daemon
+    if (this.subscription?.signal.aborted === false || !existsSync(socket) || !existsSync(pidFile)) return
+    const subscription = new AbortController()
+    this.subscription = subscription
+    const close = () => subscription.abort()
+    this.listen(subscription.signal).then(close, close)
   }
 
   stop(): void {
-    this.request?.destroy()
-    this.request = undefined
+    this.subscription?.abort()
+  }
+
+  private async listen(signal: AbortSignal): Promise<void> {
+    const { name, path, socket } = this.daemon
+    const { status, body } = await requestUnixSocket(socket, { path, headers: { host: name }, signal })
+    if (status !== 200) return
+    this.onChange()
+    for await (const _ of body) if (!signal.aborted) this.onChange()
   }
 }

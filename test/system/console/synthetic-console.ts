@@ -20,6 +20,7 @@ import { parseAroundTime } from '../../../src/query/core/time-range.ts'
 import { createRestListener } from '../../../src/query/rest/handler.ts'
 import { routeByPath } from '../../../src/query/service/https-server.ts'
 import { createQueryRpcListener } from '../../../src/query/service/rpc-handler.ts'
+import { QueryScheduler } from '../../../src/query/service/scheduler.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { freshAddresses } from '../../support/addresses.ts'
@@ -46,7 +47,12 @@ export class SyntheticConsole {
   async start(): Promise<void> {
     const paths = resolvePaths(this.directory)
     const log = createLog('console', 'error')
-    const deps = { log, responseBudget: new ResponseBudget(), token: async () => ({ name: 'root' }) }
+    const deps = {
+      log,
+      scheduler: new QueryScheduler(),
+      responseBudget: new ResponseBudget(),
+      token: async () => ({ name: 'root' }),
+    }
     const show = (request: ShowRequest) => this.show(request)
     const netqd = routeByPath(
       createQueryRpcListener({ ...deps, show }),
