@@ -41,8 +41,7 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
           new Collector({
             tables: linuxTables,
             sink,
-            onRows: sink.onRows,
-            onHealthChange: () => sink.onHealthChange(),
+
             log,
             maxRows: config.rowsPerTable,
           }),

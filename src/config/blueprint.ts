@@ -52,7 +52,7 @@ function parseDot(path: string, text: string): ParsedLinks {
     text.replace(/[^\n]/g, ' '),
   )
   for (const [i, line] of stripped.split('\n').entries()) {
-    const toIssue = (message: string): ConfigIssue => ({ path, line: i + 1, message: message })
+    const toIssue = (message: string): ConfigIssue => ({ path, line: i + 1, message })
     for (const statement of line.split(/[;{}]/).map((text) => text.trim())) {
       const names = EDGE.exec(statement)
         ?.slice(1)

@@ -138,5 +138,5 @@ function findKeyOffset(document: Document.Parsed, path: readonly PropertyKey[]):
 }
 
 function createIssueAtOffset(path: string, lines: LineCounter, offset: number, message: string): ConfigIssue {
-  return { path, line: Math.max(1, lines.linePos(offset).line), message: message }
+  return { path, line: Math.max(1, lines.linePos(offset).line), message }
 }

@@ -1,28 +1,19 @@
 import type { CollectionFailure } from '../../model/queries/store-reader.ts'
 import type { Log } from '../../platform/log.ts'
-import type { SocketEndpoint, TableSource } from '../../tables/core/source.ts'
-import type { Row, Table } from '../../tables/core/table.ts'
+import type { KernelEvent, TableSource } from '../../tables/core/source.ts'
 import type { LinuxTable } from '../../tables/linux/core/linux-table.ts'
-import { ProcessWatch, SocketWatch } from '../sources/change-watch.ts'
-import { NetlinkMonitor, TRIGGER_BY_KIND, TRIGGER_NAMES } from '../sources/netlink-monitor.ts'
+import type { RowSink, RowSource } from '../pipeline.ts'
+import { type ChangeWatch, createChangeWatch, toWatchKey } from '../sources/change-watch.ts'
+import { listTriggers, NetlinkMonitor, type NetlinkMonitorListener } from '../sources/netlink-monitor.ts'
+import { ThrottledLog } from '../throttled-log.ts'
 import { CollectionHealth } from './collection-health.ts'
-import type { RowSink } from './incremental-table.ts'
 import { PollGroup } from './poll-group.ts'
 import { toSourceKey } from './source-state.ts'
-import { TableOrdering } from './table-ordering.ts'
-import { ThrottledLog } from './throttled-log.ts'
+import { type PollScheduler, TableOrdering } from './table-ordering.ts'
 
 export interface CollectorOptions {
   readonly tables: readonly LinuxTable[]
-  /**
-   * Receives every complete snapshot of a table, changed or not. If it throws, the error is logged (once an
-   * hour per message) and the table is offered again after the next poll.
-   */
-  onRows(table: Table, rows: Row[]): void
-  /** Receives incremental tables. Errors are handled as for `onRows`. */
   readonly sink: RowSink
-  /** Called when the set of unreadable tables or one of the reasons changes. */
-  onHealthChange?(): void
   readonly log: Log
   /** Interval of the periodic poll; default 15 s. */
   readonly periodMs?: number
@@ -35,75 +26,42 @@ export interface CollectorOptions {
 }
 
 /**
- * Polls all sources every 15 s (expensive ones less often), and the affected sources immediately when netlink
- * or a watched daemon reports a change. Large tables are updated from netlink events (incremental-table.ts).
- * If a source fails, hangs or disappears, its tables keep their rows and become unreadable. A source that was
- * never installed yields no rows.
+ * The collect stage. Polls all sources every 15 s (expensive ones less often), and the affected sources
+ * immediately when netlink or a watched daemon reports a change. Rows go from a PollGroup through
+ * TableOrdering, or through an IncrementalTable for large tables, to the sink. If a source fails, hangs or
+ * disappears, its tables keep their rows and become unreadable. A source that was never installed has no rows.
  */
-export class Collector {
+export class Collector implements RowSource, NetlinkMonitorListener, PollScheduler {
   private readonly options: CollectorOptions
   private readonly health: CollectionHealth
   private groups: readonly PollGroup[] = []
   private netlink: NetlinkMonitor | undefined
-  private watches: readonly (SocketWatch | ProcessWatch)[] = []
+  private watches: readonly ChangeWatch[] = []
   private pollTimer: NodeJS.Timeout | undefined
 
   constructor(options: CollectorOptions) {
     this.options = options
-    this.health = new CollectionHealth(options.tables, () => options.onHealthChange?.())
+    this.health = new CollectionHealth(options.tables, () => options.sink.onHealthChange())
   }
 
   /** Throws, without starting anything, if a table declares an unknown trigger. */
   start(): void {
-    const {
-      tables,
-      log,
-      onRows,
-      sink,
-      periodMs = 15_000,
-      timeoutMs = 10_000,
-      maxRows = 100_000,
-    } = this.options
+    const { tables, sink, log, periodMs = 15_000, timeoutMs = 10_000, maxRows = 100_000 } = this.options
     const sources = tables.flatMap((table) => table.sources)
-    const triggers = new Set(sources.flatMap((source) => source.triggers))
-    for (const name of triggers) {
-      if (!TRIGGER_NAMES.includes(name))
-        throw new Error(
-          `a table declares the unknown trigger '${name}'; valid triggers: ${TRIGGER_NAMES.join(', ')}`,
-        )
-    }
-    for (const source of sources)
-      if (source.kind === 'netlink') triggers.add(TRIGGER_BY_KIND[source.objectKind])
-    const netlink = new NetlinkMonitor(
-      triggers,
-      {
-        onEvents: (names, events) => {
-          for (const group of this.groups) group.trigger(names)
-          for (const group of this.groups) group.enqueueEvents(events)
-        },
-        onMissed: (names) => {
-          for (const group of this.groups) group.resync(names)
-        },
-      },
-      log,
-      this.options.netlinkBufferBytes,
-    )
-    const ordering = new TableOrdering(
-      tables,
-      () => this.groups,
-      () => netlink.drain(),
-    )
-    const emit = (table: LinuxTable, rows: Row[]) => {
-      if (ordering.shouldDefer(table)) return
-      onRows(table, rows)
-      ordering.recordEmitted(table, rows)
-    }
-    const options = {
-      ...{ timeoutMs, sink: sink, netlink: netlink, emit, maxRows, ordering: ordering },
-      ...{ log: new ThrottledLog(log), health: this.health },
+    const triggers = listTriggers(sources)
+    const netlink = new NetlinkMonitor(triggers, this, log, this.options.netlinkBufferBytes)
+    const ordering = new TableOrdering(tables, { scheduler: this, netlink, sink })
+    const shared = {
+      timeoutMs,
+      maxRows,
+      netlink,
+      ordering,
+      sink,
+      health: this.health,
+      log: new ThrottledLog(log),
     }
     this.netlink = netlink
-    this.groups = groupBySharedSources(tables).map((group) => new PollGroup(group, options))
+    this.groups = groupBySharedSources(tables).map((group) => new PollGroup(group, shared))
     this.watches = this.createWatches(sources)
     for (const watch of this.watches) watch.ensureStarted()
     this.pollTimer = setInterval(() => {
@@ -119,7 +77,6 @@ export class Collector {
     return this.health.unreadable
   }
 
-  /** Number of rows over the row limit, per table. */
   get leftOut(): Readonly<Record<string, number>> {
     return this.health.leftOut
   }
@@ -135,34 +92,43 @@ export class Collector {
     const { groups } = this
     this.groups = []
     this.netlink?.stop()
-    await Promise.all([...this.watches, ...groups].map((one) => one.stop()))
+    await Promise.all([...this.watches, ...groups].map((task) => task.stop()))
   }
 
-  private createWatches(sources: readonly TableSource[]): (SocketWatch | ProcessWatch)[] {
-    const byDaemon = Map.groupBy(sources, (one) => JSON.stringify([getEventsEndpoint(one), one.watch]))
-    return [...byDaemon.values()].flatMap((daemonSources): (SocketWatch | ProcessWatch)[] => {
-      const [socket, watch] = [getEventsEndpoint(daemonSources[0]!), daemonSources[0]!.watch]
-      const affected = new Set(daemonSources)
+  onEvents(triggers: ReadonlySet<string>, events: readonly KernelEvent[]): void {
+    // Triggers come first, so that events wait for the polls that they depend on.
+    for (const group of this.groups) group.trigger(triggers)
+    for (const group of this.groups) group.enqueueEvents(events)
+  }
+
+  onMissed(triggers: ReadonlySet<string>): void {
+    for (const group of this.groups) group.resync(triggers)
+  }
+
+  hasPendingChanges(table: LinuxTable): boolean {
+    return this.groups.some((group) => group.hasPendingChanges(table))
+  }
+
+  pollDependents(tableName: string): void {
+    for (const group of this.groups) group.pollDependents(tableName)
+  }
+
+  /** Creates one watch per daemon that announces its changes. */
+  private createWatches(sources: readonly TableSource[]): ChangeWatch[] {
+    return [...Map.groupBy(sources, toWatchKey).values()].flatMap((watched) => {
       const onChange = () => {
-        for (const group of this.groups) group.markDue((source) => affected.has(source))
+        for (const group of this.groups) group.markDue((source) => watched.includes(source))
       }
-      if (socket) return [new SocketWatch(socket, onChange)]
-      return watch ? [new ProcessWatch(watch, onChange)] : []
+      return createChangeWatch(watched[0]!, onChange) ?? []
     })
   }
-}
-
-/** Returns the endpoint that streams a source's change events, if it has one. */
-function getEventsEndpoint(source: TableSource): SocketEndpoint | undefined {
-  if (source.kind !== 'socket' || source.eventsPath === undefined) return undefined
-  return { name: source.name, path: source.eventsPath, socket: source.socket, pidFile: source.pidFile }
 }
 
 /** Groups tables that share a source, directly or transitively. Each incremental table is its own group. */
 function groupBySharedSources(tables: readonly LinuxTable[]): LinuxTable[][] {
   let groups: LinuxTable[][] = []
   for (const table of tables.filter(({ incremental }) => !incremental)) {
-    const names = new Set(table.sources.map((source) => toSourceKey(source)))
+    const names = new Set(table.sources.map(toSourceKey))
     const sharing = groups.filter((group) =>
       group.some((other) => other.sources.some((source) => names.has(toSourceKey(source)))),
     )

@@ -1,17 +1,10 @@
-import { setImmediate as others } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import type { JsonObject, KernelEvent, KernelObjectKind, NetlinkSource } from '../../tables/core/source.ts'
-import type { Row, Table } from '../../tables/core/table.ts'
+import type { Row } from '../../tables/core/table.ts'
 import { JsonArrayStream } from '../../tables/linux/core/json-stream.ts'
 import type { LinuxTable } from '../../tables/linux/core/linux-table.ts'
+import type { RowSink } from '../pipeline.ts'
 import type { OutputSink, SourceResult } from '../sources/exec.ts'
-
-/** Receives a large table in slices, so that it does not block other work. */
-export interface RowSink {
-  /** Starts a complete snapshot: call `add` for each slice, then `end`. */
-  beginSnapshot(table: Table): { add(rows: readonly Row[]): void; end(): void }
-  /** Replaces the rows `before` with the rows `after`. Other rows are unaffected. */
-  update(table: Table, before: readonly Row[], after: readonly Row[]): void
-}
 
 /** A slice takes about 10 ms, after which the event loop gets a turn. */
 const NAMES_PER_SLICE = 1000
@@ -92,7 +85,7 @@ export class IncrementalTable {
         if (++nameCount % NAMES_PER_SLICE !== 0) continue
         snapshot.add(rows)
         rows = []
-        await others()
+        await yieldToEventLoop()
         if (signal.aborted) return
       }
       snapshot.add(rows)

@@ -1,25 +1,25 @@
-import { errorMessage } from '../../platform/log.ts'
+import { describeError, errorMessage } from '../../platform/log.ts'
 import type { KernelEvent, TableSource } from '../../tables/core/source.ts'
-import type { Row } from '../../tables/core/table.ts'
 import type { LinuxTable } from '../../tables/linux/core/linux-table.ts'
+import type { RowSink } from '../pipeline.ts'
 import { execCommand } from '../sources/exec.ts'
-import { type NetlinkMonitor, TRIGGER_BY_KIND } from '../sources/netlink-monitor.ts'
+import { type NetlinkEventQueue, TRIGGER_BY_KIND } from '../sources/netlink-monitor.ts'
 import { readTableSource } from '../sources/read-source.ts'
+import type { ThrottledLog } from '../throttled-log.ts'
 import type { CollectionHealth } from './collection-health.ts'
-import { IncrementalTable, type RowSink } from './incremental-table.ts'
+import { IncrementalTable } from './incremental-table.ts'
 import { SourceState, toSourceKey } from './source-state.ts'
-import type { ThrottledLog } from './throttled-log.ts'
+import type { PollScheduler, TableOrdering } from './table-ordering.ts'
 
-export interface PollGroupOptions {
+interface PollGroupOptions {
   readonly timeoutMs: number
   readonly log: ThrottledLog
   readonly health: CollectionHealth
   readonly maxRows: number
-  emit(table: LinuxTable, rows: Row[]): void
-  /** Receives incremental tables. */
+  readonly netlink: NetlinkEventQueue
+  /** Receives parsed snapshots. Incremental tables wait for it, then write to `sink` directly. */
+  readonly ordering: TableOrdering
   readonly sink: RowSink
-  readonly netlink: Pick<NetlinkMonitor, 'isListening' | 'drain'>
-  readonly ordering: { waitForDependency(table: LinuxTable): Promise<void> }
 }
 
 /**
@@ -47,8 +47,8 @@ const getObjectKind = (source: TableSource) => (source.kind === 'netlink' ? sour
  * running poll, and for a due poll of the context that rows are built from (a route may name a new
  * interface). Events that a dump already reflects are replayed, and the latest one wins.
  */
-export class PollGroup {
-  readonly tables: readonly LinuxTable[]
+export class PollGroup implements PollScheduler {
+  private readonly tables: readonly LinuxTable[]
   private readonly sources: ReadonlyMap<string, SourceState>
   private readonly options: PollGroupOptions
   private readonly incremental: IncrementalTable | undefined
@@ -93,7 +93,6 @@ export class PollGroup {
     this.markDue((source) => source.triggers.some((name) => triggers.has(name)))
   }
 
-  /** Returns true if the table was triggered and has not been emitted since. */
   hasPendingChanges(table: LinuxTable): boolean {
     return (
       this.tables.includes(table) &&
@@ -101,7 +100,6 @@ export class PollGroup {
     )
   }
 
-  /** Polls the sources that depend on a changed table, after giving their daemons time to react. */
   pollDependents(table: string): void {
     for (const state of this.sources.values()) {
       const { dependsOn } = state.source
@@ -234,7 +232,7 @@ export class PollGroup {
     states: readonly SourceState[],
     startedAt: number,
   ): Promise<void> {
-    const { emit, health, maxRows } = this.options
+    const { ordering, health, maxRows } = this.options
     const problem = states.find((state) => state.problem !== undefined)?.problem
     if (problem !== undefined) {
       health.recordFailure(table, startedAt, problem)
@@ -250,7 +248,7 @@ export class PollGroup {
       }
       const isAbsent = states.every((state) => state.status === 'absent')
       const rows = isAbsent ? [] : table.parse(outputs)
-      emit(table, rows.slice(0, maxRows))
+      ordering.emit(table, rows.slice(0, maxRows))
       health.recordSuccess(table, startedAt, Math.max(0, rows.length - maxRows))
     } catch (error) {
       this.handleFailure(table, startedAt, error)
@@ -261,7 +259,7 @@ export class PollGroup {
     // The emitted state of an incremental table is now unknown, so dump it again in the next cycle.
     if (this.incremental) for (const state of this.sources.values()) state.status = 'unread'
     this.options.log.warn(
-      `table ${table.name} could not be collected; keeping its previous rows: ${errorMessage(error)}`,
+      `table ${table.name} could not be collected; keeping its previous rows: ${describeError(error)}`,
     )
     this.options.health.recordFailure(table, startedAt, errorMessage(error))
   }

@@ -1,6 +1,6 @@
 import type { TableSource } from '../../tables/core/source.ts'
 import type { SourceResult } from '../sources/exec.ts'
-import type { ThrottledLog } from './throttled-log.ts'
+import type { ThrottledLog } from '../throttled-log.ts'
 
 /**
  * A burst of triggers causes one poll, this long after the last trigger, or MAX_DEBOUNCE_MS after the first.

@@ -1,12 +1,27 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Row } from '../../tables/core/table.ts'
 import type { LinuxTable } from '../../tables/linux/core/linux-table.ts'
-import type { PollGroup } from './poll-group.ts'
+import type { RowSink } from '../pipeline.ts'
+import type { NetlinkEventQueue } from '../sources/netlink-monitor.ts'
 
 /** Limit on deferring a dependent table, because flapping links always have pending changes. */
 const MAX_DEFER_MS = 5000
 /** Incremental tables wait less, because their events pile up meanwhile. */
 const INCREMENTAL_WAIT = { maxMs: 1000, pollMs: 20 }
+
+/** The view of poll scheduling that ordering needs. */
+export interface PollScheduler {
+  /** Returns true if the table was triggered and has not been emitted since. */
+  hasPendingChanges(table: LinuxTable): boolean
+  /** Polls the sources that depend on a table, after giving their daemons time to react. */
+  pollDependents(tableName: string): void
+}
+
+interface TableOrderingDeps {
+  readonly scheduler: PollScheduler
+  readonly netlink: NetlinkEventQueue
+  readonly sink: RowSink
+}
 
 /**
  * Makes the log show causes before effects: a link change is emitted before the sessions that it took down. A
@@ -15,36 +30,22 @@ const INCREMENTAL_WAIT = { maxMs: 1000, pollMs: 20 }
  */
 export class TableOrdering {
   private readonly tables: readonly LinuxTable[]
-  private readonly groups: () => readonly Pick<PollGroup, 'hasPendingChanges' | 'pollDependents'>[]
-  private readonly drainNetlink: () => void
+  private readonly deps: TableOrderingDeps
   /** Only for tables that have dependents. */
   private readonly lastRowsJson = new Map<string, string>()
   /** Time of the first discarded snapshot, per table. */
   private readonly deferredSince = new Map<string, number>()
 
-  constructor(
-    tables: readonly LinuxTable[],
-    groups: () => readonly Pick<PollGroup, 'hasPendingChanges' | 'pollDependents'>[],
-    drainNetlink: () => void,
-  ) {
+  constructor(tables: readonly LinuxTable[], deps: TableOrderingDeps) {
     this.tables = tables
-    this.groups = groups
-    this.drainNetlink = drainNetlink
+    this.deps = deps
   }
 
-  /** Returns true if a snapshot of this table would overtake a pending change of a table it depends on. */
-  shouldDefer({ name, sources }: LinuxTable): boolean {
-    const dependencyNames = new Set(sources.flatMap(({ dependsOn }) => dependsOn?.table ?? []))
-    if (dependencyNames.size === 0) return false
-    this.drainNetlink()
-    const dependencies = this.tables.filter((table) => dependencyNames.has(table.name))
-    const since = this.deferredSince.get(name) ?? performance.now()
-    const isDeferred =
-      performance.now() - since < MAX_DEFER_MS &&
-      dependencies.some((table) => this.groups().some((group) => group.hasPendingChanges(table)))
-    if (isDeferred) this.deferredSince.set(name, since)
-    else this.deferredSince.delete(name)
-    return isDeferred
+  /** Passes a snapshot to the sink, unless it would overtake a pending change of a table it depends on. */
+  emit(table: LinuxTable, rows: readonly Row[]): void {
+    if (this.shouldDefer(table)) return
+    this.deps.sink.onRows(table, rows)
+    this.recordEmitted(table, rows)
   }
 
   /**
@@ -57,15 +58,26 @@ export class TableOrdering {
     const deadline = performance.now() + INCREMENTAL_WAIT.maxMs
     do {
       await delay(INCREMENTAL_WAIT.pollMs)
-      this.drainNetlink()
-    } while (
-      performance.now() < deadline &&
-      this.groups().some((group) => group.hasPendingChanges(dependency))
-    )
+      this.deps.netlink.drain()
+    } while (performance.now() < deadline && this.deps.scheduler.hasPendingChanges(dependency))
+  }
+
+  private shouldDefer({ name, sources }: LinuxTable): boolean {
+    const dependencyNames = new Set(sources.flatMap(({ dependsOn }) => dependsOn?.table ?? []))
+    if (dependencyNames.size === 0) return false
+    this.deps.netlink.drain()
+    const dependencies = this.tables.filter((table) => dependencyNames.has(table.name))
+    const since = this.deferredSince.get(name) ?? performance.now()
+    const isDeferred =
+      performance.now() - since < MAX_DEFER_MS &&
+      dependencies.some((table) => this.deps.scheduler.hasPendingChanges(table))
+    if (isDeferred) this.deferredSince.set(name, since)
+    else this.deferredSince.delete(name)
+    return isDeferred
   }
 
   /** Polls the dependents of a table if it changed or if any snapshot was deferred. */
-  recordEmitted({ name }: LinuxTable, rows: readonly Row[]): void {
+  private recordEmitted({ name }: LinuxTable, rows: readonly Row[]): void {
     const hasDependents = this.tables.some(({ sources }) =>
       sources.some(({ dependsOn }) => dependsOn?.table === name),
     )
@@ -73,6 +85,6 @@ export class TableOrdering {
     const [previous, current] = [this.lastRowsJson.get(name), JSON.stringify(rows)]
     this.lastRowsJson.set(name, current)
     if (this.deferredSince.size > 0 || (previous !== undefined && previous !== current))
-      for (const group of this.groups()) group.pollDependents(name)
+      this.deps.scheduler.pollDependents(name)
   }
 }

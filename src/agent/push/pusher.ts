@@ -17,10 +17,10 @@ import {
   RestoreInProgressError,
   RetryLaterError,
 } from '../../store/ingest/session.ts'
-import { ThrottledLog } from '../collect/throttled-log.ts'
 import type { AgentState } from '../identity/agent-state.ts'
 import type { DeliveryListener, HeartbeatSource } from '../pipeline.ts'
 import type { Outbox } from '../spool/outbox.ts'
+import { ThrottledLog } from '../throttled-log.ts'
 import { AckTracker } from './ack-tracker.ts'
 import { refreshCertificatePins } from './pin-refresh.ts'
 import { PushStatusReporter } from './status.ts'

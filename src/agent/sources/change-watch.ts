@@ -1,16 +1,37 @@
 import { existsSync } from 'node:fs'
 import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
-import type { SocketEndpoint, WatchCommand } from '../../tables/core/source.ts'
+import type { SocketEndpoint, TableSource, WatchCommand } from '../../tables/core/source.ts'
 import { execCommand } from './exec.ts'
+
+/** A subscription to a daemon's change notifications. They only trigger polls; their content is ignored. */
+export interface ChangeWatch {
+  /** Subscribes if the daemon is running. Call it periodically, because the daemon may restart. */
+  ensureStarted(): void
+  stop(): void | Promise<void>
+}
+
+/** Returns undefined if the source's daemon does not announce its changes. */
+export function createChangeWatch(source: TableSource, onChange: () => void): ChangeWatch | undefined {
+  const endpoint = getEventsEndpoint(source)
+  return endpoint
+    ? new SocketWatch(endpoint, onChange)
+    : source.watch && new ProcessWatch(source.watch, onChange)
+}
+
+/** Sources with the same key share one watch. */
+export const toWatchKey = (source: TableSource): string =>
+  JSON.stringify([getEventsEndpoint(source), source.watch])
+
+function getEventsEndpoint(source: TableSource): SocketEndpoint | undefined {
+  if (source.kind !== 'socket' || source.eventsPath === undefined) return undefined
+  return { name: source.name, path: source.eventsPath, socket: source.socket, pidFile: source.pidFile }
+}
 
 /** The longest delay that Node supports. A program that is silent for these 24 days is restarted. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1
 
-/**
- * Runs a long-lived program that prints whenever something changes. The output is only a trigger; the state
- * comes from polling.
- */
-export class ProcessWatch {
+/** Runs a long-lived program that prints whenever something changes. */
+class ProcessWatch implements ChangeWatch {
   private readonly watch: WatchCommand
   private readonly onChange: () => void
   private readonly abortController = new AbortController()
@@ -21,7 +42,6 @@ export class ProcessWatch {
     this.onChange = onChange
   }
 
-  /** Starts the program if its daemon is running. Call it periodically, because the daemon may restart. */
   ensureStarted(): void {
     const { socket } = this.watch
     if (this.running || !existsSync(socket)) return
@@ -38,10 +58,8 @@ export class ProcessWatch {
   }
 }
 
-/**
- * Subscribes to a daemon's streaming HTTP endpoint. The data is only a trigger; the state comes from polling.
- */
-export class SocketWatch {
+/** Reads a daemon's streaming HTTP endpoint. Errors are ignored, because the daemon's sources report them. */
+class SocketWatch implements ChangeWatch {
   private readonly daemon: SocketEndpoint
   private readonly onChange: () => void
   /** Aborted unless a subscription is open or being opened. */
@@ -53,10 +71,6 @@ export class SocketWatch {
     this.onChange = onChange
   }
 
-  /**
-   * Connects if the daemon is running. Call it periodically, because the daemon may restart. Errors are
-   * ignored here: the daemon's sources report them.
-   */
   ensureStarted(): void {
     const { socket, pidFile } = this.daemon
     if (this.subscription?.signal.aborted === false || !existsSync(socket) || !existsSync(pidFile)) return

@@ -13,9 +13,9 @@ const FRR_RUN_DIR = '/run/frr'
 const HUNG_DAEMON_ERRORS = /TimeoutError|EAGAIN/
 
 /**
- * Sends an FRR command directly to the daemon's vty socket, which costs 1 ms of CPU time
- * instead of 37 ms (FRR 8.4.4). A stale socket means that the daemon is not running, which is a valid result;
- * a hung daemon accepts the connection but does not respond. Without local sockets, vtysh may still reach the
+ * Sends an FRR command directly to the daemon's vty socket, which costs 1 ms of CPU time instead of 37 ms for
+ * vtysh (FRR 8.4.4). A stale socket means that the daemon is not running, which is a valid result; a hung
+ * daemon accepts the connection but does not respond. Without local sockets, vtysh may still reach the
  * daemons: on SONiC it is a script that runs in a container.
  */
 export async function readVtySource(
@@ -46,7 +46,7 @@ export async function readVtySource(
  * A wrapper such as `docker exec` starts several processes per call, so its result is reused for three polls.
  */
 const VTYSH_CACHE_MS = 40_000
-const vtyshCache = new Map<string, { readonly at: number; readonly outcome: SourceResult }>()
+const vtyshCache = new Map<string, { readonly at: number; readonly result: SourceResult }>()
 
 async function readViaVtyshScript(
   source: VtySource,
@@ -59,11 +59,11 @@ async function readViaVtyshScript(
   if (vtysh === undefined) return noDaemonResult
   const key = [vtysh, daemon, command].join('\n')
   const cached = vtyshCache.get(key)
-  if (cached && performance.now() - cached.at < VTYSH_CACHE_MS) return cached.outcome
+  if (cached && performance.now() - cached.at < VTYSH_CACHE_MS) return cached.result
   const result = await execCommand(toVtyshCommand(source), timeoutMs, signal)
   const isDaemonMissing = result.kind === 'failed' && VTYSH_NO_DAEMON.test(result.message)
   const response = isDaemonMissing ? noDaemonResult : result
-  if (response.kind === 'output') vtyshCache.set(key, { at: performance.now(), outcome: response })
+  if (response.kind === 'output') vtyshCache.set(key, { at: performance.now(), result: response })
   else vtyshCache.delete(key)
   return response
 }

@@ -1,12 +1,12 @@
-import type { Log } from '../../platform/log.ts'
-import { errorMessage } from '../../platform/log.ts'
+import { describeError, type Log } from '../../platform/log.ts'
 import {
   createInterfaceNameCache,
+  type InterfaceNameCache,
   type NetlinkListener,
   type NetlinkSocket,
   openNetlinkSocket,
 } from '../../platform/native/netlink.ts'
-import type { KernelEvent, KernelObjectKind } from '../../tables/core/source.ts'
+import type { KernelEvent, KernelObjectKind, TableSource } from '../../tables/core/source.ts'
 import { readIprouteNames } from './iproute-names.ts'
 import { decodeNetlinkMessages } from './netlink-decode.ts'
 
@@ -20,14 +20,34 @@ const SOCKET_GROUPS: readonly Readonly<Record<string, readonly number[]>>[] = [
   { neigh: [3], fdb: [3] },
 ]
 
-/** The triggers that a source may declare. */
-export const TRIGGER_NAMES: readonly string[] = SOCKET_GROUPS.flatMap((socket) => Object.keys(socket))
+const TRIGGER_NAMES: readonly string[] = SOCKET_GROUPS.flatMap((socket) => Object.keys(socket))
 
 export const TRIGGER_BY_KIND: Readonly<Record<KernelObjectKind, string>> = {
   'ipv4-route': 'route',
   'ipv6-route': 'route',
   neighbor: 'neigh',
   fdb: 'fdb',
+}
+
+/** Returns the triggers that these sources need. Throws if one of them is unknown. */
+export function listTriggers(sources: readonly TableSource[]): ReadonlySet<string> {
+  const declared = sources.flatMap((source) => source.triggers)
+  const unknown = declared.find((name) => !TRIGGER_NAMES.includes(name))
+  if (unknown !== undefined)
+    throw new Error(
+      `a table declares the unknown trigger '${unknown}'; valid triggers: ${TRIGGER_NAMES.join(', ')}`,
+    )
+  const implied = sources.flatMap((source) =>
+    source.kind === 'netlink' ? TRIGGER_BY_KIND[source.objectKind] : [],
+  )
+  return new Set([...declared, ...implied])
+}
+
+/** The part of NetlinkMonitor that its consumers use. */
+export interface NetlinkEventQueue {
+  readonly isListening: boolean
+  /** Delivers all queued events synchronously. */
+  drain(): void
 }
 
 export interface NetlinkMonitorListener {
@@ -41,7 +61,7 @@ export interface NetlinkMonitorListener {
  * Turns rtnetlink messages into triggers and events. Changes before start() resolves are not reported. If the
  * system denies the subscription, logs a warning and reports nothing.
  */
-export class NetlinkMonitor {
+export class NetlinkMonitor implements NetlinkEventQueue {
   private readonly triggers: ReadonlySet<string>
   private readonly listener: NetlinkMonitorListener
   private readonly log: Log
@@ -51,12 +71,12 @@ export class NetlinkMonitor {
 
   constructor(
     triggers: ReadonlySet<string>,
-    events: NetlinkMonitorListener,
+    listener: NetlinkMonitorListener,
     log: Log,
     receiveBufferBytes?: number,
   ) {
     this.triggers = triggers
-    this.listener = events
+    this.listener = listener
     this.log = log
     this.receiveBufferBytes = receiveBufferBytes
   }
@@ -78,11 +98,10 @@ export class NetlinkMonitor {
       }
     } catch (error) {
       this.stop()
-      this.log.warning(`${errorMessage(error)}; changes are detected by periodic polling only`)
+      this.log.warning(`${describeError(error)}; changes are detected by periodic polling only`)
     }
   }
 
-  /** Delivers all queued events synchronously. */
   drain(): void {
     for (const socket of this.sockets) socket.drain()
   }
@@ -96,7 +115,7 @@ export class NetlinkMonitor {
   private listen(
     names: ReadonlySet<string>,
     groups: readonly number[],
-    interfaces: Awaited<ReturnType<typeof createInterfaceNameCache>>,
+    interfaces: InterfaceNameCache,
   ): Promise<NetlinkSocket> {
     const iprouteNames = readIprouteNames()
     const resolver = {

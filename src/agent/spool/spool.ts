@@ -224,11 +224,11 @@ export class Spool {
           `${pluralize(droppedCount, 'batch', 'batches')} that the store may not have ${droppedCount === 1 ? 'was' : 'were'} dropped: ${message}`,
         )
       }
-      return { ready: true, needsFullSync: true, message: message }
+      return { ready: true, needsFullSync: true, message }
     }
     if (appliedSeq < this.trimmedSeq) {
       const message = `the store lost batches ${appliedSeq + 1} to ${this.trimmedSeq}, which it had acknowledged`
-      return { ready: true, needsFullSync: true, message: message }
+      return { ready: true, needsFullSync: true, message }
     }
     const lost = this.losses.all.some((range) => range.to > appliedSeq)
     return { ready: true, needsFullSync: lost, message: `resuming after batch ${appliedSeq}` }
@@ -303,7 +303,7 @@ export class Spool {
       } catch (error) {
         if (i === 0) {
           const message = `cannot send batches because ${segment.path} is not writable: ${errorMessage(error)}`
-          return { ready: false, needsFullSync: false, message: message }
+          return { ready: false, needsFullSync: false, message }
         }
         segment.header = { ...segment.header, finalized: true, shift }
       }
@@ -325,7 +325,7 @@ export class Spool {
     this.trim(appliedSeq)
     const message = `the store has batches up to ${appliedSeq}, but the spool ended at ${base}; numbering continues after ${appliedSeq}`
     this.log.info(message)
-    return { ready: true, needsFullSync: false, message: message }
+    return { ready: true, needsFullSync: false, message }
   }
 
   /** Writes the batches that are in memory only, oldest first, until a write fails. */
@@ -360,7 +360,7 @@ export class Spool {
 
   private roll(first: number) {
     const { generation, base, finalized } = this
-    return this.segments.roll({ generation: generation, base, first, shift: 0, finalized: finalized })
+    return this.segments.roll({ generation, base, first, shift: 0, finalized })
   }
 
   private enforceSizeLimit(bytes: number): void {

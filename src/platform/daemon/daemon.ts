@@ -50,7 +50,7 @@ export function runDaemon(
     paths: resolvePaths(NETQ_ROOT),
     address,
     log,
-    systemd: systemd,
+    systemd,
     shutdownHooks: new ShutdownHooks(),
   })
   logUncaughtExceptions(log)

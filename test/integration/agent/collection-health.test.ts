@@ -65,8 +65,6 @@ function createNode() {
       createSource: (sink) =>
         new Collector({
           tables: [withFakeVtysh(linuxBgpTable), withFakeVtysh(linuxBgpPrefixesTable)],
-          onRows: sink.onRows,
-          onHealthChange: () => sink.onHealthChange(),
           sink,
           log: { ...createLog(host, 'error'), warning: () => {} },
           periodMs: 100,
@@ -86,7 +84,7 @@ function createNode() {
       'writable-since',
       health.writableSince,
     )
-    return show({ question, hostname: host, args: args }, reader, Date.now())
+    return show({ question, hostname: host, args }, reader, Date.now())
   }
   /** Returns the events that the notifier would send if it polled 30 s and 80 s from now. */
   const events = async () => {
@@ -127,14 +125,14 @@ function createNode() {
     return `${warnings.map((warning) => `${queryWarnings.format(warning)}\n`).join('')}${body}`
   }
   const json = async (table = 'bgp') => JSON.parse((await query(table, { json: true })).body)
-  return { host, vtysh, answers: setScript, start, text, json, events, metric }
+  return { host, vtysh, setScript, start, text, json, events, metric }
 }
 
 const WORKING_SCRIPT = 'cat "$(dirname "$0")/summary.json"'
 const HANGING_SCRIPT = 'sleep 300'
 
 test('a hung bgpd is reported with time and reason in all outputs, marks its rows, and recovers', async () => {
-  const { host, vtysh, answers: setScript, start, text, json, events, metric } = createNode()
+  const { host, vtysh, setScript, start, text, json, events, metric } = createNode()
   setScript(WORKING_SCRIPT)
   start(5000)
   await expect.poll(() => text(), FAST_POLL).toMatch(/^Matching bgp records:\n/)
@@ -169,12 +167,12 @@ test('a hung bgpd is reported with time and reason in all outputs, marks its row
   expect(bad.bgp.map((row: { current?: boolean }) => row.current)).toEqual(Array(5).fill(false))
   const [failure] = bad.unreadable
   expect(bad.unreadable).toEqual([
-    { hostname: host, table: 'bgp', since: expect.any(Number), lastRead: expect.any(Number), reason: reason },
+    { hostname: host, table: 'bgp', since: expect.any(Number), lastRead: expect.any(Number), reason },
   ])
   expect(failure.lastRead).toBeLessThanOrEqual(failure.since)
   expect(Math.abs(failure.since * 1000 - hung)).toBeLessThan(5000)
   expect((await json('agents')).agents[0].unreadable).toEqual([
-    { table: 'bgp', since: failure.since, lastRead: failure.lastRead, reason: reason },
+    { table: 'bgp', since: failure.since, lastRead: failure.lastRead, reason },
   ])
 
   expect(await metric()).toBe('netq_agents_unreadable{table="bgp"} 1')
@@ -201,7 +199,7 @@ test.each([
   ],
   ['prints unparsable output', 'echo "% Unknown command"', /cannot parse the output of/],
 ])('a program that %s makes its table unreadable', async (_, lines, reason) => {
-  const { answers: setScript, start, text } = createNode()
+  const { setScript, start, text } = createNode()
   setScript(WORKING_SCRIPT)
   start()
   await expect.poll(() => text(), FAST_POLL).toMatch(/^Matching bgp records:\n/)
@@ -211,7 +209,7 @@ test.each([
 })
 
 test('a program that disappears makes its table unreadable until the agent is restarted', async () => {
-  const { vtysh, answers: setScript, start, text } = createNode()
+  const { vtysh, setScript, start, text } = createNode()
   setScript(WORKING_SCRIPT)
   const agent = start()
   await expect.poll(() => text(), FAST_POLL).toMatch(/^Matching bgp records:\n/)
@@ -224,7 +222,7 @@ test('a program that disappears makes its table unreadable until the agent is re
 })
 
 test('if bgpd hangs at agent startup, the table is reported as unreadable, not as empty or current', async () => {
-  const { host, answers: setScript, start, text, json } = createNode()
+  const { host, setScript, start, text, json } = createNode()
   setScript(HANGING_SCRIPT)
   const agent = start()
   await expect.poll(() => text(), FAST_POLL).toContain('was killed')

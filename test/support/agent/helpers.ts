@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
-import type { RowSink } from '../../../src/agent/collect/incremental-table.ts'
+import type { RowSink } from '../../../src/agent/pipeline.ts'
 import type { SpoolOptions } from '../../../src/agent/spool/spool.ts'
 import { Spool } from '../../../src/agent/spool/spool.ts'
 import type { Batch } from '../../../src/model/protocol/batch.ts'
@@ -71,12 +71,17 @@ export class FakeStore {
   }
 }
 
-/** For collectors without incremental tables. */
-export const UNUSED_ROW_SINK: RowSink = {
-  beginSnapshot: ({ name }) => {
-    throw new Error(`${name} is not expected to be incremental`)
-  },
-  update: () => {},
+/** A sink that ignores everything except the given methods. An unexpected incremental table throws. */
+export function createRowSink(methods: Partial<RowSink> = {}): RowSink {
+  return {
+    onRows: () => {},
+    beginSnapshot: ({ name }) => {
+      throw new Error(`${name} is not expected to be incremental`)
+    },
+    update: () => {},
+    onHealthChange: () => {},
+    ...methods,
+  }
 }
 
 /** A table that parses one `name number` pair per line of a program's output. */

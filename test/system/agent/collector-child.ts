@@ -5,7 +5,7 @@
 
 import { Collector } from '../../../src/agent/collect/collector.ts'
 import type { LinuxTable } from '../../../src/tables/linux/core/linux-table.ts'
-import { UNUSED_ROW_SINK } from '../../support/agent/helpers.ts'
+import { createRowSink } from '../../support/agent/helpers.ts'
 
 const print = (value: object) => process.stdout.write(`${JSON.stringify(value)}\n`)
 
@@ -43,8 +43,9 @@ const collector = new Collector({
         ),
     },
   ],
-  onRows: (table, rows) => print({ table: table.name, rows: rows.map((row) => row.name), at: Date.now() }),
-  sink: UNUSED_ROW_SINK,
+  sink: createRowSink({
+    onRows: (table, rows) => print({ table: table.name, rows: rows.map((row) => row.name), at: Date.now() }),
+  }),
   // Long enough that only triggers cause polls during the test.
   periodMs: 3_600_000,
   log: {

@@ -85,8 +85,9 @@ function batch(program: 'ip' | 'bridge', lines: readonly string[]): Promise<void
 await batch('ip', SETUP_COMMANDS)
 const collector = new Collector({
   tables: incrementalTables,
-  onRows: () => {},
   sink: {
+    onRows: () => {},
+    onHealthChange: () => {},
     beginSnapshot: (table) => {
       const snapshot = differ.beginSnapshot(table)
       return {

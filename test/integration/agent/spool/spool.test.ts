@@ -157,8 +157,8 @@ it('drops unsent batches, reports a gap and requests a full sync if the store ge
   const spool = openSpool(createTempDir(), { ...LARGE_SPOOL, onLoss: (range) => lost.push(range) }, log)
   spool.reconcile(0)
   spool.append(1, 'a')
-  const response = spool.reconcile(80)
-  expect(response).toMatchObject({ ready: true, needsFullSync: true })
+  const result = spool.reconcile(80)
+  expect(result).toMatchObject({ ready: true, needsFullSync: true })
   expect(log.lines.join()).toContain('the store has batch 80 from this host, but the spool ends at 1')
   spool.append(2, 'b')
   expect(

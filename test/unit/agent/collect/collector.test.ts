@@ -2,16 +2,14 @@ import { appendFileSync, chmodSync, readFileSync, renameSync, rmSync, writeFileS
 import { createServer, type ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { CollectionHealth } from '../../../../src/agent/collect/collection-health.ts'
 import { Collector } from '../../../../src/agent/collect/collector.ts'
-import { PollGroup } from '../../../../src/agent/collect/poll-group.ts'
-import { ThrottledLog } from '../../../../src/agent/collect/throttled-log.ts'
 import { execCommand } from '../../../../src/agent/sources/exec.ts'
 import { readFileIfExists } from '../../../../src/platform/files.ts'
 import { type SocketSource, scriptSource } from '../../../../src/tables/core/source.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import type { LinuxTable } from '../../../../src/tables/linux/core/linux-table.ts'
-import { createTempDir, recordingLog, sampleTable, UNUSED_ROW_SINK } from '../../../support/agent/helpers.ts'
+import { createRowSink, createTempDir, recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
+import { createPollGroup } from '../../../support/agent/poll-group.ts'
 
 const FAST_POLL = { interval: 10 }
 
@@ -38,13 +36,13 @@ class Programs {
 }
 
 function collect(tables: readonly LinuxTable[], periodMs = 100, timeoutMs = 60_000) {
-  const snapshots: { table: string; rows: Row[] }[] = []
+  const snapshots: { table: string; rows: readonly Row[] }[] = []
   const log = recordingLog()
-  const onRows = (table: LinuxTable, rows: Row[]) => void snapshots.push({ table: table.name, rows })
-  const collector = new Collector({ tables, onRows, sink: UNUSED_ROW_SINK, log, periodMs, timeoutMs })
+  const sink = createRowSink({ onRows: (table, rows) => void snapshots.push({ table: table.name, rows }) })
+  const collector = new Collector({ tables, sink, log, periodMs, timeoutMs })
   onTestFinished(() => collector.stop())
   const last = (table: string) => snapshots.findLast((entry) => entry.table === table)?.rows
-  return { collector, readings: snapshots, log, last }
+  return { collector, snapshots, log, last }
 }
 
 it('polls every source each period and shares a source between tables', async () => {
@@ -73,12 +71,10 @@ it('logs a failing program once and keeps the rows of its table', async () => {
   const programs = new Programs()
   const argv = [programs.write('ports', 'echo swp1 1')]
   const other = [programs.write('other', 'echo x 1')]
-  const {
-    collector,
-    readings: snapshots,
-    log,
-    last,
-  } = collect([sampleTable('port', argv), sampleTable('other', other)])
+  const { collector, snapshots, log, last } = collect([
+    sampleTable('port', argv),
+    sampleTable('other', other),
+  ])
   collector.start()
   await expect.poll(() => last('port'), FAST_POLL).toBeDefined()
   programs.write('ports', 'echo "the daemon does not answer" >&2; exit 3')
@@ -97,11 +93,7 @@ it('logs a failing program once and keeps the rows of its table', async () => {
 
 it('emits nothing for unparsable output and logs the error once', async () => {
   const programs = new Programs()
-  const {
-    collector,
-    readings: snapshots,
-    log,
-  } = collect([
+  const { collector, snapshots, log } = collect([
     sampleTable('port', [programs.write('ports', 'echo gibberish')]),
     { ...sampleTable('bad', [programs.write('bad', 'echo a 1')]), fields: [] },
   ])
@@ -132,7 +124,7 @@ it('logs a missing program once, emits no rows, and polls it once it is installe
 it('keeps the rows of a program that disappears, and marks the table unreadable until it returns', async () => {
   const programs = new Programs()
   const argv = [programs.write('ports', 'echo swp1 1')]
-  const { collector, readings: snapshots, last } = collect([sampleTable('port', argv)], 50)
+  const { collector, snapshots, last } = collect([sampleTable('port', argv)], 50)
   collector.start()
   await expect.poll(() => collector.unreadable, FAST_POLL).toEqual({})
   rmSync(argv[0]!)
@@ -189,11 +181,7 @@ it('parses a multi-source table only when all outputs are known, passing undefin
 it('kills a hung program and its children without delaying other sources', async () => {
   const programs = new Programs()
   const hanging = programs.write('hang', `sleep 300 & echo $! > ${programs.path('pid')}; wait`)
-  const {
-    collector,
-    log,
-    readings: snapshots,
-  } = collect(
+  const { collector, log, snapshots } = collect(
     [sampleTable('slow', [hanging]), sampleTable('port', [programs.write('ports', 'echo swp1 1')])],
     50,
     5000,
@@ -223,7 +211,7 @@ it('31: kills a program that exceeds the output limit and reports that as the re
 it('stop kills running programs immediately and emits nothing more', async () => {
   const programs = new Programs()
   const hanging = programs.write('hang', `sleep 300 & echo $! > ${programs.path('pid')}; wait`)
-  const { collector, readings: snapshots } = collect([sampleTable('slow', [hanging])])
+  const { collector, snapshots } = collect([sampleTable('slow', [hanging])])
   collector.start()
   await expect.poll(() => readFileIfExists(programs.path('pid')), FAST_POLL).toMatch(/\d\n/)
   const startedAt = performance.now()
@@ -259,8 +247,8 @@ it('runs a source with pollEvery in every Nth cycle and reuses its output in bet
     ],
     parse: (texts) => texts.map((text) => ({ name: text ?? '', size: 0 })),
   }
-  const emitted: Row[][] = []
-  const group = createGroup(table, (rows) => emitted.push(rows))
+  const emitted: (readonly Row[])[] = []
+  const { group } = createPollGroup(table, { onRows: (_, rows) => emitted.push(rows) })
   for (let cycle = 1; cycle <= 9; cycle++) {
     group.pollPeriodic()
     await expect.poll(() => emitted.length, FAST_POLL).toBe(cycle)
@@ -290,7 +278,7 @@ it('polls an event-driven source rarely only while netlink is subscribed', async
   }
   let emitted = 0
   const netlink = { isListening: true, drain: () => {} }
-  const group = createGroup(table, () => emitted++, UNUSED_ROW_SINK, netlink)
+  const { group } = createPollGroup(table, { onRows: () => emitted++ }, { netlink })
   const read = async (times: number) => {
     for (let cycle = 1; cycle <= times; cycle++) {
       const before = emitted
@@ -335,7 +323,7 @@ it('polls sources with the same trigger together, even if one is slow', async ()
     parse: (outputs) => outputs.map((text) => ({ name: String(text).trim(), size: 1 })),
   }
   let emitted = 0
-  const group = createGroup(table, () => emitted++)
+  const { group } = createPollGroup(table, { onRows: () => emitted++ })
   await expect
     .poll(() => {
       group.trigger(new Set(['route']))
@@ -371,7 +359,7 @@ it('does not replay queued events after a newer dump', async () => {
   }
   const emitted: string[] = []
   const record = (rows: readonly Row[]) => void emitted.push(...rows.map(({ name }) => String(name)))
-  const group = createGroup(table, () => {}, {
+  const { group } = createPollGroup(table, {
     beginSnapshot: () => ({ add: record, end: () => void emitted.push('end') }),
     update: (_, __, after) => record(after),
   })
@@ -390,26 +378,6 @@ it('does not replay queued events after a newer dump', async () => {
     .toContain('b')
   expect(emitted).not.toContain('gone')
 })
-
-function createGroup(
-  table: LinuxTable,
-  emit: (rows: Row[]) => void,
-  sink = UNUSED_ROW_SINK,
-  netlink = { isListening: false, drain: () => {} },
-): PollGroup {
-  const group = new PollGroup([table], {
-    ordering: { waitForDependency: async () => {} },
-    timeoutMs: 60_000,
-    log: new ThrottledLog(recordingLog()),
-    health: new CollectionHealth([table], () => {}),
-    emit: (_, rows) => emit(rows),
-    sink: sink,
-    maxRows: 1000,
-    netlink: netlink,
-  })
-  onTestFinished(() => group.stop())
-  return group
-}
 
 it("polls immediately on an event from a daemon's socket, also after the daemon restarts", async () => {
   const directory = createTempDir()
@@ -478,4 +446,14 @@ it('polls immediately on output from a watch program, restarts it, and stops it 
     .toEqual([[{ name: 'three', size: 3 }], true])
   await collector.stop()
   expect(() => process.kill(pid(), 0)).toThrow('ESRCH')
+})
+
+it('logs a parser bug with its stack, but reports only its message in the heartbeat', async () => {
+  const parse = () => {
+    throw new TypeError('simulated bug')
+  }
+  const { collector, log } = collect([{ ...sampleTable('port', ['true']), parse }])
+  collector.start()
+  await expect.poll(() => collector.unreadable.port?.why, FAST_POLL).toBe('simulated bug')
+  expect(log.lines).toEqual([expect.stringMatching(/: simulated bug \[at .*collector\.test\.ts/)])
 })

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
-import { CollectionHealth } from '../../../../src/agent/collect/collection-health.ts'
-import { PollGroup } from '../../../../src/agent/collect/poll-group.ts'
-import { ThrottledLog } from '../../../../src/agent/collect/throttled-log.ts'
+import { expect, it } from 'vitest'
+import type { PollGroup } from '../../../../src/agent/collect/poll-group.ts'
+import type { RowSink } from '../../../../src/agent/pipeline.ts'
 import { execCommand } from '../../../../src/agent/sources/exec.ts'
 import type { LinuxTable } from '../../../../src/tables/linux/core/linux-table.ts'
-import { createTempDir, recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
+import { createTempDir, sampleTable } from '../../../support/agent/helpers.ts'
+import { createPollGroup } from '../../../support/agent/poll-group.ts'
 
 const table: LinuxTable = {
   ...sampleTable('route', []),
@@ -31,36 +31,25 @@ const added = (dst: string) => ({ kind: 'ipv4-route', op: 'added', item: { dst }
 /** Starts a group whose table is limited to two rows, and waits for its first snapshot. */
 async function startGroup(onSnapshot: (group: PollGroup) => void = () => {}) {
   const emitted: unknown[] = []
-  const health = new CollectionHealth([table], () => {})
-  const group: PollGroup = new PollGroup([table], {
-    ...{
-      timeoutMs: 60_000,
-      maxRows: 2,
-      health: health,
-      log: new ThrottledLog(recordingLog()),
-      emit: () => {},
-    },
-    ordering: { waitForDependency: async () => {} },
-    netlink: { isListening: true, drain: () => {} },
-    sink: {
-      beginSnapshot: () => ({ add: () => {}, end: () => onSnapshot(group) }),
-      update: (_, __, after) => void emitted.push(...after.map(({ name }) => name)),
-    },
-  })
-  onTestFinished(() => group.stop())
+  const sink: Partial<RowSink> = {
+    beginSnapshot: () => ({ add: () => {}, end: () => onSnapshot(group) }),
+    update: (_, __, after) => void emitted.push(...after.map(({ name }) => name)),
+  }
+  const netlink = { isListening: true, drain: () => {} }
+  const { group, health } = createPollGroup(table, sink, { netlink, maxRows: 2 })
   group.pollAll()
   await expect.poll(() => health.unreadable).toEqual({})
-  return { group, told: emitted, readability: health }
+  return { group, emitted, health }
 }
 
 it('applies netlink events even while a port flaps continuously', async () => {
-  const { group, told: emitted } = await startGroup((self) => self.trigger(new Set(['link'])))
+  const { group, emitted } = await startGroup((self) => self.trigger(new Set(['link'])))
   group.enqueueEvents([added('a')])
   await expect.poll(() => emitted).toEqual(['a'])
 })
 
 it('reports rows dropped when events push a table over its limit', async () => {
-  const { group, readability: health } = await startGroup()
+  const { group, health } = await startGroup()
   group.enqueueEvents(['a', 'b', 'c'].map(added))
   await expect.poll(() => health.leftOut).toEqual({ route: 1 })
 })

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { TableOrdering } from '../../../../src/agent/collect/table-ordering.ts'
 import type { LinuxTable } from '../../../../src/tables/linux/core/linux-table.ts'
 import { linuxRouteTable } from '../../../../src/tables/linux/l3/route.ts'
-import { sampleTable } from '../../../support/agent/helpers.ts'
+import { createRowSink, sampleTable } from '../../../support/agent/helpers.ts'
 
 const link = sampleTable('link', ['ip'], ['link'])
 const bgp: LinuxTable = {
@@ -12,39 +12,43 @@ const bgp: LinuxTable = {
 
 /** Orders link and bgp. `state` controls whether a link change is pending or still queued in the kernel. */
 function createOrdering() {
-  const state = { isPending: false, isQueued: false, polled: [] as string[] }
-  const group = {
+  const state = { isPending: false, isQueued: false, polled: [] as string[], emitted: [] as string[] }
+  const scheduler = {
     hasPendingChanges: (table: LinuxTable) => table === link && state.isPending,
     pollDependents: (name: string) => void state.polled.push(name),
   }
-  const drainNetlink = () => {
+  const drain = () => {
     state.isPending ||= state.isQueued
   }
-  return { state, succession: new TableOrdering([link, bgp], () => [group], drainNetlink) }
+  const sink = createRowSink({ onRows: ({ name }) => state.emitted.push(name) })
+  const netlink = { isListening: true, drain }
+  return { state, ordering: new TableOrdering([link, bgp], { scheduler, netlink, sink }) }
 }
 const up = [{ name: 'swp1', size: 1 }]
 const down = [{ name: 'swp1', size: 0 }]
 
 it('discards a session snapshot that would overtake a link change, and polls it again afterwards', () => {
-  const { state, succession: ordering } = createOrdering()
-  ordering.recordEmitted(link, up)
-  expect(ordering.shouldDefer(bgp)).toBe(false)
+  const { state, ordering } = createOrdering()
+  ordering.emit(link, up)
+  ordering.emit(bgp, up)
+  expect(state.emitted.splice(0)).toEqual(['link', 'bgp'])
   // The event is still queued in the netlink socket.
   state.isQueued = true
-  expect(ordering.shouldDefer(bgp)).toBe(true)
-  expect(ordering.shouldDefer(link)).toBe(false)
+  ordering.emit(bgp, down)
+  expect(state.emitted).toEqual([])
+  // The link is never deferred. Its rows turn out unchanged, but the deferred session must still be polled.
+  ordering.emit(link, up)
+  expect(state.polled).toEqual(['link'])
   state.isQueued = false
   state.isPending = false
-  // The link rows turn out unchanged, but the deferred session must still be polled.
-  ordering.recordEmitted(link, up)
-  expect(state.polled).toEqual(['link'])
-  expect(ordering.shouldDefer(bgp)).toBe(false)
+  ordering.emit(bgp, down)
+  expect(state.emitted).toEqual(['link', 'bgp'])
 })
 
 it('polls sessions only when the links have changed', () => {
-  const { state, succession: ordering } = createOrdering()
-  for (const rows of [up, up, down, down]) ordering.recordEmitted(link, rows)
-  ordering.recordEmitted(bgp, up)
+  const { state, ordering } = createOrdering()
+  for (const rows of [up, up, down, down]) ordering.emit(link, rows)
+  ordering.emit(bgp, up)
   expect(state.polled).toEqual(['link'])
 })
 
@@ -55,14 +59,12 @@ it.each([
   let drainCount = 0
   const now = vi.spyOn(performance, 'now').mockImplementation(() => 100 * drainCount)
   onTestFinished(() => now.mockRestore())
-  const group = {
+  const scheduler = {
     hasPendingChanges: () => drainCount > 0 && drainCount < emittedAt,
     pollDependents: () => {},
   }
-  await new TableOrdering(
-    [link, linuxRouteTable],
-    () => [group],
-    () => void drainCount++,
-  ).waitForDependency(linuxRouteTable)
+  const netlink = { isListening: true, drain: () => void drainCount++ }
+  const ordering = new TableOrdering([link, linuxRouteTable], { scheduler, netlink, sink: createRowSink() })
+  await ordering.waitForDependency(linuxRouteTable)
   expect(drainCount).toBe(waited)
 })

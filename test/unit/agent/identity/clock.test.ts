@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { afterEach, expect, it, vi } from 'vitest'
-import { ThrottledLog } from '../../../../src/agent/collect/throttled-log.ts'
 import { BatchClock, NtpSyncState, readUptimeMs, StartTime } from '../../../../src/agent/identity/clock.ts'
+import { ThrottledLog } from '../../../../src/agent/throttled-log.ts'
 import { ntpTable } from '../../../../src/tables/host/ntp.ts'
 import { linuxNtpTable } from '../../../../src/tables/linux/host/ntp.ts'
 import { recordingLog, sampleTable } from '../../../support/agent/helpers.ts'

@@ -70,11 +70,11 @@ function startWatcher(names: string[]) {
   })
   onTestFinished(() => agent.stop())
   agent.start()
-  return { agent, told: calls, log }
+  return { agent, calls, log }
 }
 
 it('77: restarts the agent when the hostname changes', async () => {
-  const { agent, told: calls, log } = startWatcher(['localhost', 'localhost', 'leaf07'])
+  const { agent, calls, log } = startWatcher(['localhost', 'localhost', 'leaf07'])
   await expect.poll(() => calls).toEqual(['start localhost', 'stop localhost', 'start leaf07'])
   expect(log.lines).toEqual([
     'WARNING: this node has the default hostname localhost, and the servers accept only one agent per hostname; rename the node, or set `hostname` in netq.yml',
@@ -87,7 +87,7 @@ it('77: restarts the agent when the hostname changes', async () => {
 it.each(['', '(none)'])(
   '77: waits for a hostname and logs a warning while the hostname is "%s"',
   async (unsetName) => {
-    const { told: calls, log } = startWatcher([unsetName, unsetName, 'leaf07'])
+    const { calls, log } = startWatcher([unsetName, unsetName, 'leaf07'])
     await expect.poll(() => calls).toEqual(['start leaf07'])
     expect(log.lines).toEqual([
       'WARNING: this node has no hostname yet; nothing is reported until it gets one or `hostname` is set in netq.yml',

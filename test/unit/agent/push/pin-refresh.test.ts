@@ -23,12 +23,12 @@ afterEach(() => rmSync(directory, { recursive: true, force: true }))
 
 /** Fakes each server's response: how recent its data is, and the certificate it lists for C. */
 function createDialer(
-  responses: Readonly<Record<string, readonly [mark: number, certificate: string]>>,
+  responses: Readonly<Record<string, readonly [appliedSeq: number, certificate: string]>>,
 ): Dialer {
   return async ({ host }) => {
-    const [mark, certificate] = responses[host] ?? []
-    if (mark === undefined) throw new Error('no response')
-    const response = ['OK', String(mark), `${A} ${B} ${C}`, 'id', 'push', `${C} ${certificate}`]
+    const [appliedSeq, certificate] = responses[host] ?? []
+    if (appliedSeq === undefined) throw new Error('no response')
+    const response = ['OK', String(appliedSeq), `${A} ${B} ${C}`, 'id', 'push', `${C} ${certificate}`]
     return { redis: { call: async () => response, disconnect() {} } as never, secure: true }
   }
 }

@@ -1,4 +1,4 @@
-import type { Log } from '../../platform/log.ts'
+import type { Log } from '../platform/log.ts'
 
 const REPEAT_INTERVAL_MS = 60 * 60_000
 
