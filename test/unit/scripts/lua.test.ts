@@ -15,7 +15,7 @@ it('the Lua library contains every file, its name, and no unexpanded placeholder
   expect(text).toMatch(/^#!lua name=netq\n/)
   expect(text).not.toMatch(/@[A-Z]+@/)
   expect(text).toMatch(/^local EVENT_TABLES = \{ \['link'\] = true, .*\['bgp'\] = true/m)
-  for (const name of readdirSync(folder)) {
+  for (const name of readdirSync(folder).filter((name) => name.endsWith('.lua'))) {
     const parts = readFileSync(join(folder, name), 'utf8').split(/@[A-Z]+@/)
     for (const part of parts) expect(text, name).toContain(part)
   }
