@@ -102,6 +102,7 @@ export class TempRedis {
     } catch (error) {
       throw new Error(
         explainUnpackError(path, error as NodeJS.ErrnoException, this.paths.root === '/' && hasSystemd()),
+        { cause: error },
       )
     }
     this.encoding = readAofEncoding(this.file)

@@ -1,10 +1,11 @@
 import type { ClusterSecrets } from '../../config/secrets.ts'
+import { isUnexpectedError } from '../../http/unexpected-error.ts'
 import type { PeerObservation, ServerReport } from '../../model/cluster/report.ts'
 import { type ControllerReason, controllerReasons } from '../../model/messages/controller-reasons.ts'
 import { MASTER_CHANGE_CAUSES } from '../../model/messages/failover-causes.ts'
 import { PROTOCOL_VERSION } from '../../model/protocol/version.ts'
 import type { ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
+import { describeUnexpectedError, errorMessage, type Log } from '../../platform/log.ts'
 import type { PeerClient } from '../peers/client.ts'
 import type { ClusterState } from '../peers/cluster-state.ts'
 import type { AdminConnections } from '../redis/admin-connections.ts'
@@ -254,13 +255,19 @@ export class ClusterController {
       this.problem = undefined
     } catch (error) {
       const problem = errorMessage(error)
-      if (!this.problem || problem !== controllerReasons.format(this.problem))
-        this.log.warning(`${this.decision.action.do}: ${problem}`)
+      if (!this.problem || problem !== controllerReasons.format(this.problem)) this.logFailure(error)
       this.problem = controllerReasons.create('failed', { problem })
     } finally {
       this.listener.onRoundEnd()
     }
     return acted ? AFTER_ACTION_INTERVAL_MS : this.nextInterval()
+  }
+
+  /** A bug is logged with its stack; an operational failure, such as a full disk, needs only its message. */
+  private logFailure(error: unknown): void {
+    if (isUnexpectedError(error))
+      this.log.error(`internal error in the control loop: ${describeUnexpectedError(error)}`)
+    else this.log.warning(`${this.decision.action.do}: ${errorMessage(error)}`)
   }
 
   private nextInterval(): number {

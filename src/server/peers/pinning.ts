@@ -5,8 +5,8 @@ import type { ClusterState } from './cluster-state.ts'
 export class PeerUnreachableError extends Error {
   readonly reason: UnreachableReason
 
-  constructor(reason: UnreachableReason) {
-    super(unreachableReasons.format(reason))
+  constructor(reason: UnreachableReason, options?: ErrorOptions) {
+    super(unreachableReasons.format(reason), options)
     this.reason = reason
   }
 }

@@ -115,7 +115,8 @@ export class PeerTransport {
       return value
     } catch (error) {
       const code = ERRNO_REASONS[(error as NodeJS.ErrnoException).code ?? '']
-      throw code ? new PeerUnreachableError(unreachableReasons.create(code, { server: ip })) : error
+      if (!code) throw error
+      throw new PeerUnreachableError(unreachableReasons.create(code, { server: ip }), { cause: error })
     } finally {
       clearTimeout(timer)
     }

@@ -10,7 +10,9 @@ export async function callStoreFunction(redis: Redis, name: string, ...args: str
     return await redis.call('FCALL', name, 0, ...args)
   } catch (error) {
     if (/^NOREPLICAS/.test((error as Error).message)) {
-      throw new Error('no replica is connected: the master rejects writes to prevent split brain')
+      throw new Error('no replica is connected: the master rejects writes to prevent split brain', {
+        cause: error,
+      })
     }
     throw error
   }

@@ -46,7 +46,7 @@ beforeEach(() => {
         await onAction()
       },
     },
-    log: { info: record, warning: record },
+    log: { info: record, warning: record, error: (line: string) => record(`ERROR: ${line}`) },
     listener: { onObserved: () => {}, onRoundEnd: () => rounds++ },
   } as unknown as ConstructorParameters<typeof ClusterController>[0])
   vi.spyOn(controller, 'report').mockImplementation(async () => reports[0]!)
@@ -84,6 +84,18 @@ test('logs a failing action once, and logs the recovery', async () => {
   await advance(500)
   expect(controller.activity).toEqual(controller.decision.reason)
   expect(logged.at(-1)).toBe('control loop recovered')
+})
+
+test('logs a bug once with its stack and its cause, and keeps running', async () => {
+  onAction = () => Promise.reject(new TypeError('x is not a function', { cause: new Error('root cause') }))
+  controller.start()
+  await advance(2000)
+  expect(executed.length).toBeGreaterThan(2)
+  expect(logged.filter((line) => line.includes('x is not a function'))).toEqual([
+    expect.stringMatching(
+      /^ERROR: internal error in the control loop: x is not a function \[at .*controller\.test\.ts.*caused by: root cause/,
+    ),
+  ])
 })
 
 test('wakeUp starts a round at once, even during a round; stop waits for the last round', async () => {
