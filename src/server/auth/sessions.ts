@@ -83,9 +83,7 @@ export class SessionManager {
     return { user, until, id }
   }
 
-  /**
-   * The spaces keep this input distinct from those that derive the cluster's other secrets from the same key.
-   */
+  /** The spaces keep this input distinct from those that derive the other secrets from the same key. */
   private sign(text: string): string {
     return createHmac('sha256', this.key()).update(`console session ${text}`).digest('base64url')
   }

@@ -24,9 +24,7 @@ export function formatBackupName(role: BackupRole, time: number): string {
   return `appendonly.aof_${role}_${day}_${clock.slice(0, 8).replaceAll(':', '')}.gz`
 }
 
-/**
- * Lists the backups of cts-backup, newest first. The newest and the earlier ones are in separate directories.
- */
+/** Lists the backups of cts-backup in both of its directories, newest first. */
 export function listBackups(paths: Paths): BackupFile[] {
   return sortNewestFirst([
     ...listBackupsInDirectory(paths.backup),

@@ -7,10 +7,7 @@ export interface StoreSummary {
   /** The key prefix, which is a secret of the cluster that wrote the data. */
   readonly prefix: string
   readonly clusterId: string
-  /**
-   * Counter of the last master heartbeat, which orders copies of one cluster. `markerTime` is its time in
-   * Unix milliseconds.
-   */
+  /** Counter of the last master heartbeat; `markerTime` is its time in Unix milliseconds. */
   readonly marker: number
   readonly markerTime: number
   /** Total number of batches applied. */
@@ -79,10 +76,7 @@ export async function* scanKeys(redis: Redis, pattern: string): AsyncGenerator<s
   } while (cursor !== '0')
 }
 
-/**
- * Describes how a copy falls outside the store's state before and after it was taken; undefined if it does
- * not.
- */
+/** Describes how a copy falls outside the store's state before and after it was taken, if it does. */
 export function findCopyMismatch(
   copy: StoreSummary,
   before: StoreSummary,

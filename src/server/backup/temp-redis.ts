@@ -201,10 +201,7 @@ export class TempRedis {
     this.ended = true
   }
 
-  /**
-   * The service user owns the directory by now, and the log may be shown to root, so symlinks are not
-   * followed.
-   */
+  /** Follows no symlink: the service user owns the directory, and root may see the output. */
   private readLog(): string {
     try {
       const file = openUntrustedFile(this.logPath)

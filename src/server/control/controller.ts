@@ -25,26 +25,6 @@ import { buildServerRows } from './observe/server-status.ts'
 import { StatusAges } from './observe/status-age.ts'
 import { ConditionTimers } from './observe/timers.ts'
 
-/**
- * Wraps a listener to feed the watchdog after every round that observed the servers and completed. A failed
- * action still counts: a full disk is no reason to kill the process that reports it. A round that cannot
- * observe, or hangs, does not count.
- */
-export function withWatchdog(listener: LoopListener, feedWatchdog: () => void): LoopListener {
-  let hasObserved = false
-  return {
-    onObserved: (view, at) => {
-      hasObserved = true
-      listener.onObserved(view, at)
-    },
-    onRoundEnd: () => {
-      listener.onRoundEnd()
-      if (hasObserved) feedWatchdog()
-      hasObserved = false
-    },
-  }
-}
-
 const AFTER_ACTION_INTERVAL_MS = 50
 const IDLE_INTERVAL_MS = 500
 /** Interval while there is no master, when every delay extends the write outage. */
@@ -67,22 +47,26 @@ export interface LoopListener {
   onRoundEnd(): void
 }
 
+interface ControllerDeps {
+  readonly self: string
+  readonly version: string
+  readonly certificates: CertificateFields
+  readonly services: ServiceSupervisor
+  readonly local: AdminConnections
+  readonly state: ClusterState
+  readonly peers: PeerClient | undefined
+  readonly executor: ActionExecutor
+  readonly log: Log
+  readonly listener: LoopListener
+  readonly extraFields: () => ExtraReportFields
+}
+
 /**
  * The control loop of cts-auth: observe, decide, act, repeat. Only timers persist between rounds; everything
  * else is observed afresh, so a restart at any point loses nothing.
  */
 export class ClusterController {
-  private readonly self: string
-  private readonly version: string
-  private readonly certificates: CertificateFields
-  private readonly services: ServiceSupervisor
-  private readonly local: AdminConnections
-  private readonly state: ClusterState
-  private readonly peers: PeerClient | undefined
-  private readonly executor: ActionExecutor
-  private readonly log: Log
-  private readonly listener: LoopListener
-  private readonly extraFields: () => ExtraReportFields
+  private readonly deps: ControllerDeps
   private timer: NodeJS.Timeout | undefined
   private stopped = false
   private wakeRequested = false
@@ -103,31 +87,9 @@ export class ClusterController {
   /** The failure of the last round, if any. */
   problem: ControllerReason | undefined
 
-  constructor(deps: {
-    self: string
-    version: string
-    certificates: CertificateFields
-    services: ServiceSupervisor
-    local: AdminConnections
-    state: ClusterState
-    peers: PeerClient | undefined
-    executor: ActionExecutor
-    log: Log
-    listener: LoopListener
-    extraFields: () => ExtraReportFields
-  }) {
-    this.self = deps.self
-    this.version = deps.version
-    this.certificates = deps.certificates
-    this.services = deps.services
-    this.local = deps.local
-    this.state = deps.state
-    this.peers = deps.peers
+  constructor(deps: ControllerDeps) {
+    this.deps = deps
     this.masterProbe = new MasterProbe(deps.local.address)
-    this.executor = deps.executor
-    this.log = deps.log
-    this.listener = deps.listener
-    this.extraFields = deps.extraFields
   }
 
   start(): void {
@@ -147,38 +109,39 @@ export class ClusterController {
   }
 
   get secrets(): ClusterSecrets {
-    return this.executor.secrets
+    return this.deps.executor.secrets
   }
 
   /** Builds this server's current report. */
   async report(): Promise<ServerReport> {
+    const { services, local, state, executor } = this.deps
     const { sentinel, redis, ...observed } = await probeLocalServices(
-      this.services,
-      this.local,
-      this.executor.secrets.prefix,
+      services,
+      local,
+      executor.secrets.prefix,
     )
     const lost = await this.masterProbe.check(redis)
     const noQuorumMs = this.timers.trackQuorumLoss(sentinel)
     const filled =
-      redis?.role === 'master' && this.executor.housekeeping.memoryUsage
-        ? { filled: this.executor.housekeeping.memoryUsage }
+      redis?.role === 'master' && executor.housekeeping.memoryUsage
+        ? { filled: executor.housekeeping.memoryUsage }
         : {}
     return {
-      ip: this.self,
-      version: this.version,
+      ip: this.deps.self,
+      version: this.deps.version,
       protocol: PROTOCOL_VERSION,
-      ...this.certificates,
+      ...this.deps.certificates,
       clock: Date.now(),
-      ...(this.state.desired ? { desired: this.state.desired } : {}),
-      ...(this.state.proposal ? { proposal: this.state.proposal } : {}),
-      ...(this.executor.refusal ? { refusal: this.executor.refusal } : {}),
-      ...(this.state.left ? { left: this.state.left } : {}),
-      ...(this.executor.outdated.size > 0 ? { outdated: [...this.executor.outdated] } : {}),
-      ...(this.executor.restore.aside ? { aside: this.executor.restore.aside } : {}),
+      ...(state.desired ? { desired: state.desired } : {}),
+      ...(state.proposal ? { proposal: state.proposal } : {}),
+      ...(executor.refusal ? { refusal: executor.refusal } : {}),
+      ...(state.left ? { left: state.left } : {}),
+      ...(executor.outdated.size > 0 ? { outdated: [...executor.outdated] } : {}),
+      ...(executor.restore.aside ? { aside: executor.restore.aside } : {}),
       ...(this.stepsDown && this.stepsDown.until > performance.now() ? { stepsDown: this.stepsDown } : {}),
       greets: this.joiningServers,
-      voted: this.state.vote.epoch,
-      ...this.extraFields(),
+      voted: state.vote.epoch,
+      ...this.deps.extraFields(),
       doing: this.activity,
       ...observed,
       ...(redis ? { redis: { ...redis, ...(lost ? { lost } : {}), ...filled } } : {}),
@@ -188,20 +151,20 @@ export class ClusterController {
 
   /** Fetches the reports of all peers concurrently. */
   async pollPeers(): Promise<Map<string, PeerObservation>> {
-    const all = new Set([...(this.state.desired?.order ?? []), ...this.candidates()])
-    const addresses = [...all].filter((ip) => ip !== this.self)
-    const seen = await Promise.all(addresses.map((ip) => this.peers!.report(ip)))
+    const all = new Set([...(this.deps.state.desired?.order ?? []), ...this.candidates()])
+    const addresses = [...all].filter((ip) => ip !== this.deps.self)
+    const seen = await Promise.all(addresses.map((ip) => this.deps.peers!.report(ip)))
     return new Map(addresses.map((ip, i) => [ip, seen[i]!]))
   }
 
   /** Returns the servers in pending proposals, which are contacted before they are members. */
   candidates(): readonly string[] {
-    return [...(this.state.proposal?.order ?? []), ...this.proposedServers]
+    return [...(this.deps.state.proposal?.order ?? []), ...this.proposedServers]
   }
 
   /** Cancels a local proposal. Throws if there is none with this ID. */
   cancel(id: string, by: string): void {
-    this.state.cancelProposal(id, by)
+    this.deps.state.cancelProposal(id, by)
     this.wakeUp()
   }
 
@@ -227,38 +190,39 @@ export class ClusterController {
 
   /** @returns the delay until the next round, in milliseconds */
   private async runRound(): Promise<number> {
+    const { self, executor, listener, log } = this.deps
     let acted = false
     const startedAt = performance.now()
     try {
       const [mine, peers] = await Promise.all([this.report(), this.pollPeers()])
       this.finalizeProposal(mine, peers)
-      const seen = this.timers.buildView(this.self, mine, peers)
-      const view: ControlView = this.executor.isAofCorrupt ? { ...seen, isAofCorrupt: true } : seen
-      if (mine.redis?.role === 'replica') this.executor.promotionCause = MASTER_CHANGE_CAUSES.failover
-      this.listener.onObserved(view, startedAt)
+      const seen = this.timers.buildView(self, mine, peers)
+      const view: ControlView = executor.isAofCorrupt ? { ...seen, isAofCorrupt: true } : seen
+      if (mine.redis?.role === 'replica') executor.promotionCause = MASTER_CHANGE_CAUSES.failover
+      listener.onObserved(view, startedAt)
       this.statusAges.update(buildServerRows({ mine, peers, roles: new Map(), now: Date.now() }), Date.now())
       this.decision = decideNextAction(view)
       const { action, reason } = this.decision
       const message = controllerReasons.format(reason)
-      if (message !== this.lastLoggedReason) this.log.info(`${action.do}: ${message}`)
+      if (message !== this.lastLoggedReason) log.info(`${action.do}: ${message}`)
       this.lastLoggedReason = message
       if (action.do === 'mark') {
         if (performance.now() - this.lastHeartbeatAt < HEARTBEAT_INTERVAL_MS - 100) return this.nextInterval()
-        await this.executor.execute(action, view)
+        await executor.execute(action, view)
         this.lastHeartbeatAt = performance.now()
       } else {
-        await this.executor.execute(action, view)
+        await executor.execute(action, view)
         acted = action.do !== 'nothing'
         this.timers.recordAction(action, mine)
       }
-      if (this.problem) this.log.info('control loop recovered')
+      if (this.problem) log.info('control loop recovered')
       this.problem = undefined
     } catch (error) {
       const problem = errorMessage(error)
       if (!this.problem || problem !== controllerReasons.format(this.problem)) this.logFailure(error)
       this.problem = controllerReasons.create('failed', { problem })
     } finally {
-      this.listener.onRoundEnd()
+      listener.onRoundEnd()
     }
     return acted ? AFTER_ACTION_INTERVAL_MS : this.nextInterval()
   }
@@ -266,19 +230,22 @@ export class ClusterController {
   /** A bug is logged with its stack; an operational failure, such as a full disk, needs only its message. */
   private logFailure(error: unknown): void {
     if (isUnexpectedError(error))
-      this.log.error(`internal error in the control loop: ${describeUnexpectedError(error)}`)
-    else this.log.warning(`${this.decision.action.do}: ${errorMessage(error)}`)
+      this.deps.log.error(`internal error in the control loop: ${describeUnexpectedError(error)}`)
+    else this.deps.log.warning(`${this.decision.action.do}: ${errorMessage(error)}`)
   }
 
   private nextInterval(): number {
-    const urgent = this.timers.needsFastPoll(this.state.desired?.formed === true, this.masterProbe.isSuspect)
+    const urgent = this.timers.needsFastPoll(
+      this.deps.state.desired?.formed === true,
+      this.masterProbe.isSuspect,
+    )
     return urgent ? FAST_POLL_INTERVAL_MS : IDLE_INTERVAL_MS
   }
 
   /** Records the outcome of a finished local proposal and drops it. */
   private finalizeProposal(mine: ServerReport, peers: Map<string, PeerObservation>): void {
     const reports = [...collectReports({ mine, peers }).values()]
-    const { proposal, desired } = this.state
+    const { proposal, desired } = this.deps.state
     this.proposedServers = listProposedServers(reports)
     this.joiningServers = listJoiningServers(reports, desired?.order)
     const outcome = proposal && findProposalOutcome(proposal, desired, reports, Date.now())
@@ -287,7 +254,27 @@ export class ClusterController {
     const successMessage = proposal.restore
       ? `restored ${proposal.restore}`
       : `server list changed to ${proposal.order.join(' ')}`
-    this.log.info(outcome === 'made' ? successMessage : controllerReasons.format(outcome))
-    this.state.dropProposal()
+    this.deps.log.info(outcome === 'made' ? successMessage : controllerReasons.format(outcome))
+    this.deps.state.dropProposal()
+  }
+}
+
+/**
+ * Wraps a listener to feed the watchdog after every round that observed the servers and completed. A failed
+ * action still counts: a full disk is no reason to kill the process that reports it. A round that cannot
+ * observe, or hangs, does not count.
+ */
+export function withWatchdog(listener: LoopListener, feedWatchdog: () => void): LoopListener {
+  let hasObserved = false
+  return {
+    onObserved: (view, at) => {
+      hasObserved = true
+      listener.onObserved(view, at)
+    },
+    onRoundEnd: () => {
+      listener.onRoundEnd()
+      if (hasObserved) feedWatchdog()
+      hasObserved = false
+    },
   }
 }

@@ -14,10 +14,7 @@ export interface ProbeResult {
 
 /** Response body of every probe, which describes this server. The fields are JSON keys. */
 export interface HealthResponse {
-  /**
-   * The status as in `netq config ts show server`, such as `ok` or `syncing 42%`; `unknown` without a recent
-   * observation.
-   */
+  /** The status as in `netq config ts show server`; `unknown` without a recent observation. */
   readonly state: string
   readonly role: string
   readonly master: string | null

@@ -24,9 +24,7 @@ export interface RedisObservation {
   readonly replicas: readonly { readonly ip: string; readonly lag: number; readonly offset: number }[]
   readonly minReplicas: number
   readonly epoch: number
-  /**
-   * Time of the newest master heartbeat in this store, in Unix milliseconds by the master's clock; 0 if none.
-   */
+  /** Time of the newest heartbeat in this store, in Unix milliseconds by the master's clock; 0 if none. */
   readonly markerTime: number
   readonly applied: number
 }
@@ -39,10 +37,7 @@ interface SentinelObservation {
   readonly tilt: boolean
 }
 
-/**
- * State of a server's processes. A process is absent if it is stopped or unresponsive; `redisProblem` is set
- * in the latter case.
- */
+/** State of a server's processes. One that is stopped or unresponsive (`redisProblem`) is absent. */
 export interface ServerObservation {
   readonly notifierSilentSeconds?: number
   readonly redis?: RedisObservation

@@ -25,27 +25,23 @@ import type { ServerIdentity } from '../pki/identity.ts'
 import { PROMOTE_TIMEOUT_MS } from '../redis/switchover.ts'
 import type { ClusterState } from './cluster-state.ts'
 import { type CandidateSource, PeerUnreachableError } from './pinning.ts'
-import { NotAMemberError, PEER_TIMEOUT_MS, PeerTransport } from './transport.ts'
+import { NotAMemberError, PEER_TIMEOUT_MS, type PeerRequest, PeerTransport } from './transport.ts'
 
 /** Time to wait for a peer that did not respond to the previous poll. */
 const SILENT_PEER_WAIT_MS = 200
-
 /** Timeout for operator commands. A busy peer can exceed PEER_TIMEOUT_MS. */
 const OPERATOR_TIMEOUT_MS = 10_000
-
 const SENTINEL_RESTART_TIMEOUT_MS = 10_000
-
 /** Time for the master to write a setting and have a replica acknowledge it. */
 const SETTING_TIMEOUT_MS = 3000
 /** Decommissioning scans all keys. */
 const DECOMMISSION_TIMEOUT_MS = 15_000
-
 const STATS_TIMEOUT_MS = 25_000
-
 const HISTORY_TIMEOUT_MS = 12_000
-
 /** Longer than the master's own store timeout. */
 const NOTIFIER_TIMEOUT_MS = 4000
+
+const REPORT_REQUEST = { path: '/v1/report', schema: peerResponseSchemas.report, description: 'report' }
 
 /**
  * Client for the peer API. Every request has a timeout. `report`, `probe` and `vote` return failures as
@@ -85,17 +81,10 @@ export class PeerClient {
 
   private async fetchReport(ip: string): Promise<PeerObservation> {
     let lists: ClusterMembership[] = []
-    const observation = await this.transport
-      .request(ip, {
-        path: '/v1/report',
-        schema: peerResponseSchemas.report,
-        description: 'report',
-        onLists: (received) => {
-          lists = received
-        },
-      })
-      .then((report) => ({ report: requireReportFrom(ip, report) }))
-      .catch(toUnreachable)
+    const onLists = (received: ClusterMembership[]) => {
+      lists = received
+    }
+    const observation = await this.requestReport(ip, { onLists })
     const { desired } = this.state
     const newer = lists.find(
       ({ clusterId, generation }) => clusterId === desired?.clusterId && generation > desired.generation,
@@ -112,48 +101,34 @@ export class PeerClient {
    * certificate. The server responds only if its own list includes this one.
    */
   async probe(ip: string): Promise<PeerObservation> {
-    const request = {
-      path: '/v1/report',
-      schema: peerResponseSchemas.report,
-      description: 'report',
-      verify: () => {},
-    }
+    return this.requestReport(ip, { verify: () => {} })
+  }
+
+  private async requestReport(
+    ip: string,
+    hooks: Pick<PeerRequest<unknown>, 'verify' | 'onLists'>,
+  ): Promise<PeerObservation> {
     return this.transport
-      .request(ip, request)
+      .request(ip, { ...REPORT_REQUEST, ...hooks })
       .then((report) => ({ report: requireReportFrom(ip, report) }))
       .catch(toUnreachable)
   }
 
   /** Fetches the cluster key from a member. */
   async clusterKey(ip: string): Promise<string> {
-    return (
-      await this.transport.request(ip, {
-        path: '/v1/join',
-        body: {},
-        schema: peerResponseSchemas.join,
-        description: 'key',
-      })
-    ).key
+    const request = { path: '/v1/join', body: {}, schema: peerResponseSchemas.join, description: 'key' }
+    return (await this.transport.request(ip, request)).key
   }
 
-  /**
-   * Returns the fingerprint of the certificate that `ip` presents, without sending a request or pinning it.
-   */
+  /** Returns the fingerprint that `ip` presents, without sending a request or pinning it. */
   async fingerprint(ip: string): Promise<string> {
     let presented: string | undefined
     const verify = (fingerprint: string | undefined) => {
       presented = fingerprint
       throw new PeerUnreachableError(unreachableReasons.create('no-certificate', { server: ip }))
     }
-    const request = {
-      path: '/v1/report',
-      timeoutMs: OPERATOR_TIMEOUT_MS,
-      schema: peerResponseSchemas.report,
-      description: 'report',
-      verify,
-    }
     try {
-      await this.transport.request(ip, request)
+      await this.transport.request(ip, { ...REPORT_REQUEST, timeoutMs: OPERATOR_TIMEOUT_MS, verify })
     } catch (error) {
       if (presented === undefined) throw error
     }
@@ -168,12 +143,8 @@ export class PeerClient {
   /** Requests the vote of `ip` for this server. */
   async vote(ip: string, epoch: number): Promise<boolean> {
     try {
-      const request = {
-        path: '/v1/vote',
-        body: { epoch },
-        schema: peerResponseSchemas.vote,
-        description: 'vote',
-      }
+      const schema = peerResponseSchemas.vote
+      const request = { path: '/v1/vote', body: { epoch }, schema, description: 'vote' }
       return (await this.transport.request(ip, request)).granted
     } catch {
       return false
@@ -276,14 +247,14 @@ export class PeerClient {
     this.transport.close()
   }
 
-  private async post(ip: string, path: string, body: object = {}, ms = PEER_TIMEOUT_MS): Promise<void> {
-    await this.transport.request(ip, {
-      path,
-      body,
-      timeoutMs: ms,
-      schema: peerResponseSchemas.done,
-      description: 'response',
-    })
+  private async post(
+    ip: string,
+    path: string,
+    body: object = {},
+    timeoutMs = PEER_TIMEOUT_MS,
+  ): Promise<void> {
+    const schema = peerResponseSchemas.done
+    await this.transport.request(ip, { path, body, timeoutMs, schema, description: 'response' })
   }
 }
 

@@ -111,10 +111,7 @@ export class ClusterState {
     this.update({ pins, vote, ...(endedCluster ? { left: endedCluster } : {}) })
   }
 
-  /**
-   * Returns the memberships that `ip` has to learn of: the current one if it excludes `ip`, and that of a
-   * dissolved cluster.
-   */
+  /** Returns the memberships that `ip` must learn of: one that excludes it, or a dissolved cluster's. */
   listsWithout(ip: string): ClusterMembership[] {
     const { desired, left } = this.state
     const current = desired?.formed && !desired.order.includes(ip) ? [desired] : []

@@ -5,8 +5,7 @@ import { readServiceAccount } from '../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
-import type { ServerIdentity } from './identity.ts'
-import { CERTIFICATE_COMMON_NAME, formatIdentityPem } from './identity.ts'
+import { CERTIFICATE_COMMON_NAME, formatIdentityPem, type ServerIdentity } from './identity.ts'
 import { generateKeyPair } from './x509.ts'
 
 const RENEW_BEFORE_EXPIRY_MS = 30 * 24 * 3600 * 1000
@@ -16,14 +15,14 @@ const RENEW_BEFORE_EXPIRY_MS = 30 * 24 * 3600 * 1000
  * intruder could then impersonate the server on the peer port and obtain the cluster key. The identity is the
  * issuer, so a client that pins the server's fingerprint can verify the service too.
  */
-export interface ServiceCertificate {
+interface ServiceCertificate {
   readonly key: string
   /** The service's certificate followed by the identity's, in PEM format. */
   readonly chain: string
 }
 
 /** Generates a key and a certificate signed by the identity. Throws if openssl fails. */
-export function issueCertificate(
+function issueCertificate(
   paths: Paths,
   identity: ServerIdentity,
   subject: string,
@@ -39,11 +38,7 @@ export function issueCertificate(
 }
 
 /** Returns true if the identity issued this certificate, the key matches, and it is not about to expire. */
-export function isSignedBy(
-  { key, chain }: ServiceCertificate,
-  identity: ServerIdentity,
-  subject: string,
-): boolean {
+function isSignedBy({ key, chain }: ServiceCertificate, identity: ServerIdentity, subject: string): boolean {
   try {
     const leaf = new X509Certificate(chain)
     const issuer = new X509Certificate(identity.certificate)
@@ -104,10 +99,7 @@ export function ensureHttpsCertificate(
   return new X509Certificate(pem).fingerprint256
 }
 
-/**
- * That release made the key group-readable and issued no certificates. A loose file mode alone proves
- * nothing.
- */
+/** That release made the key group-readable and issued no certificates; the mode alone proves nothing. */
 function isUpgradeFromFirstRelease({ identityKey, httpsCertificate, storeCertificate }: Paths): boolean {
   return (
     (statSync(identityKey).mode & 0o040) !== 0 &&

@@ -4,10 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-/**
- * Returns a certificate's validity period in Unix milliseconds, or undefined if it cannot be parsed; a peer
- * may send arbitrary text.
- */
+/** Returns the validity period in Unix milliseconds, or undefined if a peer sent an invalid certificate. */
 export function parseValidity(pem: string): { readonly from: number; readonly until: number } | undefined {
   try {
     const { validFrom, validTo } = new X509Certificate(pem)

@@ -54,10 +54,7 @@ export function buildDefaultUserAcl({ prefix }: ClusterSecrets): string[] {
   return rights.split(' ')
 }
 
-/**
- * Lets a master of build f0105f5 switch over to this server, which it does by logging in. Enabled only while
- * such a member exists.
- */
+/** The login that a master of build f0105f5 needs for a switchover; enabled only while one is a member. */
 export function buildLegacyAdminAcl(secrets: ClusterSecrets): string[] {
   return formatUser(LEGACY_ADMIN_USER, secrets.legacyAdmin, 'resetchannels -@all +info +replicaof').split(' ')
 }

@@ -25,10 +25,7 @@ export function parseFieldPairs(flat: readonly string[]): Map<string, string> {
   return map
 }
 
-/**
- * Shorter than the peers' timeout for this server's report, so that a frozen Sentinel does not make the whole
- * server look unreachable.
- */
+/** Below the peers' report timeout, so that a frozen Sentinel does not make the server look unreachable. */
 const TIMEOUTS = { connectMs: 300, commandMs: 500 }
 /** For restores: swapping 50,000 keys takes half a second. */
 const LONG_TIMEOUTS = { commandMs: 30_000 }

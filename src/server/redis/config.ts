@@ -4,8 +4,7 @@ import { dirname } from 'node:path'
 import { type ClusterSecrets, deriveSecrets } from '../../config/secrets.ts'
 import { readFileIfExists, readIfRegularFile } from '../../platform/files.ts'
 import { readUsableMemoryBytes } from '../../platform/memory.ts'
-import type { Paths } from '../../platform/paths.ts'
-import { resolvePaths } from '../../platform/paths.ts'
+import { type Paths, resolvePaths } from '../../platform/paths.ts'
 import {
   REDIS_PORT,
   REPLICA_USER,
@@ -35,7 +34,7 @@ function formatConfigHash(template: string, unit: string): string {
 }
 
 /** Returns true if the file has a different hash or is a directory. A missing file is not drift. */
-export function hasConfigDrift(path: string, hashLine: string): boolean {
+function hasConfigDrift(path: string, hashLine: string): boolean {
   if (lstatSync(path, { throwIfNoEntry: false })?.isDirectory()) return true
   const text = readIfRegularFile(path)
   return text !== undefined && HASH_LINE.exec(text)?.[0] !== hashLine
@@ -63,10 +62,7 @@ function formatPortSettings(port: number, onlyTls: boolean, paths: Paths): strin
 /** Master address of a fenced Redis. Nothing listens on port 1, so it stays a replica without a master. */
 export const FENCE_ADDRESS = { ip: '127.0.0.1', port: 1 } as const
 
-/**
- * Connection limit of Redis and of Sentinel. Above half of it, ConnectionLimiter closes connections of the
- * largest holders.
- */
+/** Connection limit of Redis and of Sentinel. ConnectionLimiter starts closing connections at half. */
 export const MAX_REDIS_CONNECTIONS = 10_000
 /**
  * Memory for all client buffers, above which Redis evicts the largest clients. It is added to the data
@@ -168,7 +164,7 @@ function formatRedisSettings(
 }
 
 /** Hash of this release's Redis settings, independent of server and role. */
-export const REDIS_CONFIG_HASH = formatConfigHash(
+const REDIS_CONFIG_HASH = formatConfigHash(
   formatRedisSettings(
     resolvePaths('/'),
     deriveSecrets(''),
@@ -273,7 +269,7 @@ function formatSentinelSettings(
 }
 
 /** Hash of this release's Sentinel settings, independent of server and cluster. */
-export const SENTINEL_CONFIG_HASH = formatConfigHash(
+const SENTINEL_CONFIG_HASH = formatConfigHash(
   formatSentinelSettings(resolvePaths('/'), deriveSecrets(''), '', {
     address: '0.0.0.0',
     order: [],

@@ -5,8 +5,7 @@ import type { ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../store/client/constants.ts'
-import type { AdminConnections } from './admin-connections.ts'
-import { parseFieldPairs } from './admin-connections.ts'
+import { type AdminConnections, parseFieldPairs } from './admin-connections.ts'
 import { formatSentinelConfig, parseSentinelEpoch, type SentinelOptions } from './config.ts'
 
 /**

@@ -25,10 +25,7 @@ interface ExecutorOptions extends ActionDeps {
   readonly outdated: readonly ('redis' | 'sentinel')[]
 }
 
-/**
- * Executes control actions on this server. Every action may be repeated or may fail; the loop then decides
- * again.
- */
+/** Executes control actions on this server. Any action may be repeated or fail; the loop decides again. */
 export class ActionExecutor {
   private readonly deps: ActionDeps
   private readonly caBundle: PeerCaBundle
@@ -181,9 +178,7 @@ export class ActionExecutor {
     }
   }
 
-  /**
-   * Asks `helper` to fail over, and wakes the other peers so that they follow the promoted replica promptly.
-   */
+  /** Asks `helper` to fail over, and wakes the other peers so that they follow the new master promptly. */
   private async requestFailover(helper: string, view: ControlView): Promise<void> {
     const peers = requireAddressed(this.deps.peers)
     await peers.failover(helper, findHighestEpoch(collectReports(view)))

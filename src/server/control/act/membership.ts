@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import type { ClusterSecrets } from '../../../config/secrets.ts'
-import { deriveSecrets, generateSecrets, writeSecrets } from '../../../config/secrets.ts'
+import { type ClusterSecrets, deriveSecrets, generateSecrets, writeSecrets } from '../../../config/secrets.ts'
 import type { ClusterMembership } from '../../../model/cluster/report.ts'
 import type { Log } from '../../../platform/log.ts'
 import { connectRedis, type RedisConnectOptions } from '../../../store/client/connection.ts'
@@ -61,10 +60,7 @@ export async function evictRemovedServers(
 /** Time for a replica to acknowledge a new list. Shorter than the admin connection's command timeout. */
 const REPLICA_ACK_TIMEOUT_MS = 400
 
-/**
- * Forms, joins and leaves a cluster, and commits list changes. Owns the secrets, which change with
- * membership.
- */
+/** Forms, joins and leaves a cluster, and commits list changes. Owns the cluster secrets. */
 export class MembershipExecutor {
   private readonly deps: ActionDeps
   secrets: ClusterSecrets
@@ -80,9 +76,7 @@ export class MembershipExecutor {
     this.deps.state.setDesired({ order, clusterId, generation: 1, formed: true })
   }
 
-  /**
-   * Joins the cluster of `member`. Standalone data is archived, never deleted, and Redis then starts empty.
-   */
+  /** Joins the cluster of `member`. Standalone data is archived, and Redis then starts empty. */
   async join(member: string, view: ControlView): Promise<void> {
     const observation = view.peers.get(member)
     const clusterConfig = observation && 'report' in observation ? observation.report.desired : undefined

@@ -67,9 +67,7 @@ const MAX_FAIR_SHARE = 0.5
 const MIN_BYTES_PER_SECOND = 4096
 /** Hosts stay throttled for this long after a stream was shortened. */
 const THROTTLE_PERIOD_MS = 60_000
-/**
- * Row quotas apply from usage `from` until it falls to `until`. The hosts share the fraction `rows` equally.
- */
+/** Row quotas apply from usage `from` until it falls to `until`; hosts share the fraction `rows`. */
 const ROW_QUOTA_THRESHOLDS = { from: 0.8, until: 0.75, rows: 0.5 }
 const MIN_ROW_QUOTA_BYTES = 64 * 1024
 

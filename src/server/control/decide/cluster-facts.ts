@@ -5,7 +5,7 @@ import type {
   ServerReport,
 } from '../../../model/cluster/report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
-import type { ControlDecision, ControlView } from './types.ts'
+import type { ControlAction, ControlDecision, ControlView } from './types.ts'
 
 /** Quorum loss counts only after this time, which is longer than one poll interval. */
 const QUORUM_LOSS_GRACE_MS = 700
@@ -145,14 +145,20 @@ export function findHighestEpoch(reports: ReportsByAddress): number {
 }
 
 /** Enables network clients once Redis has loaded its data. */
-export const ENABLE_CLIENTS_DECISION: ControlDecision = {
-  action: { do: 'open' },
-  reason: controllerReasons.create('redis-loaded'),
+export const ENABLE_CLIENTS_DECISION: ControlDecision = toDecision({ do: 'open' }, 'redis-loaded')
+
+type ReasonArgs<C extends ControllerReason['code']> = Parameters<typeof controllerReasons.create<C>>
+
+/** Pairs an action with the code and facts of its reason. */
+export function toDecision<C extends ControllerReason['code']>(
+  action: ControlAction,
+  ...reason: ReasonArgs<C>
+): ControlDecision {
+  return { action, reason: controllerReasons.create<C>(...reason) }
 }
 
-export function noAction(reason: ControllerReason): ControlDecision {
-  return { action: { do: 'nothing' }, reason }
-}
+export const noAction = <C extends ControllerReason['code']>(...reason: ReasonArgs<C>): ControlDecision =>
+  toDecision<C>({ do: 'nothing' }, ...reason)
 
 /** Returns the decision to start the local Sentinel for this master. */
 export function decideSentinelStart(

@@ -13,6 +13,7 @@ import {
   listMasters,
   noAction,
   type ReportsByAddress,
+  toDecision,
 } from './cluster-facts.ts'
 import {
   decideElection,
@@ -64,33 +65,23 @@ const SPLIT_BRAIN_GRACE_MS = 1500
  * before they announce the new master.
  */
 const WRONG_MASTER_GRACE_MS = 5000
+
 function decideStandalone(view: ControlView): ControlDecision {
   const { mine, isConfigApplied } = view
   const { redis, sentinel } = mine
-  if (redis?.loading) return noAction(controllerReasons.create('redis-loading'))
+  if (redis?.loading) return noAction('redis-loading')
   if (redis?.closed) return ENABLE_CLIENTS_DECISION
   // cluster.json is gone but the data is not. Running standalone with it would create a second cluster.
-  if (redis && redis.clusterId !== '' && redis.clusterId !== mine.left?.clusterId) {
-    return noAction(controllerReasons.create('lost-cluster', { cluster: redis.clusterId }))
-  }
-  if (sentinel)
-    return { action: { do: 'stop-sentinel' }, reason: controllerReasons.create('sentinel-unneeded') }
+  if (redis && redis.clusterId !== '' && redis.clusterId !== mine.left?.clusterId)
+    return noAction('lost-cluster', { cluster: redis.clusterId })
+  if (sentinel) return toDecision({ do: 'stop-sentinel' }, 'sentinel-unneeded')
   if (!redis) {
-    if (mine.redisProblem)
-      return noAction(controllerReasons.create('redis-silent', { problem: mine.redisProblem }))
-    return { action: { do: 'start-redis', as: 'fenced' }, reason: controllerReasons.create('alone-stopped') }
+    if (mine.redisProblem) return noAction('redis-silent', { problem: mine.redisProblem })
+    return toDecision({ do: 'start-redis', as: 'fenced' }, 'alone-stopped')
   }
-  if (mine.outdated?.includes('redis')) {
-    return { action: { do: 'stop-redis' }, reason: controllerReasons.create('redis-outdated') }
-  }
-  if (redis.role !== 'master') {
-    return { action: { do: 'promote-alone' }, reason: controllerReasons.create('alone-replica') }
-  }
-  if (!isConfigApplied)
-    return {
-      action: { do: 'settle', minReplicas: 0 },
-      reason: controllerReasons.create('alone-settings'),
-    }
+  if (mine.outdated?.includes('redis')) return toDecision({ do: 'stop-redis' }, 'redis-outdated')
+  if (redis.role !== 'master') return toDecision({ do: 'promote-alone' }, 'alone-replica')
+  if (!isConfigApplied) return toDecision({ do: 'settle', minReplicas: 0 }, 'alone-settings')
   const tlsChange = decideTlsMode(view, redis, new Map())
   if (tlsChange) return tlsChange
   return decideStandaloneRestore(view, controllerReasons.create('alone'))
@@ -107,15 +98,11 @@ function decideFormation(view: ControlView, order: readonly string[]): ControlDe
   )
   const hasOwnData =
     (mine.redis?.applied ?? 0) > 0 && mine.redis?.clusterId !== formedPeer?.desired?.clusterId
-  if (formedPeer && hasOwnData && order[0] === self) {
-    return noAction(controllerReasons.create('own-data', { server: formedPeer.ip, self }))
-  }
+  if (formedPeer && hasOwnData && order[0] === self)
+    return noAction('own-data', { server: formedPeer.ip, self })
   // This includes a first server that lost its disk: the cluster still exists, so it must not form another.
   if (formedPeer)
-    return {
-      action: { do: 'join', member: formedPeer.ip },
-      reason: controllerReasons.create('joining', { server: formedPeer.ip }),
-    }
+    return toDecision({ do: 'join', member: formedPeer.ip }, 'joining', { server: formedPeer.ip })
   const base = decideStandalone(view)
   if (base.action.do !== 'mark' || !mine.redis) return base
   // Until all three servers are ready, keep running standalone and report what is missing.
@@ -141,7 +128,7 @@ function decideFormation(view: ControlView, order: readonly string[]): ControlDe
     if (holder && mine.redis.applied === 0) {
       return wait(controllerReasons.create('data-elsewhere', { server: holder.ip, self }))
     }
-    return { action: { do: 'form' }, reason: controllerReasons.create('forming') }
+    return toDecision({ do: 'form' }, 'forming')
   }
   return wait(controllerReasons.create('waiting-for-first', { server: order[0]! }))
 }
@@ -162,11 +149,10 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
   const newer = decideMembershipUpdate(view, members)
   if (newer) return newer
   if (!redis) {
-    if (mine.redisProblem)
-      return noAction(controllerReasons.create('redis-silent', { problem: mine.redisProblem }))
+    if (mine.redisProblem) return noAction('redis-silent', { problem: mine.redisProblem })
     return decideRedisStart(view, members, sentinelMaster, master)
   }
-  if (redis.loading) return noAction(controllerReasons.create('redis-loading'))
+  if (redis.loading) return noAction('redis-loading')
   if (redis.closed) return ENABLE_CLIENTS_DECISION
 
   const legacyAccess = decideLegacyAdminAccess(view, members, order)
@@ -186,41 +172,31 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
   const restart = decideRollingRestart(view, members, order)
   if (restart) return restart
   const priority = findSwitchoverCandidate(view, members) === self && redis.role === 'replica' ? 1 : 100
-  if (redis.priority !== priority && !(sentinelMaster !== self && redis.role === 'master')) {
-    const reason = controllerReasons.create(priority === 1 ? 'next-master' : 'equal-priority')
-    return { action: { do: 'prioritize', priority }, reason }
-  }
+  if (redis.priority !== priority && !(sentinelMaster !== self && redis.role === 'master'))
+    return toDecision({ do: 'prioritize', priority }, priority === 1 ? 'next-master' : 'equal-priority')
 
   if (redis.role === 'master') {
     // Yield only to a master that is seen running: in mid-failover the Sentinels still report the dead one,
     // and the promoted replica must not return to it. Wait first, because a switchover has two masters for a
     // few milliseconds, and only the old one is recognized.
     if (master !== undefined && master !== self && masters.includes(master)) {
-      if (view.splitBrainMs < SPLIT_BRAIN_GRACE_MS || isFailoverInProgress(members)) {
-        return noAction(controllerReasons.create('rival-master', { server: master }))
-      }
-      return {
-        action: { do: 'follow', master },
-        reason: controllerReasons.create('giving-way', { server: master }),
-      }
+      if (view.splitBrainMs < SPLIT_BRAIN_GRACE_MS || isFailoverInProgress(members))
+        return noAction('rival-master', { server: master })
+      return toDecision({ do: 'follow', master }, 'giving-way', { server: master })
     }
     if (
       sentinelMaster !== undefined &&
       sentinelMaster !== self &&
       hasSwitchedOverToSelf(sentinelMaster, view, members, masters)
     ) {
-      if (isFailoverInProgress(members)) return noAction(controllerReasons.create('sentinels-learning'))
+      if (isFailoverInProgress(members)) return noAction('sentinels-learning')
       if (!isNamedInNewerEpoch(self, members))
-        return {
-          action: { do: 'finish-switchover' },
-          reason: controllerReasons.create('took-over', { server: sentinelMaster }),
-        }
+        return toDecision({ do: 'finish-switchover' }, 'took-over', { server: sentinelMaster })
     }
     if (sentinelDue) return decideSentinelStart(members, self, controllerReasons.create('watching-replicas'))
     const minReplicas = redis.replicas.length > 0 || redis.minReplicas > 0 ? 1 : 0
-    if (!view.isConfigApplied || redis.minReplicas !== minReplicas) {
-      return { action: { do: 'settle', minReplicas }, reason: controllerReasons.create('master-settings') }
-    }
+    if (!view.isConfigApplied || redis.minReplicas !== minReplicas)
+      return toDecision({ do: 'settle', minReplicas }, 'master-settings')
     const change = decideProposal(view, members, order)
     if (change && 'action' in change) return change
     const roles = Object.fromEntries(order.map((ip) => [ip, ip === self ? 'master' : 'replica']))
@@ -242,10 +218,7 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
     masters.includes(master) &&
     (isUnmanaged || view.wrongMasterMs > WRONG_MASTER_GRACE_MS)
   if (fenced || followsWrongMaster)
-    return {
-      action: { do: 'follow', master },
-      reason: controllerReasons.create('following', { server: master }),
-    }
+    return toDecision({ do: 'follow', master }, 'following', { server: master })
   if (sentinelDue)
     return decideSentinelStart(
       members,
@@ -253,8 +226,8 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
       controllerReasons.create('watching-master', { server: master }),
     )
   return redis.linkUp
-    ? (decideSafetyCopy(view) ?? noAction(controllerReasons.create('replica', { server: redis.follows! })))
-    : noAction(controllerReasons.create('waiting-for-link', { server: redis.follows! }))
+    ? (decideSafetyCopy(view) ?? noAction('replica', { server: redis.follows! }))
+    : noAction('waiting-for-link', { server: redis.follows! })
 }
 
 /** Adopts the newest membership known to the store or the peers. A server that is no longer in it leaves. */
@@ -281,18 +254,10 @@ function decideMembershipUpdate(view: ControlView, members: ReportsByAddress): C
   if (order.join() === view.self) return decideDisableHa(view, generation)
   if (order.length === 1) {
     const ended = { clusterId: desired!.clusterId, generation, order }
-    return {
-      action: { do: 'retire', ended },
-      reason: controllerReasons.create('ended-elsewhere', { server: order[0]! }),
-    }
+    return toDecision({ do: 'retire', ended }, 'ended-elsewhere', { server: order[0]! })
   }
-  if (!order.includes(view.self)) {
-    return { action: { do: 'retire' }, reason: controllerReasons.create('replaced') }
-  }
-  return {
-    action: { do: 'adopt', order, generation },
-    reason: controllerReasons.create('new-list', { order }),
-  }
+  if (!order.includes(view.self)) return toDecision({ do: 'retire' }, 'replaced')
+  return toDecision({ do: 'adopt', order, generation }, 'new-list', { order })
 }
 
 /**
@@ -306,13 +271,9 @@ function decideDisableHa(
   const isAcknowledged = [...peers.values()].some(
     ({ newer }) => newer?.generation === generation && newer.order.join() === self,
   )
-  if (isAcknowledged)
-    return { action: { do: 'leave', generation }, reason: controllerReasons.create('ended-here') }
+  if (isAcknowledged) return toDecision({ do: 'leave', generation }, 'ended-here')
   if (mine.redis?.role !== 'master') return undefined
-  return {
-    action: { do: 'commit', order: [self], generation },
-    reason: controllerReasons.create('ending'),
-  }
+  return toDecision({ do: 'commit', order: [self], generation }, 'ending')
 }
 
 /** Decides how to start a member's stopped Redis. */
@@ -325,23 +286,14 @@ function decideRedisStart(
   const { self } = view
   if (master !== undefined && master !== self) {
     if (view.isAofCorrupt && isAuthoritativeMaster(reports, sentinelMaster, master))
-      return {
-        action: { do: 'put-damaged-aside' },
-        reason: controllerReasons.create('copy-damaged', { server: master }),
-      }
-    return {
-      action: { do: 'start-redis', as: { replicaOf: master } },
-      reason: controllerReasons.create('stopped-replica', { server: master }),
-    }
+      return toDecision({ do: 'put-damaged-aside' }, 'copy-damaged', { server: master })
+    return toDecision({ do: 'start-redis', as: { replicaOf: master } }, 'stopped-replica', { server: master })
   }
   const sinceDeathMs = view.sinceLocalMasterDiedMs
   if (sentinelMaster === self && sinceDeathMs !== undefined && sinceDeathMs < MASTER_RESTART_DELAY_MS) {
-    return decideFailoverRequest(self, reports) ?? noAction(controllerReasons.create('master-died'))
+    return decideFailoverRequest(self, reports) ?? noAction('master-died')
   }
-  return {
-    action: { do: 'start-redis', as: 'fenced' },
-    reason: controllerReasons.create('stopped-leaderless'),
-  }
+  return toDecision({ do: 'start-redis', as: 'fenced' }, 'stopped-leaderless')
 }
 
 /**

@@ -1,11 +1,11 @@
 import type { ServerReport } from '../../../model/cluster/report.ts'
-import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import {
   findHighestEpoch,
   listMasters,
   noAction,
   quorumSize,
   type ReportsByAddress,
+  toDecision,
 } from './cluster-facts.ts'
 import type { ControlDecision, ControlView } from './types.ts'
 
@@ -29,7 +29,7 @@ const isActivelyFailingOver = ({ sentinel }: ServerReport) => sentinel?.failover
 
 /**
  * Returns true if the servers should elect a master themselves, because the Sentinels have failed to replace
- * `named` in time or are all in TILT. An unreachable cts-auth is not enough: no replica may be linked, and
+ * `sentinelMaster` in time or are all in TILT. An unreachable cts-auth is not enough: no replica may be linked, and
  * every Sentinel (or its server, during TILT) must consider the master lost.
  */
 export function hasSentinelFailoverStalled(
@@ -37,16 +37,16 @@ export function hasSentinelFailoverStalled(
   reports: ReportsByAddress,
   sentinelMaster: string,
 ): boolean {
-  const seen = [...reports.values()]
-  const timedOut = view.leaderlessMs > SENTINEL_FAILOVER_GRACE_MS && !seen.some(isActivelyFailingOver)
-  const allInTilt = seen.every((r) => !r.sentinel || r.sentinel.tilt)
+  const present = [...reports.values()]
+  const timedOut = view.leaderlessMs > SENTINEL_FAILOVER_GRACE_MS && !present.some(isActivelyFailingOver)
+  const allInTilt = present.every((r) => !r.sentinel || r.sentinel.tilt)
   const isLost = ({ sentinel, redis }: ServerReport) =>
     !sentinel || sentinel.masterDown || (sentinel.tilt && redis?.lost !== undefined)
-  const gone = reports.get(sentinelMaster)?.redis?.role === 'replica' || seen.every(isLost)
+  const gone = reports.get(sentinelMaster)?.redis?.role === 'replica' || present.every(isLost)
   return (
     (timedOut || allInTilt) &&
     gone &&
-    !seen.some((r) => r.redis?.linkUp) &&
+    !present.some((r) => r.redis?.linkUp) &&
     reports.get(sentinelMaster)?.redis?.role !== 'master'
   )
 }
@@ -73,37 +73,23 @@ export function decideElection(
       sentinelMaster === self && mine.redis!.follows === undefined
         ? decideFailoverRequest(self, reports)
         : undefined
-    return request ?? noAction(controllerReasons.create('sentinels-choosing'))
+    return request ?? noAction('sentinels-choosing')
   }
   const [previousMaster] = listMasters(reports)
-  if (previousMaster !== undefined)
-    return noAction(controllerReasons.create('former-master', { server: previousMaster }))
-  if (view.leaderlessMs < ELECTION_DELAY_MS) return noAction(controllerReasons.create('leaderless'))
-  if (present.length < quorumSize(order.length)) {
-    return noAction(
-      controllerReasons.create('waiting-for-majority', { present: present.length, servers: order.length }),
-    )
-  }
-  if (mine.sentinel) {
-    return {
-      action: { do: 'stop-sentinel' },
-      reason: controllerReasons.create('electing'),
-    }
-  }
-  if (present.some((r) => r.sentinel)) return noAction(controllerReasons.create('waiting-for-sentinels'))
-  if (present.length < order.length && view.leaderlessMs < WAIT_FOR_THIRD_MS) {
-    return noAction(controllerReasons.create('waiting-for-third'))
-  }
+  if (previousMaster !== undefined) return noAction('former-master', { server: previousMaster })
+  if (view.leaderlessMs < ELECTION_DELAY_MS) return noAction('leaderless')
+  if (present.length < quorumSize(order.length))
+    return noAction('waiting-for-majority', { present: present.length, servers: order.length })
+  if (mine.sentinel) return toDecision({ do: 'stop-sentinel' }, 'electing')
+  if (present.some((r) => r.sentinel)) return noAction('waiting-for-sentinels')
+  if (present.length < order.length && view.leaderlessMs < WAIT_FOR_THIRD_MS)
+    return noAction('waiting-for-third')
   const newest = present.reduce((best, r) => (hasNewerData(r, best, order) ? r : best))
   // Servers that joined but have not synced must not elect without the third, which may hold all the data.
-  if (newest.redis!.clusterId !== mine.desired!.clusterId && present.length < order.length) {
-    return noAction(controllerReasons.create('no-copy'))
-  }
-  if (newest.ip !== self) return noAction(controllerReasons.create('newest-elsewhere', { server: newest.ip }))
-  return {
-    action: { do: 'promote', epoch: findHighestEpoch(reports) + 1 },
-    reason: controllerReasons.create('newest-here'),
-  }
+  if (newest.redis!.clusterId !== mine.desired!.clusterId && present.length < order.length)
+    return noAction('no-copy')
+  if (newest.ip !== self) return noAction('newest-elsewhere', { server: newest.ip })
+  return toDecision({ do: 'promote', epoch: findHighestEpoch(reports) + 1 }, 'newest-here')
 }
 
 /**
@@ -135,12 +121,11 @@ export function decideFastFailover(
     return sentinel?.master === sentinelMaster && sentinel.replicas > 0 && !sentinel.tilt && redis!.everLinked
   })
   if (eligible[0] === undefined) return undefined
-  if (eligible[0] !== self)
-    return noAction(controllerReasons.create('replacing-there', { server: sentinelMaster, by: eligible[0] }))
-  return {
-    action: { do: 'fail-over', from: sentinelMaster },
-    reason: controllerReasons.create('replacing-here', { server: sentinelMaster, seenBy: agreed }),
-  }
+  if (eligible[0] !== self) return noAction('replacing-there', { server: sentinelMaster, by: eligible[0] })
+  return toDecision({ do: 'fail-over', from: sentinelMaster }, 'replacing-here', {
+    server: sentinelMaster,
+    seenBy: agreed,
+  })
 }
 
 /**
@@ -161,10 +146,7 @@ export function decideFollowPromoted(
     ({ sentinel }) => sentinel?.failover || sentinel?.master === promoted,
   )
   if (!isBySentinels || promoted === redis.follows) return undefined
-  return {
-    action: { do: 'follow', master: promoted },
-    reason: controllerReasons.create('promoted', { server: promoted }),
-  }
+  return toDecision({ do: 'follow', master: promoted }, 'promoted', { server: promoted })
 }
 
 /** Returns true if `a` has newer data than `b`. The server list order breaks ties. */
@@ -184,8 +166,5 @@ export function decideFailoverRequest(self: string, members: ReportsByAddress): 
   const eligible = replicas.filter((r) => r.sentinel && !r.sentinel.tilt && r.sentinel.replicas > 0)
   const helper = eligible.find((r) => r.redis!.everLinked) ?? eligible[0]
   if (!helper) return undefined
-  return {
-    action: { do: 'ask-failover', of: helper.ip },
-    reason: controllerReasons.create('asking-failover'),
-  }
+  return toDecision({ do: 'ask-failover', of: helper.ip }, 'asking-failover')
 }

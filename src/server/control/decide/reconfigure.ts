@@ -1,7 +1,7 @@
 import type { Proposal } from '../../../model/cluster/report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { unreachableReasons } from '../../../model/messages/unreachable.ts'
-import { findSentinelMaster, type ReportsByAddress } from './cluster-facts.ts'
+import { findSentinelMaster, type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import {
   createRejecter,
   type DeferredDecision,
@@ -55,14 +55,13 @@ export function decideProposal(
   // Until the Sentinels recognize this master they may elect another, and committing would end the proposal.
   if ((findSentinelMaster(members)?.ip ?? first) !== first)
     return { wait: controllerReasons.create('waiting-for-calm') }
-  return {
-    action: { do: 'commit', order: proposal.order, generation: generation + 1 },
-    reason: controllerReasons.create('committing', { order: proposal.order }),
-  }
+  return toDecision({ do: 'commit', order: proposal.order, generation: generation + 1 }, 'committing', {
+    order: proposal.order,
+  })
 }
 
 /**
- * Returns true if `named`, the Sentinels' master, has switched over to this server. If its cts-auth is
+ * Returns true if `sentinelMaster`, the Sentinels' master, has switched over to this server. If its cts-auth is
  * unreachable, the local Redis provides the evidence; left uninformed, the Sentinels would elect their own
  * master after 4 s. A partitioned old master also lists its successor as a replica, but it lacks priority 1,
  * has an older epoch, and has had no recent acknowledgment.
@@ -84,9 +83,7 @@ export function hasSwitchedOverToSelf(
   )
 }
 
-/**
- * Returns the server that a pending change will make master. That server prepares itself for the switchover.
- */
+/** Returns the server that a pending change will make master, so that it can prepare itself. */
 export function findSwitchoverCandidate(view: ControlView, members: ReportsByAddress): string | undefined {
   const steppingDown = [...members.values()].find(
     (r) => r.stepsDown?.to !== undefined && r.redis?.role === 'master',
@@ -147,8 +144,5 @@ function decideSwitchover(
     return { wait: controllerReasons.create('waiting-for-quorum') }
   if (report.redis.priority !== 1 || report.sentinel?.ownPriority !== 1)
     return { wait: controllerReasons.create('preparing', { server }) }
-  return {
-    action: { do: 'switch-over', to: server },
-    reason: controllerReasons.create('switching-over', { server }),
-  }
+  return toDecision({ do: 'switch-over', to: server }, 'switching-over', { server })
 }

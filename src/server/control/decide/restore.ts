@@ -1,6 +1,6 @@
 import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
-import { findMasterReport, type ReportsByAddress } from './cluster-facts.ts'
+import { findMasterReport, type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlView } from './types.ts'
 
 /** A change cannot proceed yet, for this reason. */
@@ -30,8 +30,7 @@ export function decideRestore(
     if (!view.unstagedMs) return { wait: controllerReasons.create('looking-at-staged', { name }) }
     return refuse(controllerReasons.create('staged-lost'))
   }
-  if (!staged.fenced)
-    return { action: { do: 'fence', id }, reason: controllerReasons.create('fencing', { name }) }
+  if (!staged.fenced) return toDecision({ do: 'fence', id }, 'fencing', { name })
   const present = [...members.values()].filter(({ ip, redis }) => ip === view.self || redis?.linkUp)
   const failed = present.find(({ aside }) => aside?.id === id && aside.problem !== undefined)
   if (failed) {
@@ -41,12 +40,10 @@ export function decideRestore(
   }
   const busy = present.filter(({ aside }) => aside?.id !== id || !aside.done).map(({ ip }) => ip)
   if (busy.length > 0) return { wait: controllerReasons.create('waiting-for-aside', { servers: busy }) }
-  return { action: { do: 'restore', id, name }, reason: controllerReasons.create('swapping', { name }) }
+  return toDecision({ do: 'restore', id, name }, 'swapping', { name })
 }
 
-/**
- * Decides the next restore step on a standalone server. `idleReason` applies if there is nothing to restore.
- */
+/** Decides the next restore step on a standalone server, or a heartbeat with `idleReason`. */
 export function decideStandaloneRestore(view: ControlView, idleReason: ControllerReason): ControlDecision {
   const { mine, self } = view
   const heartbeat: ControlDecision = {
@@ -75,10 +72,7 @@ export const createRejecter =
 export function decideSafetyCopy({ mine }: ControlView): ControlDecision | undefined {
   const staged = mine.redis?.staged
   if (!staged?.fenced || mine.aside?.id === staged.id) return undefined
-  return {
-    action: { do: 'put-aside', id: staged.id },
-    reason: controllerReasons.create('putting-aside'),
-  }
+  return toDecision({ do: 'put-aside', id: staged.id }, 'putting-aside')
 }
 
 /** Drops a staged backup that was rejected or abandoned, which also unfences the agents. */
@@ -90,7 +84,7 @@ export function decideDropStaged(
   if (id === undefined) return undefined
   const refused = [...members.values()].some(({ refusal }) => refusal?.id === id)
   if (!refused && stagedOrphanMs < ORPHAN_TIMEOUT_MS) return undefined
-  return { action: { do: 'drop-restore', id }, reason: controllerReasons.create('dropping-staged') }
+  return toDecision({ do: 'drop-restore', id }, 'dropping-staged')
 }
 
 /**

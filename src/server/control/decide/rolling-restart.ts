@@ -1,6 +1,5 @@
-import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { PROTOCOL } from '../../../model/protocol/version.ts'
-import type { ReportsByAddress } from './cluster-facts.ts'
+import { type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlView } from './types.ts'
 
 /**
@@ -13,12 +12,7 @@ export function decideRollingRestart(
   members: ReportsByAddress,
   order: readonly string[],
 ): ControlDecision | undefined {
-  if (mine.sentinel?.slow) {
-    return {
-      action: { do: 'hasten-sentinel' },
-      reason: controllerReasons.create('sentinel-slow'),
-    }
-  }
+  if (mine.sentinel?.slow) return toDecision({ do: 'hasten-sentinel' }, 'sentinel-slow')
   const findDueService = (ip: string) => {
     const report = members.get(ip)
     if (report?.outdated?.includes('sentinel')) return 'sentinel'
@@ -27,8 +21,9 @@ export function decideRollingRestart(
   const service = findDueService(self)
   if (service === undefined || order.find((ip) => findDueService(ip) !== undefined) !== self) return undefined
   if (!order.every((ip) => isHealthy(members, order, ip))) return undefined
-  const reason = controllerReasons.create('settings-outdated', { service: service })
-  return { action: { do: service === 'redis' ? 'stop-redis' : 'stop-sentinel' }, reason }
+  return toDecision({ do: service === 'redis' ? 'stop-redis' : 'stop-sentinel' }, 'settings-outdated', {
+    service: service,
+  })
 }
 
 /**
@@ -44,13 +39,10 @@ export function decideLegacyAdminAccess(
   if (mine.outdated?.includes('redis')) return undefined
   const legacy = [...members.values()].find(({ protocol }) => protocol < PROTOCOL.localAdministration)
   const isAllowed = mine.redis?.letsFormerIn === true
-  if (legacy && !isAllowed) {
-    const reason = controllerReasons.create('former-let-in', { server: legacy.ip })
-    return { action: { do: 'let-former-in', enabled: true }, reason }
-  }
+  if (legacy && !isAllowed)
+    return toDecision({ do: 'let-former-in', enabled: true }, 'former-let-in', { server: legacy.ip })
   if (legacy || !isAllowed || members.size < order.length) return undefined
-  const reason = controllerReasons.create('former-shut-out')
-  return { action: { do: 'let-former-in', enabled: false }, reason }
+  return toDecision({ do: 'let-former-in', enabled: false }, 'former-shut-out')
 }
 
 function isHealthy(members: ReportsByAddress, order: readonly string[], ip: string): boolean {

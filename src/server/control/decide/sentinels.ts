@@ -1,5 +1,4 @@
-import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
-import { isFailoverInProgress, type ReportsByAddress } from './cluster-facts.ts'
+import { isFailoverInProgress, type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlView } from './types.ts'
 
 /** Decides when a member's Sentinel is started and restarted. */
@@ -32,10 +31,9 @@ export function decideStaleSentinelRestart(
   if (view.mine.redis!.epoch < view.mine.sentinel!.epoch) return undefined
   if (order.slice(0, order.indexOf(view.self)).some((ip) => listRemovedServers(ip).length > 0))
     return undefined
-  return {
-    action: { do: 'stop-sentinel', removedServers: removedServers },
-    reason: controllerReasons.create('strangers', { servers: removedServers }),
-  }
+  return toDecision({ do: 'stop-sentinel', removedServers: removedServers }, 'strangers', {
+    servers: removedServers,
+  })
 }
 
 /**
@@ -56,10 +54,10 @@ export function decideDisagreeingSentinelRestart(
   const isMasterDown = [...members.values()].some((r) => r.ip !== view.self && r.sentinel?.masterDown)
   if (isMasterDown || members.get(sentinelMaster)?.redis?.role !== 'master') return undefined
   if (view.sinceSentinelRestartMs < MIN_RESTART_INTERVAL_MS) return undefined
-  return {
-    action: { do: 'stop-sentinel' },
-    reason: controllerReasons.create('sentinel-astray', { watches: sentinel.master, master: sentinelMaster }),
-  }
+  return toDecision({ do: 'stop-sentinel' }, 'sentinel-astray', {
+    watches: sentinel.master,
+    master: sentinelMaster,
+  })
 }
 
 /**

@@ -2,7 +2,6 @@ import { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
 import type { RedisReport } from '../../../model/cluster/report.ts'
-import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { readServiceAccount } from '../../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../platform/files.ts'
 import type { Paths } from '../../../platform/paths.ts'
@@ -10,7 +9,13 @@ import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
 import { REDIS_PORT, toTlsPort } from '../../../store/client/constants.ts'
 import { getSignerFingerprint } from '../../../store/ingest/dial.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
-import { collectMemberReports, collectReports, listMasters, type ReportsByAddress } from './cluster-facts.ts'
+import {
+  collectMemberReports,
+  collectReports,
+  listMasters,
+  type ReportsByAddress,
+  toDecision,
+} from './cluster-facts.ts'
 import type { ControlDecision, ControlView } from './types.ts'
 
 /**
@@ -32,12 +37,14 @@ export function decideTlsMode(
     (service?.onlyTls === true) === refused
   if (!matchesMode(redis)) {
     if (redis.role !== 'master' && !matchesMode(master)) return undefined
-    const reason = controllerReasons.create(refused ? 'refusing-clear-text' : 'allowing-clear-text')
-    return { action: { do: 'refuse-clear-text', enabled: refused }, reason }
+    return toDecision(
+      { do: 'refuse-clear-text', enabled: refused },
+      refused ? 'refusing-clear-text' : 'allowing-clear-text',
+    )
   }
   const allMatch = [...members.values()].every((report) => !report.redis || matchesMode(report.redis))
   if (!sentinel || matchesMode(sentinel) || !allMatch) return undefined
-  return { action: { do: 'stop-sentinel' }, reason: controllerReasons.create('sentinel-other-way') }
+  return toDecision({ do: 'stop-sentinel' }, 'sentinel-other-way')
 }
 
 /** Switches a running Redis to TLS-only, or back to also accepting clear text. */
@@ -54,9 +61,7 @@ export async function setRedisTlsOnly(redis: Redis, paths: Paths, tlsOnly: boole
   await redis.call('CONFIG', 'REWRITE')
 }
 
-/**
- * Returns the TLS mode for a Redis about to start: the master's setting if known, or else the previous mode.
- */
+/** Returns the TLS mode for a starting Redis: the master's setting if known, or else the previous mode. */
 export function shouldStartTlsOnly(view: ControlView, paths: Paths): boolean {
   if (!view.mine.desired?.formed) return isRedisTlsOnly(paths)
   const members = collectMemberReports(view)

@@ -53,9 +53,7 @@ export type ControlAction =
   | { readonly do: 'promote-alone' }
   | { readonly do: 'settle'; readonly minReplicas: 0 | 1 }
   | { readonly do: 'start-sentinel'; readonly master: string; readonly epoch: number }
-  /**
-   * `removedServers` are non-members that Sentinel still knows; they are detached if they are still running.
-   */
+  /** `removedServers` are non-members that Sentinel still knows; any that still run are detached. */
   | { readonly do: 'stop-sentinel'; readonly removedServers?: readonly string[] }
   | { readonly do: 'stop-redis' }
   /** Shortens the local Sentinel's INFO period to what a switchover needs. */

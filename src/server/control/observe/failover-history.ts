@@ -103,9 +103,7 @@ function hasWriteGap(change: Partial<WriteGap>): change is WriteGap {
   return change.gap !== undefined
 }
 
-/**
- * Finds the longest interval between points. The first and last are heartbeats; the rest are agent writes.
- */
+/** Finds the longest interval between points: heartbeats at both ends, agent writes in between. */
 function computeWriteGap(points: readonly number[], causeText: string): WriteGap {
   const gaps = points.slice(1).map((point, i) => point - points[i]!)
   const gap = Math.max(...gaps)

@@ -7,10 +7,7 @@ const STAGING_IDLE_TIMEOUT_MS = 5000
 /** Limits fast polling, so that a cluster that cannot recover does not keep its servers busy. */
 const MAX_FAST_POLL_MS = 30_000
 
-/**
- * Tracks how long conditions have held across rounds of the control loop. Losing this state in a restart only
- * delays decisions.
- */
+/** Tracks how long conditions have held across rounds. Losing this in a restart only delays decisions. */
 export class ConditionTimers {
   private readonly now: () => number
   private leaderSeen: number
@@ -21,10 +18,7 @@ export class ConditionTimers {
   private sentinelDisagreesSince: number | undefined
   private splitBrainSince: number | undefined
   private stagedOrphanSince: number | undefined
-  /**
-   * The last staging progress seen, and when it changed. Timed locally, because two masters' clocks may
-   * differ.
-   */
+  /** The last staging progress and when it was seen. Timed locally, because masters' clocks may differ. */
   private staged: { readonly progress: string; readonly since: number } | undefined
   private unstaged: { readonly id: string; readonly since: number } | undefined
   private noQuorumSince: number | undefined
