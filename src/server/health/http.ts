@@ -1,7 +1,9 @@
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify'
 import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../../http/connection-limiter.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
+import { isUnexpectedError } from '../../http/unexpected-error.ts'
 import type { HistoryStats } from '../../model/protocol/history-stats.ts'
+import { describeUnexpectedError, errorMessage, type Log } from '../../platform/log.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../store/client/replication.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { DURATION_EXAMPLES, parseDuration } from '../../text/parse/time.ts'
@@ -33,6 +35,7 @@ const PROBE_PATHS: Readonly<Record<string, HealthProbe>> = {
 
 export interface HealthServerDeps {
   readonly version: string
+  readonly log: Pick<Log, 'error'>
   snapshot(): HealthSnapshot
   readonly store: {
     readStats(): Promise<StoreStats>
@@ -57,8 +60,20 @@ export function createHealthServer(deps: HealthServerDeps): FastifyInstance {
   })
   limitConnections(server.server, CONNECTION_LIMITS)
   server.setReplySerializer((body) => toSafeJson(body))
+  // Probes and scrapes repeat every few seconds, so consecutive identical failures are logged once.
+  let lastLogged: string | undefined
+  const logInternalError = (error: unknown) => {
+    if (errorMessage(error) === lastLogged) return
+    lastLogged = errorMessage(error)
+    deps.log.error(`internal error in the health server: ${describeUnexpectedError(error)}`)
+  }
+  // An unavailable source only drops its metrics. So does a bug, which is also logged.
+  const omitMetrics = (error: unknown): undefined => {
+    if (isUnexpectedError(error)) logInternalError(error)
+  }
   server.setErrorHandler(async (error, _request, reply) => {
     const { statusCode = 500 } = error as { statusCode?: number }
+    if (statusCode >= 500) logInternalError(error)
     const reason = statusCode < 500 ? 'malformed request' : 'internal server error'
     return reply.code(statusCode).send({ reason })
   })
@@ -86,8 +101,8 @@ export function createHealthServer(deps: HealthServerDeps): FastifyInstance {
       if (request.method === 'OPTIONS') return replyToOptions(reply)
       const snapshot = deps.snapshot()
       const [stats, history] = await Promise.all([
-        isRedisUp(snapshot) ? deps.store.readStats().catch(() => undefined) : undefined,
-        deps.readHistoryStats().catch(() => undefined),
+        isRedisUp(snapshot) ? deps.store.readStats().catch(omitMetrics) : undefined,
+        deps.readHistoryStats().catch(omitMetrics),
       ])
       return reply
         .type(PROMETHEUS_CONTENT_TYPE)
@@ -120,9 +135,7 @@ function replyToOptions(reply: FastifyReply): FastifyReply {
   return reply.header('allow', METHODS.join(', ')).send()
 }
 
-/**
- * Returns the `lag` parameter in milliseconds, the default if it is absent, or undefined if it is invalid.
- */
+/** Returns the `lag` parameter in milliseconds: the default if absent, undefined if invalid. */
 function parseLagParameter(query: unknown): number | undefined {
   const { lag } = query as { lag?: unknown }
   if (lag === undefined) return MASTER_HEARTBEAT_STALE_MS

@@ -30,8 +30,10 @@ function createServer(
   readHistoryStats: Parameters<typeof createHealthServer>[0]['readHistoryStats'] = async () => historyStats,
 ) {
   const storeCalls = { figures: 0, since: 0 }
+  const logged: string[] = []
   const server = createHealthServer({
     version: '0.1.0',
+    log: { error: (line) => logged.push(line) },
     snapshot: () => snapshot,
     readHistoryStats: readHistoryStats,
     store: {
@@ -47,7 +49,7 @@ function createServer(
     },
   })
   open.push(server)
-  return { server, asked: storeCalls }
+  return { server, storeCalls, logged }
 }
 
 describe('the endpoints', () => {
@@ -116,8 +118,32 @@ describe('the endpoints', () => {
     expect([response.statusCode, response.json()]).toEqual([500, { reason: 'internal server error' }])
   })
 
+  test('logs a recurring internal error once, with its stack, and never logs a bad request', async () => {
+    const { server, logged } = createServer(healthSnapshot(master), {
+      readRoleSince: () => Promise.reject(new TypeError('x is not a function')),
+    })
+    expect((await server.inject('/%')).statusCode).toBe(400)
+    for (const url of ['/primary', '/health']) expect((await server.inject(url)).statusCode).toBe(500)
+    expect(logged).toEqual([
+      expect.stringMatching(
+        /^internal error in the health server: x is not a function \[at .*http\.test\.ts/,
+      ),
+    ])
+  })
+
+  test.each([
+    [new TypeError('x is not a function'), 1],
+    [new Error('Redis did not respond within 900 ms'), 0],
+  ])('/metrics survives %s from the store, and logs %i lines', async (error, lines) => {
+    const { server, logged } = createServer(healthSnapshot(master), {
+      readStats: () => Promise.reject(error),
+    })
+    expect((await server.inject('/metrics')).statusCode).toBe(200)
+    expect(logged).toHaveLength(lines)
+  })
+
   test('does not read the store while Redis is down', async () => {
-    const { server, asked: storeCalls } = createServer(healthSnapshot(undefined))
+    const { server, storeCalls, logged } = createServer(healthSnapshot(undefined))
     expect((await server.inject('/primary')).statusCode).toBe(503)
     expect((await server.inject('/metrics')).statusCode).toBe(200)
     expect(storeCalls).toEqual({ figures: 0, since: 0 })
