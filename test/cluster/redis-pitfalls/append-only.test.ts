@@ -69,16 +69,16 @@ test('a replica with a corrupt AOF archives it and resyncs, but waits while the 
 test('a replica with a corrupt manifest does the same, and only one archive is kept', async () => {
   await rig.form()
   const [, , broken] = rig.cluster.servers as [LabServer, LabServer, LabServer]
-  const kept: string[] = []
+  const archives: string[] = []
   for (const _ of [1, 2]) {
     await broken.kill()
     writeFileSync(join(broken.paths.redisData, 'appendonlydir/appendonly.aof.manifest'), 'garbage\n')
     await broken.start()
     await until('the corrupt data is archived', () => {
       const now = readdirSync(broken.paths.archive).filter((name) => name.startsWith('damaged_'))
-      if (now[0] === undefined || kept.includes(now[0])) return false
+      if (now[0] === undefined || archives.includes(now[0])) return false
       expect(now).toEqual([now[0]])
-      kept.push(now[0])
+      archives.push(now[0])
       return true
     })
     await rig.waitUntilHealthy()

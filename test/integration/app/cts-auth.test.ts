@@ -48,11 +48,11 @@ function createDaemon(): ClusterDaemon {
   })
 }
 
-const shown = () =>
+const showServers = () =>
   callDaemon<{ servers: { server: string; status: string }[] }>(paths.ctsAuthSocket, '/v1/servers/show', {
     json: true,
   })
-const isOk = async () => (await shown()).servers[0]?.status === 'ok'
+const isOk = async () => (await showServers()).servers[0]?.status === 'ok'
 
 test('cts-auth does nothing until started, then serves, stops and restarts while Redis keeps running', async () => {
   expect(existsSync(paths.ctsAuthSocket)).toBe(false)
@@ -62,7 +62,7 @@ test('cts-auth does nothing until started, then serves, stops and restarts while
   expect(redis?.pid).toBeGreaterThan(0)
 
   await daemon.stop()
-  await expect(shown()).rejects.toThrow()
+  await expect(showServers()).rejects.toThrow()
   daemon = createDaemon()
   await daemon.start()
   await until('the server is ok again', isOk)

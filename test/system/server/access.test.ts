@@ -57,9 +57,9 @@ const addServers = ['config', 'ts', 'add', 'server', address, second, third]
 describe('on a telemetry server, a user outside the netq group', () => {
   it('has read access', async () => {
     needsUsers(nobody, program, process.execPath)
-    const shown = await netq(nobody, 'config', 'ts', 'show', 'server')
-    expect(shown).toMatchObject({ status: 0, err: '' })
-    expect(shown.out).toContain(address)
+    const result = await netq(nobody, 'config', 'ts', 'show', 'server')
+    expect(result).toMatchObject({ status: 0, err: '' })
+    expect(result.out).toContain(address)
     expect(await netq(nobody, 'config', 'ts', 'show', 'server', 'config')).toMatchObject({ status: 0 })
     expect(await netq(nobody, 'config', 'ts', 'status', 'notifier')).toMatchObject({
       status: 1,

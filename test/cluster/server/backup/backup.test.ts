@@ -87,7 +87,7 @@ describe('on a standalone server', () => {
     await cluster.end()
   })
 
-  const restore = (...words: string[]) => cluster.netq('ts01', 'config', 'ts', 'restore', ...words)
+  const restore = (...argv: string[]) => cluster.netq('ts01', 'config', 'ts', 'restore', ...argv)
   const names = () => listBackups(server.paths).map(({ name }) => name)
   const config = (text: string) => {
     mkdirSync(join(server.paths.netqConfig, '..'), { recursive: true })
@@ -149,9 +149,9 @@ describe('on a standalone server', () => {
     expect(status).toBe(0)
     expect(readFileSync(roots, 'utf8')).toBe('kept')
     expect(names()).toHaveLength(before.length + 1)
-    const made = `Created backup ${join(backup, names()[0]!)} (`
+    const created = `Created backup ${join(backup, names()[0]!)} (`
     expect(out).toMatch(/^ {2}creating and verifying the backup\n/)
-    expect(out).toContain(made)
+    expect(out).toContain(created)
     config('netq-backup: {on: everywhere}\n')
     expect(await cluster.netq('ts01', 'config', 'ts', 'backup')).toMatchObject({
       status: 1,
@@ -180,9 +180,11 @@ describe('on a standalone server', () => {
     const { backup, olderBackups } = server.paths
     mountSmallDisk(olderBackups, '16k')
     expect(() => writeFileSync(join(olderBackups, 'full'), Buffer.alloc(1 << 16))).toThrow(/ENOSPC/)
-    const made = await runOn(server, 'cts-backup')
-    expect(made).toMatchObject({ status: 0 })
-    expect(made.err).toContain(`WARNING: cannot move ${join(backup, newest!)}; leaving it in place: ENOSPC`)
+    const created = await runOn(server, 'cts-backup')
+    expect(created).toMatchObject({ status: 0 })
+    expect(created.err).toContain(
+      `WARNING: cannot move ${join(backup, newest!)}; leaving it in place: ENOSPC`,
+    )
     expect(readdirSync(olderBackups)).toEqual(['full'])
     expect(readdirSync(backup).sort()).toEqual(names().sort())
     expect(names()).toContain(newest)
@@ -200,10 +202,10 @@ describe('on a standalone server', () => {
     const before = names()
     // Kill it while its temporary Redis runs. That Redis listens on another socket, so cts-backup keeps
     // waiting.
-    const held = join(cluster.folder, 'held')
-    mkdirSync(held)
+    const earlier = join(cluster.folder, 'held')
+    mkdirSync(earlier)
     writeFileSync(
-      join(held, 'redis-server'),
+      join(earlier, 'redis-server'),
       [
         '#!/bin/sh',
         'for word; do shift; case $word in */s) word=$word.elsewhere ;; esac; set -- "$@" "$word"; done',
@@ -211,7 +213,7 @@ describe('on a standalone server', () => {
       ].join('\n'),
       { mode: 0o755 },
     )
-    const child = spawnOn(server, 'cts-backup', held)
+    const child = spawnOn(server, 'cts-backup', earlier)
     const gone = new Promise((resolve) => child.once('exit', resolve))
     const { backupTempDir, backup } = server.paths
     await until('the temporary Redis runs', () =>
@@ -256,7 +258,7 @@ describe('on a standalone server', () => {
       ],
       ['away.gz', '', /does not exist\. Nothing was changed/],
     ]
-    const held = await agents.readAppliedSeqs(server)
+    const earlier = await agents.readAppliedSeqs(server)
     for (const [name, content, message] of cases) {
       if (content !== '') writeFileSync(join(directory, name), content)
       const { out, status } = await restore(join(directory, name), 'yes')
@@ -268,7 +270,7 @@ describe('on a standalone server', () => {
       /^nothing\.gz is neither a backup on this server.*Nothing was changed.*show backups\.?\n/,
     )
     for (const [host, seq] of await agents.readAppliedSeqs(server))
-      expect(seq).toBeGreaterThanOrEqual(held.get(host)!)
+      expect(seq).toBeGreaterThanOrEqual(earlier.get(host)!)
     expect(readdirSync(server.paths.backupTempDir)).toEqual([])
   })
 
@@ -323,7 +325,7 @@ describe('on a standalone server', () => {
     const testAgents = await load('page')
     const whole = await testAgents.readAppliedSeqs(server)
     expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
-    const [made] = listBackups(server.paths)
+    const [created] = listBackups(server.paths)
     const before = testAgents.acknowledged()
     await until('more changes', () => testAgents.acknowledged() > before + 100)
     await server.stop()
@@ -331,7 +333,7 @@ describe('on a standalone server', () => {
     rmSync(join(redisData, 'appendonlydir'), { recursive: true })
     writeFileSync(
       join(redisData, 'appendonly.aof'),
-      execFileSync('gunzip', ['-c', made!.path], { maxBuffer: 1 << 28 }),
+      execFileSync('gunzip', ['-c', created!.path], { maxBuffer: 1 << 28 }),
     )
     await server.start()
     await until('changes are accepted again', () => testAgents.acknowledged() > before + 400)

@@ -19,7 +19,7 @@ import { until } from '../../../support/until.ts'
  */
 
 const captured = join(import.meta.dirname, '../../../fixtures/captured/0.1.0')
-const made = JSON.parse(readFileSync(join(captured, 'made.json'), 'utf8')) as {
+const fixture = JSON.parse(readFileSync(join(captured, 'made.json'), 'utf8')) as {
   /** Last sequence number of each host in the backup. */
   marks: Record<'load1' | 'load2', number>
   /** Last sequence number in the spool of load1. */
@@ -42,7 +42,7 @@ afterAll(async () => {
 })
 
 /** Reads a host's last sequence number, link rows and log entries from a server's store. */
-async function held(server: LabServer, host: string) {
+async function readHost(server: LabServer, host: string) {
   const keys = buildStoreKeys(readSecrets(server.paths)!.prefix)
   const redis = await openAdminConnection(server)
   try {
@@ -59,7 +59,8 @@ async function held(server: LabServer, host: string) {
 }
 
 const backup = join(captured, readdirSync(captured).find((name) => name.endsWith('.gz'))!)
-const numbersOf = (host: 'load1' | 'load2') => Array.from({ length: made.marks[host] }, (_, i) => i + 1)
+const listSequences = (host: 'load1' | 'load2') =>
+  Array.from({ length: fixture.marks[host] }, (_, i) => i + 1)
 
 test('reads the log in a backup of f0105f5', async () => {
   const tempRedis = TempRedis.create(resolvePaths(join(cluster.folder, 'scratch')))
@@ -69,7 +70,9 @@ test('reads the log in a backup of f0105f5', async () => {
     const log = (await redis.keys('*')).find((key) => key.endsWith(buildStoreKeys('').log))!
     const entries = await readLog(redis, log)
     for (const host of ['load1', 'load2'] as const)
-      expect(entries.filter((entry) => entry.host === host).map(({ seq }) => seq)).toEqual(numbersOf(host))
+      expect(entries.filter((entry) => entry.host === host).map(({ seq }) => seq)).toEqual(
+        listSequences(host),
+      )
   } finally {
     await tempRedis.close()
   }
@@ -82,12 +85,12 @@ test('restores the state and sequence numbers of an f0105f5 backup on all three 
   for (const server of cluster.servers) {
     await until(`${server.name} has it`, async () => {
       for (const host of ['load1', 'load2'] as const) {
-        const { mark: seq, rows, entries } = await held(server, host)
-        expect(seq).toBe(made.marks[host])
-        expect(rows).toEqual(made.states[host])
+        const { mark: seq, rows, entries } = await readHost(server, host)
+        expect(seq).toBe(fixture.marks[host])
+        expect(rows).toEqual(fixture.states[host])
         // The log retains one day, and the backup is older than that.
         expect(entries.map(({ seq }) => seq)).toEqual(
-          numbersOf(host).slice(made.marks[host] - entries.length),
+          listSequences(host).slice(fixture.marks[host] - entries.length),
         )
       }
       return true
@@ -95,9 +98,9 @@ test('restores the state and sequence numbers of an f0105f5 backup on all three 
   }
   const { out } = await cluster.netq('ts03', 'load2', 'show', 'interfaces', 'json')
   const { link } = JSON.parse(out) as { link: { interface: string; mtu: number }[] }
-  const shown = link.map(({ interface: name, mtu }) => `${name} ${mtu}`)
-  const rows = Object.values(made.states.load2).map((row) => JSON.parse(row) as (typeof link)[number])
-  expect(shown.sort()).toEqual(rows.map(({ interface: name, mtu }) => `${name} ${mtu}`).sort())
+  const listed = link.map(({ interface: name, mtu }) => `${name} ${mtu}`)
+  const rows = Object.values(fixture.states.load2).map((row) => JSON.parse(row) as (typeof link)[number])
+  expect(listed.sort()).toEqual(rows.map(({ interface: name, mtu }) => `${name} ${mtu}`).sort())
 })
 
 test('the current agent sends the unsent batches in an f0105f5 spool exactly once', async () => {
@@ -113,13 +116,13 @@ test('the current agent sends the unsent batches in an f0105f5 spool exactly onc
   agent.agent.start()
   for (const server of cluster.servers) {
     await until(`${server.name} has it`, async () => {
-      const { mark: seq, entries } = await held(server, 'load1')
-      expect(seq).toBeGreaterThan(made.last)
-      const sent = entries.filter(({ seq }) => seq > made.marks.load1 && seq <= made.last)
-      expect(sent.map(({ seq }) => seq)).toEqual(made.spooled.map(({ seq }) => seq))
+      const { mark: seq, entries } = await readHost(server, 'load1')
+      expect(seq).toBeGreaterThan(fixture.last)
+      const sent = entries.filter(({ seq }) => seq > fixture.marks.load1 && seq <= fixture.last)
+      expect(sent.map(({ seq }) => seq)).toEqual(fixture.spooled.map(({ seq }) => seq))
       const rows = (text: string) =>
         parsePayload(text).map((change) => ('row' in change ? change.row : change))
-      expect(sent.map(({ text }) => rows(text))).toEqual(made.spooled.map(({ payload }) => rows(payload)))
+      expect(sent.map(({ text }) => rows(text))).toEqual(fixture.spooled.map(({ payload }) => rows(payload)))
       return true
     })
   }

@@ -46,9 +46,9 @@ async function backupOn(server: LabServer): Promise<string> {
     /INFO: created appendonly\.aof_(master|replica)_.*, 3 agents, .*; verified by loading it and comparing it with the store\n$/,
   )
   expect(status).toBe(0)
-  const [made] = listBackups(server.paths)
+  const [created] = listBackups(server.paths)
   await waitForMoreChanges(80)
-  return made!.name
+  return created!.name
 }
 
 /** Returns the name of the last restored backup according to a server, if any. */
@@ -57,18 +57,20 @@ async function restoredOn(name: string): Promise<string | undefined> {
   return (JSON.parse(out) as { restored: { name: string } | null }).restored?.name
 }
 
-const restore = (on: string, ...words: string[]) => cluster.netq(on, 'config', 'ts', 'restore', ...words)
+const restore = (on: string, ...argv: string[]) => cluster.netq(on, 'config', 'ts', 'restore', ...argv)
 
 describe('a restore under load', () => {
   test('restores the backup, after which agents resend their spools without duplicates', async () => {
     const [ts01, ts02, ts03] = cluster.servers as [LabServer, LabServer, LabServer]
     const whole = await agents.readAppliedSeqs(ts02)
     const name = await backupOn(ts02)
-    const asked = await restore('ts02', name)
-    expect(asked.out).toMatch(
+    const unconfirmed = await restore('ts02', name)
+    expect(unconfirmed.out).toMatch(
       /The backup is valid: it was taken \d+s ago and contains 3 agents and \d+ batches\.\n/,
     )
-    expect(asked.err).toBe('Nothing was changed. To confirm, run the command again with `yes` at the end.\n')
+    expect(unconfirmed.err).toBe(
+      'Nothing was changed. To confirm, run the command again with `yes` at the end.\n',
+    )
     expect(await restoredOn('ts01')).toBeUndefined()
     const { out, status } = await restore('ts02', name, 'yes')
     expect(out).toMatch(new RegExp(`Restored ${name} on ${cluster.addresses.join(', ')}\\.\n$`))
@@ -115,7 +117,7 @@ describe('a restore whose safety copy fails verification', () => {
       readdirSync(directory).findLast((file) => file.endsWith('.base.rdb')),
     )
     writeFileSync(base, readFileSync(base).fill('?', 40))
-    const held = await agents.readAppliedSeqs(ts02)
+    const appliedBefore = await agents.readAppliedSeqs(ts02)
     const { out, status } = await restore('ts02', name, 'yes')
     expect(out).toMatch(
       new RegExp(
@@ -128,7 +130,7 @@ describe('a restore whose safety copy fails verification', () => {
     await waitForMoreChanges(30)
     agents.pause()
     await agents.waitForAcks()
-    expect(await agents.findViolations(cluster.getServer('ts01'), held)).toEqual([])
+    expect(await agents.findViolations(cluster.getServer('ts01'), appliedBefore)).toEqual([])
   })
 })
 
@@ -176,7 +178,7 @@ describe('an interrupted restore', () => {
         expect(after, `${who} ${pattern}`).toBe(before)
         expect(out).toMatch(/Nothing was changed\. Run the command again\.\n$/)
       }
-      for (const one of three) expect(await restoredOn(one)).toBe(after)
+      for (const serverName of three) expect(await restoredOn(serverName)).toBe(after)
       await expectNothingStaged(at(master))
     }
     agents.pause()

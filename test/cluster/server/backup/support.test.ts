@@ -57,7 +57,7 @@ function unpacked(archive: string): Map<string, string> {
   return new Map(files.map((path) => [path.slice(directory.length + 1), readFileSync(path, 'utf8')]))
 }
 
-async function made(): Promise<Map<string, string>> {
+async function createArchive(): Promise<Map<string, string>> {
   const { out, status } = await runOn(server, 'cts-support')
   expect(status).toBe(0)
   const [archive = ''] = out.split('\n')
@@ -67,15 +67,22 @@ async function made(): Promise<Map<string, string>> {
 }
 
 function expectNoSecret(files: ReadonlyMap<string, string>): void {
-  const own = Object.values(readSecrets(server.paths)!) as string[]
-  const digests = own.map((secret) => createHash('sha256').update(secret).digest('hex'))
+  const secrets = Object.values(readSecrets(server.paths)!) as string[]
+  const digests = secrets.map((secret) => createHash('sha256').update(secret).digest('hex'))
   const [, ...key] = readFileSync(server.paths.identityKey, 'utf8').trim().split('\n')
-  for (const secret of [...own, ...digests, ...Object.values(integrations), 'slack-secret-1', token, key[0]!])
+  for (const secret of [
+    ...secrets,
+    ...digests,
+    ...Object.values(integrations),
+    'slack-secret-1',
+    token,
+    key[0]!,
+  ])
     for (const [path, text] of files) expect(text.includes(secret), `${secret} in ${path}`).toBe(false)
 }
 
 test('the archive has what a support case needs, and no secrets', async () => {
-  const files = await made()
+  const files = await createArchive()
   expectNoSecret(files)
   expect(files.get('configuration/etc/netq/netq.yml')).toContain('# a comment')
   expect(files.get('configuration/etc/cts/run/redis/redis_6379.conf')).toMatch(/^masterauth <hidden>$/m)
@@ -95,7 +102,7 @@ test('rejects arguments', async () => {
 test('works with all daemons down and an invalid netq.yml, and still omits secrets', async () => {
   await server.stop()
   writeFileSync(server.paths.netqConfig, `${yml}\n: {`)
-  const files = await made()
+  const files = await createArchive()
   expectNoSecret(files)
   for (const path of ['cluster/servers.json', 'past.json'])
     expect(files.get(path)).toMatch(/^Could not be collected: /)

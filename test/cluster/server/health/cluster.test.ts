@@ -235,9 +235,9 @@ test('a standalone server is the master, and its endpoints report a hung Redis p
     // No response waits for Redis to resume. store-stats.test.ts tests the timeout.
     const unanswered: unknown[] = []
     await until('the hang is detected', async () => {
-      const asked = Promise.all([request(server, '/primary'), request(server, '/metrics')])
-      asked.catch((error: unknown) => unanswered.push(error))
-      return (await asked)[0].status === 503
+      const pending = Promise.all([request(server, '/primary'), request(server, '/metrics')])
+      pending.catch((error: unknown) => unanswered.push(error))
+      return (await pending)[0].status === 503
     })
     expect(unanswered).toEqual([])
     const { status, reason } = await health(server, '/health')

@@ -62,29 +62,31 @@ describe('a login', () => {
     [{ user: '', password: PASSWORD }, missing],
     [{ user: 'root' }, missing],
     [{ user: ['root'], password: PASSWORD }, missing],
-  ])('%j is rejected', async (body, answer) => {
-    expect(await logIn(body)).toEqual({ status: 200, answer })
+  ])('%j is rejected', async (body, result) => {
+    expect(await logIn(body)).toEqual({ status: 200, answer: result })
   })
 
   it('to a disabled account is rejected despite the right password', async () => {
     writePamConfig(paths, 'auth required pam_permit.so', 'account required pam_deny.so')
-    const { answer } = await logIn({ user: 'root', password: 'any' })
-    expect(answer).toMatchObject({ ok: false })
+    const { answer: result } = await logIn({ user: 'root', password: 'any' })
+    expect(result).toMatchObject({ ok: false })
   })
 
   it('fails without a PAM configuration, and does not reveal the password', async () => {
     rmSync(join(paths.pam, 'netq'))
-    const { status, answer } = await logIn({ user: 'root', password: PASSWORD })
+    const { status, answer: result } = await logIn({ user: 'root', password: PASSWORD })
     expect(status).toBe(500)
-    expect(JSON.stringify(answer)).toContain('cannot verify the account: see the cts-auth log')
-    expect(JSON.stringify(answer)).not.toContain('geheim')
+    expect(JSON.stringify(result)).toContain('cannot verify the account: see the cts-auth log')
+    expect(JSON.stringify(result)).not.toContain('geheim')
   })
 
   it('is rejected above the concurrency limit', async () => {
     const all = await Promise.all(
       Array.from({ length: 6 }, () => logIn({ user: 'root', password: PASSWORD })),
     )
-    const busy = all.filter(({ answer }) => JSON.stringify(answer).includes('too many concurrent logins'))
+    const busy = all.filter(({ answer: result }) =>
+      JSON.stringify(result).includes('too many concurrent logins'),
+    )
     expect(busy).toHaveLength(2)
     expect(await logIn({ user: 'root', password: PASSWORD })).toMatchObject({ answer: { ok: true } })
   })

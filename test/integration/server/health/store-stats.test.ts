@@ -29,7 +29,7 @@ const byVersion: AgentStatusResolver = ({ info }) => ({
 })
 
 async function agent(host: string, info: object): Promise<void> {
-  const call = (...words: (string | number)[]) => redis.admin.call('FCALL', ...words.map(String))
+  const call = (...args: (string | number)[]) => redis.admin.call('FCALL', ...args.map(String))
   await call('netq_hello', 0, host, 'ab', 'cd', Date.now())
   await call('netq_beat', 0, host, 'cd', Date.now(), JSON.stringify(info))
 }
@@ -117,10 +117,10 @@ test.each([
       ),
     )
     // The deadline is 0.9 s. A busy machine may delay one attempt, but not all.
-    for (const ask of [() => store.readStats(), () => store.readRoleSince('10.0.0.5', 'master', 9)])
+    for (const read of [() => store.readStats(), () => store.readRoleSince('10.0.0.5', 'master', 9)])
       await until('the read times out promptly', async () => {
-        const asked = performance.now()
-        return (await ask().catch(() => undefined)) === undefined && performance.now() - asked < 1500
+        const startedAt = performance.now()
+        return (await read().catch(() => undefined)) === undefined && performance.now() - startedAt < 1500
       })
   } finally {
     process.kill(pid, 'SIGCONT')

@@ -136,8 +136,8 @@ describe('a peer with a valid certificate responds with', () => {
     ['oversized headers', respondWith(report(), 200, { 'x-netq-lists': 'x'.repeat(1e5) }), /Overflow/i],
     ['terminal escape sequences', respondWith('\x1b[2Jno\x07', 500), /\?\[2Jno\?/],
     ['a status without a reason', respondWith('', 500), /responded with HTTP status 500/],
-  ])('%s: cts-auth reports it and survives', async (_, answer, pattern) => {
-    respond = answer
+  ])('%s: cts-auth reports it and survives', async (_, reply, pattern) => {
+    respond = reply
     await expectReported(pattern)
   })
 
@@ -155,10 +155,10 @@ test('cts-auth sends 102 Processing at once while it waits for its peers', async
   socket.write(
     `${[...head, `Content-Length: ${body.length}`, 'Connection: close'].join('\r\n')}\r\n\r\n${body}`,
   )
-  let answer = ''
-  for await (const chunk of socket) answer += chunk
-  expect(answer).toMatch(/^HTTP\/1\.1 102 Processing\r\n\r\nHTTP\/1\.1 200 OK\r\n/)
-  expect(answer).toContain('servers are configured')
+  let reply = ''
+  for await (const chunk of socket) reply += chunk
+  expect(reply).toMatch(/^HTTP\/1\.1 102 Processing\r\n\r\nHTTP\/1\.1 200 OK\r\n/)
+  expect(reply).toContain('servers are configured')
 })
 
 /** Sends a request as the rogue peer, and returns the status and message. */

@@ -19,7 +19,8 @@ describe('the text format', () => {
           expect([...metric.samples.keys()]).toEqual(
             texts.map((text) => `text="${escapeUnprintable(text)}",more="x"`),
           )
-          for (const one of metric.samples.values()) expect(one === value || Object.is(one, value)).toBe(true)
+          for (const parsed of metric.samples.values())
+            expect(parsed === value || Object.is(parsed, value)).toBe(true)
         },
       ),
     )

@@ -17,11 +17,11 @@ afterAll(() => redis.stop())
 const T = 1_795_000_000_000
 
 /** Adds a master change at T + `at` ms, with the old master's last heartbeat at T + `last` ms. */
-const change = (at: number, why: string, last: number, from = '10.0.0.5') =>
+const change = (at: number, cause: string, last: number, from = '10.0.0.5') =>
   redis.admin.xadd(
     buildStoreKeys(redis.secrets.prefix).events,
     `${T + at}-0`,
-    ...['from', from, 'to', '10.0.0.6', 'epoch', '2', 'why', why, 'last', String(T + last)],
+    ...['from', from, 'to', '10.0.0.6', 'epoch', '2', 'why', cause, 'last', String(T + last)],
   )
 const batch = (at: number) =>
   redis.admin.xadd(
@@ -68,8 +68,8 @@ test('a write gap is exact between two writes, an upper bound between heartbeats
 test('records a reelection after a full stop once, and ignores a mere epoch change', async () => {
   const prefix = redis.secrets.prefix
   const roles = ['10.0.0.5', 'replica', '10.0.0.6', 'master']
-  const heartbeat = (epoch: number, why: string) =>
-    redis.admin.call('FCALL', 'netq_marker', 0, String(epoch), '0', '0', why, ...roles)
+  const heartbeat = (epoch: number, cause: string) =>
+    redis.admin.call('FCALL', 'netq_marker', 0, String(epoch), '0', '0', cause, ...roles)
   await heartbeat(2, MASTER_CHANGE_CAUSES.failover)
   const before = (await readMasterChanges(redis.admin, prefix)).length
   await heartbeat(3, MASTER_CHANGE_CAUSES.failover)

@@ -28,9 +28,9 @@ test.each([
     following(A, { restored }),
     false,
   ],
-])('a restore in a cluster needs the master and a linked replica: %s', (_, ofA, ofB, made) => {
+])('a restore in a cluster needs the master and a linked replica: %s', (_, ofA, ofB, expected) => {
   const reports = [member(A, { redis: ofA }), member(B, { redis: ofB }), member(C, { redis: following(A) })]
-  expect(isRestored('p', reports, true)).toBe(made)
+  expect(isRestored('p', reports, true)).toBe(expected)
 })
 
 test('a restore on a standalone server is complete once that server has it', () => {

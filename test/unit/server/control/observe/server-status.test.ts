@@ -55,22 +55,22 @@ function buildRows(changed: Parameters<typeof healthy>[1] = {}, without: readonl
 const statuses = (of: ReturnType<typeof buildRows>) => of.map(({ status }) => serverStatuses.format(status))
 
 test('reports a lack of quorum only when it lasts', () => {
-  const shown = (noQuorumMs: number) =>
+  const result = (noQuorumMs: number) =>
     buildRows({
       [A]: {
         redis: asMaster({ markerTime: NOW }),
         sentinel: sentinel(A, { quorum: false, noQuorumMs }),
       },
     }).map(({ status }) => serverStatuses.format(status))[0]
-  expect(shown(0)).toBe('ok')
-  expect(shown(699)).toBe('ok')
-  expect(shown(700)).toBe('no quorum')
+  expect(result(0)).toBe('ok')
+  expect(result(699)).toBe('ok')
+  expect(result(700)).toBe('no quorum')
 })
 
 test("the server detail shows the certificate's expiry, and tolerates an invalid certificate", () => {
-  const folder = mkdtempSync(join(tmpdir(), 'sv-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  const { certificate } = loadIdentity(resolvePaths(folder))
+  const directory = mkdtempSync(join(tmpdir(), 'sv-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const { certificate } = loadIdentity(resolvePaths(directory))
   const certificateCell = (pem: string, now = Date.now()) => {
     const [row] = buildRows()
     const report = { ...member(A), certificate: pem }
@@ -90,12 +90,12 @@ test('shows a server that has reached its connection limit', () => {
 })
 
 test('a Sentinel that knows more Sentinels than there are servers is stale', () => {
-  const shown = (others: number) =>
+  const result = (others: number) =>
     buildRows({ [A]: { redis: asMaster({ markerTime: NOW }), sentinel: sentinel(A, { others }) } }).map(
       ({ status }) => serverStatuses.format(status),
     )[0]
-  expect(shown(2)).toBe('ok')
-  expect(shown(3)).toBe('stale sentinel')
+  expect(result(2)).toBe('ok')
+  expect(result(3)).toBe('stale sentinel')
 })
 
 describe('with clock skew between the servers', () => {
@@ -131,8 +131,8 @@ describe('with clock skew between the servers', () => {
   })
 
   test("without the master's report, heartbeat age uses the replica's own clock", () => {
-    const shown = buildRows(withSkew(NOW + HOUR), [B])
-    expect(shown[2]!.status.code).toBe('ok')
+    const result = buildRows(withSkew(NOW + HOUR), [B])
+    expect(result[2]!.status.code).toBe('ok')
   })
 
   test("the server detail also uses the master's clock", () => {
@@ -184,13 +184,13 @@ describe('a hung replica', () => {
   })
 
   test('is listed separately, with the time since its last acknowledgment', () => {
-    const shown = buildRows(master(0, 8), [C])
-    expect(shown[0]).toMatchObject({
+    const result = buildRows(master(0, 8), [C])
+    expect(result[0]).toMatchObject({
       status: serverStatuses.create('ok'),
       replicas: [B],
       silentReplicas: [{ server: C, silentSeconds: 8 }],
     })
-    expect(formatServerTable(shown, NOW)).toContain(`${B}, ${C} (unresponsive for 8s)`)
+    expect(formatServerTable(result, NOW)).toContain(`${B}, ${C} (unresponsive for 8s)`)
   })
 
   test('still counts during a short stall', () => {
@@ -202,9 +202,9 @@ describe('a hung replica', () => {
   })
 
   test('is not ok even if it reports its link as up', () => {
-    const shown = buildRows(master(0, 8))
-    expect(statuses(shown)).toEqual(['ok', 'ok', `not heard by ${A} for 8s`])
-    const { servers } = toServersJson(shown) as { servers: object[] }
+    const result = buildRows(master(0, 8))
+    expect(statuses(result)).toEqual(['ok', 'ok', `not heard by ${A} for 8s`])
+    const { servers } = toServersJson(result) as { servers: object[] }
     expect(servers[2]).toMatchObject({ state: { code: 'not-heard', facts: { by: A, seconds: 8 } } })
   })
 

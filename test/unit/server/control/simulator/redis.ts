@@ -40,7 +40,7 @@ export class ModelRedis {
   follows: string | undefined
   /** Global sequence number of this master's promotion. */
   reign = 0
-  link: { readonly run: number; heard: number } | undefined
+  link: { readonly run: number; lastContactAt: number } | undefined
   everLinked = false
   syncedAt: number | undefined
   offset = 0
@@ -48,7 +48,7 @@ export class ModelRedis {
   priority = 100
   frozenUntil = 0
   pausedUntil = 0
-  readonly attached = new Map<string, { heard: number; offset: number; run: number }>()
+  readonly attached = new Map<string, { lastContactAt: number; offset: number; run: number }>()
 
   constructor(
     world: World,
@@ -93,15 +93,17 @@ export class ModelRedis {
   }
 
   online(now: number): RedisReport['replicas'] {
-    return [...this.attached].map(([ip, { heard, offset }]) => ({
+    return [...this.attached].map(([ip, { lastContactAt, offset }]) => ({
       ip,
-      lag: Math.floor((now - heard) / 1000),
+      lag: Math.floor((now - lastContactAt) / 1000),
       offset,
     }))
   }
 
   writable(now: number): boolean {
-    const good = [...this.attached.values()].filter(({ heard }) => now - heard <= MAX_LAG_MS).length
+    const good = [...this.attached.values()].filter(
+      ({ lastContactAt }) => now - lastContactAt <= MAX_LAG_MS,
+    ).length
     return this.role === 'master' && !this.loading(now) && now >= this.pausedUntil && good >= this.minReplicas
   }
 
@@ -113,18 +115,18 @@ export class ModelRedis {
   /** Advances replication by one step: establishes, continues or drops the link. */
   step(world: World): void {
     const { now } = world
-    for (const [ip, { heard, run }] of this.attached) {
+    for (const [ip, { lastContactAt, run }] of this.attached) {
       const isReachable = world.reachable(this.ip, ip)
       const replica = world.server(ip).redis
       const gone = isReachable && (replica?.run !== run || replica.link?.run !== this.run)
-      if (gone || now - heard > REPL_TIMEOUT_MS) this.attached.delete(ip)
+      if (gone || now - lastContactAt > REPL_TIMEOUT_MS) this.attached.delete(ip)
     }
     if (this.role === 'master' || this.follows === undefined || !this.answers(now)) return
     const isReachable = world.reachable(this.ip, this.follows)
     const upstream = isReachable ? world.server(this.follows).redis : undefined
     if (
       this.link &&
-      (now - this.link.heard > REPL_TIMEOUT_MS || (isReachable && upstream?.run !== this.link.run))
+      (now - this.link.lastContactAt > REPL_TIMEOUT_MS || (isReachable && upstream?.run !== this.link.run))
     )
       this.link = undefined
     if (!upstream?.answers(now) || upstream.loading(now) || upstream.key !== this.key) {
@@ -135,14 +137,14 @@ export class ModelRedis {
       if (upstream.role !== 'master' && !upstream.link) return
       this.syncedAt ??= now + 200 + Math.floor(world.random() * 2000)
       if (now < this.syncedAt) return
-      this.link = { run: upstream.run, heard: now }
+      this.link = { run: upstream.run, lastContactAt: now }
       this.syncedAt = undefined
       this.everLinked = true
     } else if (world.random() < world.server(this.ip).lag) return
     this.data = upstream.data
     this.offset = upstream.offset
-    this.link.heard = now
-    upstream.attached.set(this.ip, { heard: now, offset: this.offset, run: this.run })
+    this.link.lastContactAt = now
+    upstream.attached.set(this.ip, { lastContactAt: now, offset: this.offset, run: this.run })
   }
 
   report(now: number): RedisReport {

@@ -137,12 +137,12 @@ const ready = {
   redis: following(A, { priority: 1 }),
   sentinel: sentinelOf(A, { ownPriority: 1 }),
 }
-const asked = (list: readonly string[]) => ({ proposal: { id: 'r', order: list, base: 1, at: 0 } })
+const proposed = (list: readonly string[]) => ({ proposal: { id: 'r', order: list, base: 1, at: 0 } })
 /** Typical cluster states, as the three servers report them. */
 const typicalStates: readonly (readonly ServerReport[])[] = [
   healthy(A)(A),
-  healthy(A, { [B]: ready, [C]: asked([B, A, C]) })(A),
-  healthy(A, { [B]: asked([A, C, B]) })(A),
+  healthy(A, { [B]: ready, [C]: proposed([B, A, C]) })(A),
+  healthy(A, { [B]: proposed([A, C, B]) })(A),
   ORDER.map((of) => configuredServer(of, ORDER)),
   ORDER.map((of) => member(of, { redis: redisOf() })),
   ORDER.map((of) =>
@@ -171,7 +171,10 @@ const nearTypical: fc.Arbitrary<Map<string, PeerObservation>> = fc
 
 const peers = fc
   .tuple(...ips.map((of) => fc.tuple(fc.constant(of), observation(of), fc.boolean())))
-  .map((all) => new Map(all.flatMap(([of, item, asked]) => (asked || of !== D ? [[of, item] as const] : []))))
+  .map(
+    (all) =>
+      new Map(all.flatMap(([of, item, proposed]) => (proposed || of !== D ? [[of, item] as const] : []))),
+  )
 
 function observation(of: string): fc.Arbitrary<PeerObservation> {
   return fc.oneof(
