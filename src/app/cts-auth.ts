@@ -140,18 +140,8 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const outdated = ensureRedisCertificate(paths, identity, log.warning)
     ? TLS_SERVICES
     : findOutdatedServices(paths)
-  const executor = new ActionExecutor({
-    paths,
-    address,
-    services,
-    local,
-    state,
-    peers,
-    secrets,
-    admin,
-    outdated,
-    log,
-  })
+  const shared = { services, local, state, peers, log }
+  const executor = new ActionExecutor({ ...shared, paths, address, secrets, admin, outdated })
   const { fingerprint, certificate } = identity
   const observer = new LoopObserver<ControlView>()
   const members = () => [self, ...(state.desired?.order ?? [])]
@@ -161,6 +151,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const backups = new BackupMonitor(paths)
   const sessions = new SessionManager(() => controller.secrets.key)
   const controller = new ClusterController({
+    ...shared,
     self,
     version: VERSION,
     certificates: {
@@ -168,12 +159,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
       certificate,
       ...(httpsFingerprint ? { doorFingerprint: httpsFingerprint } : {}),
     },
-    services,
-    local,
-    state,
-    peers,
     executor,
-    log,
     extraFields: () => {
       const silentSeconds = readNotifierSilenceSeconds(paths)
       return {
@@ -290,19 +276,19 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   await server.listen({ host: address ?? '0.0.0.0', port: PEER_PORT })
   shutdownHooks.add('peer server', () => server.close())
   await serveHealth(store, snapshot, address, throttled, deps)
-  const settingsLoop = new BackgroundLoop('notifier settings sync', log, async () => {
+  const startLoop = (name: string, step: () => Promise<number>) => {
+    const loop = new BackgroundLoop(name, log, step)
+    shutdownHooks.add(name, () => loop.stop())
+  }
+  startLoop('notifier settings sync', async () => {
     // While Redis is down there is nothing to compare, and the control loop reports the outage.
     const store = await notifierStore.store().catch(() => undefined)
     if (store) await settingsSync.sync(store, async () => masterStore(await view()))
     return SETTINGS_SYNC_INTERVAL_MS
   })
-  shutdownHooks.add('notifier settings sync', () => settingsLoop.stop())
-  const connectionLoop = new BackgroundLoop('connection limiter', log, () => connectionLimiter.poll())
-  shutdownHooks.add('connection limiter', () => connectionLoop.stop())
-  const backupsLoop = new BackgroundLoop('backup monitor', log, () => backups.poll())
-  shutdownHooks.add('backup monitor', () => backupsLoop.stop())
-  const customChecksLoop = new BackgroundLoop('custom check sync', log, () => customChecks.poll())
-  shutdownHooks.add('custom check sync', () => customChecksLoop.stop())
+  startLoop('connection limiter', () => connectionLimiter.poll())
+  startLoop('backup monitor', () => backups.poll())
+  startLoop('custom check sync', () => customChecks.poll())
   const policingLoop = new BackgroundLoop('policing', log, () => policer.poll())
   shutdownHooks.add('nftables rules', async () => {
     await policingLoop.stop()
@@ -338,17 +324,15 @@ async function openSockets(
   })
 }
 
-/**
- * Merges the logouts in the peers' reports into the local set, and returns the set for this server's report.
- */
+/** Merges the peers' logouts into the local set, and returns the set for this server's report. */
 function mergeLogouts(
   sessions: SessionManager,
   reports: Iterable<ServerReport>,
 ): Pick<ServerReport, 'loggedOut'> {
   const now = Date.now()
-  for (const { loggedOut = [] } of reports) sessions.addLogouts(loggedOut, now)
-  const ended = sessions.listLogouts(now)
-  return ended.length > 0 ? { loggedOut: ended } : {}
+  for (const report of reports) sessions.addLogouts(report.loggedOut ?? [], now)
+  const loggedOut = sessions.listLogouts(now)
+  return loggedOut.length > 0 ? { loggedOut } : {}
 }
 
 /** Returns undefined if the secrets are missing or corrupt: a member can fetch them from its peers again. */
@@ -362,10 +346,7 @@ function readMemberSecrets(paths: Paths, log: Log): ClusterSecrets | undefined {
   }
 }
 
-/**
- * Generates a new admin password and stops the services that still use the lost one. The control loop
- * restarts them.
- */
+/** Generates a new admin password and stops the services that use the lost one; the loop restarts them. */
 async function resetAdminPassword(paths: Paths, services: ServiceSupervisor, log: Log): Promise<string> {
   const password = generateAdminPassword(paths, log.warning)
   for (const service of ['sentinel', 'redis'] as const) {
@@ -398,7 +379,7 @@ async function serveHealth(
     callDaemon(paths.historySocket, HISTORY_STATS_PATH, {}, HISTORY_STATS_TIMEOUT_MS, {
       schema: historyStatsSchema,
     })
-  const server = createHealthServer({ version: VERSION, store, snapshot, readHistoryStats })
+  const server = createHealthServer({ version: VERSION, log, store, snapshot, readHistoryStats })
   logThrottledClients(server.server, `port ${HEALTH_PORT}`, log, throttled.add)
   shutdownHooks.add('health server', () => server.close())
   try {

@@ -13,23 +13,13 @@ import type { ConnectionLimiter } from '../server/ratelimit/connection-limiter.t
 
 /** Builds the input of the health endpoints and `netq config ts check` from the control loop's last round. */
 export function buildHealthSnapshot(
-  {
-    last,
-    rounds,
-    roundAgeMs,
-    gapMs,
-  }: Pick<LoopObserver<ControlView>, 'last' | 'rounds' | 'roundAgeMs' | 'gapMs'>,
+  observer: Pick<LoopObserver<ControlView>, 'last' | 'rounds' | 'roundAgeMs' | 'gapMs'>,
   { activity }: Pick<ClusterController, 'activity'>,
   connections: ConnectionLimiter['stats'],
 ): HealthSnapshot {
+  const { last, rounds, roundAgeMs, gapMs } = observer
   const now = Date.now()
-  const loop = {
-    now,
-    rounds,
-    roundAgeMs,
-    ...(gapMs === undefined ? {} : { gapMs }),
-    connections,
-  }
+  const loop = { now, rounds, roundAgeMs, ...(gapMs === undefined ? {} : { gapMs }), connections }
   if (!last) return loop
   const { mine, peers, self } = last.view
   const { ageMs } = last

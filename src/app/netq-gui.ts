@@ -16,13 +16,9 @@ const REDIRECT_RETRY_MS = 5000
 export class ConsoleDaemon extends Daemon {
   async start(): Promise<void> {
     const { paths, address, log, systemd, shutdownHooks } = this.deps
-    const pages = new StaticFiles(join(BUNDLE_DIR, 'web'))
-    const listener = createConsoleListener({
-      paths,
-      sessions: new ConsoleSessionCache(paths),
-      staticFiles: pages,
-      log,
-    })
+    const staticFiles = new StaticFiles(join(BUNDLE_DIR, 'web'))
+    const sessions = new ConsoleSessionCache(paths)
+    const listener = createConsoleListener({ paths, sessions, staticFiles, log })
     const httpsServer = new HttpsServer({ paths, address, port: CONSOLE_PORT, listener, log })
     shutdownHooks.add('console HTTPS server', () => httpsServer.close())
     // Each port has its own retry loop, so a port in use blocks neither the other port nor startup.

@@ -19,19 +19,15 @@ export class StatsDaemon extends Daemon {
     const { paths, address, log, systemd, shutdownHooks } = this.deps
     requireSupportedFiles(paths, 'netq-stats-pushd')
     const { retentionDays } = (await readNetqConfig(paths)).stats
-    const database = new InfluxStore(toInfluxEndpoint(paths))
+    const store = new InfluxStore(toInfluxEndpoint(paths))
     const passwords = () =>
       [ensureInfluxPassword(paths.influxPassword), ensureInfluxPassword(paths.grafanaPassword)] as const
     const stream = new StatsStream(paths)
     shutdownHooks.add('Redis connection', () => stream.close())
-    const backfill = new StatsBackfill({
-      store: database,
-      peers: createStatsPeers(paths.ctsAuthSocket),
-      retentionDays,
-      log,
-    })
+    const peers = createStatsPeers(paths.ctsAuthSocket)
+    const backfill = new StatsBackfill({ store, peers, retentionDays, log })
     const onGap = () => backfill.reset()
-    const writer = new StatsWriter({ stream, store: database, passwords, retentionDays, onGap, log })
+    const writer = new StatsWriter({ stream, store, passwords, retentionDays, onGap, log })
     const feedWatchdog = () => systemd.alive()
     const writerLoop = new BackgroundLoop('statistics', log, () => writer.step(), feedWatchdog)
     shutdownHooks.add('statistics writer', () => writerLoop.stop())

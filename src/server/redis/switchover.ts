@@ -85,7 +85,7 @@ async function isMaster(
     const timeouts = {
       connectMs: ROLE_PROBE_TIMEOUT_MS,
       commandMs: ROLE_PROBE_TIMEOUT_MS,
-      ...(verifyCertificate ? { verifyCertificate: verifyCertificate } : {}),
+      ...(verifyCertificate ? { verifyCertificate } : {}),
     }
     const redis = await connectRedis({ host, port: REDIS_PORT, ...timeouts })
     try {

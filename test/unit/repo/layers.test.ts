@@ -12,7 +12,7 @@ const allowedImports: Record<string, readonly string[]> = {
   ],
   'src/server/control': [
     ...['server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],
-    ...['store', 'model', 'config', 'platform', 'text'],
+    ...['http', 'store', 'model', 'config', 'platform', 'text'],
   ],
   'src/server/ratelimit': ['server/redis', 'store', 'model', 'config', 'platform', 'text'],
   'src/server/peers': ['server/pki', 'server/redis', 'model', 'http', 'platform', 'text'],

@@ -86,14 +86,8 @@ export class MasterHousekeeping {
     for (const [i, name] of STREAMS.entries()) {
       if (isContinuous) this.sizes[name].add(Number(reply[i]), now)
       else {
-        const streamBytes = (await redis.call(
-          'MEMORY',
-          'USAGE',
-          keys[name],
-          'SAMPLES',
-          MEMORY_USAGE_SAMPLES,
-        )) as number | null
-        this.sizes[name].begin(oldest[i]!, streamBytes ?? 0, now)
+        const streamBytes = await redis.call('MEMORY', 'USAGE', keys[name], 'SAMPLES', MEMORY_USAGE_SAMPLES)
+        this.sizes[name].begin(oldest[i]!, Number(streamBytes ?? 0), now)
       }
     }
     const [log, stats] = STREAMS.map((name, i) => ({

@@ -39,7 +39,7 @@ export async function evictRemovedServers(
         const options = {
           connectMs: 300,
           commandMs: 500,
-          ...(verifyCertificate ? { verifyCertificate: verifyCertificate } : {}),
+          ...(verifyCertificate ? { verifyCertificate } : {}),
         }
         const redis = await connectRedis({ host, port, login, ...options })
         try {

@@ -118,16 +118,14 @@ function decideFormation(view: ControlView, order: readonly string[]): ControlDe
       )
     const peerList = getPendingServerList(observation.report, mine.left)
     if (!peerList) return wait(controllerReasons.create('waiting-for-operator', { server: ip, order }))
-    if (peerList.join(' ') !== order.join(' ')) {
+    if (peerList.join(' ') !== order.join(' '))
       return wait(controllerReasons.create('other-list', { server: ip, theirs: peerList, ours: order }))
-    }
   }
   const reports = collectReports(view)
   if (order[0] === self) {
     const holder = [...reports.values()].find((r) => r.ip !== self && (r.redis?.applied ?? 0) > 0)
-    if (holder && mine.redis.applied === 0) {
+    if (holder && mine.redis.applied === 0)
       return wait(controllerReasons.create('data-elsewhere', { server: holder.ip, self }))
-    }
     return toDecision({ do: 'form' }, 'forming')
   }
   return wait(controllerReasons.create('waiting-for-first', { server: order[0]! }))
@@ -290,9 +288,8 @@ function decideRedisStart(
     return toDecision({ do: 'start-redis', as: { replicaOf: master } }, 'stopped-replica', { server: master })
   }
   const sinceDeathMs = view.sinceLocalMasterDiedMs
-  if (sentinelMaster === self && sinceDeathMs !== undefined && sinceDeathMs < MASTER_RESTART_DELAY_MS) {
+  if (sentinelMaster === self && sinceDeathMs !== undefined && sinceDeathMs < MASTER_RESTART_DELAY_MS)
     return decideFailoverRequest(self, reports) ?? noAction('master-died')
-  }
   return toDecision({ do: 'start-redis', as: 'fenced' }, 'stopped-leaderless')
 }
 

@@ -28,8 +28,8 @@ const SENTINEL_FAILOVER_GRACE_MS = 20_000
 const isActivelyFailingOver = ({ sentinel }: ServerReport) => sentinel?.failover === true && !sentinel.tilt
 
 /**
- * Returns true if the servers should elect a master themselves, because the Sentinels have failed to replace
- * `sentinelMaster` in time or are all in TILT. An unreachable cts-auth is not enough: no replica may be linked, and
+ * Returns true if the servers should hold an election, because the Sentinels have failed to replace their
+ * master in time or are all in TILT. An unreachable cts-auth is not enough: no replica may be linked, and
  * every Sentinel (or its server, during TILT) must consider the master lost.
  */
 export function hasSentinelFailoverStalled(

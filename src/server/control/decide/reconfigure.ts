@@ -37,15 +37,12 @@ export function decideProposal(
   if (proposal.cancelled !== undefined)
     return refuse(controllerReasons.create('taken-back', { server: proposal.cancelled }))
   const { generation } = view.mine.desired!
-  if (proposal.base !== generation) {
-    return refuse(controllerReasons.create('changed-before', { order }))
-  }
+  if (proposal.base !== generation) return refuse(controllerReasons.create('changed-before', { order }))
   if (proposal.restore !== undefined) return decideRestore(view, members, proposal, proposal.restore, refuse)
   const added = proposal.order.filter((ip) => !order.includes(ip))
   if (added.length > 1) return refuse(controllerReasons.create('several-new'))
-  if (added[0] !== undefined && added[0] === proposal.order[0]) {
+  if (added[0] !== undefined && added[0] === proposal.order[0])
     return refuse(controllerReasons.create('new-first', { server: added[0] }))
-  }
   const wait = findJoinBlocker(view, members, proposal)
   if (wait !== undefined) return { wait }
   const first = proposal.order[0]!
@@ -61,7 +58,7 @@ export function decideProposal(
 }
 
 /**
- * Returns true if `sentinelMaster`, the Sentinels' master, has switched over to this server. If its cts-auth is
+ * Returns true if the master that the Sentinels report has switched over to this server. If its cts-auth is
  * unreachable, the local Redis provides the evidence; left uninformed, the Sentinels would elect their own
  * master after 4 s. A partitioned old master also lists its successor as a replica, but it lacks priority 1,
  * has an older epoch, and has had no recent acknowledgment.

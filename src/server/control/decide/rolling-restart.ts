@@ -21,9 +21,8 @@ export function decideRollingRestart(
   const service = findDueService(self)
   if (service === undefined || order.find((ip) => findDueService(ip) !== undefined) !== self) return undefined
   if (!order.every((ip) => isHealthy(members, order, ip))) return undefined
-  return toDecision({ do: service === 'redis' ? 'stop-redis' : 'stop-sentinel' }, 'settings-outdated', {
-    service: service,
-  })
+  const action = service === 'redis' ? 'stop-redis' : 'stop-sentinel'
+  return toDecision({ do: action }, 'settings-outdated', { service })
 }
 
 /**

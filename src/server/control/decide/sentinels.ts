@@ -31,7 +31,7 @@ export function decideStaleSentinelRestart(
   if (view.mine.redis!.epoch < view.mine.sentinel!.epoch) return undefined
   if (order.slice(0, order.indexOf(view.self)).some((ip) => listRemovedServers(ip).length > 0))
     return undefined
-  return toDecision({ do: 'stop-sentinel', removedServers: removedServers }, 'strangers', {
+  return toDecision({ do: 'stop-sentinel', removedServers }, 'strangers', {
     servers: removedServers,
   })
 }

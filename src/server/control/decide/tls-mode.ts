@@ -37,10 +37,8 @@ export function decideTlsMode(
     (service?.onlyTls === true) === refused
   if (!matchesMode(redis)) {
     if (redis.role !== 'master' && !matchesMode(master)) return undefined
-    return toDecision(
-      { do: 'refuse-clear-text', enabled: refused },
-      refused ? 'refusing-clear-text' : 'allowing-clear-text',
-    )
+    const code = refused ? 'refusing-clear-text' : 'allowing-clear-text'
+    return toDecision({ do: 'refuse-clear-text', enabled: refused }, code)
   }
   const allMatch = [...members.values()].every((report) => !report.redis || matchesMode(report.redis))
   if (!sentinel || matchesMode(sentinel) || !allMatch) return undefined

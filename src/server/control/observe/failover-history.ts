@@ -6,6 +6,7 @@ import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../../store/client/replication.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { formatWriteGap, type WriteGap } from '../../../text/format/write-gap.ts'
+import { parseFieldPairs } from '../../redis/admin-connections.ts'
 
 /**
  * One master change. After a full stop the same server may be reelected, so `from` can equal `to`. Times are
@@ -35,8 +36,7 @@ export async function readMasterChanges(redis: Redis, prefix: string, count = 10
   const events = (await redis.xrevrange(keys.events, '+', '-', 'COUNT', count)) as [string, string[]][]
   const changes: MasterChange[] = []
   for (const [id, flat] of events) {
-    const fields = new Map<string, string>()
-    for (let i = 0; i + 1 < flat.length; i += 2) fields.set(flat[i]!, flat[i + 1]!)
+    const fields = parseFieldPairs(flat)
     const time = parseEntryTime(id)
     const last = Number(fields.get('last') || 0)
     const entries =

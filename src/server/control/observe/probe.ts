@@ -52,29 +52,18 @@ async function probeService<T>(
   }
 }
 
+const CLUSTER_FIELDS = [
+  ...['format', 'marker-epoch', 'marker-n', 'marker-time', 'id', 'generation'],
+  ...['servers', 'alone', 'certificates', 'clear-text'],
+]
+const RESTORE_FIELDS = ['staged', 'staged-at', 'ready', 'fence', 'restored']
+
 async function readRedisReport(redis: Redis, prefix: string): Promise<RedisReport> {
   const keys = buildStoreKeys(prefix)
   const pipeline = redis.pipeline()
   pipeline.info('replication', 'persistence', 'memory', 'clients')
   pipeline.config('GET', 'min-replicas-to-write', 'replica-priority', 'dir', 'port', 'tls-port')
-  pipeline.hmget(
-    keys.cluster,
-    'format',
-    'marker-epoch',
-    'marker-n',
-    'marker-time',
-    'id',
-    'generation',
-    'servers',
-    'alone',
-    'certificates',
-    'clear-text',
-    'staged',
-    'staged-at',
-    'ready',
-    'fence',
-    'restored',
-  )
+  pipeline.hmget(keys.cluster, ...CLUSTER_FIELDS, ...RESTORE_FIELDS)
   pipeline.get(keys.applied)
   pipeline.call('ACL', 'GETUSER', 'default')
   pipeline.call('ACL', 'GETUSER', LEGACY_ADMIN_USER)
@@ -90,19 +79,9 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
   const follows = fields.text('master_host')
   const fenced = follows === FENCE_ADDRESS.ip && fields.number('master_port') === FENCE_ADDRESS.port
   const settings = parseFieldPairs((config as string[] | undefined) ?? [])
-  const [
-    format,
-    epoch,
-    marker,
-    markerTime,
-    clusterId,
-    generation,
-    servers,
-    alone,
-    certificates,
-    clearText,
-    ...restoring
-  ] = (cluster as (string | null)[] | undefined) ?? []
+  const stored = (cluster as (string | null)[] | undefined) ?? []
+  const [format, epoch, marker, markerTime, clusterId, generation, servers, alone, certificates, clearText] =
+    stored
   // Without a report the control loop leaves this Redis alone, and logs the error.
   requireSupportedStore(format)
   const total = fields.number('master_sync_total_bytes')
@@ -146,7 +125,7 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
     ...(settings.get('port') === '0' ? { onlyTls: true } : {}),
     ...(certificates ? { certificates } : {}),
     ...(clearText === 'refused' ? { clearText } : {}),
-    ...parseRestoreFields(restoring),
+    ...parseRestoreFields(stored.slice(CLUSTER_FIELDS.length)),
   }
 }
 

@@ -54,47 +54,30 @@ export function buildServerDetail(
     ...(agents === undefined ? [] : [['Agents', agents] as [string, string]]),
   ]
   if (!('report' in observation)) return rows
-  const {
-    redis,
-    sentinel,
-    redisProblem,
-    sentinelProblem,
-    fingerprint,
-    version,
-    protocol,
-    desired,
-    refuses,
-    policed,
-    certificate,
-    doorFingerprint,
-  } = observation.report
-  const heartbeatClock = getHeartbeatClock(observation.report, master, now)
-  rows.push(['Version', version], ['Protocol', String(protocol)], ['Fingerprint', fingerprint])
+  const { report } = observation
+  const { redis, sentinel, desired, refuses, policed, certificate, doorFingerprint } = report
+  const heartbeatClock = getHeartbeatClock(report, master, now)
+  rows.push(
+    ['Version', report.version],
+    ['Protocol', String(report.protocol)],
+    ['Fingerprint', report.fingerprint],
+  )
   if (doorFingerprint) rows.push(['HTTPS fingerprint', doorFingerprint])
   if (certificate) rows.push(['Certificate', formatValidity(certificate, now)])
   rows.push(['Configured servers', desired?.order.join(' ') ?? 'none (HA is off)'])
   if (redis) {
+    const replicaRole = redis.follows ? `replica of ${redis.follows}` : 'fenced (replica without a master)'
+    const online = redis.replicas.map((r) => `${r.ip} (lag ${r.lag} s, offset ${r.offset})`)
+    const heartbeatAge =
+      redis.markerTime === 0 ? '-' : formatAge(Math.max(0, heartbeatClock - redis.markerTime))
     rows.push(
-      [
-        'Redis',
-        redis.role === 'master'
-          ? 'master'
-          : redis.follows
-            ? `replica of ${redis.follows}`
-            : 'fenced (replica without a master)',
-      ],
+      ['Redis', redis.role === 'master' ? 'master' : replicaRole],
       ['Link to the master', redis.role === 'master' ? '-' : redis.linkUp ? 'up' : 'down'],
       ['Replication offset', String(redis.offset)],
-      [
-        'Replicas online',
-        redis.replicas.map((r) => `${r.ip} (lag ${r.lag} s, offset ${r.offset})`).join(', ') || '-',
-      ],
+      ['Replicas online', online.join(', ') || '-'],
       ['Replicas required for writes', String(redis.minReplicas)],
       ['Epoch, heartbeat', `${redis.epoch}, ${redis.marker}`],
-      [
-        'Last heartbeat age',
-        redis.markerTime === 0 ? '-' : formatAge(Math.max(0, heartbeatClock - redis.markerTime)),
-      ],
+      ['Last heartbeat age', heartbeatAge],
       ['Batches applied', String(redis.applied)],
     )
     if (redis.onlyTls) rows.push(['Clear text', 'refused: protocol 1 agents (build f0105f5) cannot connect'])
@@ -108,7 +91,7 @@ export function buildServerDetail(
         ['Connections', String(connections)],
       )
     }
-  } else rows.push(['Redis', redisProblem ?? 'not running'])
+  } else rows.push(['Redis', report.redisProblem ?? 'not running'])
   if (sentinel) {
     rows.push(
       ['Sentinel', `monitors ${sentinel.master}, epoch ${sentinel.epoch}`],
@@ -118,7 +101,7 @@ export function buildServerDetail(
       ],
       ['Quorum', sentinel.quorum ? 'ok' : 'not reached'],
     )
-  } else rows.push(['Sentinel', sentinelProblem ?? 'not running'])
+  } else rows.push(['Sentinel', report.sentinelProblem ?? 'not running'])
   if (refuses)
     rows.push(['Refused', `${REDIS_PROCESS_NAMES[refuses]} is refusing connections: limit reached`])
   if (policed) rows.push(['Held back', formatThrottled(policed)])
