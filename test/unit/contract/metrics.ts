@@ -27,6 +27,7 @@ export async function listMetricFacts(): Promise<string[]> {
     const top = { gapMs: 300, connections: { redis: CONNECTIONS }, policed: { held: [] } }
     const server = createHealthServer({
       version: '1',
+      log: { error: () => {} },
       snapshot: () => healthSnapshot(redis, { top }),
       store: { readStats: async () => FIGURES, readRoleSince: async () => NOW },
       readHistoryStats: async () => ({ begin: NOW, until: NOW, unknownMs: 0, bytes: 1, most: 2 }),

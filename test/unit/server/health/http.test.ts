@@ -143,7 +143,7 @@ describe('the endpoints', () => {
   })
 
   test('does not read the store while Redis is down', async () => {
-    const { server, storeCalls, logged } = createServer(healthSnapshot(undefined))
+    const { server, storeCalls } = createServer(healthSnapshot(undefined))
     expect((await server.inject('/primary')).statusCode).toBe(503)
     expect((await server.inject('/metrics')).statusCode).toBe(200)
     expect(storeCalls).toEqual({ figures: 0, since: 0 })
