@@ -47,8 +47,8 @@ leaf03      its agent is Rotten: not heard for 1h:0m:0s  -
 
 it('uses the JSON keys of NetQ 2.4, and does not pass unknown results', async () => {
   const { body } = await check({ json: true, exclude: true, tests: '3' })
-  const { tests, ...answer } = JSON.parse(body)
-  expect(answer).toEqual({
+  const { tests, ...result } = JSON.parse(body)
+  expect(result).toEqual({
     ...{ validation: 'bgp', verdict: 'failed' },
     summary: { checked_cnt: 3, total_cnt: 4, rotten_node_cnt: 1, failed_node_cnt: 1, warn_node_cnt: 0 },
     additional_summary: { total_sessions: 2, failed_sessions: 1 },

@@ -30,9 +30,9 @@ it('truncates an endless trace, and serves other queries meanwhile', async () =>
     json: true as const,
   }
   const answered: string[] = []
-  const trace = show({ question: 'trace', args }, network.reader(), NOW).then((answer) => {
+  const trace = show({ question: 'trace', args }, network.reader(), NOW).then((result) => {
     answered.push('trace')
-    return answer
+    return result
   })
   await show({ question: 'interfaces', args: {} }, network.reader(), NOW)
   answered.push('interfaces')

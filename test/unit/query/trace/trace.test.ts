@@ -50,15 +50,15 @@ describe('netq trace', () => {
   })
 
   it('returns the forward and return paths as JSON', async () => {
-    const answer = await traceJson(leafSpine(), FAR, 'server01', { bidir: true })
-    expect(answer).toMatchObject({
+    const result = await traceJson(leafSpine(), FAR, 'server01', { bidir: true })
+    expect(result).toMatchObject({
       ...{ verdict: 'delivered', asOf: NOW / SECOND, from: 'server01', to: FAR, vrf: null, vlan: null },
       ...{ pathCount: 2, errorCount: 0, unknownCount: 0, warningCount: 0, pathMtu: 9216 },
       back: { from: FAR, to: '10.1.1.101', pathCount: 2, errorCount: 0, unknownCount: 0 },
       truncatedResult: false,
     })
-    expect(answer.paths[0]).toMatchObject({ id: 1, verdict: 'delivered', interface: 'eth1', errors: [] })
-    expect(answer.paths[0].hops[1]).toEqual({
+    expect(result.paths[0]).toMatchObject({ id: 1, verdict: 'delivered', interface: 'eth1', errors: [] })
+    expect(result.paths[0].hops[1]).toEqual({
       ...{ hostname: 'leaf01', inPort: 'swp1', inVlan: null, inTunnel: null, outTunnel: null },
       ...{ inRouterIf: 'swp1', inVrf: 'default', route: '10.1.2.0/24', via: linkLocal('spine01', 'swp1') },
       ...{ outRouterIf: 'swp51', outVrf: 'default', outPort: 'swp51', outVlan: null, mtu: 9216 },
