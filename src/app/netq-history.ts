@@ -78,6 +78,7 @@ export class HistoryDaemon extends Daemon {
     const server = createHistoryRpcServer(
       () => file,
       paths.history,
+      log,
       (id) => removeCorruptChunk(file, id, log),
     )
     await listenOnGroupSocket(server, paths.historySocket, undefined)

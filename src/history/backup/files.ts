@@ -6,7 +6,7 @@
 import { DatabaseSync } from 'node:sqlite'
 import { pathToFileURL } from 'node:url'
 import type { HistoryManifest } from '../../store/history-backup.ts'
-import { JOURNALED_TABLES } from './journal.ts'
+import { JOURNALED_TABLES } from '../storage/journal.ts'
 
 type Position = HistoryManifest['position']
 

@@ -1,7 +1,7 @@
 import { existsSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { listDirectory, publishFile } from '../../platform/files.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
+import { describeError, errorMessage, type Log } from '../../platform/log.ts'
 import { listStagedFiles } from '../../store/history-backup.ts'
 import { SCRUB_INTERVAL_MS, Scrubber } from '../maintenance/scrub.ts'
 import { readRetentionCutoff } from '../maintenance/time-retention.ts'
@@ -63,7 +63,7 @@ export class HistoryImporter {
         )
       }
       // A plain error: the caller takes a corruption error for a fault of the local database and replaces it.
-      throw new Error(`importing the history backup failed: ${errorMessage(cause)}`, { cause })
+      throw new Error(`importing the history backup failed: ${describeError(cause)}`, { cause })
     }
   }
 

@@ -1,19 +1,20 @@
 import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
 import { tables } from '../../tables/index.ts'
-import { applyChange, type Chunk, encodeChunk, type RowChange, type TableState } from '../storage/chunk.ts'
-import type { EncodedChunk, HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
+import {
+  type Chunk,
+  createEmptyChunk,
+  encodeChunk,
+  type RowChange,
+  sliceChunkFrom,
+} from '../storage/chunk.ts'
+import type { HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
 import { affectsTable, parseRowChanges } from '../storage/row-changes.ts'
 
 /** Younger entries are not compacted, because a failover can discard the old master's last writes. */
 export const FINALITY_DELAY_MS = 15 * 60_000
-/**
- * A chunk holds this many changes, or as many as its base has rows, so a read costs at most twice the base.
- */
+/** A chunk holds this many changes, or as many as its base has rows: a read costs at most twice the base. */
 const MIN_CHUNK_CHANGES = 500
-/**
- * A chunk holds this many characters of changes, or half its base. One row may be 1 MB, and a chunk must fit
- * in memory.
- */
+/** A chunk holds this many characters of changes, or half its base. It must fit in memory. */
 const MIN_CHUNK_CHARS = 2 ** 20
 /** Bounds the memory of one compaction step, however much an agent sends. */
 const COMPACTION_BATCH_BYTES = 8 * 2 ** 20
@@ -33,20 +34,14 @@ export function compactBatch(db: HistoryDb, host: string, until: number): boolea
   const last = entries.at(-1)
   if (!last) return false
   db.sql.writeTransaction(() => {
-    for (const [table, changes] of groupChangesByTable(db, host, entries)) {
-      const latest = db.readChunkAt(host, table, Number.MAX_SAFE_INTEGER)
-      appendChanges(db, { host, table }, latest, changes)
-    }
+    for (const [table, changes] of groupChangesByTable(db, host, entries))
+      appendChanges(db, host, table, changes)
     db.deleteCompactedEntries(host, last.id)
   })
   return true
 }
 
-function groupChangesByTable(
-  db: HistoryDb,
-  host: string,
-  entries: readonly StoredLogEntry[],
-): Map<string, RowChange[]> {
+function groupChangesByTable(db: HistoryDb, host: string, entries: readonly StoredLogEntry[]) {
   const byTable = new Map<string, RowChange[]>()
   const listFor = (table: string) => {
     const changes = byTable.get(table) ?? []
@@ -63,13 +58,9 @@ function groupChangesByTable(
   return byTable
 }
 
-function appendChanges(
-  db: HistoryDb,
-  series: Pick<EncodedChunk, 'host' | 'table'>,
-  latest: Chunk | undefined,
-  changes: readonly RowChange[],
-): void {
-  let chunk = latest ?? { base: new Map(), changes: [] }
+function appendChanges(db: HistoryDb, host: string, table: string, changes: readonly RowChange[]): void {
+  const latest = db.readChunkAt(host, table, Number.MAX_SAFE_INTEGER)
+  let chunk = latest ?? createEmptyChunk()
   let isNew = !latest
   let rest = changes
   while (rest.length > 0) {
@@ -77,12 +68,12 @@ function appendChanges(
     if (fitting.length > 0) {
       chunk = { base: chunk.base, changes: [...chunk.changes, ...fitting] }
       const bytes = encodeChunk(chunk)
-      if (isNew) db.addChunk({ ...series, ms: fitting[0]!.at, bytes })
-      else db.replaceChunk({ ...series, ms: Number.MAX_SAFE_INTEGER, bytes })
+      if (isNew) db.addChunk({ host, table, ms: fitting[0]!.at, bytes })
+      else db.replaceChunk({ host, table, ms: Number.MAX_SAFE_INTEGER, bytes })
       isNew = false
       rest = rest.slice(fitting.length)
     } else {
-      chunk = { base: toFinalState(chunk), changes: [] }
+      chunk = sliceChunkFrom(chunk, Number.POSITIVE_INFINITY)
       isNew = true
     }
   }
@@ -103,10 +94,4 @@ function countChars(rows: Iterable<{ readonly row?: string }>): number {
   let chars = 0
   for (const { row = '' } of rows) chars += row.length
   return chars
-}
-
-function toFinalState({ base, changes }: Chunk): TableState {
-  const state = new Map(base)
-  for (const change of changes) applyChange(state, change)
-  return state
 }

@@ -1,6 +1,6 @@
-import type { LogEntry, RawStreamEntry } from '../../model/protocol/batch.ts'
-import { parseLogEntry } from '../../model/protocol/batch.ts'
+import { type LogEntry, parseLogEntry, type RawStreamEntry } from '../../model/protocol/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../model/protocol/entry-id.ts'
+import type { HistoryGap } from '../../model/queries/store-reader.ts'
 import type { Log } from '../../platform/log.ts'
 import { computeStoreDigest, requireSupportedStore } from '../../store/client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../../store/client/local-connection.ts'
@@ -9,7 +9,7 @@ import { type RedisStreamPage, readStreamPage } from '../../store/client/stream.
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { ClusterMismatchError, type HistoryDb, type StoredLogEntry } from '../storage/history-db.ts'
-import { type HistoryCheckpoint, OPEN_END } from '../storage/metadata.ts'
+import { type CorruptRange, type HistoryCheckpoint, OPEN_END } from '../storage/metadata.ts'
 import { recordAgents, recordHostMembership } from './agent-snapshots.ts'
 import { readBaseline } from './baseline.ts'
 import { ClockStepDetector } from './clock-step.ts'
@@ -55,79 +55,61 @@ export class LogConsumer {
     const handle = await this.connection.get()
     const { redis, keys } = handle
     // Read the master's time first: the log read afterwards then includes every entry up to that time.
-    const [time, restored, format] = await redis.hmget(keys.cluster, 'marker-time', 'restored', 'format')
+    const [time, restoreId, format] = await redis.hmget(keys.cluster, 'marker-time', 'restored', 'format')
     requireSupportedStore(format)
-    const checkpoint = this.db.metadata.readCheckpoint()
-    const now = Number(time ?? 0)
+    const { metadata } = this.db
+    const checkpoint = metadata.readCheckpoint()
+    const [now, restored] = [Number(time ?? 0), restoreId ?? '']
+    const rebaseline = (gapReason?: string) => this.rebaseline(handle, restored, gapReason)
     // A new server has no master heartbeat yet, and so no time to record anything at.
     if (now === 0) return IDLE_WAIT_MS
-    if (!checkpoint) return this.rebaseline(handle, restored ?? '')
-    const store = computeStoreDigest(handle.keys)
+    if (!checkpoint) return rebaseline()
+    const store = computeStoreDigest(keys)
     if (checkpoint.store !== undefined && checkpoint.store !== store)
       throw new ClusterMismatchError("it belongs to this server's previous cluster")
-    if (checkpoint.restored !== (restored ?? ''))
-      return this.rebaseline(handle, restored ?? '', 'a backup was restored')
-    if (checkpoint.tables !== RECORDED_TABLE_LIST)
-      return this.rebaseline(handle, checkpoint.restored, 'netq was upgraded')
+    if (checkpoint.restored !== restored) return rebaseline('a backup was restored')
+    if (checkpoint.tables !== RECORDED_TABLE_LIST) return rebaseline('netq was upgraded')
     const clockGap = this.clockSteps.observe(now, parseEntryTime(checkpoint.cursor))
     if (clockGap) {
-      this.db.metadata.addGap(clockGap)
-      this.log.warning(
-        `history has a gap of ${formatAge(clockGap.until - clockGap.from)} without valid timestamps: ${clockGap.why}`,
-      )
+      metadata.addGap(clockGap)
+      this.logGap(clockGap)
     }
-    const { part, isAll } = await this.readLog(handle, checkpoint.cursor)
-    const newEntries = findNewEntries(part, this.db.readNewestEntries(1)[0], checkpoint.cursor)
-    if (newEntries === 'gap')
-      return this.rebaseline(
-        handle,
-        checkpoint.restored,
-        'the change log was trimmed before it could be read',
-      )
+    const { page, isLastPage } = await this.readLog(handle, checkpoint.cursor)
+    const newEntries = findNewEntries(page, this.db.readNewestEntries(1)[0], checkpoint.cursor)
+    if (newEntries === 'gap') return rebaseline('the change log was trimmed before it could be read')
     if (newEntries === 'fork') return this.rewind(handle, checkpoint)
-    this.storeEntries(newEntries, {
-      ...{ ...checkpoint, store },
-      replid: part.replid,
-      until: isAll ? Math.max(checkpoint.until, now) : checkpoint.until,
-    })
-    if (!isAll) return 0
+    const until = isLastPage ? Math.max(checkpoint.until, now) : checkpoint.until
+    this.storeEntries(newEntries, { ...checkpoint, store, replid: page.replid, until })
+    if (!isLastPage) return 0
     // Rebaseline only after catching up, or the intact tables would lose the rest of the log.
-    if (this.db.metadata.readCorruptRanges().some(({ until }) => until === OPEN_END))
-      return this.rebaseline(handle, checkpoint.restored, 'part of the history was corrupt')
+    if (metadata.readCorruptRanges().some((range) => range.until === OPEN_END))
+      return rebaseline('part of the history was corrupt')
     if (performance.now() - this.lastAgentPollMs > AGENT_POLL_INTERVAL_MS) {
       // Keep the records in order even if the master's clock is set back.
-      await recordAgents(new LocalStoreReader(this.connection), this.db, Math.max(checkpoint.until, now))
+      await recordAgents(new LocalStoreReader(this.connection), this.db, until)
       this.lastAgentPollMs = performance.now()
     }
     return this.compactNext(now) ? 0 : IDLE_WAIT_MS
   }
 
   /** Reads a page of the log that starts with the entry at the cursor. */
-  private async readLog(
-    handle: StoreHandle,
-    cursor: string,
-  ): Promise<{ part: RedisStreamPage; isAll: boolean }> {
-    let part: RedisStreamPage | undefined
-    const { isLastPage } = await this.pageSize.read(
-      async (count) => {
-        part = await readStreamPage(handle, handle.keys.log, cursor, count + 1)
-        return part.entries.slice(1)
-      },
-      ([, fields]) => fields.join('').length,
-    )
-    return { part: part!, isAll: isLastPage }
+  private async readLog(handle: StoreHandle, cursor: string) {
+    let page!: RedisStreamPage
+    const readPage = async (count: number) => {
+      page = await readStreamPage(handle, handle.keys.log, cursor, count + 1)
+      return page.entries.slice(1)
+    }
+    const { isLastPage } = await this.pageSize.read(readPage, ([, fields]) => fields.join('').length)
+    return { page, isLastPage }
   }
 
   private storeEntries(entries: readonly LogEntry[], checkpoint: HistoryCheckpoint): void {
     const last = entries.at(-1)
+    const position = last && { cursor: last.id, until: Math.max(checkpoint.until, parseEntryTime(last.id)) }
     this.db.sql.writeTransaction(() => {
       for (const entry of entries) this.db.appendEntry(entry)
       recordHostMembership(this.db, entries)
-      this.db.metadata.setCheckpoint(
-        last
-          ? { ...checkpoint, cursor: last.id, until: Math.max(checkpoint.until, parseEntryTime(last.id)) }
-          : checkpoint,
-      )
+      this.db.metadata.setCheckpoint({ ...checkpoint, ...position })
     })
   }
 
@@ -138,12 +120,7 @@ export class LogConsumer {
   private async rewind({ redis, keys }: StoreHandle, checkpoint: HistoryCheckpoint): Promise<number> {
     for (let offset = 0; ; offset += REWIND_BATCH_ENTRIES) {
       const stored = this.db.readNewestEntries(REWIND_BATCH_ENTRIES, offset)
-      if (stored.length === 0)
-        return this.rebaseline(
-          await this.connection.get(),
-          checkpoint.restored,
-          'the change log diverged from the recorded history',
-        )
+      if (stored.length === 0) break
       const logged = (await redis.xrange(keys.log, stored.at(-1)!.id, stored[0]!.id)) as RawStreamEntry[]
       const byId = new Map(logged.map((raw) => [raw[0], parseLogEntry(raw)]))
       const commonIndex = stored.findIndex((entry) => isSameEntry(entry, byId.get(entry.id)))
@@ -151,11 +128,7 @@ export class LogConsumer {
       const { id } = stored[commonIndex]!
       if (parseEntryTime(id) < this.db.metadata.readCompactedUntil()) {
         this.db.metadata.setCheckpoint({ ...checkpoint, until: parseEntryTime(id) })
-        return this.rebaseline(
-          await this.connection.get(),
-          checkpoint.restored,
-          'the change log diverged from the recorded history',
-        )
+        break
       }
       this.db.sql.writeTransaction(() => {
         this.db.deleteEntriesAfter(id)
@@ -166,12 +139,16 @@ export class LogConsumer {
       )
       return 0
     }
+    const gapReason = 'the change log diverged from the recorded history'
+    return this.rebaseline(await this.connection.get(), checkpoint.restored, gapReason)
   }
 
   /** Takes a new baseline. `gapReason` explains the gap since the last checkpoint, if there is one. */
-  private async rebaseline(handle: StoreHandle, restored: string, gapReason?: string): Promise<number> {
+  private async rebaseline(handle: StoreHandle, restored: string, gapReason = ''): Promise<number> {
     const { chunks, startMs, newest, replid } = await readBaseline(handle, this.db)
-    const previous = this.db.metadata.readCheckpoint()
+    const { metadata } = this.db
+    const previous = metadata.readCheckpoint()
+    const gap = previous && { from: previous.until, until: startMs, why: gapReason }
     await recordAgents(new LocalStoreReader(this.connection), this.db, startMs)
     // Compact first, so that older entries are not replayed on top of the baseline.
     for (const { host } of this.db.listUncompactedHosts(Number.MAX_SAFE_INTEGER))
@@ -179,24 +156,20 @@ export class LogConsumer {
     this.db.sql.writeTransaction(() => {
       for (const chunk of chunks) this.db.addChunk(chunk)
       if (newest) this.db.appendEntry(newest)
-      if (previous) this.db.metadata.addGap({ from: previous.until, until: startMs, why: gapReason ?? '' })
-      else this.db.metadata.setStartTime(startMs)
-      this.db.metadata.setCorruptRanges(
-        this.db.metadata
-          .readCorruptRanges()
-          .map((range) => (range.until === OPEN_END ? { ...range, until: startMs } : range)),
-      )
-      this.db.metadata.setCheckpoint({
-        ...{ cursor: newest?.id ?? '0-0', replid, restored, tables: RECORDED_TABLE_LIST, until: startMs },
-        store: computeStoreDigest(handle.keys),
-      })
+      if (gap) metadata.addGap(gap)
+      else metadata.setStartTime(startMs)
+      const close = (range: CorruptRange) => (range.until === OPEN_END ? { ...range, until: startMs } : range)
+      metadata.setCorruptRanges(metadata.readCorruptRanges().map(close))
+      const [cursor, store] = [newest?.id ?? '0-0', computeStoreDigest(handle.keys)]
+      metadata.setCheckpoint({ cursor, replid, restored, tables: RECORDED_TABLE_LIST, until: startMs, store })
     })
-    if (previous)
-      this.log.warning(
-        `history has a gap of ${formatAge(startMs - previous.until)} on this server: ${gapReason}`,
-      )
+    if (gap) this.logGap(gap)
     else this.log.info('started recording history')
     return 0
+  }
+
+  private logGap({ from, until, why }: HistoryGap): void {
+    this.log.warning(`history has a gap of ${formatAge(until - from)} on this server: ${why}`)
   }
 
   /** Compacts one batch. Returns true if more work is queued. */
@@ -214,21 +187,15 @@ export class LogConsumer {
   private findHostsToCompact(now: number) {
     // The newest entry stays uncompacted: the next step compares it with the log to detect a fork.
     const newest = parseEntryTime(this.db.readNewestEntries(1)[0]?.id ?? '0-0') - 1
-    return this.db
-      .listUncompactedHosts(Math.min(now - NOISY_HOST_AGE_MS, newest))
-      .flatMap(({ host, bytes, first }) => {
-        if (bytes > NOISY_HOST_BYTES) return [{ host, until: Math.min(now - NOISY_HOST_AGE_MS, newest) }]
-        return first < now - COMPACTION_AGE_MS
-          ? [{ host, until: Math.min(now - FINALITY_DELAY_MS, newest) }]
-          : []
-      })
+    const noisyUntil = Math.min(now - NOISY_HOST_AGE_MS, newest)
+    return this.db.listUncompactedHosts(noisyUntil).flatMap(({ host, bytes, first }) => {
+      if (bytes > NOISY_HOST_BYTES) return { host, until: noisyUntil }
+      return first < now - COMPACTION_AGE_MS ? { host, until: Math.min(now - FINALITY_DELAY_MS, newest) } : []
+    })
   }
 }
 
-/**
- * Returns the entries after the newest stored one; 'gap' if the log has trimmed it, 'fork' if the log never
- * had it.
- */
+/** Returns the entries after `newest`; 'gap' if the log has trimmed it, 'fork' if the log never had it. */
 function findNewEntries(
   { entries, oldestRetainedId }: RedisStreamPage,
   newest: StoredLogEntry | undefined,
@@ -243,11 +210,5 @@ function findNewEntries(
 
 /** Compares contents too: two masters can assign the same ID within one millisecond. */
 function isSameEntry(stored: StoredLogEntry, logged: LogEntry | undefined): boolean {
-  return (
-    logged !== undefined &&
-    logged.id === stored.id &&
-    logged.host === stored.host &&
-    logged.seq === stored.seq &&
-    logged.text === stored.text
-  )
+  return (['id', 'host', 'seq', 'text'] as const).every((field) => logged?.[field] === stored[field])
 }

@@ -1,9 +1,16 @@
-import { setImmediate as turnOfLoop } from 'node:timers/promises'
-import { applyChange, type Chunk, type RowChange, type TableState } from '../storage/chunk.ts'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import {
+  applyChange,
+  type Chunk,
+  createEmptyChunk,
+  type RowChange,
+  replayChunk,
+  type TableState,
+} from '../storage/chunk.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 import { indexChangesByTable } from '../storage/row-changes.ts'
 import { NewestBuffer } from './newest-buffer.ts'
-import { readCorruptRangesAt, replayChunk, TIME_SLICE_MS } from './snapshot-reader.ts'
+import { readCorruptRangesAt, TIME_SLICE_MS } from './snapshot-reader.ts'
 
 /** A change of one row. `before` is absent for a new row, `after` for a deleted one. */
 export interface Transition {
@@ -35,15 +42,14 @@ export function forEachTransition(
   hostname: string,
   tables: readonly string[],
   range: HistoryRange,
-  emit: (transition: Transition) => void,
+  emit: Emit,
 ): void {
   db.sql.readTransaction(() => {
     const retentionStart = db.metadata.readRetentionStart(hostname)
-    const uncompacted = indexChangesByTable(db.readHostEntries(hostname, range.to))
-    for (const table of selectTablesWithRows(db, hostname, tables, uncompacted)) {
+    for (const [table, tail] of readTails(db, hostname, tables, range.to)) {
       const retained = { from: Math.max(range.from, retentionStart(table)), to: range.to }
       if (retained.from > retained.to) continue
-      const changes = selectUncompacted(db, { hostname, table }, range.to, uncompacted(table))
+      const changes = selectTail(db, { hostname, table }, range.to, tail)
       emitChanges(db, { hostname, table }, retained, changes, emit)
     }
   })
@@ -58,22 +64,21 @@ export function forEachDifference(
   hostname: string,
   tables: readonly string[],
   { from, to }: HistoryRange,
-  emit: (difference: Transition) => void,
+  emit: Emit,
 ): void {
   db.sql.readTransaction(() => {
     const retentionStart = db.metadata.readRetentionStart(hostname)
     const corruptRanges = [from, to]
       .flatMap((at) => readCorruptRangesAt(db, at))
       .filter(({ host }) => host === hostname)
-    const uncompacted = indexChangesByTable(db.readHostEntries(hostname, to))
-    for (const table of selectTablesWithRows(db, hostname, tables, uncompacted)) {
-      if (retentionStart(table) > from || corruptRanges.some((change) => change.table === table)) continue
-      const changes = selectUncompacted(db, { hostname, table }, to, uncompacted(table))
+    for (const [table, tail] of readTails(db, hostname, tables, to)) {
+      if (retentionStart(table) > from || corruptRanges.some((range) => range.table === table)) continue
+      const changes = selectTail(db, { hostname, table }, to, tail)
       const first = db.readChunkAt(hostname, table, from)
       const isSingleChunk = !db.hasChunkAfter(hostname, table, from, to)
       const later = [...(first?.changes ?? []), ...changes].filter(({ at }) => at > from && at <= to)
       if (isSingleChunk && later.length === 0) continue
-      const before = replayChunk(first, selectUncompacted(db, { hostname, table }, from, changes), from)
+      const before = replayChunk(first, selectTail(db, { hostname, table }, from, changes), from)
       const after = isSingleChunk
         ? new Map(before)
         : replayChunk(db.readChunkAt(hostname, table, to), changes, to)
@@ -83,25 +88,20 @@ export function forEachDifference(
   })
 }
 
-/** A host uses few of the known tables, and looking up the others would dominate the cost. */
-function selectTablesWithRows(
-  db: HistoryDb,
-  hostname: string,
-  tables: readonly string[],
-  uncompacted: (table: string) => readonly RowChange[],
-): string[] {
+/**
+ * Returns each table that has any rows, with its uncompacted changes. A host uses few of the known tables,
+ * and looking up the others would dominate the cost.
+ */
+function readTails(db: HistoryDb, hostname: string, tables: readonly string[], until: number) {
+  const getTail = indexChangesByTable(db.readHostEntries(hostname, until))
   const compacted = new Set(db.listTables(hostname))
-  return tables.filter((table) => compacted.has(table) || uncompacted(table).length > 0)
+  const tails = tables.map((table) => [table, getTail(table)] as const)
+  return tails.filter(([table, tail]) => compacted.has(table) || tail.length > 0)
 }
 
 /** Uncompacted changes follow the newest chunk, so they apply only if `at` is in that chunk. */
-function selectUncompacted(
-  db: HistoryDb,
-  { hostname, table }: Series,
-  at: number,
-  uncompacted: readonly RowChange[],
-) {
-  return uncompacted.length === 0 || db.hasChunkAfter(hostname, table, at) ? [] : uncompacted
+function selectTail(db: HistoryDb, { hostname, table }: Series, at: number, tail: readonly RowChange[]) {
+  return tail.length === 0 || db.hasChunkAfter(hostname, table, at) ? [] : tail
 }
 
 /** Avoids generators and object spread, because a query may scan millions of changes. */
@@ -113,7 +113,7 @@ function emitChanges(
   emit: Emit,
 ): void {
   const later = db.readChunksBetween(hostname, table, from, to)
-  let chunk: Chunk = db.readChunkAt(hostname, table, from) ?? { base: new Map(), changes: [] }
+  let chunk: Chunk = db.readChunkAt(hostname, table, from) ?? createEmptyChunk()
   let state: TableState | undefined
   for (let ms = from + 1; ; ) {
     const next = later.next()
@@ -135,17 +135,12 @@ function emitChanges(
       applyChange(state, change)
     }
     if (next.done) return
-    ;({ ms, chunk: chunk } = next.value)
+    ;({ ms, chunk } = next.value)
   }
 }
 
-function emitDifferences(
-  { hostname, table }: Series,
-  oldState: TableState,
-  newState: TableState,
-  at: number,
-  emit: Emit,
-): void {
+function emitDifferences(series: Series, oldState: TableState, newState: TableState, at: number, emit: Emit) {
+  const { hostname, table } = series
   for (const [key, { row: before }] of oldState)
     if (!newState.has(key)) emit({ hostname, table, key, at, changed: at, before })
   for (const [key, { row: after, changed }] of newState) {
@@ -159,17 +154,13 @@ function emitDifferences(
  * @param deadline on the performance.now() clock
  * @returns false if the deadline passed first
  */
-export async function forEachHost(
-  hosts: readonly string[],
-  deadline: number,
-  visit: (host: string) => void,
-): Promise<boolean> {
+export async function forEachHost(hosts: readonly string[], deadline: number, visit: (host: string) => void) {
   let lastYieldMs = performance.now()
   for (const host of hosts) {
     visit(host)
     if (performance.now() - lastYieldMs < TIME_SLICE_MS) continue
     if (performance.now() > deadline) return false
-    await turnOfLoop()
+    await yieldToEventLoop()
     lastYieldMs = performance.now()
   }
   return true
@@ -194,11 +185,7 @@ const FIRST_WINDOW_MS = 15 * 60_000
 export async function findNewestChanges<T>(
   db: HistoryDb,
   request: HistoryRange & { readonly hosts: readonly string[]; readonly tables: readonly string[] },
-  {
-    limit,
-    timeoutMs,
-    countAll,
-  }: { readonly limit: number; readonly timeoutMs: number; readonly countAll: boolean },
+  { limit, timeoutMs, countAll }: { limit: number; timeoutMs: number; countAll: boolean },
   select: (change: Transition) => T | undefined,
 ): Promise<NewestChanges<T>> {
   const deadline = performance.now() + timeoutMs

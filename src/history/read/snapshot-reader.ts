@@ -1,7 +1,6 @@
-import { setImmediate as turnOfLoop } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
 import type {
-  AgentInfo,
   AgentRecord,
   MissingRowsCallback,
   StoreHealth,
@@ -13,13 +12,7 @@ import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle, visibleTableTitles } from '../../tables/index.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { CLUSTER_HOST, type StoredAgent, type StoredCluster } from '../ingest/agent-snapshots.ts'
-import {
-  applyChange,
-  type Chunk,
-  CorruptChunkError,
-  type RowChange,
-  type TableState,
-} from '../storage/chunk.ts'
+import { CorruptChunkError, replayChunk, type TableState } from '../storage/chunk.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 import type { CorruptRange } from '../storage/metadata.ts'
 import { parseTableChanges } from '../storage/row-changes.ts'
@@ -33,10 +26,7 @@ export class SnapshotReader implements StoreReader {
   private readonly at: number
   private readonly server: string
 
-  /**
-   * @param at ms since the epoch
-   * @param server the name of this server in responses
-   */
+  /** `at` is in ms since the epoch. `server` names this server in responses. */
   constructor(db: HistoryDb, at: number, server = 'this server') {
     this.server = server
     this.db = db
@@ -50,13 +40,9 @@ export class SnapshotReader implements StoreReader {
     const isRequested = (hostname: string) => hostname !== CLUSTER_HOST && matches(hostname)
     for (const [hostname, record] of this.db.agents.readAllAt(this.at, isRequested)) {
       const { info, ...agent } = JSON.parse(record) as StoredAgent
-      const unreadable = {
-        ...info.unreadable,
-        ...Object.fromEntries(
-          corruptByHost.get(hostname)?.map((range) => toUnreadableEntry(range, agent.skew)) ?? [],
-        ),
-        ...toUnreadableTables(pruned, hostname, this.at),
-      }
+      const corrupt = (corruptByHost.get(hostname) ?? []).map((range) => toUnreadableEntry(range, agent.skew))
+      const prunedTables = toUnreadableTables(pruned, hostname, this.at)
+      const unreadable = { ...info.unreadable, ...Object.fromEntries(corrupt), ...prunedTables }
       const extra = Object.keys(unreadable).length > 0 ? { unreadable } : {}
       agents.push({ hostname, mark: 0, seen: this.at, ...agent, info: { ...info, ...extra } })
     }
@@ -81,7 +67,7 @@ export class SnapshotReader implements StoreReader {
         for (const [key, stored] of readStateAt(this.db, host, name, this.at))
           if (isWanted(key)) buffer.add(host, table, stored)
       if (performance.now() - lastYieldMs < TIME_SLICE_MS) continue
-      await turnOfLoop()
+      await yieldToEventLoop()
       lastYieldMs = performance.now()
     }
     return buffer.collect(hostnames)
@@ -106,7 +92,7 @@ export class SnapshotReader implements StoreReader {
   async validations(): Promise<ValidationStatus[]> {
     // These rows belong to no agent, so the corruption cannot be reported as an unreadable table.
     if (readCorruptRangesAt(this.db, this.at).some(({ table }) => table === 'cluster'))
-      throw new CorruptChunkError(undefined)
+      throw new CorruptChunkError()
     const rows = [...readStateAt(this.db, 'cluster', 'cluster', this.at)]
     return rows
       .filter(([key]) => key.startsWith(VALIDATION_KEY_PREFIX))
@@ -129,50 +115,34 @@ interface PrunedHistory {
 export function readPrunedAt(db: HistoryDb, at: number): PrunedHistory {
   const describe = (subject: string, since: number, why: string) =>
     `history of ${subject} before ${formatIsoSeconds(since)} was pruned (${why})`
-  const isLater = ({ since }: { readonly since: number }) => since > at
-  return {
-    tables: new Map(
-      db.metadata
-        .readTableCutoffs()
-        .filter(isLater)
-        .map(({ table, since }) => [
-          getTableTitle(table),
-          describe(`table ${getTableTitle(table)}`, since, 'table retention limit'),
-        ]),
-    ),
-    hosts: new Map(
-      db.metadata
-        .readHostCutoffs()
-        .filter(isLater)
-        .map(({ host, since }) => [
-          host,
-          describe(host, since, 'size limit reached; the host was among the largest'),
-        ]),
-    ),
+  const [tables, hosts] = [new Map<string, string>(), new Map<string, string>()]
+  for (const { table, since } of db.metadata.readTableCutoffs()) {
+    const title = getTableTitle(table)
+    if (since > at) tables.set(title, describe(`table ${title}`, since, 'table retention limit'))
   }
+  for (const { host, since } of db.metadata.readHostCutoffs())
+    if (since > at) hosts.set(host, describe(host, since, 'size limit reached; largest hosts pruned first'))
+  return { tables, hosts }
 }
 
 /** Reports a host's pruned tables as unreadable, so that they do not look empty. */
-function toUnreadableTables(
-  { tables, hosts }: PrunedHistory,
-  host: string,
-  at: number,
-): AgentInfo['unreadable'] {
+function toUnreadableTables({ tables, hosts }: PrunedHistory, host: string, at: number) {
   const hostReason = hosts.get(host)
   const reasons =
     hostReason === undefined ? tables : new Map(visibleTableTitles.map((table) => [table, hostReason]))
-  return Object.fromEntries([...reasons].map(([table, why]) => [table, { since: at, why, forgotten: true }]))
+  return Object.fromEntries(
+    [...reasons].map(([table, why]) => [table, { since: at, why, forgotten: true } as const]),
+  )
 }
 
 export const readCorruptRangesAt = (db: HistoryDb, at: number) =>
   db.metadata.readCorruptRanges().filter(({ from, until }) => from <= at && at < until)
 
 /** Reports a corrupt table as unreadable, because its rows are stale. Times are on the agent's clock. */
-const toUnreadableEntry = ({ table, from }: CorruptRange, skew: number) =>
-  [
-    getTableTitle(table),
-    { since: from - skew, read: from - skew, why: 'its history is corrupt on this server' },
-  ] as const
+function toUnreadableEntry({ table, from }: CorruptRange, skew: number) {
+  const why = 'its history is corrupt on this server'
+  return [getTableTitle(table), { since: from - skew, read: from - skew, why }] as const
+}
 
 /** Returns the rows of one table of one host at a point in time. */
 export function readStateAt(db: HistoryDb, host: string, table: string, at: number): TableState {
@@ -181,16 +151,4 @@ export function readStateAt(db: HistoryDb, host: string, table: string, at: numb
     db.hasChunkAfter(host, table, at) ? [] : db.readTableEntries(host, table, at),
   ])
   return replayChunk(chunk, parseTableChanges(entries, table), at)
-}
-
-/** Replays a chunk, then the changes that are not compacted yet, up to `at`. */
-export function replayChunk(
-  chunk: Chunk | undefined,
-  uncompacted: readonly RowChange[],
-  at: number,
-): TableState {
-  const state: TableState = new Map(chunk?.base)
-  for (const changes of [chunk?.changes ?? [], uncompacted])
-    for (const change of changes) if (change.at <= at) applyChange(state, change)
-  return state
 }

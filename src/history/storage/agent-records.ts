@@ -1,4 +1,4 @@
-import type { HistoryGap } from '../../model/queries/store-reader.ts'
+import type { GapRange } from './metadata.ts'
 import type { SqliteDatabase } from './sqlite.ts'
 
 /** The `agent` table: each agent's status as JSON, one record per change. Times are in ms since the epoch. */
@@ -18,12 +18,8 @@ export class AgentRecords {
        select host from known where host is not null`,
     )
     const matching = hosts.map(({ host }) => String(host)).filter(matches)
-    return new Map(
-      matching.flatMap((host) => {
-        const record = this.readAt(host, at)
-        return record === undefined ? [] : [[host, record] as const]
-      }),
-    )
+    const records = matching.map((host) => [host, this.readAt(host, at) ?? ''] as const)
+    return new Map(records.filter(([, record]) => record !== ''))
   }
 
   readAt(host: string, at: number): string | undefined {
@@ -43,12 +39,12 @@ export class AgentRecords {
   }
 
   /** Returns the hosts whose first record is inside the range. */
-  listFirstSeen({ from, until }: Pick<HistoryGap, 'from' | 'until'>): string[] {
+  listFirstSeen({ from, until }: GapRange): string[] {
     const query = 'select host from agent group by host having min(ms) > ? and min(ms) < ?'
     return this.sql.all(query, from, until).map(({ host }) => String(host))
   }
 
-  deleteBetween(host: string, { from, until }: Pick<HistoryGap, 'from' | 'until'>): void {
+  deleteBetween(host: string, { from, until }: GapRange): void {
     this.sql.run('delete from agent where host = ? and ms >= ? and ms < ?', host, from, until)
   }
 

@@ -85,7 +85,7 @@ export function decodeChunk(bytes: Uint8Array, id?: number): Chunk {
   try {
     return parseChunk(new ChunkTextReader(zstdDecompressSync(bytes, DECOMPRESS_OPTIONS)))
   } catch (error) {
-    throw isDataError(error) ? new CorruptChunkError(id) : error
+    throw isDataError(error) ? new CorruptChunkError(id, error) : error
   }
 }
 
@@ -169,8 +169,8 @@ export class CorruptChunkError extends Error {
   /** The chunk's row ID; undefined if it is not stored in the local database. */
   readonly id: number | undefined
 
-  constructor(id: number | undefined) {
-    super('part of the history is corrupt on this server; query another server, which has its own copy')
+  constructor(id?: number, cause?: unknown) {
+    super('part of the history is corrupt on this server; the other servers have their own copies', { cause })
     this.id = id
   }
 }
@@ -179,4 +179,19 @@ export function applyChange(state: TableState, { at, changed, key, row }: RowCha
   if (row !== undefined) state.set(key, { taken: at, changed, row })
   else if (key === '') state.clear()
   else state.delete(key)
+}
+
+export const createEmptyChunk = (): Chunk => ({ base: new Map(), changes: [] })
+
+/** Returns the state at `at`, from a chunk and the changes that are not compacted yet. */
+export function replayChunk(chunk: Chunk | undefined, tail: readonly RowChange[], at: number): TableState {
+  const state: TableState = new Map(chunk?.base)
+  for (const changes of [chunk?.changes ?? [], tail])
+    for (const change of changes) if (change.at <= at) applyChange(state, change)
+  return state
+}
+
+/** Returns a chunk that starts at `ms`, with the earlier changes folded into its base. */
+export function sliceChunkFrom(chunk: Chunk | undefined, ms: number): Chunk {
+  return { base: replayChunk(chunk, [], ms), changes: chunk?.changes.filter(({ at }) => at > ms) ?? [] }
 }

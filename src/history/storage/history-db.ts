@@ -1,9 +1,8 @@
 import type { LogEntry } from '../../model/protocol/batch.ts'
-import type { HistoryGap } from '../../model/queries/store-reader.ts'
-import { installJournal } from '../backup/journal.ts'
 import { AgentRecords } from './agent-records.ts'
 import { type Chunk, decodeChunk } from './chunk.ts'
-import { HistoryMetadata } from './metadata.ts'
+import { installJournal } from './journal.ts'
+import { type GapRange, HistoryMetadata, type HistorySeries } from './metadata.ts'
 import { SqliteDatabase } from './sqlite.ts'
 
 /**
@@ -28,9 +27,7 @@ create table mark (name text primary key, value text not null) without rowid;
 export type StoredLogEntry = Pick<LogEntry, 'id' | 'host' | 'seq' | 'changed' | 'text'>
 
 /** A compressed chunk. `ms` is its start time. */
-export interface EncodedChunk {
-  readonly host: string
-  readonly table: string
+export interface EncodedChunk extends HistorySeries {
   readonly ms: number
   readonly bytes: Uint8Array
 }
@@ -73,22 +70,17 @@ export class HistoryDb {
 
   appendEntry({ id, host, seq, changed, text }: StoredLogEntry): void {
     const [ms = 0, n = 0] = id.split('-').map(Number)
-    this.sql.run(
-      'insert into entry (ms, n, host, seq, changed, text) values (?, ?, ?, ?, ?, ?)',
-      ...[ms, n, host, seq, changed, text],
-    )
+    const query = 'insert into entry (ms, n, host, seq, changed, text) values (?, ?, ?, ?, ?, ?)'
+    this.sql.run(query, ms, n, host, seq, changed, text)
   }
 
   /** Newest first. */
   readNewestEntries(count: number, offset = 0): StoredLogEntry[] {
-    return this.sql
-      .all('select * from entry order by id desc limit ? offset ?', count, offset)
-      .map(toLogEntry)
+    return this.sql.all('select * from entry order by id desc limit ? offset ?', count, offset).map(toEntry)
   }
 
-  /** Deletes all entries if `id` is undefined. */
-  deleteEntriesAfter(id: string | undefined): void {
-    const [ms = -1, n = -1] = id?.split('-').map(Number) ?? []
+  deleteEntriesAfter(id: string): void {
+    const [ms = 0, n = 0] = id.split('-').map(Number)
     this.sql.run('delete from entry where (ms, n) > (?, ?)', ms, n)
   }
 
@@ -98,13 +90,13 @@ export class HistoryDb {
       "select * from entry where host = ? and ms <= ? and (instr(text, ?) > 0 or text glob 'X*') order by id",
       ...[host, until, `\t${table}\t`],
     )
-    return rows.map(toLogEntry)
+    return rows.map(toEntry)
   }
 
   /** Returns a host's oldest entries up to `until`, stopping once they reach `bytes`. */
   readHostEntries(host: string, until: number, bytes = Number.POSITIVE_INFINITY): StoredLogEntry[] {
     const rows = this.sql.iterate('select * from entry where host = ? and ms <= ? order by id', host, until)
-    return takeUpToBytes(rows, toLogEntry, ({ text }) => text.length, bytes)
+    return takeUpToBytes(rows, toEntry, ({ text }) => text.length, bytes)
   }
 
   /** Deletes a host's entries up to and including this ID, and advances the compaction time. */
@@ -115,19 +107,11 @@ export class HistoryDb {
   }
 
   /** Returns the hosts with entries before `ms`, with the size and first timestamp of those entries. */
-  listUncompactedHosts(
-    ms: number,
-  ): { readonly host: string; readonly bytes: number; readonly first: number }[] {
-    const rows = this.sql.all(
-      `select host, sum(octet_length(text)) as bytes, min(ms) as first from entry where ms < ?
-         group by host`,
-      ms,
-    )
-    return rows.map(({ host, bytes, first }) => ({
-      host: String(host),
-      bytes: Number(bytes),
-      first: Number(first),
-    }))
+  listUncompactedHosts(ms: number): { host: string; bytes: number; first: number }[] {
+    const query = `select host, sum(octet_length(text)) as bytes, min(ms) as first from entry where ms < ?
+      group by host`
+    const rows = this.sql.all(query, ms)
+    return rows.map((row) => ({ host: String(row.host), bytes: Number(row.bytes), first: Number(row.first) }))
   }
 
   /** Returns the chunk that covers `at`; undefined if the table had no rows yet. */
@@ -140,12 +124,7 @@ export class HistoryDb {
   }
 
   /** Yields the chunks that start in (from, to] one at a time, because they may not all fit in memory. */
-  *readChunksBetween(
-    host: string,
-    table: string,
-    from: number,
-    to: number,
-  ): Generator<{ ms: number; chunk: Chunk }> {
+  *readChunksBetween(host: string, table: string, from: number, to: number) {
     for (const { id, ms, bytes } of this.readStoredChunksBetween(host, table, from, to))
       yield { ms, chunk: decodeChunk(bytes, id) }
   }
@@ -190,14 +169,9 @@ export class HistoryDb {
   }
 
   /** Deletes the chunks of a table that start in the range. */
-  deleteChunks(host: string, table: string, { from, until }: Pick<HistoryGap, 'from' | 'until'>): void {
-    this.sql.run(
-      'delete from piece where host = ? and tbl = ? and ms >= ? and ms < ?',
-      host,
-      table,
-      from,
-      until,
-    )
+  deleteChunks(host: string, table: string, { from, until }: GapRange): void {
+    const query = 'delete from piece where host = ? and tbl = ? and ms >= ? and ms < ?'
+    this.sql.run(query, host, table, from, until)
   }
 
   /** True if a chunk of the table starts in (at, to]. */
@@ -225,7 +199,7 @@ export class HistoryDb {
   }
 
   /** Returns every host and table pair that has chunks. */
-  listSeries(): { readonly host: string; readonly table: string }[] {
+  listSeries(): HistorySeries[] {
     const rows = this.sql.all('select distinct host, tbl from piece')
     return rows.map(({ host, tbl }) => ({ host: String(host), table: String(tbl) }))
   }
@@ -277,21 +251,9 @@ function takeUpToBytes<T>(
 }
 
 function toStoredChunk({ id, host, tbl, ms, bytes }: Record<string, unknown>): StoredChunk {
-  return {
-    id: Number(id),
-    host: String(host),
-    table: String(tbl),
-    ms: Number(ms),
-    bytes: bytes as Uint8Array,
-  }
+  return { id: Number(id), host: `${host}`, table: `${tbl}`, ms: Number(ms), bytes: bytes as Uint8Array }
 }
 
-function toLogEntry({ ms, n, host, seq, changed, text }: Record<string, unknown>): StoredLogEntry {
-  return {
-    id: `${ms}-${n}`,
-    host: String(host),
-    seq: Number(seq),
-    changed: Number(changed),
-    text: String(text),
-  }
+function toEntry({ ms, n, host, seq, changed, text }: Record<string, unknown>): StoredLogEntry {
+  return { id: `${ms}-${n}`, host: `${host}`, seq: Number(seq), changed: Number(changed), text: `${text}` }
 }

@@ -17,11 +17,16 @@ export interface HistoryCheckpoint {
   readonly store?: string
 }
 
-/** A time range of one table of one host that was lost to a corrupt chunk (scrub.ts). */
-export interface CorruptRange extends Pick<HistoryGap, 'from' | 'until'> {
+/** One table of one host. */
+export interface HistorySeries {
   readonly host: string
   readonly table: string
 }
+
+export type GapRange = Pick<HistoryGap, 'from' | 'until'>
+
+/** A time range that was lost to a corrupt chunk (scrub.ts). */
+export interface CorruptRange extends HistorySeries, GapRange {}
 
 /** The `until` of a corrupt range in a table's newest chunk, until a new baseline closes it. */
 export const OPEN_END = Number.MAX_SAFE_INTEGER

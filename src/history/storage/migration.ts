@@ -43,6 +43,7 @@ export async function migrateHistory(
         `${path} could not be migrated from format version ${from} to ${to}: ${errorMessage(error)}. ` +
           'Nothing was changed. The migration needs as much free disk space as the file takes, and runs ' +
           'again when netq-history starts',
+        { cause: error },
       )
     replaceHistory(path, error, log).close()
   }

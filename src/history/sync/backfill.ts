@@ -1,19 +1,20 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { HistoryGap } from '../../model/queries/store-reader.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
+import { describeError, errorMessage, type Log } from '../../platform/log.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { RECORDED_TABLES } from '../ingest/compactor.ts'
 import { pruneHostBefore } from '../maintenance/size-retention.ts'
-import { type Chunk, CorruptChunkError, decodeChunk, encodeChunk } from '../storage/chunk.ts'
-import type { EncodedChunk, HistoryDb } from '../storage/history-db.ts'
-import { type CorruptRange, OPEN_END } from '../storage/metadata.ts'
 import {
-  type ExportPage,
-  type ExportRequest,
-  type HistoryAvailability,
-  matchesSeries,
+  type Chunk,
+  CorruptChunkError,
+  createEmptyChunk,
+  decodeChunk,
+  encodeChunk,
   sliceChunkFrom,
-} from './export.ts'
+} from '../storage/chunk.ts'
+import type { EncodedChunk, HistoryDb } from '../storage/history-db.ts'
+import { type GapRange, type HistorySeries, OPEN_END } from '../storage/metadata.ts'
+import { type ExportPage, type ExportRequest, type HistoryAvailability, matchesSeries } from './export.ts'
 
 const [MINUTE_MS, HOUR_MS] = [60_000, 3_600_000]
 /** The wait while nothing is missing, or no peer has what is missing. */
@@ -31,15 +32,13 @@ export interface HistoryPeers {
   fetchPage(server: string, request: ExportRequest): Promise<ExportPage>
 }
 
-type Range = Pick<HistoryGap, 'from' | 'until'>
-
 /** A gap in the history. With `only`, it affects a single table of one host. */
 interface MissingRange extends HistoryGap {
-  readonly only?: Pick<CorruptRange, 'host' | 'table'>
+  readonly only?: HistorySeries
 }
 
 /** A transfer in progress. Stored as JSON, so that it resumes after a restart. */
-interface Transfer extends Range {
+interface Transfer extends GapRange {
   readonly server: string
   /** The gap that this transfer fills, wholly or in part. */
   readonly gap: MissingRange
@@ -72,51 +71,52 @@ export class HistoryBackfill {
   async step(db: HistoryDb, oldest: number): Promise<number> {
     const transfer = readPendingTransfer(db) ?? (await this.chooseTransfer(db, oldest))
     if (!transfer) return BACKFILL_IDLE_MS
-    const { server, from, until, after } = transfer
-    const { only } = transfer.gap
     const startedMs = performance.now()
     try {
-      const request = {
-        what: 'parts',
-        from,
-        // A change at the very end of a corrupt range is already in the next local chunk.
-        until: only && until === transfer.gap.until ? until - 1 : until,
-        ...(after ? { after } : {}),
-        ...(only ? { only } : {}),
-      } as const
-      const { parts, damages, next } = await this.peers.fetchPage(server, request)
-      if (only && (damages.length > 0 || parts.some(({ bytes }) => bytes.length === 0)))
-        throw new Error('its copy of the chunk is also corrupt, or too large to transfer')
-      db.sql.writeTransaction(() => {
-        const local = db.metadata.readCorruptRanges()
-        db.metadata.setCorruptRanges([
-          ...local,
-          ...damages.filter((range) => !local.some((other) => isDeepStrictEqual(range, other))),
-        ])
-        for (const part of parts.filter((range) => matchesSeries(only, range)))
-          importChunk(db, part, { from, until: transfer.gap.until })
-        db.metadata.setTransfer(next && JSON.stringify({ ...transfer, after: next }))
-        if (next) return
-        clearUnreceived(db, { from, until: transfer.gap.until }, only)
-        markFilled(db, transfer)
-      })
+      await this.transferPage(db, transfer)
       this.failures = 0
-      const scope = only ? ` of table ${only.table} of ${only.host}` : ''
-      if (!next)
-        this.log.info(
-          `${server} supplied the missing history${scope} from ${formatIsoSeconds(from)} to ${formatIsoSeconds(until)}`,
-        )
-    } catch (error) {
+    } catch (cause) {
       // A corrupt local chunk is not the peer's fault.
-      if (error instanceof CorruptChunkError && error.id !== undefined) throw error
+      if (cause instanceof CorruptChunkError && cause.id !== undefined) throw cause
       if (++this.failures >= MAX_FAILURES) {
-        this.backoffUntil.set(server, performance.now() + PEER_BACKOFF_MS)
+        this.backoffUntil.set(transfer.server, performance.now() + PEER_BACKOFF_MS)
         db.metadata.setTransfer(undefined)
         this.failures = 0
       }
-      throw new Error(`backfill from ${server} failed: ${errorMessage(error)}`)
+      throw new Error(`backfill from ${transfer.server} failed: ${describeError(cause)}`, { cause })
     }
     return Math.max(MIN_PAUSE_MS, performance.now() - startedMs)
+  }
+
+  private async transferPage(db: HistoryDb, transfer: Transfer): Promise<void> {
+    const { server, from, until, after, gap } = transfer
+    const { only } = gap
+    // A change at the very end of a corrupt range is already in the next local chunk.
+    const end = only && until === gap.until ? until - 1 : until
+    const request = {
+      what: 'parts',
+      from,
+      until: end,
+      ...(after && { after }),
+      ...(only && { only }),
+    } as const
+    const { parts, damages, next } = await this.peers.fetchPage(server, request)
+    if (only && (damages.length > 0 || parts.some(({ bytes }) => bytes.length === 0)))
+      throw new Error('its copy of the chunk is also corrupt, or too large to transfer')
+    db.sql.writeTransaction(() => {
+      const local = db.metadata.readCorruptRanges()
+      const added = damages.filter((range) => !local.some((other) => isDeepStrictEqual(range, other)))
+      db.metadata.setCorruptRanges([...local, ...added])
+      for (const part of parts)
+        if (matchesSeries(only, part)) importChunk(db, part, { from, until: gap.until })
+      db.metadata.setTransfer(next && JSON.stringify({ ...transfer, after: next }))
+      if (next) return
+      clearUnreceived(db, { from, until: gap.until }, only)
+      markFilled(db, transfer)
+    })
+    const subject = only ? `history of table ${only.table} of ${only.host}` : 'history'
+    const range = `${formatIsoSeconds(from)} to ${formatIsoSeconds(until)}`
+    if (!next) this.log.info(`backfilled ${subject} from ${server}: ${range}`)
   }
 
   /** Starts a transfer of the longest missing range that any peer has. */
@@ -129,11 +129,7 @@ export class HistoryBackfill {
       try {
         const availability = await this.peers.fetchAvailability(server)
         for (const gap of gaps) {
-          const range = findBackfillRange(
-            gap,
-            gap.only ? narrowToSeries(availability, gap.only) : availability,
-            oldest,
-          )
+          const range = findBackfillRange(gap, narrowToSeries(availability, gap.only), oldest)
           if (range) offers.push({ server, gap, availability, ...range })
         }
       } catch (error) {
@@ -163,21 +159,15 @@ function adoptCutoffs(db: HistoryDb, availability: HistoryAvailability, { from, 
 }
 
 /** Narrows a peer's availability to one table of one host. */
-function narrowToSeries(
-  availability: HistoryAvailability,
-  only: NonNullable<MissingRange['only']>,
-): HistoryAvailability {
+function narrowToSeries(availability: HistoryAvailability, only?: HistorySeries): HistoryAvailability {
+  if (!only) return availability
   const cutoffs = [
     ...availability.shortened.filter(({ host }) => host === only.host),
     ...availability.tables.filter(({ table }) => table === only.table),
   ]
-  return {
-    ...availability,
-    begin: Math.max(availability.begin, ...cutoffs.map(({ since }) => since)),
-    gaps: [...availability.gaps, ...availability.damages.filter((range) => matchesSeries(only, range))].sort(
-      (a, b) => a.from - b.from,
-    ),
-  }
+  const begin = Math.max(availability.begin, ...cutoffs.map(({ since }) => since))
+  const gaps = [...availability.gaps, ...availability.damages.filter((range) => matchesSeries(only, range))]
+  return { ...availability, begin, gaps: gaps.sort((a, b) => a.from - b.from) }
 }
 
 function readPendingTransfer(db: HistoryDb): Transfer | undefined {
@@ -186,11 +176,8 @@ function readPendingTransfer(db: HistoryDb): Transfer | undefined {
   const transfer = JSON.parse(text) as Transfer
   // Retention may have pruned the gap in the meantime.
   const { until, only } = transfer.gap
-  return readMissingRanges(db, 0).some(
-    (range) => range.until === until && isDeepStrictEqual(range.only, only),
-  )
-    ? transfer
-    : undefined
+  const isSameGap = (range: MissingRange) => range.until === until && isDeepStrictEqual(range.only, only)
+  return readMissingRanges(db, 0).some(isSameGap) ? transfer : undefined
 }
 
 /** The time before the history starts counts as a gap from 0. */
@@ -200,11 +187,8 @@ function readMissingRanges(db: HistoryDb, oldest: number): MissingRange[] {
   const corrupt = db.metadata
     .readCorruptRanges()
     .flatMap(({ from, until, ...only }) => (until === OPEN_END ? [] : { from, until, why: '', only }))
-  return [
-    { from: 0, until: begin, why: 'this server was not recording yet' },
-    ...db.metadata.readGaps(),
-    ...corrupt,
-  ].filter(({ until }) => until > oldest)
+  const beforeStart = { from: 0, until: begin, why: 'this server was not recording yet' }
+  return [beforeStart, ...db.metadata.readGaps(), ...corrupt].filter(({ until }) => until > oldest)
 }
 
 /**
@@ -215,7 +199,7 @@ export function findBackfillRange(
   gap: HistoryGap,
   { begin, settled, gaps, restoredUntil }: HistoryAvailability,
   oldest: number,
-): Range | undefined {
+): GapRange | undefined {
   const [from, until] = [Math.max(gap.from, begin, oldest), Math.min(gap.until, settled)]
   const peerGaps = gaps.filter((range) => range.until > from && range.from < until)
   const ends = [...peerGaps.map((range) => range.from), until]
@@ -257,13 +241,13 @@ function markFilled(db: HistoryDb, { gap, from, until }: Transfer): void {
 }
 
 /** @param within from the start of the transfer to the end of the gap, where local history resumes */
-function importChunk(db: HistoryDb, part: EncodedChunk, within: Range): void {
+function importChunk(db: HistoryDb, part: EncodedChunk, within: GapRange): void {
   const { host, table, ms, bytes } = part
   if (bytes.length === 0) pruneHostBefore(db, host, within.until)
   else {
     // Decoding also verifies the checksum.
     const chunk = decodeChunk(bytes)
-    if (table === '') importAgentRecords(db, part, chunk, within)
+    if (table === '') importAgentRecords(db, host, ms, chunk, within)
     if (!RECORDED_TABLES.has(table) || ms < within.from || ms >= within.until) return
     if (ms === within.from) clearSeries(db, part, within)
     db.addChunk(part)
@@ -274,16 +258,10 @@ function importChunk(db: HistoryDb, part: EncodedChunk, within: Range): void {
  * Deletes the local chunks of a table inside a gap, which may hold writes that were lost in a failover. The
  * state at the end of the gap is preserved.
  */
-function clearSeries(
-  db: HistoryDb,
-  { host, table }: Pick<EncodedChunk, 'host' | 'table'>,
-  { from, until }: Range,
-): void {
+function clearSeries(db: HistoryDb, { host, table }: HistorySeries, { from, until }: GapRange): void {
   const after = db.readChunkAt(host, table, until)
-  if ([...db.readStoredChunksBetween(host, table, until - 1, until)].length === 0) {
-    const chunk = after ? sliceChunkFrom(after, until) : { base: new Map(), changes: [] }
-    db.addChunk({ host, table, ms: until, bytes: encodeChunk(chunk) })
-  }
+  if (!db.hasChunkAfter(host, table, until - 1, until))
+    db.addChunk({ host, table, ms: until, bytes: encodeChunk(sliceChunkFrom(after, until)) })
   db.deleteChunks(host, table, { from, until })
   const before = db.readChunkAt(host, table, from)
   if (!before?.changes.some(({ at }) => at > from)) return
@@ -292,22 +270,23 @@ function clearSeries(
 }
 
 /** Clears the tables and agents for which the peer sent nothing: only a failed master ever saw them. */
-function clearUnreceived(db: HistoryDb, within: Range, only: MissingRange['only']): void {
+function clearUnreceived(db: HistoryDb, within: GapRange, only: MissingRange['only']): void {
   const { from } = within
   for (const series of only ? [only] : db.listSeries())
-    if ([...db.readStoredChunksBetween(series.host, series.table, from - 1, from)].length === 0)
-      clearSeries(db, series, within)
+    if (!db.hasChunkAfter(series.host, series.table, from - 1, from)) clearSeries(db, series, within)
   for (const host of only ? [] : db.agents.listFirstSeen(within))
-    importAgentRecords(db, { host, ms: from }, { base: new Map(), changes: [] }, within)
+    importAgentRecords(db, host, from, createEmptyChunk(), within)
 }
 
 /** Replaces an agent's records inside a gap with those of the chunk. */
 function importAgentRecords(
   db: HistoryDb,
-  { host, ms }: Pick<EncodedChunk, 'host' | 'ms'>,
+  host: string,
+  ms: number,
   { base, changes }: Chunk,
-  { from, until }: Range,
-): void {
+  gap: GapRange,
+) {
+  const { from, until } = gap
   if (ms === from) {
     const [after] = db.agents.readBetween(host, until, until, 1)
     db.agents.deleteBetween(host, { from, until })

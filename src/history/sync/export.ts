@@ -1,9 +1,9 @@
 import type { HistoryPeerRequest } from '../../model/protocol/peer.ts'
 import { FINALITY_DELAY_MS, RECORDED_TABLES } from '../ingest/compactor.ts'
-import { replayChunk, TIME_SLICE_MS } from '../read/snapshot-reader.ts'
-import { type Chunk, decodeChunk, encodeChunk, type RowChange } from '../storage/chunk.ts'
+import { TIME_SLICE_MS } from '../read/snapshot-reader.ts'
+import { decodeChunk, encodeChunk, type RowChange, sliceChunkFrom } from '../storage/chunk.ts'
 import type { EncodedChunk, HistoryDb } from '../storage/history-db.ts'
-import { type CorruptRange, MAX_CORRUPT_RANGES } from '../storage/metadata.ts'
+import { type CorruptRange, type HistorySeries, MAX_CORRUPT_RANGES } from '../storage/metadata.ts'
 import { indexChangesByTable } from '../storage/row-changes.ts'
 
 /** A page ends with the first chunk that reaches either limit. */
@@ -34,48 +34,33 @@ export interface HistoryAvailability {
 }
 
 export function readAvailability(db: HistoryDb): HistoryAvailability {
-  const [gaps, begin, checkpoint] = [
-    db.metadata.readGaps(),
-    db.metadata.readStartTime(),
-    db.metadata.readCheckpoint(),
-  ]
+  const { metadata } = db
+  const [gaps, begin, checkpoint] = [metadata.readGaps(), metadata.readStartTime(), metadata.readCheckpoint()]
   if (begin === undefined || !checkpoint)
     return { begin: 0, settled: 0, gaps: [], shortened: [], tables: [], damages: [] }
-  const damages = readCorruptRangesWithin(db, { from: 0, until: checkpoint.until }).sort(
-    (a, b) => a.until - b.until,
-  )
-  const restoredUntil = db.metadata.readRestoredUntil()
+  const { until } = checkpoint
+  const corrupt = readCorruptRangesWithin(db, { from: 0, until }).sort((a, b) => a.until - b.until)
+  const restoredUntil = metadata.readRestoredUntil()
+  const unlisted = [gaps.at(-MAX_GAPS - 1), corrupt.at(-MAX_CORRUPT_RANGES - 1)]
   return {
-    begin: Math.max(
-      begin,
-      gaps.at(-MAX_GAPS - 1)?.until ?? 0,
-      damages.at(-MAX_CORRUPT_RANGES - 1)?.until ?? 0,
-    ),
+    begin: Math.max(begin, ...unlisted.map((range) => range?.until ?? 0)),
     // Use the log position, not the clock: a failed master that returns an hour later still has its last,
     // unreplicated writes.
-    settled: Math.max(
-      checkpoint.until - FINALITY_DELAY_MS,
-      Math.min(checkpoint.until, restoredUntil ?? Number.NEGATIVE_INFINITY),
-    ),
+    settled: Math.max(until - FINALITY_DELAY_MS, Math.min(until, restoredUntil ?? Number.NEGATIVE_INFINITY)),
     ...(restoredUntil === undefined ? {} : { restoredUntil }),
     gaps: gaps.slice(-MAX_GAPS).map(({ from, until }) => ({ from, until })),
-    shortened: db.metadata.readHostCutoffs(),
-    tables: db.metadata.readTableCutoffs(),
-    damages: damages.slice(-MAX_CORRUPT_RANGES),
+    shortened: metadata.readHostCutoffs(),
+    tables: metadata.readTableCutoffs(),
+    damages: corrupt.slice(-MAX_CORRUPT_RANGES),
   }
 }
 
 /** Without `only`, everything matches. */
-export const matchesSeries = (
-  only: ExportRequest['only'],
-  { host, table }: Pick<CorruptRange, 'host' | 'table'>,
-) => !only || (only.host === host && only.table === table)
+export const matchesSeries = (only: HistorySeries | undefined, { host, table }: HistorySeries) =>
+  !only || (only.host === host && only.table === table)
 
 /** Returns the corrupt ranges, clipped to the requested range. */
-function readCorruptRangesWithin(
-  db: HistoryDb,
-  { from, until, only }: Pick<ExportRequest, 'from' | 'until' | 'only'>,
-): CorruptRange[] {
+function readCorruptRangesWithin(db: HistoryDb, { from, until, only }: Omit<ExportRequest, 'what'>) {
   return db.metadata
     .readCorruptRanges()
     .map((range) => ({ ...range, from: Math.max(range.from, from), until: Math.min(range.until, until) }))
@@ -89,9 +74,7 @@ export interface ExportPage {
    * chunk without bytes was too large to send.
    */
   readonly parts: readonly EncodedChunk[]
-  /**
-   * Corrupt ranges in the requested range. Sent with every page, because the scrub may find more in between.
-   */
+  /** Corrupt ranges. Sent with every page, because the scrub may find more in between. */
   readonly damages: readonly CorruptRange[]
   /** Absent on the last page. */
   readonly next?: PageCursor
@@ -113,20 +96,17 @@ export function readExportPage(db: HistoryDb, request: ExportRequest, maxBytes =
   })
 }
 
-function* exportChunks(
-  db: HistoryDb,
-  { from, until, after, only }: ExportRequest,
-): Generator<{ readonly part: EncodedChunk; readonly after: PageCursor | undefined }> {
+function* exportChunks(db: HistoryDb, { from, until, after, only }: ExportRequest) {
   for (const host of only ? [only.host] : listHostsFrom(db, after?.host ?? '')) {
-    const uncompacted = indexChangesByTable(db.readHostEntries(host, until))
+    const getTail = indexChangesByTable(db.readHostEntries(host, until))
     for (const table of only ? [only.table] : ['', ...[...RECORDED_TABLES].sort()]) {
       const isResumed = host === after?.host && table === after.table
       if (host === after?.host && (table < after.table || (isResumed && after.ms === undefined))) continue
       const range = { host, table, from, until, ...(isResumed ? { next: after.ms! } : {}) }
+      const parts =
+        table === '' ? exportAgentRecords(db, range) : exportTableChunks(db, range, getTail(table))
       let pending: EncodedChunk | undefined
-      for (const part of table === ''
-        ? exportAgentRecords(db, range)
-        : exportTableChunks(db, range, uncompacted(table))) {
+      for (const part of parts) {
         // A page must not end between two chunks with the same start time.
         if (pending)
           yield { part: pending, after: pending.ms < part.ms ? { host, table, ms: part.ms } : undefined }
@@ -141,30 +121,20 @@ function* listHostsFrom(db: HistoryDb, first: string): Generator<string> {
   for (let host: string | undefined = first; host !== undefined; host = db.findNextHost(host)) yield host
 }
 
-interface SeriesRange {
-  readonly host: string
-  readonly table: string
+interface SeriesRange extends HistorySeries {
   readonly from: number
   readonly until: number
   /** Chunks before this time were sent in earlier pages. */
   readonly next?: number
 }
 
-function* exportTableChunks(
-  db: HistoryDb,
-  { host, table, from, until, next }: SeriesRange,
-  uncompacted: readonly RowChange[],
-): Generator<EncodedChunk> {
+function* exportTableChunks(db: HistoryDb, range: SeriesRange, uncompacted: readonly RowChange[]) {
+  const { host, table, from, until, next } = range
   const tail = db.hasChunkAfter(host, table, until) ? [] : uncompacted
   const first = next === undefined ? db.readChunkAt(host, table, from) : undefined
   let pending: (EncodedChunk & { readonly id?: number }) | undefined
   if (next === undefined && (first || tail.length > 0 || db.hasChunkAfter(host, table, from)))
-    pending = {
-      host,
-      table,
-      ms: from,
-      bytes: encodeChunk(first ? sliceChunkFrom(first, from) : { base: new Map(), changes: [] }),
-    }
+    pending = { host, table, ms: from, bytes: encodeChunk(sliceChunkFrom(first, from)) }
   for (const chunk of db.readStoredChunksBetween(host, table, (next ?? from + 1) - 1, until)) {
     if (pending) yield pending
     pending = chunk
@@ -175,16 +145,8 @@ function* exportTableChunks(
   yield { ...pending, bytes: encodeChunk(pending.ms === from ? sliceChunkFrom(last, from) : last) }
 }
 
-/** Returns a chunk that starts at `ms`, with the earlier changes folded into its base. */
-export function sliceChunkFrom(chunk: Chunk, ms: number): Chunk {
-  return { base: replayChunk(chunk, [], ms), changes: chunk.changes.filter(({ at }) => at > ms) }
-}
-
 /** Encodes an agent's status records as a table with a single row. */
-function* exportAgentRecords(
-  db: HistoryDb,
-  { host, table, from, until, next }: SeriesRange,
-): Generator<EncodedChunk> {
+function* exportAgentRecords(db: HistoryDb, { host, table, from, until, next }: SeriesRange) {
   let ms: number | undefined = next ?? from
   while (ms !== undefined) {
     const records = db.agents.readBetween(host, ms, until, MAX_RECORDS_PER_CHUNK)

@@ -28,11 +28,8 @@ export function createHistoryPeers(ctsAuthSocket: string): HistoryPeers {
       const response = await send(server, request)
       if (!('parts' in response)) throw new Error('the response does not match the request')
       const { parts, damages, next } = response
-      return {
-        parts: parts.map((part) => ({ ...part, bytes: Buffer.from(part.bytes, 'base64') })),
-        damages,
-        ...(next ? { next } : {}),
-      }
+      const chunks = parts.map((part) => ({ ...part, bytes: Buffer.from(part.bytes, 'base64') }))
+      return { parts: chunks, damages, ...(next && { next }) }
     },
   }
 }

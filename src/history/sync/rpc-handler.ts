@@ -8,7 +8,7 @@ import {
 } from '../../model/protocol/history-stats.ts'
 import { type HistoryPeerResponse, peerRequestSchemas } from '../../model/protocol/peer.ts'
 import { parseJsonWithSchema } from '../../model/schemas.ts'
-import { errorMessage } from '../../platform/log.ts'
+import { describeUnexpectedError, errorMessage, isProgrammingError, type Log } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { readSizeLimit, readUsedBytes } from '../maintenance/size-retention.ts'
 import { readRetentionCutoff } from '../maintenance/time-retention.ts'
@@ -25,6 +25,7 @@ const MAX_REQUEST_BYTES = 4096
 export function createHistoryRpcServer(
   getDb: () => HistoryDb,
   path: string,
+  log: Log,
   onCorruptChunk: (id: number) => void,
 ): Server {
   const route = (url: string | undefined, text: string) => {
@@ -40,9 +41,16 @@ export function createHistoryRpcServer(
       response.setHeader('content-type', 'application/json')
       response.end(JSON.stringify(result))
     } catch (error) {
-      response.statusCode = 503
+      const isBug = isProgrammingError(error)
+      if (isBug) log.error(`internal error while handling a request: ${describeUnexpectedError(error)}`)
+      const problem = createProblem(
+        isBug ? 500 : 503,
+        isBug ? 'internal-error' : 'unavailable',
+        errorMessage(error),
+      )
+      response.statusCode = problem.status
       response.setHeader('content-type', PROBLEM_CONTENT_TYPE)
-      response.end(JSON.stringify(createProblem(503, 'unavailable', errorMessage(error))))
+      response.end(JSON.stringify(problem))
     }
   })
 }
@@ -72,13 +80,9 @@ function handlePeerRequest(db: HistoryDb, text: string): HistoryPeerResponse {
   const request = parseJsonWithSchema(peerRequestSchemas.past, text, 'invalid history request')
   if (request.what === 'span') return { ...readAvailability(db) }
   const { parts, ...rest } = readExportPage(db, request)
+  const toBase64 = (bytes: Uint8Array) => Buffer.from(bytes).toString('base64')
   return {
-    parts: parts.map(({ host, table, ms, bytes }) => ({
-      host,
-      table,
-      ms,
-      bytes: Buffer.from(bytes).toString('base64'),
-    })),
+    parts: parts.map(({ host, table, ms, bytes }) => ({ host, table, ms, bytes: toBase64(bytes) })),
     ...rest,
   }
 }

@@ -139,7 +139,9 @@ test('a corrupt chunk does not fail queries, and is repaired from a peer', async
   const { out, err, status } = await cluster.netq('ts02', ...argv)
   expect(status).toBe(0)
   // The chunk may already have been repaired.
-  expect(out + err).toMatch(/swp1|UNREADABLE: link of leaf99 .*its history is corrupt on this server/)
+  expect(out + err).toMatch(
+    /swp1|UNREADABLE: cannot collect link on leaf99 .*its history is corrupt on this server/,
+  )
   await until(
     'the chunk is repaired',
     async () => (await showInterfacesAt('ts02', OLD_HOST_MS + HOUR_MS)).length > 0,
@@ -217,6 +219,6 @@ test('after repeated failovers, the history on all three servers matches the log
     .toBe('before-load\n')
   expect(await cluster.netq('ts03', 'show', 'agents', 'around', 'before-lod')).toMatchObject({
     status: 1,
-    err: expect.stringContaining('"before-lod" is no time, so nothing was looked up'),
+    err: expect.stringContaining('Invalid time "before-lod"'),
   })
 }, 480_000)

@@ -109,7 +109,7 @@ test('a newer status file is not interpreted', () => {
   for (const path of [paths.agentStatus, paths.notifierStatus])
     writeFileSync(path, JSON.stringify({ ...readJson(path), formatVersion: 2 }))
   const view = readLocalAgentState(paths, readJson(paths.agentStatus).pid)
-  expect(getConnectionStatus(view, '127.0.0.1').status).toContain('has the newer format version 2')
+  expect(getConnectionStatus(view, '127.0.0.1').status).toContain('has a newer format (version 2)')
   expect(readUpstreamServers(paths.agentStatus, ['127.0.0.1'])).toEqual(['127.0.0.1'])
   expect(readNotifierStatus(paths)).toBeUndefined()
 })

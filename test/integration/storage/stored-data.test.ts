@@ -183,13 +183,13 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
       paths,
       log: createLog(),
       getAgentStatus: evaluateLiveness,
-      listUnreadableTables: listUnreadableTables,
+      listUnreadableTables,
       logLevel: ignore,
       onPollEnd: ignore,
     })
     notifier.start()
     await notifier.stop()
-    expect(notifier).toHaveProperty('alarm.told', {
+    expect(notifier).toHaveProperty('alarm.reported', {
       since: TIME_MS,
       reason: 'no server is the master, or it does not answer',
     })
@@ -246,7 +246,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     const before = readText(paths.knownServers)
     const known = new KnownServers(paths.knownServers, createLog())
     const other = FINGERPRINT.replaceAll('AB', 'CD')
-    expect(() => known.verifyOrPin('192.0.2.1', other)).toThrow(`of the first time, ${FINGERPRINT}`)
+    expect(() => known.verifyOrPin('192.0.2.1', other)).toThrow(`expected the pinned ${FINGERPRINT}`)
     known.verifyOrPin('192.0.2.2', other)
     expect(readText(paths.knownServers)).toBe(`${before}192.0.2.2 ${other}\n`)
   },

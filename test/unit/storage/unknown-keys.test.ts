@@ -86,7 +86,7 @@ test('a corrupt key name does not pass for an unknown key: the file is repaired 
   const log = createLog()
   const state = new ClusterState(paths)
   state.load(log.warning)
-  expect(log.lines).toEqual([expect.stringContaining('was damaged')])
+  expect(log.lines).toEqual([expect.stringContaining('was corrupt and has been restored')])
   expect(state.desired).toEqual(known.desired)
   expect(readJson(paths.clusterState)).toEqual(extended)
 })

@@ -128,7 +128,7 @@ function storeDays(tables: readonly string[], row: (day: number) => string): voi
         host: 'leaf01',
         table,
         ms: day * DAY_MS,
-        bytes: encodeChunk({ base: new Map(), changes: changes }),
+        bytes: encodeChunk({ base: new Map(), changes }),
       })
     }
 }
@@ -215,7 +215,7 @@ test('replaces long rows so that a chunk stays decodable', () => {
     row,
   }))
   const rows = (maxBytes: number) =>
-    decodeChunk(encodeChunk({ base: new Map(), changes: changes }, maxBytes)).changes.map(({ row }) => row)
+    decodeChunk(encodeChunk({ base: new Map(), changes }, maxBytes)).changes.map(({ row }) => row)
   expect(rows(2000)).toEqual(changes.map(({ row }) => row))
   expect(rows(1000)).toEqual(['{}', '?'])
 })

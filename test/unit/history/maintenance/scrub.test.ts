@@ -140,7 +140,7 @@ test('queries over a corrupt range warn about it and still return the other host
   )
   expect(JSON.parse(body).link).toMatchObject([{ mtu: 1499, current: false }, { mtu: 1999 }])
   expect(formatWarnings(warnings)).toContain(
-    'UNREADABLE: link of leaf01 (for 29m:59s): its history is corrupt on this server',
+    'UNREADABLE: cannot collect link on leaf01 (for 29m:59s): its history is corrupt on this server',
   )
 
   const over = { 'text-time': '150m', 'text-endtime': '90m' }
@@ -148,7 +148,7 @@ test('queries over a corrupt range warn about it and still return the other host
   expect(JSON.parse(diff.body)).toMatchObject({ complete: false, differences: [{ hostname: 'leaf02' }] })
   for (const question of ['changes', 'past'])
     expect(formatWarnings((await history.query({ question, args: over })).warnings)).toContain(
-      'is not known on this server, as what it kept of the table link of leaf01 was damaged',
+      '(the history of table link of leaf01 is corrupt)',
     )
 })
 

@@ -67,7 +67,7 @@ test('limits the size of chunks with long rows', () => {
   for (const ms of [100, 103, 119])
     expect(readStateAt(db, 'leaf01', 'link', ms).get('swp1')?.row === row(ms)).toBe(true)
   const chunks = [...db.readChunksBetween('leaf01', 'link', 0, 200)]
-  const longest = Math.max(...chunks.map(({ chunk: chunk }) => chunk.changes.length))
+  const longest = Math.max(...chunks.map(({ chunk }) => chunk.changes.length))
   expect(longest * row(100).length).toBeLessThan(2 ** 20)
   db.close()
 })
@@ -81,8 +81,8 @@ test('stores a repeated row once', () => {
     return { at: 1000 + i, changed: 990 + i, key: 'swp1', ...(isDeleted ? {} : { row: rows[i % 2]! }) }
   })
   const base = new Map([['swp1', { taken: 7, changed: 5, row: rows[1]! }]])
-  const bytes = encodeChunk({ base, changes: changes })
-  expect(decodeChunk(bytes)).toEqual({ base, changes: changes })
+  const bytes = encodeChunk({ base, changes })
+  expect(decodeChunk(bytes)).toEqual({ base, changes })
   expect(bytes.length).toBeLessThan(6000)
 })
 
@@ -101,4 +101,10 @@ test('preserves decreasing timestamps, and rejects a chunk with a wrong count', 
   for (const input of [changes, []])
     expect(decodeChunk(encodeChunk({ base: new Map(), changes: input })).changes).toEqual(input)
   expect(() => decodeChunk(zstdCompressSync('1 9000000000000\n0 0'))).toThrow('is corrupt')
+})
+
+test('a corrupt chunk error has the decoding error as its cause', () => {
+  expect(() => decodeChunk(zstdCompressSync('1 1'), 7)).toThrow(
+    expect.objectContaining({ id: 7, cause: new Error('the chunk is truncated') }),
+  )
 })

@@ -2,8 +2,9 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { FINALITY_DELAY_MS } from '../../../../src/history/ingest/compactor.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
-import { findBackfillRange } from '../../../../src/history/sync/backfill.ts'
+import { findBackfillRange, HistoryBackfill } from '../../../../src/history/sync/backfill.ts'
 import { readAvailability } from '../../../../src/history/sync/export.ts'
+import { createLog } from '../../../support/format-fixtures.ts'
 import { backfillFrom, readChanges, readRowsAt } from '../../../support/history/backfill.ts'
 import { recordSteps, steps } from '../../../support/history/random.ts'
 
@@ -83,3 +84,34 @@ test('selects the part of a gap that the peer has, and waits for history that is
     until: 20 * HOUR_MS,
   })
 })
+
+test.each([
+  ['an outage', new Error('timed out'), /^backfill from ts02 failed: timed out$/],
+  [
+    'a bug',
+    new TypeError('not a function'),
+    /^backfill from ts02 failed: not a function \[at .*backfill\.test/,
+  ],
+])(
+  'a transfer that fails because of %s keeps its cause, with a stack only for a bug',
+  async (_, cause, message) => {
+    const db = new HistoryDb(':memory:')
+    db.metadata.setStartTime(2000)
+    const peers = {
+      listServers: async () => ['ts02'],
+      fetchAvailability: async () => ({
+        begin: 0,
+        settled: 3000,
+        gaps: [],
+        shortened: [],
+        tables: [],
+        damages: [],
+      }),
+      fetchPage: () => Promise.reject(cause),
+    }
+    const error = await new HistoryBackfill(peers, createLog()).step(db, 0).catch((failure) => failure)
+    db.close()
+    expect(error.cause).toBe(cause)
+    expect(error.message).toMatch(message)
+  },
+)

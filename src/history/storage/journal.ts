@@ -1,4 +1,4 @@
-import type { SqliteDatabase } from '../storage/sqlite.ts'
+import type { SqliteDatabase } from './sqlite.ts'
 
 /** Journal rows retained. A backup whose position has been trimmed starts a new chain. */
 const MAX_JOURNAL_ROWS = 500_000
