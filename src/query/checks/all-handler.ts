@@ -3,12 +3,12 @@ import { checkSpecs, toCheckName } from '../../model/queries/check-specs.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { subtractList } from '../../text/parse/difference.ts'
 import type { QueryHandler, QueryParams } from '../core/handler.ts'
-import { createEnumSchema, numberSchema, stringSchema } from '../core/json-schema.ts'
+import { stringSchema } from '../core/json-schema.ts'
 import { compareWithEarlier, comparisonSchema } from './compare.ts'
 import { LINK_COLUMNS } from './engine/link-pairs.ts'
 import { runChecks } from './engine/run.ts'
 import type { CheckDefinition } from './engine/types.ts'
-import { CHECK_VERDICTS, EXIT_BY_VERDICT } from './handler.ts'
+import { EXIT_BY_VERDICT, TEST_COUNT_SCHEMAS, verdictSchema } from './handler.ts'
 import { ALL_CHECKS } from './index.ts'
 
 /** Handles `netq check all`: runs every check on one snapshot and prints a line for each. */
@@ -18,14 +18,8 @@ export const checkAllHandler: QueryHandler = {
     line: checkSpecs.all,
     records: {
       name: 'checks',
-      fields: {
-        check: stringSchema,
-        verdict: createEnumSchema(...CHECK_VERDICTS),
-        judged: numberSchema,
-        failed: numberSchema,
-        unknown: numberSchema,
-      },
-      extraFields: { against: comparisonSchema, verdict: createEnumSchema(...CHECK_VERDICTS) },
+      fields: { check: stringSchema, verdict: verdictSchema, ...TEST_COUNT_SCHEMAS },
+      extraFields: { against: comparisonSchema, verdict: verdictSchema },
     },
   },
   hasVerdict: true,
@@ -33,7 +27,7 @@ export const checkAllHandler: QueryHandler = {
     const declared = ALL_CHECKS.filter(({ target }) => target === undefined || isUnscopedLiveQuery(params))
     // A check whose inputs cannot be loaded has no tests, and so reports unknown.
     const prepared = await Promise.all(
-      declared.map(async (item) => (await item.prepare?.(sources).catch(() => item)) ?? item),
+      declared.map(async (check) => (await check.prepare?.(sources).catch(() => check)) ?? check),
     )
     // Skip checks that the operator has not configured.
     const runnable = prepared.filter(({ missingInput }) => missingInput === undefined)
@@ -41,47 +35,34 @@ export const checkAllHandler: QueryHandler = {
     const { results } = run
     const comparison =
       params.args.against === true ? await compareWithEarlier(runnable, run, params, sources, at) : undefined
-    const notes = [...run.notes, ...(comparison?.notes ?? [])]
+    const warnings = [...run.warnings, ...(comparison?.warnings ?? [])]
     const rows = results.map(({ verdict, counts, failed, unknown }, i) => ({
       check: toCheckName(runnable[i]!.line),
       verdict,
-      judged: counts.things,
+      judged: counts.checkedItems,
       failed: failed.length,
       unknown: unknown.length,
     }))
-    const hasPorts = rows.some(({ check, judged: run }) => check === 'interfaces' && run > 0)
+    const hasPorts = rows.some(({ check, judged }) => check === 'interfaces' && judged > 0)
     const absent = rows.filter(
-      ({ judged: run, unknown }, i) => run + unknown === 0 && mayBeAbsent(runnable[i]!, hasPorts),
+      (row, i) => row.judged + row.unknown === 0 && mayBeAbsent(runnable[i]!, hasPorts),
     )
     const counted = absent.some(({ check }) => check === 'agents') ? rows : subtractList(rows, absent)
-    const verdict =
-      (['failed', 'unknown'] as const).find((item) => counted.some((row) => row.verdict === item)) ?? 'passed'
-    const footnote =
-      counted.length < rows.length
-        ? `Not used in this network (not counted): ${absent.map(({ check }) => check).join(', ')}\n`
-        : ''
-    const json = {
-      ...warningsToJson(notes),
-      verdict,
-      checks: rows,
-      ...(comparison ? { against: comparison.records } : {}),
-      truncatedResult: false,
+    const hasVerdict = (candidate: string) => counted.some((row) => row.verdict === candidate)
+    const verdict = (['failed', 'unknown'] as const).find(hasVerdict) ?? 'passed'
+    const outcome = { warnings, exit: comparison?.exit ?? EXIT_BY_VERDICT[verdict] }
+    if (params.args.json === true) {
+      const against = comparison && { against: comparison.records }
+      const json = { ...warningsToJson(warnings), verdict, checks: rows, ...against, truncatedResult: false }
+      return { json, ...outcome }
     }
-    const cells = rows.map((row) => [
-      row.check,
-      row.verdict,
-      ...[row.judged, row.failed, row.unknown].map(String),
-    ])
+    const cells = rows.map((row) => Object.values(row).map(String))
+    const table = formatTable(['Check', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells)
+    const unused = absent.map(({ check }) => check).join(', ')
+    const footnote = counted.length < rows.length ? `Not used in this network (not counted): ${unused}\n` : ''
     return {
-      ...(params.args.json === true
-        ? { json }
-        : {
-            text:
-              comparison?.text ??
-              `${formatTable(['Check', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells)}\n${footnote}For details, run: netq check <name>\n`,
-          }),
-      warnings: notes,
-      exit: comparison?.exit ?? EXIT_BY_VERDICT[verdict],
+      text: comparison?.text ?? `${table}\n${footnote}For details, run: netq check <name>\n`,
+      ...outcome,
     }
   },
 }
@@ -95,4 +76,4 @@ const mayBeAbsent = ({ target, tests, columns }: CheckDefinition, hasPorts: bool
 
 /** Server checks run only in such queries: servers have no history and are not hosts. */
 const isUnscopedLiveQuery = ({ hostname, args }: QueryParams) =>
-  [hostname, args.hostnames, args.around, args.against].every((item) => item === undefined)
+  [hostname, args.hostnames, args.around, args.against].every((value) => value === undefined)

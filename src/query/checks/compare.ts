@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from 'node:util'
 import { EXIT } from '../../model/messages/exit.ts'
 import type { Warning } from '../../model/messages/warnings.ts'
 import { toCheckName } from '../../model/queries/check-specs.ts'
-import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
@@ -34,7 +33,7 @@ export interface CheckComparison {
   readonly text: string
   readonly records: readonly object[]
   /** Warnings that apply only to the earlier time. */
-  readonly notes: readonly Warning[]
+  readonly warnings: readonly Warning[]
   /** 1 if there is a new failure; otherwise 2 if a result is unknown or nothing was checked. */
   readonly exit: number
 }
@@ -44,14 +43,10 @@ export const comparisonSchema = {
   items: {
     type: 'object',
     properties: {
-      ...{
-        change: createEnumSchema(...CHANGE_KINDS),
-        check: stringSchema,
-        hostname: stringSchema,
-        what: stringSchema,
-        reason: stringSchema,
-        test: stringSchema,
-      },
+      change: createEnumSchema(...CHANGE_KINDS),
+      ...Object.fromEntries(
+        ['check', 'hostname', 'what', 'reason', 'test'].map((key) => [key, stringSchema]),
+      ),
     },
   },
   description: 'Only with `against`: findings that differ from the earlier time',
@@ -60,32 +55,28 @@ export const comparisonSchema = {
 /** Runs the same checks at the time given by `against`, and compares the results with the current run. */
 export async function compareWithEarlier(
   checks: readonly CheckDefinition[],
-  { results, snapshot, notes }: CheckRun,
+  { results, snapshot, warnings }: CheckRun,
   params: QueryParams,
   sources: QuerySources,
   at: number,
 ): Promise<CheckComparison> {
   const earlierMs = parseAgainstTime(params, at)
-  const before = await runChecks(
-    checks,
-    params,
-    { ...sources, store: sources.history.openAt(earlierMs, at) },
-    earlierMs,
+  const store = sources.history.openAt(earlierMs, at)
+  const before = await runChecks(checks, params, { ...sources, store }, earlierMs)
+  const changes = checks.flatMap(({ line }, i) =>
+    classifyChanges(before.results[i]!, results[i]!, snapshot).map((entry) => ({
+      check: toCheckName(line),
+      ...entry,
+    })),
   )
-  const changes = checks
-    .flatMap(({ line }, i) =>
-      classifyChanges(before.results[i]!, results[i]!, snapshot).map((item) => ({
-        ...{ check: toCheckName(line), ...item },
-      })),
-    )
-    .sort((a, b) => CHANGE_KINDS.indexOf(a.change) - CHANGE_KINDS.indexOf(b.change))
-  const count = (change: ChangeKind) => changes.filter((item) => item.change === change).length
-  const isEmpty = results.every(({ counts }) => counts.things === 0)
+  changes.sort((a, b) => CHANGE_KINDS.indexOf(a.change) - CHANGE_KINDS.indexOf(b.change))
+  const count = (change: ChangeKind) => changes.filter((entry) => entry.change === change).length
+  const isEmpty = results.every(({ counts }) => counts.checkedItems === 0)
   const isUnknown = isEmpty || count('not judged then') + count('not judged any more') > 0
   return {
     text: formatComparison(changes, earlierMs, isEmpty),
     records: changes.map(toChangeRecord),
-    notes: before.notes.filter((note) => notes.every((item) => !isDeepStrictEqual(item, note))),
+    warnings: before.warnings.filter((old) => !warnings.some((warning) => isDeepStrictEqual(warning, old))),
     exit: count('new') > 0 ? EXIT.negative : isUnknown ? EXIT.indeterminate : EXIT.success,
   }
 }
@@ -109,21 +100,17 @@ function classifyChanges(
     // If it was unknown then, it may have been failing for weeks.
     return appliesToFindingOrHost(wasUnknown, finding) ? 'not judged then' : 'new'
   }
+  const toUnknown = (finding: CheckFinding): FindingChange => ({ finding, change: 'not judged any more' })
   return [
     ...current.failed.map((finding): FindingChange => ({ finding, change: classifyFailure(finding) })),
-    ...dedupeFindings(current.unknownByTest.filter((finding) => !wasUnknown(finding))).map(
-      (finding): FindingChange => ({ finding, change: 'not judged any more' }),
-    ),
-    ...before.failed.flatMap((finding): FindingChange[] => {
+    ...dedupeFindings(current.unknownByTest.filter((finding) => !wasUnknown(finding))).map(toUnknown),
+    ...before.failed.flatMap((finding): FindingChange | [] => {
       if (failsNow(finding)) return []
-      if (snapshot.getLiveness(finding.hostname) === undefined)
-        return [
-          { finding: { ...finding, reason: 'no agent with this hostname' }, change: 'not judged any more' },
-        ]
-      if (isLinkGone(finding, snapshot))
-        return [{ finding: { ...finding, reason: 'no LLDP neighbor' }, change: 'not judged any more' }]
+      if (!snapshot.getLiveness(finding.hostname))
+        return toUnknown({ ...finding, reason: 'no agent with this hostname' })
+      if (isLinkGone(finding, snapshot)) return toUnknown({ ...finding, reason: 'no LLDP neighbor' })
       // If it is unknown now, it was already listed above.
-      return appliesToFindingOrHost(isUnknown, finding) ? [] : [{ finding, change: 'healed' }]
+      return appliesToFindingOrHost(isUnknown, finding) ? [] : { finding, change: 'healed' }
     }),
   ]
 }
@@ -135,7 +122,7 @@ const appliesToFindingOrHost = (matches: (finding: CheckFinding) => boolean, fin
 function isLinkGone({ hostname, about }: CheckFinding, snapshot: CheckSnapshot): boolean {
   const neighbors = about.peerInterface === undefined ? undefined : snapshot.rows(lldpTable, hostname)
   // A blueprint may name a port by MAC address. Its test already fails if there is no LLDP neighbor.
-  const isPort = snapshot.findRows(linkTable, hostname, 'interface', about.interface).length > 0
+  const isPort = snapshot.findLink(hostname, about.interface) !== undefined
   return isPort && neighbors?.every(({ row }) => row.interface !== about.interface) === true
 }
 
@@ -148,16 +135,16 @@ function createFindingMatcher(findings: readonly CheckFinding[]): (finding: Chec
 
 function formatComparison(changes: readonly CheckChange[], earlierMs: number, isEmpty: boolean): string {
   const counts = CHANGE_KINDS.flatMap((change) => {
-    const { length } = changes.filter((item) => item.change === change)
+    const { length } = changes.filter((entry) => entry.change === change)
     return length === 0 && change === OMITTED_IF_ZERO ? [] : `${length} ${change}`
   })
   const summary = `Compared with ${formatIsoSeconds(earlierMs)}: ${counts.join(', ')}.\n`
   if (isEmpty) return `${summary}Nothing to check.\n`
   if (changes.length === 0) return summary
-  const cells = changes.map((item) => Object.values(toChangeRecord(item)).slice(0, 5))
+  const cells = changes.map((entry) => Object.values(toChangeRecord(entry)).slice(0, 5))
   return `${summary}\n${formatTable(['Change', 'Check', 'Hostname', 'What', 'Reason'], cells)}`
 }
 
-const toChangeRecord = ({ change, check, finding: { hostname, about, reason, test } }: CheckChange) => ({
-  ...{ change: change, check, hostname, what: Object.values(about).join(' ') || '-', reason, test },
-})
+function toChangeRecord({ change, check, finding: { hostname, about, reason, test } }: CheckChange) {
+  return { change, check, hostname, what: Object.values(about).join(' ') || '-', reason, test }
+}

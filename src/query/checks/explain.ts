@@ -36,7 +36,7 @@ export interface FailureExplanation {
   readonly searchedFrom: number
   /** Changes on both ends of each failure in the preceding minute, newest first. */
   readonly changes: readonly ParsedChange[]
-  readonly notes: readonly Warning[]
+  readonly warnings: readonly Warning[]
 }
 
 /**
@@ -66,23 +66,17 @@ export async function explainFailures(
     Math.min(...[...onsets.values()].map(({ at, changed }) => Math.min(at, changed))) - CAUSE_WINDOW_MS
   const endHosts = new Set([...onsets.keys()].flatMap((failure) => listEndHosts(failure, snapshot)))
   const oldest = hasUnknownOnset ? Math.min(searchedFrom, first) : first
-  return {
-    onsets,
-    searchedFrom,
-    changes: await findPrecedingChanges(onsets, snapshot, range),
-    notes: [
-      // Report only the history gaps within the searched range.
-      ...range.warnings.filter((note) =>
-        note.code === 'changes-unknown' ? Date.parse(note.facts.until) >= oldest : first < range.from,
-      ),
-      ...(onsets.size > 0
-        ? buildRetentionWarnings({ ...range, from: first }, visibleTables, (host) => endHosts.has(host))
-        : []),
-      ...(hasUnknownOnset
-        ? [queryWarnings.create('failed-before', { time: new Date(searchedFrom).toISOString(), why })]
-        : []),
-    ],
-  }
+  // Report only the history gaps within the searched range.
+  const warnings = range.warnings.filter((warning) =>
+    warning.code === 'changes-unknown' ? Date.parse(warning.facts.until) >= oldest : first < range.from,
+  )
+  if (onsets.size > 0)
+    warnings.push(
+      ...buildRetentionWarnings({ ...range, from: first }, visibleTables, (host) => endHosts.has(host)),
+    )
+  if (hasUnknownOnset)
+    warnings.push(queryWarnings.create('failed-before', { time: new Date(searchedFrom).toISOString(), why }))
+  return { onsets, searchedFrom, changes: await findPrecedingChanges(onsets, snapshot, range), warnings }
 }
 
 interface SearchContext {
@@ -110,10 +104,10 @@ async function searchOnsets(
   const hostnames = [...new Set(failed.map(({ hostname }) => hostname))]
   const findFailing = (earlier: CheckSnapshot) => {
     const evaluateHost = test.createEvaluator(earlier)
-    const found = hostnames.flatMap((hostname) =>
+    const findings = hostnames.flatMap((hostname) =>
       evaluateHost(hostname).findings.map((finding) => ({ ...finding, hostname, test: test.name })),
     )
-    return new Set(found.filter(({ verdict }) => verdict === 'failed').map(toFindingKey))
+    return new Set(findings.filter(({ verdict }) => verdict === 'failed').map(toFindingKey))
   }
   // Only changes to the rows that the test reads can affect its result.
   const [tables, hosts] = [new Set<string>(), new Set<string>()]
@@ -124,36 +118,27 @@ async function searchOnsets(
     }),
   )
   // Some failures, such as a silent agent, are not row changes. They carry their own start time.
-  for (const found of tables.size === 0 || test.usesHistory ? failed : [])
-    if (found.since !== undefined) onsets.set(found, { at: found.since, changed: found.since })
+  for (const failure of tables.size === 0 || test.usesHistory ? failed : [])
+    if (failure.since !== undefined) onsets.set(failure, { at: failure.since, changed: failure.since })
   const from = readIntactStart(range, hosts, tables)
-  let [pending, earlier, searchedFrom] = [failed.filter((found) => !onsets.has(found)), snapshot, range.to]
-  for (
-    let batchSize = FIRST_BATCH_CHANGES;
-    pending.length > 0 && searchedFrom > from && performance.now() < deadline;
-    batchSize *= 4
-  ) {
+  let [pending, earlier, searchedFrom] = [failed.filter((f) => !onsets.has(f)), snapshot, range.to]
+  let limit = FIRST_BATCH_CHANGES
+  for (; pending.length > 0 && searchedFrom > from && performance.now() < deadline; limit *= 4) {
     const scan = { hosts: [...hosts], tables: [...tables], from, to: searchedFrom }
-    const { found, since } = await findNewestChanges(
-      range.file,
-      scan,
-      { limit: batchSize, timeoutMs: deadline - performance.now(), countAll: false },
-      (transition) => {
-        const change = parseTransition(transition)
-        return change && { at: transition.at, change }
-      },
-    )
+    const limits = { limit, timeoutMs: deadline - performance.now(), countAll: false }
+    const { found, since } = await findNewestChanges(range.file, scan, limits, (transition) => {
+      const change = parseTransition(transition)
+      return change && { at: transition.at, change }
+    })
     searchedFrom = since
-    const byTime = Map.groupBy(
-      found.filter(({ at }) => at > since),
-      ({ at }) => at,
-    )
-    for (const [at, group] of byTime) {
+    const complete = found.filter(({ at }) => at > since)
+    for (const [at, group] of Map.groupBy(complete, ({ at }) => at)) {
       earlier = earlier.revert(group.map(({ change }) => change))
       const stillFailing = findFailing(earlier)
       const changed = Math.max(...group.map(({ change }) => change.changed))
-      for (const item of pending) if (!stillFailing.has(toFindingKey(item))) onsets.set(item, { at, changed })
-      pending = pending.filter((item) => !onsets.has(item))
+      for (const failure of pending)
+        if (!stillFailing.has(toFindingKey(failure))) onsets.set(failure, { at, changed })
+      pending = pending.filter((failure) => !onsets.has(failure))
       if (pending.length === 0) break
     }
   }
@@ -164,11 +149,7 @@ async function searchOnsets(
 }
 
 /** Returns the time from which the history of all these tables and hosts is intact. */
-function readIntactStart(
-  { file, from, to }: AvailableRange,
-  hosts: ReadonlySet<string>,
-  tables: ReadonlySet<string>,
-) {
+function readIntactStart({ file, from, to }: AvailableRange, hosts: Set<string>, tables: Set<string>) {
   let latest = from
   for (const host of hosts) {
     const intactStart = file.metadata.readIntactStart(host, to)
@@ -188,20 +169,20 @@ async function findPrecedingChanges(
   for (const [at, group] of Map.groupBy(onsets, ([, onset]) => onset.at)) {
     const changed = Math.max(...group.map(([, onset]) => onset.changed))
     const scan = {
-      hosts: [...new Set(group.flatMap(([found]) => listEndHosts(found, snapshot)))],
+      hosts: [...new Set(group.flatMap(([failure]) => listEndHosts(failure, snapshot)))],
       tables: visibleTables.map(({ name }) => name),
       from: Math.max(from, Math.min(at, changed) - CAUSE_WINDOW_MS),
       to: Math.min(to, at + PEER_DELAY_MS),
     }
     const limits = { limit: MAX_CAUSE_CHANGES, timeoutMs: deadline - performance.now(), countAll: false }
     const { found } = await findNewestChanges(file, scan, limits, (transition) => {
-      const ms = changed - transition.changed
-      const change = ms > -CLOCK_SLACK_MS && ms <= CAUSE_WINDOW_MS ? parseTransition(transition) : undefined
-      return (
-        change && { change, name: [transition.hostname, transition.table, transition.key, transition.at] }
-      )
+      const leadMs = changed - transition.changed
+      const change =
+        leadMs > -CLOCK_SLACK_MS && leadMs <= CAUSE_WINDOW_MS ? parseTransition(transition) : undefined
+      return change && { change, transition }
     })
-    for (const { change, name } of found) changes.set(name.join('\t'), change)
+    for (const { change, transition } of found)
+      changes.set([transition.hostname, transition.table, transition.key, transition.at].join('\t'), change)
   }
   return [...changes.values()].sort((a, b) => b.changed - a.changed)
 }

@@ -21,11 +21,11 @@ import {
   timestampSchema,
 } from '../core/json-schema.ts'
 import { type CheckComparison, compareWithEarlier, comparisonSchema } from './compare.ts'
-import type { CheckFinding, CheckResult, SuppressedFailure } from './engine/evaluate.ts'
+import type { CheckFinding, SuppressedFailure } from './engine/evaluate.ts'
 import { runChecks } from './engine/run.ts'
 import type { CheckDefinition, CheckVerdict } from './engine/types.ts'
 import { explainFailures, type FailureExplanation } from './explain.ts'
-import { renderNumbered } from './render-numbered.ts'
+import { formatNumbered, type NumberedReport, toNumberedJson } from './render-numbered.ts'
 
 export const EXIT_BY_VERDICT: Readonly<Record<CheckVerdict, number>> = {
   passed: EXIT.success,
@@ -33,6 +33,8 @@ export const EXIT_BY_VERDICT: Readonly<Record<CheckVerdict, number>> = {
   unknown: EXIT.indeterminate,
 }
 export const CHECK_VERDICTS: readonly CheckVerdict[] = ['passed', 'failed', 'unknown']
+export const verdictSchema = createEnumSchema(...CHECK_VERDICTS)
+export const TEST_COUNT_SCHEMAS = { judged: numberSchema, failed: numberSchema, unknown: numberSchema }
 
 /** Creates the handler of `netq check <name>`. */
 export function createCheckHandler(declared: CheckDefinition): QueryHandler {
@@ -46,90 +48,75 @@ export function createCheckHandler(declared: CheckDefinition): QueryHandler {
         throw new ApiError(apiErrors.create('numbered-alone'))
       const check = (await declared.prepare?.(sources)) ?? declared
       const run = await runChecks([check], params, sources, at)
-      const { results, snapshot, notes } = run
-      const [result] = results as [CheckResult]
+      const { snapshot } = run
+      const result = run.results[0]!
       const comparison =
-        params.args.against === true ? await compareWithEarlier([check], run, params, sources, at) : undefined
-      const explanation =
-        params.args.explain === true && result.failed.length > 0
-          ? await explainFailures(
-              check,
-              result.failed,
-              snapshot,
-              sources.history.openRange({ from: 0, to: at }, at),
-            )
-          : undefined
-      const inputWarnings = check.missingInput ? [check.missingInput] : []
+        args.against === true ? await compareWithEarlier([check], run, params, sources, at) : undefined
+      const explain = () =>
+        explainFailures(check, result.failed, snapshot, sources.history.openRange({ from: 0, to: at }, at))
+      const explanation = args.explain === true && result.failed.length > 0 ? await explain() : undefined
       const warnings = [
-        ...notes,
-        ...inputWarnings,
-        ...(explanation?.notes ?? []),
-        ...(comparison?.notes ?? []),
-      ]
-      const content =
-        params.args.numbered === true
-          ? renderNumbered({ check, result, snapshot }, warnings, params, (finding) =>
-              formatFindings(check, finding, createLastChangedColumn(at)),
-            )
-          : renderReport({ check, result, explanation, comparison, at }, warnings, params)
-      return { ...content, warnings: warnings, exit: comparison?.exit ?? EXIT_BY_VERDICT[result.verdict] }
+        run.warnings,
+        check.missingInput,
+        explanation?.warnings,
+        comparison?.warnings,
+      ].flatMap((group) => group ?? [])
+      const report = { check, result, snapshot, explanation, comparison }
+      const exit = comparison?.exit ?? EXIT_BY_VERDICT[result.verdict]
+      return { ...renderReport(report, warnings, params), warnings, exit }
     },
   }
 }
 
-interface CheckReport {
-  readonly check: CheckDefinition
-  readonly result: CheckResult
+interface CheckReport extends NumberedReport {
   /** Set if `explain` was given and something failed. */
   readonly explanation: FailureExplanation | undefined
   /** Set if `against` was given. */
   readonly comparison: CheckComparison | undefined
-  readonly at: number
 }
 
-function renderReport(report: CheckReport, notes: readonly Warning[], { args }: QueryParams): QueryContent {
-  return args.json === true
-    ? { json: toReportJson(report, notes) }
-    : { text: report.comparison?.text ?? formatReport(report) }
+function renderReport(
+  report: CheckReport,
+  warnings: readonly Warning[],
+  { args }: QueryParams,
+): QueryContent {
+  const toJson = args.numbered === true ? toNumberedJson : toReportJson
+  if (args.json === true) return { json: { ...warningsToJson(warnings), ...toJson(report) } }
+  if (args.numbered !== true) return { text: report.comparison?.text ?? formatReport(report) }
+  const lastChanged = createLastChangedColumn(report.snapshot.at)
+  return { text: formatNumbered(report, (findings) => formatFindings(report.check, findings, lastChanged)) }
 }
 
-function formatReport({ check, result, explanation, at }: CheckReport): string {
+function formatReport({ check, result, explanation, snapshot: { at } }: CheckReport): string {
   const { counts, failed, suppressed, unknown, verdict, tests } = result
-  const changed = createLastChangedColumn(at)
-  const summary = check.summary.map(([label, , counted]) => `${label}: ${counts[counted]}`).join(', ')
-  const emptyNotice = verdict === 'unknown' && unknown.length === 0 ? 'Nothing to check.\n' : ''
-  return [
-    `${summary}\n${emptyNotice}`,
-    ...(failed.length > 0
-      ? [formatFindings(check, failed, explanation ? createFailingForColumn(explanation, at) : changed)]
-      : []),
-    ...(explanation ? [formatPrecedingChanges(explanation, at)] : []),
-    ...(suppressed.length > 0
-      ? [`Suppressed:\n${formatFindings(check, suppressed, SUPPRESSED_BY_COLUMN)}`]
-      : []),
-    ...(unknown.length > 0 ? [`Not checked:\n${formatFindings(check, unknown, changed)}`] : []),
-    formatTable(
-      ['Test', 'Name', 'Verdict', 'Judged', 'Failed', 'Unknown'],
-      tests.map(({ number, name, verdict: item, ...counted }) => [
-        ...[String(number), name, item],
-        ...[counted.judged, counted.failed, counted.unknown].map(String),
-      ]),
-    ),
-  ].join('\n')
+  const lastChanged = createLastChangedColumn(at)
+  const failureAge = explanation ? createFailingForColumn(explanation, at) : lastChanged
+  const summary = check.summary.map(([label, , counter]) => `${label}: ${counts[counter]}`).join(', ')
+  const sections = [
+    `${summary}\n${verdict === 'unknown' && unknown.length === 0 ? 'Nothing to check.\n' : ''}`,
+  ]
+  if (failed.length > 0) sections.push(formatFindings(check, failed, failureAge))
+  if (explanation) sections.push(formatPrecedingChanges(explanation, at))
+  if (suppressed.length > 0)
+    sections.push(`Suppressed:\n${formatFindings(check, suppressed, SUPPRESSED_BY_COLUMN)}`)
+  if (unknown.length > 0) sections.push(`Not checked:\n${formatFindings(check, unknown, lastChanged)}`)
+  const cells = tests.map((test) => Object.values(test).map(String))
+  sections.push(formatTable(['Test', 'Name', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells))
+  return sections.join('\n')
 }
 
 interface LastColumn<F extends CheckFinding = CheckFinding> {
-  readonly head: string
+  readonly header: string
   cell(finding: F): string
 }
 
 const createLastChangedColumn = (at: number): LastColumn => ({
-  head: 'Last Changed',
+  header: 'Last Changed',
   cell: ({ since }) => (since === undefined ? '-' : formatAge(at - since)),
 })
 
 const SUPPRESSED_BY_COLUMN: LastColumn<SuppressedFailure> = {
-  head: 'Suppressed By',
+  header: 'Suppressed By',
   cell: ({ suppressedBy }) => suppressedBy,
 }
 
@@ -138,7 +125,7 @@ function createFailingForColumn({ onsets, searchedFrom }: FailureExplanation, at
     const onset = onsets.get(finding)
     return onset ? formatAge(at - onset.changed) : `over ${formatAge(at - searchedFrom)}`
   }
-  return { head: 'Failing For', cell }
+  return { header: 'Failing For', cell }
 }
 
 function formatPrecedingChanges({ onsets, changes }: FailureExplanation, at: number): string {
@@ -154,103 +141,80 @@ function formatFindings<F extends CheckFinding>(
   lastColumn: LastColumn<F>,
 ): string {
   const usedColumns = columns.filter(([, key]) => findings.some(({ about }) => about[key] !== undefined))
+  const cells = findings.map((finding) => {
+    const subject = usedColumns.map(([, key]) => finding.about[key] ?? '-')
+    return [finding.hostname, ...subject, finding.reason, lastColumn.cell(finding)]
+  })
   return formatTable(
-    ['Hostname', ...usedColumns.map(([head]) => head), 'Reason', lastColumn.head],
-    findings.map((item) => [
-      item.hostname,
-      ...usedColumns.map(([, key]) => item.about[key] ?? '-'),
-      item.reason,
-      lastColumn.cell(item),
-    ]),
+    ['Hostname', ...usedColumns.map(([header]) => header), 'Reason', lastColumn.header],
+    cells,
   )
 }
 
-function toReportJson(
-  { check, result, explanation, comparison }: CheckReport,
-  notes: readonly Warning[],
-): object {
-  const failingSince = (finding: CheckFinding) => {
-    const onset = explanation?.onsets.get(finding)
-    return explanation ? { failingSince: onset ? onset.changed / 1000 : null } : {}
+function toReportJson({ check, result, explanation, comparison }: CheckReport): object {
+  const toRecord = ({ hostname, about, reason, since, test }: CheckFinding) => {
+    const subject = Object.fromEntries(check.columns.map(([, key]) => [key, about[key] ?? null]))
+    return { hostname, ...subject, reason, test, lastChanged: since === undefined ? null : since / 1000 }
   }
+  const toFailedRecord = (finding: CheckFinding) => {
+    const onset = explanation?.onsets.get(finding)
+    return { ...toRecord(finding), ...(explanation && { failingSince: onset ? onset.changed / 1000 : null }) }
+  }
+  const suppressedNodes = result.suppressed.map((f) => ({ ...toRecord(f), suppressedBy: f.suppressedBy }))
   return {
-    ...warningsToJson(notes),
-    ...{ verdict: result.verdict, judged: result.counts.things },
-    failedNodes: result.failed.map((finding) => ({
-      ...toFindingRecord(check, finding),
-      ...failingSince(finding),
-    })),
-    ...(explanation ? { changes: explanation.changes.map(toChangeSummaryJson) } : {}),
-    ...(comparison ? { against: comparison.records } : {}),
-    ...(result.suppressed.length > 0
-      ? {
-          suppressedNodes: result.suppressed.map((item) => ({
-            ...toFindingRecord(check, item),
-            suppressedBy: item.suppressedBy,
-          })),
-        }
-      : {}),
-    unknownNodes: result.unknown.map((finding) => toFindingRecord(check, finding)),
-    summary: Object.fromEntries(check.summary.map(([, key, counted]) => [key, result.counts[counted]])),
+    verdict: result.verdict,
+    judged: result.counts.checkedItems,
+    failedNodes: result.failed.map(toFailedRecord),
+    ...(explanation && { changes: explanation.changes.map(toChangeSummaryJson) }),
+    ...(comparison && { against: comparison.records }),
+    ...(suppressedNodes.length > 0 && { suppressedNodes }),
+    unknownNodes: result.unknown.map(toRecord),
+    summary: Object.fromEntries(check.summary.map(([, key, counter]) => [key, result.counts[counter]])),
     tests: result.tests,
     truncatedResult: false,
   }
 }
 
-function toFindingRecord(
-  { columns }: CheckDefinition,
-  { hostname, about, reason, since, test }: CheckFinding,
-): object {
-  const subject = Object.fromEntries(columns.map(([, key]) => [key, about[key] ?? null]))
-  return { hostname, ...subject, reason, test, lastChanged: since === undefined ? null : since / 1000 }
-}
-
-const verdict = createEnumSchema(...CHECK_VERDICTS)
+const createListSchema = (properties: object, description?: string) => ({
+  type: 'array',
+  items: { type: 'object', properties },
+  ...(description && { description }),
+})
 
 function describeRecords(check: CheckDefinition): ResultSchema {
-  const about = Object.fromEntries(check.columns.map(([, key]) => [key, nullableStringSchema]))
   const fields = {
     hostname: stringSchema,
-    ...about,
+    ...Object.fromEntries(check.columns.map(([, key]) => [key, nullableStringSchema])),
     reason: stringSchema,
     test: stringSchema,
     lastChanged: nullableTimestampSchema,
   }
-  const counted = { judged: numberSchema, failed: numberSchema, unknown: numberSchema }
-  const tests = {
-    number: numberSchema,
-    name: stringSchema,
-    verdict: createEnumSchema(...CHECK_VERDICTS, 'skipped'),
-    ...counted,
-  }
-  const since = {
-    ...nullableTimestampSchema,
-    description: `Only with \`explain\`: ${EPOCH_SECONDS_DESCRIPTION}; null if the failure predates the searched history`,
-  }
-  const changes = { ...changeSummaryFields, lastChanged: timestampSchema }
+  const testVerdict = createEnumSchema(...CHECK_VERDICTS, 'skipped')
+  const description = `Only with \`explain\`: ${EPOCH_SECONDS_DESCRIPTION}; null if the failure predates the searched history`
+  const counters = Object.fromEntries(check.summary.map(([, key]) => [key, numberSchema]))
   return {
     name: 'failedNodes',
-    fields: { ...fields, failingSince: since },
+    fields: { ...fields, failingSince: { ...nullableTimestampSchema, description } },
     extraFields: {
-      changes: {
-        type: 'array',
-        items: { type: 'object', properties: changes },
-        description: 'Only with `explain`: changes on both ends in the minute before the failure',
-      },
+      changes: createListSchema(
+        { ...changeSummaryFields, lastChanged: timestampSchema },
+        'Only with `explain`: changes on both ends in the minute before the failure',
+      ),
       against: comparisonSchema,
-      verdict,
+      verdict: verdictSchema,
       judged: { ...numberSchema, description: 'Number of items checked, such as sessions' },
-      suppressedNodes: {
-        type: 'array',
-        items: { type: 'object', properties: { ...fields, suppressedBy: stringSchema } },
-        description: 'Failures hidden by a suppression; absent if there are none',
-      },
-      unknownNodes: { type: 'array', items: { type: 'object', properties: fields } },
-      summary: {
-        type: 'object',
-        properties: Object.fromEntries(check.summary.map(([, key]) => [key, numberSchema])),
-      },
-      tests: { type: 'array', items: { type: 'object', properties: tests } },
+      suppressedNodes: createListSchema(
+        { ...fields, suppressedBy: stringSchema },
+        'Suppressed failures; absent if none',
+      ),
+      unknownNodes: createListSchema(fields),
+      summary: { type: 'object', properties: counters },
+      tests: createListSchema({
+        number: numberSchema,
+        name: stringSchema,
+        verdict: testVerdict,
+        ...TEST_COUNT_SCHEMAS,
+      }),
     },
   }
 }

@@ -1,66 +1,47 @@
-import { type Warning, warningsToJson } from '../../model/messages/warnings.ts'
+/**
+ * The per-test output format of NetQ 2.4 and later. Scripts look for `passed` in it, so unknown findings are
+ * listed as unverified and do not pass.
+ */
+
 import { toCheckName } from '../../model/queries/check-specs.ts'
 import { pluralize } from '../../text/format/prose.ts'
-import type { QueryContent, QueryParams } from '../core/handler.ts'
 import type { CheckFinding, CheckResult } from './engine/evaluate.ts'
+import { listFindingHosts } from './engine/evaluate.ts'
 import type { CheckSnapshot } from './engine/snapshot.ts'
-import type { CheckDefinition, SummaryCounter } from './engine/types.ts'
+import type { CheckDefinition } from './engine/types.ts'
 
-interface NumberedReport {
+export interface NumberedReport {
   readonly check: CheckDefinition
   readonly result: CheckResult
   readonly snapshot: CheckSnapshot
 }
 
-const NODE_COUNTERS: readonly SummaryCounter[] = ['nodes', 'judgedNodes', 'failedNodes', 'unknownNodes']
-
-/**
- * Renders the per-test format of NetQ 2.4 and later. Scripts look for `passed` in it, so unknown findings are
- * listed as unverified and do not pass.
- */
-export function renderNumbered(
-  report: NumberedReport,
-  notes: readonly Warning[],
-  { args }: QueryParams,
-  formatFindings: (findings: readonly CheckFinding[]) => string,
-): QueryContent {
-  return args.json === true
-    ? { json: toNumberedJson(report, notes) }
-    : { text: formatNumbered(report, formatFindings) }
-}
-
 function summarizeNodes({ result: { hostnames, failed, counts }, snapshot }: NumberedReport) {
   const rotten = hostnames.filter((name) => (snapshot.getLiveness(name)?.status ?? 'Fresh') !== 'Fresh')
-  return { checked: counts.judgedNodes, all: hostnames.length, rotten, failed: listHosts(failed) }
+  return { checked: counts.checkedNodes, total: hostnames.length, rotten, failed: listFindingHosts(failed) }
 }
 
-const listHosts = (findings: readonly CheckFinding[]) => [
-  ...new Set(findings.map(({ hostname }) => hostname)),
-]
-const listAdditionalFields = ({ check }: NumberedReport) =>
-  check.summary.filter(([, , counted]) => !NODE_COUNTERS.includes(counted))
-const filterByTest = (name: string, all: readonly CheckFinding[]) => all.filter(({ test }) => test === name)
-
-function formatNumbered(
-  report: NumberedReport,
-  formatFindings: (findings: readonly CheckFinding[]) => string,
-): string {
-  const { check, result } = report
-  const { checked, all, rotten, failed } = summarizeNodes(report)
-  const nodes = [
-    ...[['Total nodes', all] as const, ['Checked nodes', checked] as const],
-    ...[['Failed nodes', failed.length] as const, ['Rotten nodes', rotten.length] as const],
-    ['Warning nodes', 0] as const,
-  ]
-  const additional = listAdditionalFields(report).map(
-    ([label, , counted]) => [label, result.counts[counted]] as const,
+const listItemCounts = ({ check, result }: NumberedReport) =>
+  check.summary.flatMap(([label, , counter]) =>
+    counter.endsWith('Items') ? [[label, result.counts[counter]] as const] : [],
   )
+const filterByTest = (name: string, findings: readonly CheckFinding[]) =>
+  findings.filter((f) => f.test === name)
+
+export function formatNumbered(report: NumberedReport, formatFindings: (findings: CheckFinding[]) => string) {
+  const { check, result } = report
+  const { checked, total, rotten, failed } = summarizeNodes(report)
+  const nodes = {
+    'Total nodes': total,
+    'Checked nodes': checked,
+    'Failed nodes': failed.length,
+    'Rotten nodes': rotten.length,
+    'Warning nodes': 0,
+  }
+  const additional = listItemCounts(report)
   const tests = result.tests.map(({ name, verdict, failed, unknown }): [string, string] => {
-    const counts = `0 warnings, ${pluralize(failed, 'error')}`
-    return [
-      `${name} Test`,
-      verdict === 'failed' ? counts : unknown > 0 ? `unknown, ${unknown} unverified` : verdict,
-    ]
+    if (verdict === 'failed') return [`${name} Test`, `0 warnings, ${pluralize(failed, 'error')}`]
+    return [`${name} Test`, unknown > 0 ? `unknown, ${unknown} unverified` : verdict]
   })
   const details = result.tests.flatMap(({ name }) => {
     const [errors, unverified] = [filterByTest(name, result.failed), filterByTest(name, result.unknownByTest)]
@@ -71,7 +52,7 @@ function formatNumbered(
   })
   return [
     `${toCheckName(check.line)} check result summary:\n`,
-    alignColons(nodes),
+    alignColons(Object.entries(nodes)),
     ...(additional.length > 0 ? [`Additional summary:\n${alignColons(additional)}`] : []),
     alignColons(tests),
     ...details,
@@ -83,9 +64,9 @@ function alignColons(lines: readonly (readonly [string, string | number])[]): st
   return lines.map(([name, value]) => `${name.padEnd(width)} : ${value}\n`).join('')
 }
 
-function toNumberedJson(report: NumberedReport, notes: readonly Warning[]): object {
+export function toNumberedJson(report: NumberedReport): object {
   const { check, result } = report
-  const { checked, all, rotten, failed } = summarizeNodes(report)
+  const { checked, total, rotten, failed } = summarizeNodes(report)
   const tests = result.tests.map(({ name, verdict }) => [
     `${name} Test`,
     {
@@ -100,16 +81,15 @@ function toNumberedJson(report: NumberedReport, notes: readonly Warning[]): obje
     },
   ])
   return {
-    ...warningsToJson(notes),
     validation: toCheckName(check.line),
     verdict: result.verdict,
     tests: Object.fromEntries(tests),
     summary: {
-      ...{ checked_cnt: checked, total_cnt: all, rotten_node_cnt: rotten.length },
+      ...{ checked_cnt: checked, total_cnt: total, rotten_node_cnt: rotten.length },
       ...{ failed_node_cnt: failed.length, warn_node_cnt: 0 },
     },
     additional_summary: Object.fromEntries(
-      listAdditionalFields(report).map(([label, , counted]) => [toSnakeCase(label), result.counts[counted]]),
+      listItemCounts(report).map(([label, n]) => [toSnakeCase(label), n]),
     ),
     ...{ failed_node_set: failed, rotten_node_set: rotten, warn_node_set: [] },
   }

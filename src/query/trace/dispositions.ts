@@ -9,13 +9,15 @@ import {
   safeText,
   template,
 } from '../../model/messages/catalog.ts'
-import { appendWarning, type PartialPath, type TracePath } from './path.ts'
+import type { PartialPath, TracePath } from './path.ts'
 
-const router = { hostname: safeName, vrf: safeName }
+const node = { hostname: safeName }
+const bridge = { ...node, bridge: safeName }
+const router = { ...node, vrf: safeName }
 const formatRouter = (f: { readonly hostname: string; readonly vrf: string }) =>
   f.vrf === 'default' ? f.hostname : `${f.hostname} in VRF ${f.vrf}`
-const nameResolutionProtocol = (ip: string) => (ip.includes(':') ? 'NDP' : 'ARP')
-const port = { hostname: safeName, interface: safeName }
+const getResolutionProtocol = (ip: string) => (ip.includes(':') ? 'NDP' : 'ARP')
+const port = { ...node, interface: safeName }
 
 /** Reasons why a packet is dropped. */
 export const dropReasons = defineCatalog({
@@ -26,19 +28,13 @@ export const dropReasons = defineCatalog({
   ),
   'interface-down': template(port, (f) => `${f.hostname} ${f.interface} is down`),
   'routing-loop': template(router, (f) => `routing loop at ${formatRouter(f)}`),
-  'bridging-loop': template(
-    { hostname: safeName, bridge: safeName },
-    (f) => `bridging loop at ${f.hostname} ${f.bridge}`,
-  ),
+  'bridging-loop': template(bridge, (f) => `bridging loop at ${f.hostname} ${f.bridge}`),
   'vlan-missing': template(
     { ...port, vlan: optional(numberFact) },
     (f) =>
       `${f.hostname} ${f.interface} ${f.vlan === undefined ? 'has no PVID for untagged frames' : `is not in VLAN ${f.vlan}`}`,
   ),
-  'vni-missing': template(
-    { hostname: safeName, vni: numberFact },
-    (f) => `${f.hostname} has no VNI ${f.vni}`,
-  ),
+  'vni-missing': template({ ...node, vni: numberFact }, (f) => `${f.hostname} has no VNI ${f.vni}`),
   'mac-elsewhere': template(
     { ...port, mac: safeName },
     (f) => `destination MAC ${f.mac} does not match ${f.hostname} ${f.interface}`,
@@ -49,26 +45,20 @@ export const dropReasons = defineCatalog({
     (f) => `${f.hostname} learned the destination MAC on the ingress port ${f.interface}`,
   ),
   'mac-nowhere': template(
-    { hostname: safeName, bridge: safeName, mac: safeName },
+    { ...bridge, mac: safeName },
     (f) => `${f.hostname} ${f.bridge}: unknown MAC ${f.mac}; not found behind any flooded port or VTEP`,
   ),
 })
 
 /** Reasons why a path cannot be traced further. */
 export const unknownReasons = defineCatalog({
-  'no-agent': template({ hostname: safeName }, (f) => `${f.hostname} has no agent`),
-  'not-current': template(
-    { hostname: safeName, why: safeText },
-    (f) => `no current data from ${f.hostname}: ${f.why}`,
-  ),
-  'not-read': template(
-    { hostname: safeName },
-    (f) => `trace limit reached before ${f.hostname} was examined: too many paths`,
-  ),
+  'no-agent': template(node, (f) => `${f.hostname} has no agent`),
+  'not-current': template({ ...node, why: safeText }, (f) => `no current data from ${f.hostname}: ${f.why}`),
+  'not-read': template(node, (f) => `trace limit reached before ${f.hostname} was examined: too many paths`),
   'no-neighbor': template(
     { ...port, ip: safeName },
     (f) =>
-      `no ${nameResolutionProtocol(f.ip)} entry for ${f.ip} on ${f.hostname} ${f.interface}: the address is unused or not resolved yet`,
+      `no ${getResolutionProtocol(f.ip)} entry for ${f.ip} on ${f.hostname} ${f.interface}: the address is unused or not resolved yet`,
   ),
   'no-cable': template(
     { ...port, mac: safeName },
@@ -76,14 +66,11 @@ export const unknownReasons = defineCatalog({
   ),
   'no-interface': template(port, (f) => `${f.hostname} has not reported an interface ${f.interface}`),
   'not-followed': template(
-    { hostname: safeName, way: safeName },
+    { ...node, way: safeName },
     (f) => `${f.hostname} forwards via ${f.way}, which cannot be traced`,
   ),
   'no-vrf': template(router, (f) => `${f.hostname} has no VRF ${f.vrf}`),
-  'not-in-vlan': template(
-    { hostname: safeName, vlan: numberFact },
-    (f) => `${f.hostname} is not in VLAN ${f.vlan}`,
-  ),
+  'not-in-vlan': template({ ...node, vlan: numberFact }, (f) => `${f.hostname} is not in VLAN ${f.vlan}`),
   'no-way-back': template({ name: safeName }, (f) => `cannot determine the return address of ${f.name}`),
   'several-sources': template(
     { mac: safeName, senders: safeText },
@@ -112,10 +99,10 @@ export const pathWarnings = defineCatalog({
   ),
   'not-asked': template(
     { ...port, ip: safeName },
-    (f) => `${nameResolutionProtocol(f.ip)} not resolved yet for ${f.ip} on ${f.hostname} ${f.interface}`,
+    (f) => `${getResolutionProtocol(f.ip)} not resolved yet for ${f.ip} on ${f.hostname} ${f.interface}`,
   ),
   flooded: template(
-    { hostname: safeName, bridge: safeName, mac: safeName },
+    { ...bridge, mac: safeName },
     (f) => `${f.hostname} ${f.bridge}: unknown MAC ${f.mac}; the frame is flooded`,
   ),
   'bond-part': template(
@@ -131,7 +118,7 @@ export const pathWarnings = defineCatalog({
     (f) => `ECMP paths differ in hop count: one has ${f.nodes} nodes, the shortest ${f.fewest}`,
   ),
   'rules-not-followed': template(
-    { hostname: safeName },
+    node,
     (f) => `${f.hostname} has policy routing rules, which the trace does not evaluate`,
   ),
   'source-without-agent': template(
@@ -143,18 +130,27 @@ export const pathWarnings = defineCatalog({
 
 export type UnknownReason = CatalogValue<typeof unknownReasons>
 export type PathWarning = CatalogValue<typeof pathWarnings>
+type DropReason = CatalogValue<typeof dropReasons>
 
-export const markDelivered = (path: PartialPath, name: string): TracePath => ({
-  ...path,
-  end: { verdict: 'delivered', interface: name },
-})
-export const markDropped = (path: PartialPath, reason: CatalogValue<typeof dropReasons>): TracePath => ({
-  ...path,
-  end: { verdict: 'dropped', reason: dropReasons.toMessage(reason) },
-})
-export const markUnknown = (path: PartialPath, reason: UnknownReason): TracePath => ({
-  ...path,
-  end: { verdict: 'unknown', reason: unknownReasons.toMessage(reason) },
-})
-export const addPathWarning = (path: PartialPath, warning: PathWarning): PartialPath =>
-  appendWarning(path, pathWarnings.toMessage(warning))
+export function markDelivered(path: PartialPath, name: string): TracePath {
+  return { ...path, end: { verdict: 'delivered', interface: name } }
+}
+
+export function markDropped<C extends DropReason['code']>(
+  path: PartialPath,
+  code: C,
+  facts: Extract<DropReason, { code: C }>['facts'],
+): TracePath {
+  const reason = dropReasons.toMessage({ code, facts } as DropReason)
+  return { ...path, end: { verdict: 'dropped', reason } }
+}
+
+export function markUnknown(path: PartialPath, reason: UnknownReason): TracePath {
+  return { ...path, end: { verdict: 'unknown', reason: unknownReasons.toMessage(reason) } }
+}
+
+export function addPathWarning(path: PartialPath, warning: PathWarning): PartialPath {
+  const message = pathWarnings.toMessage(warning)
+  const isDuplicate = path.warnings.some(({ sentence }) => sentence === message.sentence)
+  return isDuplicate ? path : { ...path, warnings: [...path.warnings, message] }
+}

@@ -18,7 +18,7 @@ import {
   stringSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
-import { getPathMtu, type TracePath } from './path.ts'
+import { EMPTY_HOP, getPathMtu, type TracePath } from './path.ts'
 import { formatTrace, summarizeTrace } from './render.ts'
 import { SnapshotLoader } from './snapshot-loader.ts'
 import { type TraceRequest, type TraceResult, traceForward, traceReturn } from './trace.ts'
@@ -52,26 +52,17 @@ export const traceHandler: QueryHandler = {
         : [filterByHost(forward)]
     })
     const matchingAgents = agents.filter(({ hostname }) => matches(hostname))
-    const notes = [
-      ...buildReplicaWarnings(health, at),
-      ...buildHostWarnings(matchingAgents, params.hostname, health),
-    ]
-    return {
-      ...(params.args.json === true
-        ? { json: toTraceJson(results, notes, at) }
-        : { text: formatResults(results, params) }),
-      warnings: notes,
-      exit: EXIT_BY_VERDICT[toVerdict(results)],
-    }
+    const hostWarnings = buildHostWarnings(matchingAgents, params.hostname, health)
+    const warnings = [...buildReplicaWarnings(health, at), ...hostWarnings]
+    const outcome = { warnings, exit: EXIT_BY_VERDICT[toVerdict(results)] }
+    if (params.args.json === true) return { json: toTraceJson(results, warnings, at), ...outcome }
+    return { text: formatResults(results, params), ...outcome }
   },
 }
 
 function parseTraceRequest({ args }: QueryParams): TraceRequest {
-  const [from, vrf, mac] = [
-    stringArgument(args, 'source') ?? '',
-    stringArgument(args, 'vrf'),
-    parseMacArgument(args),
-  ]
+  const [from, vrf] = [stringArgument(args, 'source') ?? '', stringArgument(args, 'vrf')]
+  const mac = parseMacArgument(args)
   const ip = normalizeIp(stringArgument(args, 'ip') ?? '')
   const address = parsePrefix(ip)
   if (mac === undefined && !address) throw new ApiError(apiErrors.create('no-ip', { word: ip }))
@@ -97,10 +88,10 @@ function formatResults([forward, back]: readonly TraceResult[], { args }: QueryP
 
 const formatDestination = ({ to }: TraceResult) => ('ip' in to ? to.ip : to.mac)
 
-function toTraceJson(results: readonly TraceResult[], notes: readonly Warning[], at: number): object {
+function toTraceJson(results: readonly TraceResult[], warnings: readonly Warning[], at: number): object {
   const [forward, back] = results.map(toTraceRecord)
   return {
-    ...warningsToJson(notes),
+    ...warningsToJson(warnings),
     verdict: toVerdict(results),
     asOf: Math.floor(at / 1000),
     ...forward,
@@ -132,26 +123,12 @@ function toTraceRecord(result: TraceResult) {
 
 function describeRecords(): ResultSchema {
   const reasons: JsonSchema = { type: 'array', items: messageJsonSchema }
+  const numericFields = ['inVlan', 'inTunnel', 'outTunnel', 'outVlan', 'mtu']
+  const toSchema = (field: string) =>
+    numericFields.includes(field) ? nullableNumberSchema : nullableStringSchema
   const hop = {
-    ...{
-      hostname: stringSchema,
-      inPort: nullableStringSchema,
-      inVlan: nullableNumberSchema,
-      inTunnel: nullableNumberSchema,
-    },
-    ...{
-      outTunnel: nullableNumberSchema,
-      inRouterIf: nullableStringSchema,
-      inVrf: nullableStringSchema,
-      route: nullableStringSchema,
-    },
-    ...{
-      via: nullableStringSchema,
-      outRouterIf: nullableStringSchema,
-      outVrf: nullableStringSchema,
-      outPort: nullableStringSchema,
-    },
-    ...{ outVlan: nullableNumberSchema, mtu: nullableNumberSchema },
+    hostname: stringSchema,
+    ...Object.fromEntries(Object.keys(EMPTY_HOP).map((field) => [field, toSchema(field)])),
   }
   return {
     name: 'paths',
@@ -175,12 +152,10 @@ function describeRecords(): ResultSchema {
       to: stringSchema,
       vrf: nullableStringSchema,
       vlan: nullableNumberSchema,
-      ...{
-        pathCount: numberSchema,
-        errorCount: numberSchema,
-        unknownCount: numberSchema,
-        warningCount: numberSchema,
-      },
+      pathCount: numberSchema,
+      errorCount: numberSchema,
+      unknownCount: numberSchema,
+      warningCount: numberSchema,
       pathMtu: nullableNumberSchema,
       back: { type: 'object', description: 'Only with `bidir`: the return trace, in the same format' },
     },

@@ -1,18 +1,16 @@
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { type Nexthop, routeTable } from '../../tables/l3/route.ts'
 import { isDefaultRule, ruleTable } from '../../tables/l3/rule.ts'
-import { linkTable } from '../../tables/link/link.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import {
   addPathWarning,
-  dropReasons,
   markDelivered,
   markDropped,
   markUnknown,
   pathWarnings,
   unknownReasons,
 } from './dispositions.ts'
-import { type ArrivedPath, type EthernetFrame, L2Forwarder } from './l2-forwarding.ts'
+import { type ArrivedPath, L2Forwarder } from './l2-forwarding.ts'
 import { getLastHop, markVisited, type PartialPath, type PathStream, updateLastHop } from './path.ts'
 import { lookUpRoute, type ResolvedRoute } from './route-lookup.ts'
 import type { NetworkSnapshot, TraceInterface } from './snapshot.ts'
@@ -32,17 +30,14 @@ export class L3Forwarder {
     this.l2 = new L2Forwarder(network, (vtep, path) => this.route('default', vtep, path))
   }
 
-  /**
-   * Routes from the last hop of a path to an IP address.
-   * @param ip in canonical form
-   */
+  /** Routes from the last hop of a path to an IP address in canonical form. */
   *route(vrf: string, ip: string, path: PartialPath): PathStream {
     yield undefined
     const { hostname } = getLastHop(path)
     const next = markVisited(path, `${hostname} ${vrf} ${ip}`)
     const blocker = this.network.findRoutingBlocker(ip, hostname)
     if (!next) {
-      yield markDropped(path, dropReasons.create('routing-loop', { hostname, vrf }))
+      yield markDropped(path, 'routing-loop', { hostname, vrf })
       return
     }
     if (blocker) {
@@ -50,13 +45,10 @@ export class L3Forwarder {
       return
     }
     const best = this.findRoute(hostname, vrf, ip)
-    if (!best) yield markDropped(next, dropReasons.create('no-route', { hostname, vrf, ip }))
+    if (!best) yield markDropped(next, 'no-route', { hostname, vrf, ip })
     else if (best.type === 'local') yield markDelivered(next, best.nextHops[0]?.interface ?? 'lo')
     else if (best.type !== 'unicast')
-      yield markDropped(
-        next,
-        dropReasons.create('route-to-nowhere', { hostname, vrf, prefix: best.prefix, type: best.type }),
-      )
+      yield markDropped(next, 'route-to-nowhere', { hostname, vrf, prefix: best.prefix, type: best.type })
     else {
       const annotated = this.hasPolicyRules(hostname)
         ? addPathWarning(next, pathWarnings.create('rules-not-followed', { hostname }))
@@ -65,10 +57,7 @@ export class L3Forwarder {
     }
   }
 
-  /**
-   * Switches from the last hop of a path to a MAC address.
-   * @param tag the VLAN tag on the egress interface; null if untagged
-   */
+  /** Switches from the last hop of a path to a MAC address. `tag` is null for an untagged frame. */
   *bridge(out: TraceInterface, tag: number | null, address: string, path: PartialPath): PathStream {
     for (const result of this.l2.transmit(out.name, tag, { mac: address }, path))
       yield !result || 'end' in result ? result : markDelivered(result, result.interface)
@@ -97,7 +86,7 @@ export class L3Forwarder {
       return
     }
     if (!out.isUp) {
-      yield markDropped(next, dropReasons.create('interface-down', { hostname, interface: out.name }))
+      yield markDropped(next, 'interface-down', { hostname, interface: out.name })
       return
     }
     if (out.macAddress === null || out.type === 'loopback') {
@@ -113,11 +102,7 @@ export class L3Forwarder {
     }
     const sent =
       resolved === undefined ? addPathWarning(next, pathWarnings.create('not-asked', lookup)) : next
-    yield* this.send(out, { mac: address }, ip, sent)
-  }
-
-  private *send(out: TraceInterface, frame: EthernetFrame, ip: string, path: PartialPath): PathStream {
-    for (const result of this.l2.transmit(out.name, null, frame, path))
+    for (const result of this.l2.transmit(out.name, null, { mac: address }, sent))
       if (!result || 'end' in result) yield result
       else yield* this.receive(result, ip)
   }
@@ -137,20 +122,17 @@ export class L3Forwarder {
   }
 
   private findNeighborMac(lookup: { hostname: string; interface: string; ip: string }): string | undefined {
-    const row = this.network
-      .rows(neighborTable, lookup.hostname)
-      .find((result) => result.ipAddress === lookup.ip && result.interface === lookup.interface)
+    const neighbors = this.network.rows(neighborTable, lookup.hostname)
+    const row = neighbors.find(
+      (entry) => entry.ipAddress === lookup.ip && entry.interface === lookup.interface,
+    )
     return row && String(row.macAddress)
   }
 
   /** Returns the MAC address for an IP address on another node, if it is unambiguous. */
   private findOwnerMac(ip: string, hostname: string): string | undefined {
-    const owners = this.network.findPortsByIp(ip).filter((result) => result.hostname !== hostname)
-    const addresses = owners.map(
-      (result) =>
-        !this.network.findBlocker(result.hostname, linkTable) &&
-        this.network.links(result.hostname).get(result.interface)?.macAddress,
-    )
+    const owners = this.network.findPortsByIp(ip).filter((port) => port.hostname !== hostname)
+    const addresses = owners.map((port) => this.network.findInterface(port)?.macAddress)
     const [first, ...others] = new Set(addresses)
     return first && others.length === 0 ? first : undefined
   }

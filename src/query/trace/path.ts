@@ -44,7 +44,7 @@ export interface TracePath extends PartialPath {
  */
 export type PathStream<T = TracePath> = Generator<T | undefined>
 
-const EMPTY_HOP: Omit<TraceHop, 'hostname'> = {
+export const EMPTY_HOP: Omit<TraceHop, 'hostname'> = {
   ...{ inPort: null, inVlan: null, inTunnel: null, outTunnel: null, inRouterIf: null, inVrf: null },
   ...{ route: null, via: null, outRouterIf: null, outVrf: null, outPort: null, outVlan: null, mtu: null },
 }
@@ -70,11 +70,6 @@ export function updateLastHop(path: PartialPath, fields: Partial<TraceHop>): Par
 export function limitMtu(path: PartialPath, mtu: number | null): PartialPath {
   const current = getLastHop(path).mtu
   return mtu === null || (current !== null && current <= mtu) ? path : updateLastHop(path, { mtu })
-}
-
-export function appendWarning(path: PartialPath, warning: Message): PartialPath {
-  const isDuplicate = path.warnings.some(({ sentence }) => sentence === warning.sentence)
-  return isDuplicate ? path : { ...path, warnings: [...path.warnings, warning] }
 }
 
 /** Returns undefined if the path has already visited `key`. */

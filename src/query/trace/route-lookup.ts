@@ -25,12 +25,12 @@ export function lookUpRoute(rows: readonly Row[], vrf: string, ip: IpPrefix): Re
     const prefix = parsePrefix(text)
     if (!prefix || !containsPrefix(prefix, ip)) return []
     const nextHops = listUsableNextHops(row)
-    return nextHops ? [{ row, length: prefix.length, ways: nextHops }] : []
+    return nextHops ? [{ row, length: prefix.length, nextHops }] : []
   })
   const rank = ({ row, length }: (typeof candidates)[number]) => (row.type === 'local' ? 1000 : length)
   const [best] = candidates.sort((a, b) => rank(b) - rank(a) || Number(a.row.metric) - Number(b.row.metric))
   if (best && best.row.type !== 'throw')
-    return { prefix: String(best.row.prefix), type: String(best.row.type), nextHops: best.ways }
+    return { prefix: String(best.row.prefix), type: String(best.row.type), nextHops: best.nextHops }
   // The kernel's last rule looks up the table `default`.
   if (vrf === 'table-default') return undefined
   return lookUpRoute(rows, vrf === 'default' ? 'table-default' : 'default', ip)

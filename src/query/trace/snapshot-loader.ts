@@ -77,16 +77,12 @@ export class SnapshotLoader {
 
   private async load({ nodes, tables, routers, ips }: Missing): Promise<void> {
     this.ips = new Set([...this.ips, ...ips])
-    if (nodes.size > 0) this.snapshot = await this.snapshot.loadMore(PER_NODE_TABLES, [...nodes], this.store)
-    if (routers.size > 0)
-      this.snapshot = await this.snapshot.loadMore(
-        [routeTable],
-        [...routers],
-        this.store,
-        createRouteFilter(this.ips),
-      )
-    if (tables.size > 0)
-      this.snapshot = await this.snapshot.loadMore([...tables], this.snapshot.hostnames, this.store)
+    const loadMore = async (list: readonly Table[], hosts: string[], isWanted?: (key: string) => boolean) => {
+      this.snapshot = await this.snapshot.loadMore(list, hosts, this.store, isWanted)
+    }
+    if (nodes.size > 0) await loadMore(PER_NODE_TABLES, [...nodes])
+    if (routers.size > 0) await loadMore([routeTable], [...routers], createRouteFilter(this.ips))
+    if (tables.size > 0) await loadMore([...tables], [...this.snapshot.hostnames])
     for (const hostname of nodes) this.nodes.add(hostname)
     for (const hostname of routers) this.routes.set(hostname, this.ips)
     for (const table of tables) this.fullTables.add(table)

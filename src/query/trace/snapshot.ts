@@ -9,6 +9,7 @@ import { routeTable } from '../../tables/l3/route.ts'
 import { ruleTable } from '../../tables/l3/rule.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
+import { toListItems } from '../checks/engine/row-tests.ts'
 import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
 import { type PathWarning, pathWarnings, type UnknownReason, unknownReasons } from './dispositions.ts'
 
@@ -57,7 +58,6 @@ export interface VniMapping {
 
 const stringOrNull = (value: FieldValue | undefined) => (typeof value === 'string' ? value : null)
 const numberOrNull = (value: FieldValue | undefined) => (typeof value === 'number' ? value : null)
-const toStrings = (value: FieldValue | undefined): readonly string[] => (Array.isArray(value) ? value : [])
 
 /** Reports which data is loaded. Asking for missing data schedules it for loading (see SnapshotLoader). */
 export interface LoadState {
@@ -87,12 +87,8 @@ export class NetworkSnapshot {
   findBlocker(hostname: string, ...tables: readonly Table[]): UnknownReason | undefined {
     if (!this.snapshot.getLiveness(hostname)) return unknownReasons.create('no-agent', { hostname })
     if (!this.loadState.hasNode(hostname)) return unknownReasons.create('not-read', { hostname })
-    const missing = tables.find((table) => this.snapshot.rows(table, hostname) === undefined)
-    if (!missing) return undefined
-    return unknownReasons.create('not-current', {
-      hostname,
-      why: this.snapshot.explainUnknown(missing, hostname),
-    })
+    const why = this.snapshot.explainUnknown(tables, hostname)
+    return why === undefined ? undefined : unknownReasons.create('not-current', { hostname, why })
   }
 
   /** Like `findBlocker`, for the tables needed to route to an address. */
@@ -122,6 +118,11 @@ export class NetworkSnapshot {
     return links
   }
 
+  /** Returns undefined if the interface does not exist or the node has no current data. */
+  findInterface({ hostname, interface: name }: PortRef): TraceInterface | undefined {
+    return this.findBlocker(hostname, linkTable) ? undefined : this.links(hostname).get(name)
+  }
+
   /** A bridge is VLAN-aware if it, or one of its ports, has VLANs. */
   isVlanAware(hostname: string, bridge: string | null | undefined): boolean {
     return [...this.links(hostname).values()].some(
@@ -148,7 +149,7 @@ export class NetworkSnapshot {
   isBlocked(hostname: string, port: string): boolean {
     return (
       !this.findBlocker(hostname, stpTable) &&
-      this.rows(stpTable, hostname).some((row) => toStrings(row.blocked).includes(port))
+      this.rows(stpTable, hostname).some((row) => toListItems(row.blocked).includes(port))
     )
   }
 
@@ -183,7 +184,7 @@ export class NetworkSnapshot {
     const [pair] = this.findBlocker(hostname, clagTable) ? [] : this.rows(clagTable, hostname)
     const peer = String(pair?.peer ?? 'its peer')
     return [
-      ...(toStrings(pair?.single).includes(name)
+      ...(toListItems(pair?.single).includes(name)
         ? [pathWarnings.create('single-homed', { ...port, peer })]
         : []),
       ...(idle.length > 0 ? [pathWarnings.create('bond-part', { ...port, idle: idle.join(', ') })] : []),
@@ -195,7 +196,7 @@ export class NetworkSnapshot {
       vni: Number(row.vni),
       interface: String(row.interface),
       vlan: numberOrNull(row.vlan),
-      floodList: toStrings(row.replicationList),
+      floodList: toListItems(row.replicationList),
     }))
   }
 
@@ -321,7 +322,7 @@ export class NetworkSnapshot {
 const listHosts = (ports: readonly PortRef[]) => [...new Set(ports.map(({ hostname }) => hostname))]
 
 function toInterface(row: Row): TraceInterface {
-  const active = toStrings(row.active)
+  const active = toListItems(row.active)
   // Standby members of an active-backup bond are idle by design.
   const isActiveBackup = row.mode === 'active-backup'
   return {
@@ -333,9 +334,9 @@ function toInterface(row: Row): TraceInterface {
     macAddress: stringOrNull(row.macAddress),
     master: stringOrNull(row.master),
     parent: stringOrNull(row.parent),
-    vlans: toStrings(row.vlans),
+    vlans: toListItems(row.vlans),
     pvid: numberOrNull(row.pvid),
     active,
-    idle: isActiveBackup ? [] : toStrings(row.members).filter((member) => !active.includes(member)),
+    idle: isActiveBackup ? [] : toListItems(row.members).filter((member) => !active.includes(member)),
   }
 }

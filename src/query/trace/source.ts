@@ -4,7 +4,7 @@ import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { isInRanges } from '../../text/parse/ranges.ts'
-import { formatShortList } from '../checks/engine/consistency.ts'
+import { formatShortList } from '../checks/engine/row-tests.ts'
 import {
   addPathWarning,
   markUnknown,
@@ -28,22 +28,18 @@ export interface TraceStart {
  * because they may be in different VRFs.
  * @param version the IP version of the destination; undefined for an L2 trace
  */
-export function resolveSender(
-  network: NetworkSnapshot,
-  from: string,
-  version: 4 | 6 | undefined,
-): string | TracePath {
+export function resolveSender(network: NetworkSnapshot, from: string, version?: 4 | 6): string | TracePath {
   if (!/^(..:){5}..$/.test(from) || parsePrefix(from)) return from
   const { hostnames, ips } = network.findByMac(from.toLowerCase())
   const usableIps = ips.filter((ip) => parsePrefix(ip)?.version === (version ?? 4) && !isLinkLocal(ip))
   const isNode = usableIps.length === 0 || (version === undefined && hostnames.length === 1)
   const senders = [...(isNode ? hostnames : usableIps)].sort(naturalCompare)
   if (senders.length === 1) return senders[0]!
-  const several = unknownReasons.create('several-sources', { mac: from, senders: formatShortList(senders) })
-  return markUnknown(
-    startPath(from),
-    senders.length > 1 ? several : unknownReasons.create('no-source', { ip: from }),
-  )
+  const reason =
+    senders.length > 1
+      ? unknownReasons.create('several-sources', { mac: from, senders: formatShortList(senders) })
+      : unknownReasons.create('no-source', { ip: from })
+  return markUnknown(startPath(from), reason)
 }
 
 /**
@@ -51,36 +47,23 @@ export function resolveSender(
  * every node that has it.
  * @param vrf defaults to the VRF of the address, or to the default VRF for a hostname
  */
-export function findStarts(
-  network: NetworkSnapshot,
-  from: string,
-  vrf: string | undefined,
-): TraceStart[] | TracePath {
+export function findStarts(network: NetworkSnapshot, from: string, vrf?: string): TraceStart[] | TracePath {
   const toUnknownPath = (reason: UnknownReason) => markUnknown(startPath(from), reason)
   if (!parsePrefix(from)) {
     const hostname = network.resolveHost(from)
-    const reason =
-      hostname === undefined
-        ? unknownReasons.create('no-agent', { hostname: from })
-        : network.findBlocker(hostname, linkTable)
-    if (hostname === undefined || reason) return toUnknownPath(reason!)
+    if (hostname === undefined) return toUnknownPath(unknownReasons.create('no-agent', { hostname: from }))
+    const blocker = network.findBlocker(hostname, linkTable)
+    if (blocker) return toUnknownPath(blocker)
     const hasVrf = vrf === undefined || vrf === 'default' || network.links(hostname).get(vrf)?.type === 'vrf'
     if (!hasVrf) return toUnknownPath(unknownReasons.create('no-vrf', { hostname, vrf }))
     return [{ path: startPath(hostname), hostname, vrf: vrf ?? 'default' }]
   }
   const ip = normalizeIp(from)
-  const findVrf = (port: { hostname: string; interface: string }) =>
-    network.findBlocker(port.hostname, linkTable)
-      ? undefined
-      : network.links(port.hostname).get(port.interface)?.vrf
-  const toStarts = (
-    ports: ReturnType<NetworkSnapshot['findPortsByIp']>,
-    createPath: (port: (typeof ports)[number]) => PartialPath,
-  ) =>
+  const toStarts = (ports: readonly PortRef[], createPath: (port: PortRef) => PartialPath) =>
     ports.flatMap((port) => {
-      const local = findVrf(port)
-      const matches = local !== undefined && (vrf === undefined || vrf === local)
-      return matches ? [{ path: createPath(port), hostname: port.hostname, vrf: local }] : []
+      const portVrf = network.findInterface(port)?.vrf
+      if (portVrf === undefined || (vrf !== undefined && vrf !== portVrf)) return []
+      return { path: createPath(port), hostname: port.hostname, vrf: portVrf }
     })
   const local = toStarts(network.findPortsByIp(ip), ({ hostname }) => startPath(hostname))
   if (local.length > 0) return local
@@ -129,10 +112,8 @@ export function selectSourceAddress(
     const text = String(row.address)
     return parsePrefix(text)?.version === version && row.vrf === vrf && !isLinkLocal(text)
   })
-  const filterByInterface = (name: string | null) => rows.filter((row) => row.interface === name)
-  const [preferred = rows] = [filterByInterface(out), filterByInterface('lo')].filter(
-    (group) => group.length > 0,
-  )
+  const candidates = [out, 'lo'].map((name) => rows.filter((row) => row.interface === name))
+  const preferred = candidates.find(({ length }) => length > 0) ?? rows
   const [lowest] = preferred.map((row) => String(row.address)).sort(naturalCompare)
   return lowest?.split('/')[0]
 }
@@ -149,7 +130,7 @@ export function findVlanEgresses(
   hostname: string,
   vlan: number,
   macAddress: string,
-): { readonly out: TraceInterface; readonly tag: number | null }[] {
+) {
   const links = [...network.links(hostname).values()].filter(({ isUp }) => isUp)
   const [svi] = links.filter(({ type, vlans }) => type === 'vlan' && vlans[0] === String(vlan))
   if (svi) return [{ out: svi, tag: null }]
@@ -162,20 +143,11 @@ export function findVlanEgresses(
     ? []
     : network.rows(macTable, hostname).filter((row) => row.macAddress === macAddress && row.vlan === null)
   const traditional = bridges.filter(({ name }) => fdbEntries.some(({ bridge }) => bridge === name))
+  const facesAccessPort = (name: string) =>
+    findPeerSwitchPort(network, { hostname, interface: name })?.pvid === vlan
   const access = links.filter(
-    (port) =>
-      port.master === null && port.type !== 'bridge' && facesAccessPort(network, hostname, port, vlan),
+    ({ name, master, type, active }) =>
+      master === null && type !== 'bridge' && [name, ...active].some(facesAccessPort),
   )
   return [...traditional, ...access].map((out) => ({ out, tag: null }))
-}
-
-function facesAccessPort(
-  network: NetworkSnapshot,
-  hostname: string,
-  port: TraceInterface,
-  vlan: number,
-): boolean {
-  return [port.name, ...port.active].some(
-    (name) => findPeerSwitchPort(network, { hostname, interface: name })?.pvid === vlan,
-  )
 }

@@ -1,16 +1,10 @@
-import { setImmediate as turnOfLoop } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { addPathWarning, markUnknown, pathWarnings, unknownReasons } from './dispositions.ts'
 import { L3Forwarder } from './l3-forwarding.ts'
 import { getLastHop, type PathStream, startPath, type TracePath } from './path.ts'
 import type { NetworkSnapshot } from './snapshot.ts'
-import {
-  findStarts,
-  findVlanEgresses,
-  resolveSender,
-  selectSourceAddress,
-  type TraceStart,
-} from './source.ts'
+import { findStarts, findVlanEgresses, resolveSender, selectSourceAddress } from './source.ts'
 
 /** Limits the work per trace: any host can report state that yields endless paths. */
 export const MAX_TRACE_CPU_MS = 5000
@@ -49,11 +43,8 @@ const VERDICT_ORDER: readonly TracePath['end']['verdict'][] = ['dropped', 'unkno
 
 /** Finds all paths to the destination, within the path and time limits. */
 export async function traceForward(network: NetworkSnapshot, request: TraceRequest): Promise<TraceResult> {
-  const from = resolveSender(
-    network,
-    request.from,
-    'ip' in request.to ? parsePrefix(request.to.ip)?.version : undefined,
-  )
+  const version = 'ip' in request.to ? parsePrefix(request.to.ip)?.version : undefined
+  const from = resolveSender(network, request.from, version)
   if (typeof from !== 'string') return { ...request, paths: [from], isTruncated: false }
   const resolved = { ...request, from }
   const paths: TracePath[] = []
@@ -68,17 +59,14 @@ export async function traceForward(network: NetworkSnapshot, request: TraceReque
     if (now - lastYieldMs < TIME_SLICE_MS) continue
     isTruncated = readThreadCpuMs() - cpuStartMs > MAX_TRACE_CPU_MS || now - startedMs > MAX_TRACE_WALL_MS
     if (isTruncated) break
-    await turnOfLoop()
+    await yieldToEventLoop()
     lastYieldMs = performance.now()
   }
   const rank = ({ end }: TracePath) => VERDICT_ORDER.indexOf(end.verdict)
   return { ...resolved, paths: warnOfUnequalLengths(paths).sort((a, b) => rank(a) - rank(b)), isTruncated }
 }
 
-/**
- * Warns on delivered paths that are longer than another from the same node: they add latency and points of
- * failure.
- */
+/** Warns on paths that are longer than another from the same node: they add latency and failure points. */
 function warnOfUnequalLengths(paths: readonly TracePath[]): TracePath[] {
   const fewest = new Map<string, number>()
   const isDelivered = ({ end }: TracePath) => end.verdict === 'delivered'
@@ -88,10 +76,8 @@ function warnOfUnequalLengths(paths: readonly TracePath[]): TracePath[] {
   }
   return paths.map((path) => {
     const [nodes, shortest] = [path.hops.length, fewest.get(path.hops[0]!.hostname)!]
-    const isLonger = isDelivered(path) && nodes > shortest
-    return isLonger
-      ? { ...path, ...addPathWarning(path, pathWarnings.create('longer', { nodes, fewest: shortest })) }
-      : path
+    if (!isDelivered(path) || nodes <= shortest) return path
+    return { ...path, ...addPathWarning(path, pathWarnings.create('longer', { nodes, fewest: shortest })) }
   })
 }
 
@@ -102,22 +88,16 @@ function* generatePaths(network: NetworkSnapshot, { from, to, vrf, hostnames }: 
     return
   }
   const forwarder = new L3Forwarder(network)
-  for (const start of starts) {
-    if (hostnames && !hostnames.includes(start.hostname)) continue
-    if ('ip' in to) yield* forwarder.route(start.vrf, normalizeIp(to.ip), start.path)
-    else yield* generateL2Paths(network, forwarder, start, to)
+  for (const { path, hostname, vrf: startVrf } of starts) {
+    if (hostnames && !hostnames.includes(hostname)) continue
+    if ('ip' in to) yield* forwarder.route(startVrf, normalizeIp(to.ip), path)
+    else {
+      const egresses = findVlanEgresses(network, hostname, to.vlan, to.mac)
+      if (egresses.length === 0)
+        yield markUnknown(path, unknownReasons.create('not-in-vlan', { hostname, vlan: to.vlan }))
+      for (const { out, tag } of egresses) yield* forwarder.bridge(out, tag, to.mac, path)
+    }
   }
-}
-
-function* generateL2Paths(
-  network: NetworkSnapshot,
-  forwarder: L3Forwarder,
-  { path, hostname }: TraceStart,
-  { mac, vlan }: Exclude<Destination, { ip: string }>,
-): PathStream {
-  const egresses = findVlanEgresses(network, hostname, vlan, mac)
-  if (egresses.length === 0) yield markUnknown(path, unknownReasons.create('not-in-vlan', { hostname, vlan }))
-  for (const { out, tag } of egresses) yield* forwarder.bridge(out, tag, mac, path)
 }
 
 /** Traces the reply: from the nodes that the forward trace reached, back to its source. */

@@ -1,6 +1,14 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
+import type { Row } from '../../../tables/core/table.ts'
 import { bfdTable as table } from '../../../tables/routing/bfd.ts'
-import { type CheckDefinition, evaluateRows, SESSION_SUMMARY_FIELDS } from '../engine/types.ts'
+import { createRowTest } from '../engine/row-tests.ts'
+import { type CheckDefinition, SESSION_SUMMARY_FIELDS } from '../engine/types.ts'
+
+const toSubject = (row: Row) => ({
+  vrf: `${row.vrf}`,
+  peer: `${row.peer}`,
+  interface: `${row.interface ?? '-'}`,
+})
 
 export const bfdCheck: CheckDefinition = {
   line: checkSpecs.bfd,
@@ -12,20 +20,8 @@ export const bfdCheck: CheckDefinition = {
   ],
   summary: SESSION_SUMMARY_FIELDS,
   tests: [
-    {
-      name: 'Session State',
-      needs: [table],
-      createEvaluator: (snapshot) => (hostname) =>
-        evaluateRows(snapshot.rows(table, hostname) ?? [], ({ row }) => {
-          if (row.state === 'up') return undefined
-          const about = {
-            vrf: String(row.vrf),
-            peer: String(row.peer),
-            interface: String(row.interface ?? '-'),
-          }
-          const diagnostic = row.diagnostic ? `: ${row.diagnostic}` : ''
-          return { verdict: 'failed', about, reason: `${row.state}${diagnostic}` }
-        }),
-    },
+    createRowTest('Session State', { table, toSubject }, ({ state, diagnostic }) =>
+      state === 'up' ? undefined : `${state}${diagnostic ? `: ${diagnostic}` : ''}`,
+    ),
   ],
 }

@@ -5,15 +5,16 @@ import { linkTable } from '../../../tables/link/link.ts'
 import { BGP_STATE_SHUT_DOWN, bgpDetailsTable, bgpTable as table } from '../../../tables/routing/bgp.ts'
 import { containsPrefix, parsePrefix } from '../../../text/net/ip.ts'
 import { subtractList } from '../../../text/parse/difference.ts'
-import { createUniquenessTest, formatShortList } from '../engine/consistency.ts'
-import type { CheckSnapshot } from '../engine/snapshot.ts'
 import {
-  type CheckDefinition,
-  type CheckTest,
+  createRowTest,
+  createUniquenessTest,
   evaluateRows,
-  SESSION_SUMMARY_FIELDS,
-  type TestFinding,
-} from '../engine/types.ts'
+  formatShortList,
+  type RowProblem,
+  toListItems,
+} from '../engine/row-tests.ts'
+import type { CheckSnapshot } from '../engine/snapshot.ts'
+import { type CheckDefinition, type CheckTest, SESSION_SUMMARY_FIELDS } from '../engine/types.ts'
 
 const toSubject = (row: Row) => ({
   vrf: String(row.vrf),
@@ -21,6 +22,10 @@ const toSubject = (row: Row) => ({
   peerHostname: String(row.peerHostname ?? '-'),
 })
 
+const DETAILS = { table: bgpDetailsTable, toSubject }
+
+/** Bounds a quadratic search: a host can report 10,000 sessions and as many addresses. */
+const MAX_ROWS_PER_SESSION = 500
 const LOCAL_FIELDS = ['routerId', 'localAddress']
 const REMOTE_FIELDS = ['peerRouterId', 'peerAddress']
 
@@ -30,29 +35,26 @@ function indexRemoteEnds(snapshot: CheckSnapshot): (row: Row) => StoredRow | und
     const names = fields.map((field) => row[field])
     return names.every((name) => typeof name === 'string') ? names.join(' ') : undefined
   }
-  const rows = snapshot.hostnames.flatMap((hostname) => snapshot.rows(bgpDetailsTable, hostname) ?? [])
-  const byEndpoints = new Map(
-    rows.map((stored) => [toKey(stored.row, [...LOCAL_FIELDS, ...REMOTE_FIELDS]), stored]),
-  )
+  const fields = [...LOCAL_FIELDS, ...REMOTE_FIELDS]
+  const byEndpoints = new Map(snapshot.allRows(bgpDetailsTable).map((end) => [toKey(end.row, fields), end]))
   byEndpoints.delete(undefined)
   return (row) => byEndpoints.get(toKey(row, [...REMOTE_FIELDS, ...LOCAL_FIELDS]))
 }
 
 /** Explains why the remote end is unknown although the peer has an agent. */
-function explainUnknownPeer({ hostname, row }: StoredRow, needs: readonly Table[], snapshot: CheckSnapshot) {
+function findUnknownPeer({ hostname, row }: StoredRow, needs: readonly Table[], snapshot: CheckSnapshot) {
   const session = snapshot
     .findRows(table, hostname, 'peerName', row.peerName)
     .slice(0, MAX_ROWS_PER_SESSION)
     .find((candidate) => candidate.row.vrf === row.vrf)
   const peer = snapshot.resolveHost(String(session?.row.peerHostname ?? ''))
-  const missing = peer && needs.find((candidate) => !snapshot.rows(candidate, peer))
-  return missing ? `${peer}: ${snapshot.explainUnknown(missing, peer)}` : undefined
+  const unknown = peer && snapshot.explainUnknownPeer(needs, peer)
+  return unknown ? { unknown } : undefined
 }
 
 /** Parses entries such as `ipv4Unicast: 360`, keyed by address family. */
 function parseStalePathTimes(row: Row): ReadonlyMap<string, string> {
-  const times = Array.isArray(row.stalePathTimes) ? row.stalePathTimes.map(String) : []
-  return new Map(times.map((text) => text.split(': ') as [string, string]))
+  return new Map(toListItems(row.stalePathTimes).map((text) => text.split(': ') as [string, string]))
 }
 
 /**
@@ -63,11 +65,7 @@ function parseStalePathTimes(row: Row): ReadonlyMap<string, string> {
 function createPeerComparisonTest(
   name: string,
   extraTables: readonly Table[],
-  findDifferences: (
-    localEnd: StoredRow,
-    remoteEnd: StoredRow,
-    snapshot: CheckSnapshot,
-  ) => readonly string[] | undefined,
+  findDifferences: (local: StoredRow, remote: StoredRow, snapshot: CheckSnapshot) => string[] | undefined,
 ): CheckTest {
   const needs = [bgpDetailsTable, ...extraTables]
   return {
@@ -76,20 +74,16 @@ function createPeerComparisonTest(
     createEvaluator(snapshot) {
       const findRemoteEnd = indexRemoteEnds(snapshot)
       return (hostname) => {
-        const outcomes = new Map<StoredRow, Pick<TestFinding, 'verdict' | 'reason'>>()
+        const problems = new Map<StoredRow, RowProblem>()
         for (const localEnd of snapshot.rows(bgpDetailsTable, hostname) ?? []) {
           const remoteEnd = findRemoteEnd(localEnd.row)
           const differences = remoteEnd && findDifferences(localEnd, remoteEnd, snapshot)
-          const reason = differences
+          const problem = differences
             ? formatShortList(differences)
-            : explainUnknownPeer(localEnd, needs, snapshot)
-          if (reason !== undefined)
-            outcomes.set(localEnd, { verdict: differences ? 'failed' : 'unknown', reason })
+            : findUnknownPeer(localEnd, needs, snapshot)
+          if (problem !== undefined) problems.set(localEnd, problem === '' ? undefined : problem)
         }
-        return evaluateRows([...outcomes.keys()], (localEnd) => {
-          const outcome = outcomes.get(localEnd)!
-          return outcome.reason === '' ? undefined : { ...outcome, about: toSubject(localEnd.row) }
-        })
+        return evaluateRows([...problems.keys()], toSubject, (localEnd) => problems.get(localEnd))
       }
     },
   }
@@ -97,20 +91,15 @@ function createPeerComparisonTest(
 
 /** Returns the MTU of the interface facing the peer; undefined for a multihop session. */
 function findSessionMtu({ hostname, row }: StoredRow, snapshot: CheckSnapshot): FieldValue | undefined {
-  const findLinkMtu = (name: FieldValue | undefined) =>
-    snapshot.findRows(linkTable, hostname, 'interface', name)[0]?.row.mtu
   const peer = parsePrefix(String(row.peerName))
-  if (!peer) return findLinkMtu(row.peerName)
+  if (!peer) return snapshot.findLink(hostname, row.peerName)?.mtu
   const addresses = snapshot.findRows(addressTable, hostname, 'vrf', row.vrf).slice(0, MAX_ROWS_PER_SESSION)
-  const localAddress = addresses.find((stored) =>
-    String(stored.row.address).startsWith(`${row.localAddress}/`),
-  )?.row
-  const subnet = parsePrefix(String(localAddress?.address))
-  return subnet && containsPrefix(subnet, peer) ? findLinkMtu(localAddress?.interface) : undefined
+  const local = addresses.find((stored) => `${stored.row.address}`.startsWith(`${row.localAddress}/`))?.row
+  const subnet = parsePrefix(String(local?.address))
+  return subnet && containsPrefix(subnet, peer)
+    ? snapshot.findLink(hostname, local?.interface)?.mtu
+    : undefined
 }
-
-/** Bounds a quadratic search: a host can report 10,000 sessions and as many addresses. */
-const MAX_ROWS_PER_SESSION = 500
 
 export const bgpCheck: CheckDefinition = {
   line: checkSpecs.bgp,
@@ -122,58 +111,27 @@ export const bgpCheck: CheckDefinition = {
   ],
   summary: SESSION_SUMMARY_FIELDS,
   tests: [
-    {
-      name: 'Session Establishment',
-      needs: [table],
-      createEvaluator: (snapshot) => (hostname) =>
-        evaluateRows(snapshot.rows(table, hostname) ?? [], ({ row }) => {
-          if (row.state === 'established') return undefined
-          const failed = row.reason ? `not established: ${row.reason}` : 'not established'
-          const reason = row.state === BGP_STATE_SHUT_DOWN ? 'administratively down' : failed
-          return { verdict: 'failed', about: toSubject(row), reason }
-        }),
-    },
-    {
-      // A family that only one side offers carries no routes, although the session is up.
-      name: 'Address Families',
-      needs: [bgpDetailsTable],
-      createEvaluator: (snapshot) => (hostname) =>
-        evaluateRows(snapshot.rows(bgpDetailsTable, hostname) ?? [], ({ row }) => {
-          const [sent, received] = [row.sentFamilies, row.receivedFamilies]
-          if (!Array.isArray(sent) || !Array.isArray(received)) return undefined
-          const oneSided = [
-            ...subtractList(sent, received).map((family) => `${family} (local only)`),
-            ...subtractList(received, sent).map((family) => `${family} (peer only)`),
-          ]
-          if (oneSided.length === 0) return undefined
-          return {
-            verdict: 'failed',
-            about: toSubject(row),
-            reason: `address family mismatch: ${oneSided.join(', ')}`,
-          }
-        }),
-    },
-    {
-      name: 'Hold Time',
-      needs: [bgpDetailsTable],
-      createEvaluator: (snapshot) => (hostname) =>
-        evaluateRows(snapshot.rows(bgpDetailsTable, hostname) ?? [], ({ row }) => {
-          const [negotiated, configured] = [row.holdTime, row.configuredHoldTime]
-          if (typeof negotiated !== 'number' || typeof configured !== 'number' || negotiated === configured)
-            return undefined
-          return {
-            verdict: 'failed',
-            about: toSubject(row),
-            reason: `Hold time mismatch (${configured}, ${negotiated})`,
-          }
-        }),
-    },
-    createUniquenessTest({
-      name: 'Router ID',
-      table: bgpDetailsTable,
-      toKey: (row) => (row.routerId === null ? undefined : `${row.routerId} (VRF ${row.vrf})`),
-      toSubject,
+    createRowTest('Session Establishment', { table, toSubject }, ({ state, reason }) => {
+      if (state === 'established') return undefined
+      if (state === BGP_STATE_SHUT_DOWN) return 'administratively down'
+      return reason ? `not established: ${reason}` : 'not established'
     }),
+    // A family that only one side offers carries no routes, although the session is up.
+    createRowTest('Address Families', DETAILS, ({ sentFamilies: sent, receivedFamilies: received }) => {
+      if (!Array.isArray(sent) || !Array.isArray(received)) return undefined
+      const oneSided = [
+        ...subtractList(sent, received).map((family) => `${family} (local only)`),
+        ...subtractList(received, sent).map((family) => `${family} (peer only)`),
+      ]
+      return oneSided.length === 0 ? undefined : `address family mismatch: ${oneSided.join(', ')}`
+    }),
+    createRowTest('Hold Time', DETAILS, ({ holdTime: negotiated, configuredHoldTime: configured }) => {
+      if (typeof negotiated !== 'number' || typeof configured !== 'number') return undefined
+      return negotiated === configured ? undefined : `Hold time mismatch (${configured}, ${negotiated})`
+    }),
+    createUniquenessTest('Router ID', DETAILS, ({ routerId, vrf }) =>
+      routerId === null ? undefined : `${routerId} (VRF ${vrf})`,
+    ),
     // If one end drops stale routes of a graceful restart earlier, traffic flows in one direction only.
     createPeerComparisonTest('Stale-path Time', [], (localEnd, remoteEnd) => {
       const remote = parseStalePathTimes(remoteEnd.row)

@@ -4,11 +4,12 @@ import type { ClusterView } from '../../../model/protocol/local-api.ts'
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatIsoSeconds } from '../../../text/parse/time.ts'
+import { type RowProblem, toFinding } from '../engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
 
 type Server = ClusterView['servers'][number]
-/** A failure, or the reason why the result is unknown. */
-type Problem = { readonly failed: string } | { readonly unknown: string }
+type Backups = NonNullable<Server['backups']>
+type Problem = NonNullable<RowProblem>
 
 const CERTIFICATE_WARNING_MS = 30 * 86_400_000
 /** A larger skew makes displayed timestamps unreliable. */
@@ -16,10 +17,7 @@ const MAX_CLOCK_SKEW_MS = 5000
 /** Covers the duration of a backup and its 5-minute timer. */
 const BACKUP_GRACE_MS = 15 * 60_000
 
-/**
- * Checks the telemetry servers, using the reports that they exchange. An unresponsive server is reported as
- * unknown.
- */
+/** Checks the telemetry servers, using the reports that they exchange. */
 export const clusterCheck: CheckDefinition = {
   line: checkSpecs.cluster,
   target: 'servers',
@@ -32,18 +30,18 @@ export const clusterCheck: CheckDefinition = {
   ],
   tests: [
     createServerTest('Writes, Copy, Quorum', ({ status }) =>
-      status.code === 'ok' ? [] : [{ failed: serverStatuses.format(status) }],
+      status.code === 'ok' ? [] : [serverStatuses.format(status)],
     ),
     createServerTest('Memory and Disk', ({ room }) => {
       if (!room) return [{ unknown: 'Redis did not report its memory and disk usage' }]
       return Object.entries(computeFreeFractions(room)).flatMap(([resource, free]) =>
-        free < LOW_FREE_FRACTION ? [{ failed: `low ${resource} space: ${formatPercent(free)} free` }] : [],
+        free < LOW_FREE_FRACTION ? [`${resource} is almost full: ${formatPercent(free)} free`] : [],
       )
     }),
     createServerTest('Certificate', ({ certificateEnd: end }, _, at) => {
       if (end === undefined) return [{ unknown: 'certificate cannot be read' }]
       if (end - at > CERTIFICATE_WARNING_MS) return []
-      return [{ failed: `certificate ${end > at ? 'expires' : 'expired'} on ${formatIsoSeconds(end)}` }]
+      return [`certificate ${end > at ? 'expires' : 'expired'} on ${formatIsoSeconds(end)}`]
     }),
     createServerTest('Backups', checkBackups),
     createServerTest('Clock', ({ clock }, { servers }) => {
@@ -52,21 +50,12 @@ export const clusterCheck: CheckDefinition = {
         return [{ unknown: 'no clock reading from this server or from the master' }]
       const skewMs = clock - master.clock
       if (Math.abs(skewMs) <= MAX_CLOCK_SKEW_MS) return []
-      return [
-        {
-          failed: `clock is ${formatAge(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'} the master`,
-        },
-      ]
+      return [`clock is ${formatAge(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'} the master`]
     }),
-    createServerTest('Notifier', ({ role, notifierSilentSeconds: silentSeconds }) =>
-      role !== 'master' || silentSeconds === undefined
-        ? []
-        : [
-            {
-              failed: `notifier unresponsive for ${formatAge(silentSeconds * 1000)}: no notifications are being sent`,
-            },
-          ],
-    ),
+    createServerTest('Notifier', ({ role, notifierSilentSeconds: seconds }) => {
+      if (role !== 'master' || seconds === undefined) return []
+      return [`notifier unresponsive for ${formatAge(seconds * 1000)}: no notifications are being sent`]
+    }),
   ],
 }
 
@@ -75,33 +64,22 @@ function checkBackups({ role, backups }: Server, { servers }: ClusterView, at: n
   const { every, since, onMaster } = backups
   if (onMaster && role !== 'master') return []
   // A newly promoted master continues the previous master's backups.
-  const schedules = (onMaster ? servers : [{ backups }]).flatMap((item) => item.backups ?? [])
-  const checkAge = (label: string, timesMs: readonly number[]): Problem[] => {
+  const schedules = (onMaster ? servers : [{ backups }]).flatMap((server) => server.backups ?? [])
+  const checkAge = (label: string, getTime: (status: Backups) => number | undefined): Problem[] => {
+    const timesMs = schedules.flatMap((schedule) => getTime(schedule) ?? [])
     const last = timesMs.length > 0 ? Math.max(...timesMs) : undefined
-    if (at - (last ?? since) <= 2 * every + BACKUP_GRACE_MS)
-      return last === undefined ? [{ unknown: `first ${label} has not run yet` }] : []
-    return [
-      {
-        failed:
-          last === undefined
-            ? `no ${label} has ever completed`
-            : `last ${label} was ${formatAge(at - last)} ago (overdue)`,
-      },
-    ]
+    const isOverdue = at - (last ?? since) > 2 * every + BACKUP_GRACE_MS
+    if (last !== undefined)
+      return isOverdue ? [`last ${label} was ${formatAge(at - last)} ago (overdue)`] : []
+    return [isOverdue ? `no ${label} has ever completed` : { unknown: `first ${label} has not run yet` }]
   }
-  const storeProblems = checkAge(
-    'backup',
-    schedules.flatMap(({ last }) => last ?? []),
-  )
+  const storeProblems = checkAge('backup', ({ last }) => last)
   // The history is backed up only after the store, so one finding covers both.
   if (storeProblems.length > 0 || !backups.history) return storeProblems
-  return checkAge(
-    'history backup',
-    schedules.flatMap(({ history }) => history?.last ?? []),
-  )
+  return checkAge('history backup', ({ history }) => history?.last)
 }
 
-/** Creates a test that runs on each responsive server. */
+/** Creates a test that runs on each server. An unresponsive server is reported as unknown. */
 function createServerTest(
   name: string,
   findProblems: (server: Server, view: ClusterView, at: number) => readonly Problem[],
@@ -109,20 +87,13 @@ function createServerTest(
   return {
     name,
     needs: [],
-    createEvaluator:
-      ({ servers: view, at }) =>
-      (address) => {
-        const server = view!.servers.find((item) => item.server === address)!
-        const problems = isRedisUnresponsive(server.status)
-          ? [{ unknown: `server is not responding: ${serverStatuses.format(server.status)}` }]
-          : findProblems(server, view!, at)
-        const findings = problems.map((item) =>
-          'failed' in item
-            ? ({ verdict: 'failed', about: {}, reason: item.failed } as const)
-            : ({ verdict: 'unknown', about: {}, reason: item.unknown } as const),
-        )
-        return { checked: 1, findings }
-      },
+    createEvaluator: (snapshot) => (address) => {
+      const server = snapshot.servers!.servers.find((candidate) => candidate.server === address)!
+      const problems = isRedisUnresponsive(server.status)
+        ? [{ unknown: `server is not responding: ${serverStatuses.format(server.status)}` }]
+        : findProblems(server, snapshot.servers!, snapshot.at)
+      return { checked: 1, findings: problems.map((problem) => toFinding(problem)) }
+    },
   }
 }
 

@@ -1,11 +1,11 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { pluralize } from '../../../text/format/prose.ts'
-import { type CheckDefinition, evaluateRows } from '../engine/types.ts'
+import { toInterfaceSubject } from '../engine/link-pairs.ts'
+import { evaluateRows, toFinding } from '../engine/row-tests.ts'
+import type { CheckDefinition, TestFinding } from '../engine/types.ts'
 
-/**
- * Reports blind spots of the other checks: silent agents, unreadable tables and neighbors without an agent.
- */
+/** Reports blind spots of the other checks: silent agents, unreadable tables, neighbors without agents. */
 export const coverageCheck: CheckDefinition = {
   line: checkSpecs.coverage,
   reads: [lldpTable],
@@ -16,7 +16,7 @@ export const coverageCheck: CheckDefinition = {
   summary: [
     ['Total Nodes', 'checkedNodeCount', 'nodes'],
     ['Nodes with Gaps', 'failedNodeCount', 'failedNodes'],
-    ['Gaps', 'gapCount', 'failedThings'],
+    ['Gaps', 'gapCount', 'failedItems'],
   ],
   hasDisjointTests: true,
   tests: [
@@ -26,8 +26,7 @@ export const coverageCheck: CheckDefinition = {
       createEvaluator: (snapshot) => (hostname) => {
         const { status, reason } = snapshot.getLiveness(hostname)!
         const since = snapshot.getLastHeartbeat(hostname)
-        const details = { about: {}, reason: `agent is ${status}: ${reason}` }
-        const finding = { verdict: 'failed', ...details, ...(since ? { since } : {}) } as const
+        const finding = { ...toFinding(`agent is ${status}: ${reason}`), ...(since ? { since } : {}) }
         return { checked: 1, findings: status === 'Fresh' ? [] : [finding] }
       },
     },
@@ -35,17 +34,11 @@ export const coverageCheck: CheckDefinition = {
       name: 'Tables Read',
       needs: [],
       createEvaluator: (snapshot) => (hostname) => {
-        const findings = [
-          ...snapshot.listUnreadableTables(hostname).map(({ table, reason, since }) => ({
-            about: { table },
-            reason: `cannot be read: ${reason}`,
-            since,
-          })),
-          ...Object.entries(snapshot.getOmittedRows(hostname)).map(([table, rows]) => ({
-            about: { table },
-            reason: `${pluralize(rows, 'row')} not collected`,
-          })),
-        ].map((details) => ({ verdict: 'failed', ...details }) as const)
+        const findings: TestFinding[] = []
+        for (const { table, reason, since } of snapshot.listUnreadableTables(hostname))
+          findings.push({ ...toFinding(`cannot be read: ${reason}`, { table }), since })
+        for (const [table, rows] of Object.entries(snapshot.getOmittedRows(hostname)))
+          findings.push(toFinding(`${pluralize(rows, 'row')} not collected`, { table }))
         const isFresh = snapshot.getLiveness(hostname)!.status === 'Fresh'
         return { checked: Math.max(Number(isFresh), findings.length), findings }
       },
@@ -54,15 +47,14 @@ export const coverageCheck: CheckDefinition = {
       name: 'Far Ends',
       needs: [],
       createEvaluator: (snapshot) => (hostname) =>
-        evaluateRows(snapshot.rows(lldpTable, hostname) ?? [], ({ row }) => {
-          const peer = String(row.peerHostname)
-          if (snapshot.resolveHost(peer) !== undefined) return undefined
-          return {
-            verdict: 'failed',
-            about: { interface: String(row.interface) },
-            reason: `${peer} has no agent`,
-          }
-        }),
+        evaluateRows(
+          snapshot.rows(lldpTable, hostname) ?? [],
+          toInterfaceSubject,
+          ({ row: { peerHostname } }) =>
+            snapshot.resolveHost(String(peerHostname)) === undefined
+              ? `${peerHostname} has no agent`
+              : undefined,
+        ),
     },
   ],
 }

@@ -3,8 +3,9 @@ import type { Table } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { portTable } from '../../../tables/link/port.ts'
-import { createLinkTest, isCabledPort, LINK_COLUMNS } from '../engine/link-pairs.ts'
-import { type CheckDefinition, type CheckTest, evaluateRows } from '../engine/types.ts'
+import { createLinkTest, isCabledPort, LINK_COLUMNS, toInterfaceSubject } from '../engine/link-pairs.ts'
+import { createRowTest } from '../engine/row-tests.ts'
+import type { CheckDefinition, CheckTest } from '../engine/types.ts'
 import { flapsTest } from './flaps.ts'
 
 /** Creates a test that a field matches on both ends: `Speed mismatch (100G, 40G)`, local value first. */
@@ -21,39 +22,18 @@ function createMatchTest(name: string, table: Table, field: string): CheckTest {
   })
 }
 
-/** LLDP drops the neighbor of a cut cable, so the link comparisons never see that port. */
-const carrierTest: CheckTest = {
-  name: 'Carrier',
-  needs: [linkTable],
-  createEvaluator: (snapshot) => (hostname) =>
-    evaluateRows((snapshot.rows(linkTable, hostname) ?? []).filter(isCabledPort), ({ row }) => {
-      if (row.adminState !== 'up' || row.state !== 'down') return undefined
-      return { verdict: 'failed', about: { interface: String(row.interface) }, reason: 'no carrier' }
-    }),
-}
-
-/** A member cabled to the wrong switch is up, and the other members keep its bond up. */
-const lacpTest: CheckTest = {
-  name: 'LACP',
-  needs: [linkTable],
-  createEvaluator: (snapshot) => (hostname) =>
-    evaluateRows((snapshot.rows(linkTable, hostname) ?? []).filter(isCabledPort), ({ row }) => {
-      if (row.state !== 'up' || typeof row.lacp !== 'string' || row.lacp === 'up') return undefined
-      const reason = `LACP on ${row.master}: ${row.lacp}`
-      return { verdict: 'failed', about: { interface: String(row.interface) }, reason }
-    }),
-}
+const PORTS = { table: linkTable, toSubject: toInterfaceSubject, where: isCabledPort }
 
 export const interfacesCheck: CheckDefinition = {
   line: checkSpecs.interfaces,
   reads: [lldpTable, linkTable, portTable],
   columns: LINK_COLUMNS,
   summary: [
-    ['Checked Nodes', 'checkedNodeCount', 'judgedNodes'],
+    ['Checked Nodes', 'checkedNodeCount', 'checkedNodes'],
     ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
-    ['Checked Ports', 'checkedPortCount', 'things'],
-    ['Failed Ports', 'failedPortCount', 'failedThings'],
-    ['Unverified Ports', 'unverifiedPortCount', 'unknownThings'],
+    ['Checked Ports', 'checkedPortCount', 'checkedItems'],
+    ['Failed Ports', 'failedPortCount', 'failedItems'],
+    ['Unverified Ports', 'unverifiedPortCount', 'unknownItems'],
   ],
   tests: [
     createMatchTest('Admin State', linkTable, 'adminState'),
@@ -61,7 +41,13 @@ export const interfacesCheck: CheckDefinition = {
     createMatchTest('Speed', portTable, 'speed'),
     createMatchTest('Autoneg', portTable, 'autoneg'),
     flapsTest,
-    carrierTest,
-    lacpTest,
+    // LLDP drops the neighbor of a cut cable, so the link comparisons never see that port.
+    createRowTest('Carrier', PORTS, ({ adminState, state }) =>
+      adminState === 'up' && state === 'down' ? 'no carrier' : undefined,
+    ),
+    // A member cabled to the wrong switch is up, and the other members keep its bond up.
+    createRowTest('LACP', PORTS, ({ state, lacp, master }) =>
+      state === 'up' && typeof lacp === 'string' && lacp !== 'up' ? `LACP on ${master}: ${lacp}` : undefined,
+    ),
   ],
 }

@@ -1,8 +1,13 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
+import type { Row } from '../../../tables/core/table.ts'
 import { licenseTable as table } from '../../../tables/host/inventory.ts'
-import { type CheckDefinition, evaluateRows } from '../engine/types.ts'
+import { createRowTest } from '../engine/row-tests.ts'
+import type { CheckDefinition } from '../engine/types.ts'
 
-/** A switch without an ASIC, such as a virtual one, needs no license and is skipped. */
+const toSubject = ({ name }: Row) => ({ name: String(name) })
+/** A switch without an ASIC, such as a virtual one, needs no license. */
+const needsLicense = ({ state }: Row) => state !== null
+
 export const licenseCheck: CheckDefinition = {
   line: checkSpecs.license,
   reads: [table],
@@ -10,21 +15,12 @@ export const licenseCheck: CheckDefinition = {
   summary: [
     ['Total Nodes', 'totalNodeCount', 'nodes'],
     ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
-    ['Checked Licenses', 'checkedLicenseCount', 'things'],
-    ['Failed Licenses', 'failedLicenseCount', 'failedThings'],
+    ['Checked Licenses', 'checkedLicenseCount', 'checkedItems'],
+    ['Failed Licenses', 'failedLicenseCount', 'failedItems'],
   ],
   tests: [
-    {
-      name: 'License Validity',
-      needs: [table],
-      createEvaluator: (snapshot) => (hostname) => {
-        const licenses = (snapshot.rows(table, hostname) ?? []).filter(({ row }) => row.state !== null)
-        return evaluateRows(licenses, ({ row }) =>
-          row.state === 'ok'
-            ? undefined
-            : { verdict: 'failed', about: { name: String(row.name) }, reason: `the license is ${row.state}` },
-        )
-      },
-    },
+    createRowTest('License Validity', { table, toSubject, where: needsLicense }, ({ state }) =>
+      state === 'ok' ? undefined : `the license is ${state}`,
+    ),
   ],
 }

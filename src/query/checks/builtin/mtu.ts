@@ -1,14 +1,21 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
-import type { Row, StoredRow } from '../../../tables/core/table.ts'
+import type { Row } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
-import { createLinkTest, LINK_COLUMNS, LINK_SUMMARY_FIELDS } from '../engine/link-pairs.ts'
+import {
+  createLinkTest,
+  LINK_COLUMNS,
+  LINK_SUMMARY_FIELDS,
+  toInterfaceSubject,
+} from '../engine/link-pairs.ts'
+import { createRowTest } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
-import { type CheckDefinition, evaluateRows } from '../engine/types.ts'
+import type { CheckDefinition } from '../engine/types.ts'
 
 const getMtu = (row: Row) => (typeof row.mtu === 'number' ? row.mtu : undefined)
-const findParent = (snapshot: CheckSnapshot, { hostname, row }: StoredRow) =>
-  snapshot.findRows(linkTable, hostname, 'interface', row.parent)[0]?.row
+const isSubinterface = ({ type, parent }: Row, snapshot: CheckSnapshot, hostname: string) =>
+  type === 'vlan' && snapshot.findLink(hostname, parent) !== undefined
+const LINKS = { table: linkTable, toSubject: toInterfaceSubject }
 
 export const mtuCheck: CheckDefinition = {
   line: checkSpecs.mtu,
@@ -25,47 +32,20 @@ export const mtuCheck: CheckDefinition = {
         return `MTU Mismatch (${local}, ${remote})`
       },
     }),
-    {
-      // A VLAN interface with a larger MTU than its parent sends frames that the parent drops.
-      name: 'VLAN interface',
-      needs: [linkTable],
-      createEvaluator: (snapshot) => (hostname) => {
-        const rows = snapshot.rows(linkTable, hostname) ?? []
-        const vlans = rows.filter((stored) => stored.row.type === 'vlan' && findParent(snapshot, stored))
-        return evaluateRows(vlans, (stored) => {
-          const { row } = stored
-          const [linkMtu, parentMtu] = [getMtu(row) ?? 0, getMtu(findParent(snapshot, stored)!) ?? 0]
-          const about = { interface: String(row.interface) }
-          return linkMtu <= parentMtu
-            ? undefined
-            : {
-                verdict: 'failed',
-                about,
-                reason: `MTU ${linkMtu} exceeds that of parent ${row.parent} (${parentMtu})`,
-              }
-        })
+    // A VLAN interface with a larger MTU than its parent sends frames that the parent drops.
+    createRowTest('VLAN interface', { ...LINKS, where: isSubinterface }, (row, snapshot, hostname) => {
+      const [mtu, parentMtu] = [getMtu(row) ?? 0, getMtu(snapshot.findLink(hostname, row.parent)!) ?? 0]
+      return mtu <= parentMtu ? undefined : `MTU ${mtu} exceeds that of parent ${row.parent} (${parentMtu})`
+    }),
+    createRowTest(
+      'Bridge MTU',
+      { ...LINKS, where: ({ type }) => type === 'bridge' },
+      (row, snapshot, host) => {
+        const mtu = getMtu(row) ?? 0
+        const members = snapshot.findRows(linkTable, host, 'master', row.interface)
+        const smaller = members.find((member) => (getMtu(member.row) ?? mtu) < mtu)?.row
+        return smaller && `MTU ${mtu} exceeds that of member ${smaller.interface} (${smaller.mtu})`
       },
-    },
-    {
-      name: 'Bridge MTU',
-      needs: [linkTable],
-      createEvaluator: (snapshot) => (hostname) => {
-        const rows = snapshot.rows(linkTable, hostname) ?? []
-        const bridges = rows.filter(({ row }) => row.type === 'bridge')
-        return evaluateRows(bridges, ({ row }) => {
-          const linkMtu = getMtu(row) ?? 0
-          const members = snapshot.findRows(linkTable, hostname, 'master', row.interface)
-          const smaller = members.find((member) => (getMtu(member.row) ?? linkMtu) < linkMtu)?.row
-          const about = { interface: String(row.interface) }
-          return smaller
-            ? {
-                verdict: 'failed',
-                about,
-                reason: `MTU ${linkMtu} exceeds that of member ${smaller.interface} (${smaller.mtu})`,
-              }
-            : undefined
-        })
-      },
-    },
+    ),
   ],
 }

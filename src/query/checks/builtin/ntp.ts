@@ -1,6 +1,10 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
+import type { Row } from '../../../tables/core/table.ts'
 import { ntpTable as table } from '../../../tables/host/ntp.ts'
-import { type CheckDefinition, evaluateRows } from '../engine/types.ts'
+import { evaluateRows, toUnknownOutcome } from '../engine/row-tests.ts'
+import type { CheckDefinition } from '../engine/types.ts'
+
+const toSubject = ({ ntpApp }: Row) => ({ ntpApp: String(ntpApp) })
 
 export const ntpCheck: CheckDefinition = {
   line: checkSpecs.ntp,
@@ -8,7 +12,7 @@ export const ntpCheck: CheckDefinition = {
   columns: [['NTP App', 'ntpApp']],
   summary: [
     ['Total Nodes', 'totalNodeCount', 'nodes'],
-    ['Checked Nodes', 'checkedNodeCount', 'things'],
+    ['Checked Nodes', 'checkedNodeCount', 'checkedItems'],
     ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
     ['failed NTP Nodes', 'failedNodeCount', 'failedNodes'],
   ],
@@ -18,19 +22,9 @@ export const ntpCheck: CheckDefinition = {
       needs: [table],
       createEvaluator: (snapshot) => (hostname) => {
         const rows = snapshot.rows(table, hostname) ?? []
-        if (rows.length === 0)
-          return {
-            checked: 0,
-            findings: [{ verdict: 'unknown', about: {}, reason: 'no NTP daemon found' }],
-          }
-        return evaluateRows(rows, ({ row }) =>
-          row.ntpSync === 'yes'
-            ? undefined
-            : {
-                verdict: 'failed',
-                about: { ntpApp: String(row.ntpApp) },
-                reason: 'the clock is not in sync',
-              },
+        if (rows.length === 0) return toUnknownOutcome('no NTP daemon found')
+        return evaluateRows(rows, toSubject, ({ row }) =>
+          row.ntpSync === 'yes' ? undefined : 'the clock is not in sync',
         )
       },
     },

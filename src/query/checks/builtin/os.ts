@@ -1,7 +1,7 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { inventoryBriefTable, osTable as table } from '../../../tables/host/inventory.ts'
-import { findMostCommon } from '../engine/consistency.ts'
-import type { CheckDefinition, TestFinding } from '../engine/types.ts'
+import { requireMajority, toFinding } from '../engine/row-tests.ts'
+import type { CheckDefinition } from '../engine/types.ts'
 
 /** Compares the OS releases of switches that run the same OS. Servers are skipped. */
 export const osCheck: CheckDefinition = {
@@ -10,7 +10,7 @@ export const osCheck: CheckDefinition = {
   columns: [['OS', 'os']],
   summary: [
     ['Total Nodes', 'checkedNodeCount', 'nodes'],
-    ['Checked Switches', 'checkedSwitchCount', 'things'],
+    ['Checked Switches', 'checkedSwitchCount', 'checkedItems'],
     ['Failed Switches', 'failedNodeCount', 'failedNodes'],
     ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
   ],
@@ -25,28 +25,17 @@ export const osCheck: CheckDefinition = {
             ?.some(({ row }) => (row.switch ?? row.asic ?? null) !== null)
           return isSwitch ? (snapshot.rows(table, hostname) ?? []) : []
         }
-        const byName = Map.groupBy(snapshot.hostnames.flatMap(listSwitchSystems), ({ row }) => row.name)
-        const majority = new Map(
-          [...byName].map(([name, rows]) => [name, findMostCommon(rows.map(({ row }) => row.version))]),
-        )
+        const systems = snapshot.hostnames.flatMap(listSwitchSystems)
+        const findMismatch = requireMajority(systems, ({ name }) => String(name), 'version', 'release')
         return (hostname) => {
-          const systems = listSwitchSystems(hostname)
-          const findings = systems.flatMap(({ row: { name, version }, agentTime: since }): TestFinding[] => {
-            const about = { os: String(name) }
-            if (version === null || version === undefined)
-              return [{ verdict: 'unknown', about, reason: 'OS release unknown' }]
-            const expected = majority.get(name)
-            if (version === expected) return []
-            return [
-              {
-                verdict: 'failed',
-                about,
-                reason: `release ${version} (other nodes: ${expected})`,
-                since,
-              },
-            ]
+          const rows = listSwitchSystems(hostname)
+          const findings = rows.flatMap(({ row, agentTime: since }) => {
+            const about = { os: String(row.name) }
+            if ((row.version ?? null) === null) return toFinding({ unknown: 'OS release unknown' }, about)
+            const mismatch = findMismatch(row)
+            return mismatch ? { ...toFinding(mismatch, about), since } : []
           })
-          return { checked: systems.length, findings }
+          return { checked: rows.length, findings }
         }
       },
     },

@@ -3,18 +3,16 @@ import type { Row } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { ospfTable as table } from '../../../tables/routing/ospf.ts'
-import { createUniquenessTest } from '../engine/consistency.ts'
-import { createLinkTest, LINK_COLUMNS } from '../engine/link-pairs.ts'
-import { type CheckDefinition, type CheckTest, evaluateRows } from '../engine/types.ts'
+import { createLinkTest, LINK_COLUMNS, toInterfaceSubject } from '../engine/link-pairs.ts'
+import { createRowTest, createUniquenessTest, toListItems } from '../engine/row-tests.ts'
+import { type CheckDefinition, type CheckTest, NODE_SUMMARY_FIELDS } from '../engine/types.ts'
 
-const toSubject = ({ interface: name }: Row) => ({ interface: String(name) })
+const INTERFACES = { table, toSubject: toInterfaceSubject }
+const isActive = ({ type, passive }: Row) => type !== 'Loopback' && passive !== true
 /** On a multi-access network, routers that are neither DR nor BDR stay at 2-Way. */
 const STABLE_STATES = ['Full', '2-Way']
 
-/**
- * Creates a test of a parameter that must match for an adjacency to form. OSPFv3 is covered only by the
- * adjacency test.
- */
+/** Creates a test of an OSPFv2 parameter that must match. OSPFv3 has only the adjacency test. */
 function createMatchTest(name: string, field: string): CheckTest {
   return createLinkTest({
     name,
@@ -33,34 +31,20 @@ export const ospfCheck: CheckDefinition = {
   reads: [table, lldpTable, linkTable],
   columns: LINK_COLUMNS,
   summary: [
-    ['Total Nodes', 'checkedNodeCount', 'nodes'],
-    ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
-    ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
-    ['Total Adjacencies', 'totalSessionCount', 'things'],
-    ['Failed Adjacencies', 'failedSessionCount', 'failedThings'],
+    ...NODE_SUMMARY_FIELDS,
+    ['Total Adjacencies', 'totalSessionCount', 'checkedItems'],
+    ['Failed Adjacencies', 'failedSessionCount', 'failedItems'],
   ],
   tests: [
-    {
-      name: 'Adjacency',
-      needs: [table],
-      createEvaluator: (snapshot) => (hostname) => {
-        const rows = snapshot.rows(table, hostname) ?? []
-        const active = rows.filter(({ row }) => row.type !== 'Loopback' && row.passive !== true)
-        return evaluateRows(active, ({ row }) => {
-          const states = Array.isArray(row.neighborStates) ? row.neighborStates : []
-          // Without a designated router, all neighbors stay at 2-Way and exchange no routes.
-          if (states.includes('Full') && states.every((state) => STABLE_STATES.includes(state)))
-            return undefined
-          return { verdict: 'failed', about: toSubject(row), reason: String(row.state) }
-        })
-      },
-    },
-    createUniquenessTest({
-      name: 'Router ID',
-      table,
-      toKey: ({ routerId }) => (routerId === null ? undefined : String(routerId)),
-      toSubject,
+    createRowTest('Adjacency', { ...INTERFACES, where: isActive }, (row) => {
+      const states = toListItems(row.neighborStates)
+      // Without a designated router, all neighbors stay at 2-Way and exchange no routes.
+      const isUp = states.includes('Full') && states.every((state) => STABLE_STATES.includes(state))
+      return isUp ? undefined : String(row.state)
     }),
+    createUniquenessTest('Router ID', INTERFACES, ({ routerId }) =>
+      routerId === null ? undefined : `${routerId}`,
+    ),
     createMatchTest('Hello interval', 'helloInterval'),
     createMatchTest('Dead interval', 'deadInterval'),
     createMatchTest('Area', 'area'),

@@ -1,34 +1,26 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
+import type { Row } from '../../../tables/core/table.ts'
 import { sensorsTable as table } from '../../../tables/host/sensors.ts'
-import { type CheckDefinition, type CheckTest, evaluateRows } from '../engine/types.ts'
+import { createRowTest } from '../engine/row-tests.ts'
+import { type CheckDefinition, NODE_SUMMARY_FIELDS } from '../engine/types.ts'
 
-/** @param type a sensor type of `show sensors` */
-function createSensorTest(name: string, type: string): CheckTest {
-  return {
-    name,
-    needs: [table],
-    createEvaluator: (snapshot) => (hostname) => {
-      const rows = (snapshot.rows(table, hostname) ?? []).filter(({ row }) => row.type === type)
-      return evaluateRows(rows, ({ row }) => {
-        if (row.state === 'ok') return undefined
-        const verdict = row.state === 'absent' ? 'unknown' : 'failed'
-        const message = row.message === null ? '' : `: ${row.message}`
-        return { verdict, about: { sensor: String(row.name) }, reason: `${row.state}${message}` }
-      })
-    },
-  }
-}
+const toSubject = ({ name }: Row) => ({ sensor: String(name) })
+
+const createSensorTest = (name: string, type: string) =>
+  createRowTest(name, { table, toSubject, where: (row) => row.type === type }, ({ state, message }) => {
+    if (state === 'ok') return undefined
+    const reason = `${state}${message === null ? '' : `: ${message}`}`
+    return state === 'absent' ? { unknown: reason } : reason
+  })
 
 export const sensorsCheck: CheckDefinition = {
   line: checkSpecs.sensors,
   reads: [table],
   columns: [['Sensor', 'sensor']],
   summary: [
-    ['Total Nodes', 'checkedNodeCount', 'nodes'],
-    ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
-    ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
-    ['Checked Sensors', 'checkedSensorCount', 'things'],
-    ['Failed Sensors', 'failedSensorCount', 'failedThings'],
+    ...NODE_SUMMARY_FIELDS,
+    ['Checked Sensors', 'checkedSensorCount', 'checkedItems'],
+    ['Failed Sensors', 'failedSensorCount', 'failedItems'],
   ],
   hasDisjointTests: true,
   tests: [

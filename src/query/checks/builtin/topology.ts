@@ -6,8 +6,9 @@ import { lldpTable } from '../../../tables/link/lldp.ts'
 import type { ExpectedCable } from '../../../text/net/cable.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import { LINK_COLUMNS, LINK_SUMMARY_FIELDS } from '../engine/link-pairs.ts'
+import { toFinding } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
-import type { CheckDefinition, CheckTest, TestFinding } from '../engine/types.ts'
+import type { CheckDefinition, CheckTest } from '../engine/types.ts'
 
 /** Compares the cabling seen by LLDP with the operator's blueprint. */
 export const topologyCheck: CheckDefinition = {
@@ -44,20 +45,14 @@ function createCablingTest(cables: readonly ExpectedCable[]): CheckTest {
       const byHost = Map.groupBy(ends, ([node]) => snapshot.resolveHost(node))
       return (hostname) => {
         const hostEnds = byHost.get(hostname) ?? []
-        return {
-          checked: hostEnds.length,
-          findings: hostEnds.flatMap((end) => checkCable(snapshot, hostname, end) ?? []),
-        }
+        const findings = hostEnds.flatMap((end) => checkCable(snapshot, hostname, end) ?? [])
+        return { checked: hostEnds.length, findings }
       }
     },
   }
 }
 
-function checkCable(
-  snapshot: CheckSnapshot,
-  hostname: string,
-  [, port, peer, peerPort]: ExpectedCable,
-): TestFinding | undefined {
+function checkCable(snapshot: CheckSnapshot, hostname: string, [, port, peer, peerPort]: ExpectedCable) {
   const neighbors = (snapshot.rows(lldpTable, hostname) ?? []).filter(({ row }) =>
     isSamePort(snapshot, hostname, port, String(row.interface)),
   )
@@ -66,36 +61,23 @@ function checkCable(
   if (neighbors.some((neighbor) => isExpectedPeer(snapshot, neighbor, peer, peerPort))) return undefined
   const [actual] = neighbors
   if (actual) {
-    const { peerHostname, peerInterface } = actual.row
-    return {
-      verdict: 'failed',
-      about,
-      reason: `miscabled: connected to ${peerHostname} ${peerInterface}`,
-      since: actual.agentTime,
-    }
+    const reason = `miscabled: connected to ${actual.row.peerHostname} ${actual.row.peerInterface}`
+    return { ...toFinding(reason, about), since: actual.agentTime }
   }
   // A peer without an agent or without current data may still be connected.
-  if (host === undefined) return { verdict: 'unknown', about, reason: 'no LLDP neighbor' }
-  if (!snapshot.rows(lldpTable, host))
-    return { verdict: 'unknown', about, reason: `${host}: ${snapshot.explainUnknown(lldpTable, host)}` }
+  const unknown = host === undefined ? 'no LLDP neighbor' : snapshot.explainUnknownPeer([lldpTable], host)
+  if (unknown) return toFinding({ unknown }, about)
   const [localLink] = snapshot.findRows(linkTable, hostname, 'interface', port)
-  return {
-    verdict: 'failed',
-    about,
-    reason: 'no LLDP neighbor',
-    ...(localLink && { since: localLink.agentTime }),
-  }
+  return { ...toFinding('no LLDP neighbor', about), ...(localLink && { since: localLink.agentTime }) }
 }
 
 /** LLDP may add a domain to the hostname and identify the port by its MAC address. */
 function isExpectedPeer(snapshot: CheckSnapshot, { row }: StoredRow, peer: string, port: string): boolean {
-  const advertisedName = String(row.peerHostname)
-  const host = snapshot.resolveHost(advertisedName)
+  const name = String(row.peerHostname)
+  const host = snapshot.resolveHost(name)
   const isHost =
-    host === undefined
-      ? toShortName(advertisedName) === toShortName(peer)
-      : host === snapshot.resolveHost(peer)
-  return isHost && isSamePort(snapshot, host ?? advertisedName, port, String(row.peerInterface))
+    host === undefined ? toShortName(name) === toShortName(peer) : host === snapshot.resolveHost(peer)
+  return isHost && isSamePort(snapshot, host ?? name, port, String(row.peerInterface))
 }
 
 /** Either name may be the interface's MAC address. */
@@ -103,7 +85,7 @@ function isSamePort(snapshot: CheckSnapshot, hostname: string, first: string, se
   if (first.toLowerCase() === second.toLowerCase()) return true
   // Do not compare the two interfaces' MAC addresses: bond members share one.
   const hasAddress = (name: string, address: string) =>
-    snapshot.findRows(linkTable, hostname, 'interface', name)[0]?.row.macAddress === address.toLowerCase()
+    snapshot.findLink(hostname, name)?.macAddress === address.toLowerCase()
   return hasAddress(first, second) || hasAddress(second, first)
 }
 

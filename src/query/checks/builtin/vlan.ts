@@ -1,13 +1,11 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
-import type { Row } from '../../../tables/core/table.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { createLinkTest, LINK_COLUMNS, LINK_SUMMARY_FIELDS } from '../engine/link-pairs.ts'
+import { toListItems } from '../engine/row-tests.ts'
 import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/subnets.ts'
 import type { CheckDefinition } from '../engine/types.ts'
-
-const listVlans = (row: Row) => (Array.isArray(row.vlans) ? row.vlans.map(String) : [])
 
 export const vlanCheck: CheckDefinition = {
   line: checkSpecs.vlan,
@@ -20,7 +18,7 @@ export const vlanCheck: CheckDefinition = {
       table: linkTable,
       useBond: true,
       findMismatch(localRow, remoteRow) {
-        const [local, remote] = [listVlans(localRow), listVlans(remoteRow)]
+        const [local, remote] = [toListItems(localRow.vlans), toListItems(remoteRow.vlans)]
         // There is nothing to compare unless both ends are ports of VLAN-aware bridges.
         if (local.length === 0 || remote.length === 0 || local.join() === remote.join()) return undefined
         return `VLAN set mismatch (${local.join(' ')}, ${remote.join(' ')})`

@@ -1,78 +1,77 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
-import type { Row, StoredRow } from '../../../tables/core/table.ts'
+import type { Row, Table } from '../../../tables/core/table.ts'
 import { vxlanTable as table } from '../../../tables/l2/vxlan.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { evpnTable } from '../../../tables/routing/evpn.ts'
 import { parsePrefix, toNetworkAddress } from '../../../text/net/ip.ts'
-import { createConsistencyTest, formatShortList } from '../engine/consistency.ts'
+import {
+  aggregateRows,
+  createIndexedRowTest,
+  createRowTest,
+  formatShortList,
+  requireMajority,
+  toListItems,
+} from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
 import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/subnets.ts'
-import { type CheckDefinition, type CheckTest, evaluateRows } from '../engine/types.ts'
+import type { CheckDefinition } from '../engine/types.ts'
 
-function groupByVni(snapshot: CheckSnapshot): ReadonlyMap<string, readonly StoredRow[]> {
-  const rows = snapshot.hostnames.flatMap((hostname) => snapshot.rows(table, hostname) ?? [])
-  return Map.groupBy(rows, ({ row }) => String(row.vni))
+const toVni = ({ vni }: Row) => String(vni)
+const toSubject = (row: Row) => ({ vni: toVni(row), vtepIp: String(row.vtepIp ?? '-') })
+const vnisWith = (...extraTables: Table[]) => ({ table, toSubject, extraTables })
+
+function findL3Vnis(snapshot: CheckSnapshot): ReadonlySet<string> {
+  return new Set(snapshot.allRows(evpnTable).flatMap(({ row }) => (row.type === 'L3' ? toVni(row) : [])))
 }
 
-const getReplicationList = (row: Row) =>
-  Array.isArray(row.replicationList) ? row.replicationList.map(String) : []
-const toSubject = (row: Row) => ({ vni: String(row.vni), vtepIp: String(row.vtepIp ?? '-') })
+/** The VLAN of an L3 VNI is locally significant, and NVUE assigns it automatically. */
+function requireSameVlan(snapshot: CheckSnapshot) {
+  const l3Vnis = findL3Vnis(snapshot)
+  const toL2Vni = (row: Row) => (l3Vnis.has(toVni(row)) ? undefined : toVni(row))
+  return requireMajority(snapshot.allRows(table), toL2Vni, 'vlan', 'VLAN')
+}
+
+/** BUM traffic reaches only the VTEPs in the replication list. An L3 VNI floods nothing and has no list. */
+function requireFullReplication(snapshot: CheckSnapshot) {
+  const l3Vnis = findL3Vnis(snapshot)
+  // Count one VTEP per host, however many it reports.
+  const vtepsByVni = aggregateRows(snapshot.allRows(table), toVni, (rows) => [
+    ...new Map(rows.map(({ hostname, row }) => [hostname, row.vtepIp])).values(),
+  ])
+  return (row: Row) => {
+    if (l3Vnis.has(toVni(row))) return undefined
+    const list = toListItems(row.replicationList)
+    const missing = new Set(vtepsByVni.get(toVni(row)))
+    for (const covered of [null, row.vtepIp, ...list]) missing.delete(covered ?? null)
+    // A multicast group reaches all VTEPs.
+    if (missing.size === 0 || list.some((ip) => /^(22[4-9]|23\d)\.|^ff/.test(ip))) return undefined
+    return `replication list is missing VTEP ${formatShortList([...missing].map(String))}`
+  }
+}
 
 /**
  * With one bridge per VLAN, a VNI has no VLAN ID, so only the subnet reveals that it is in the wrong bridge.
  * Nodes that differ from the majority fail; in a tie, both sides do.
  */
-const subnetConsistencyTest: CheckTest = {
-  name: 'Network Consistency',
-  needs: [table, linkTable, addressTable],
-  createEvaluator(snapshot) {
-    const listBridgeSubnets = ({ hostname, row }: StoredRow) => {
-      const [port] =
-        row.vlan === null ? snapshot.findRows(linkTable, hostname, 'interface', row.interface) : []
-      return port ? listUntaggedSubnets(snapshot, hostname, port.row, 4) : []
-    }
-    const findMajority = (rows: readonly StoredRow[]) => {
-      const reported = rows.map(listBridgeSubnets).filter((subnets) => subnets.length > 0)
-      const groups = Map.groupBy(reported, ([first = '']) => toNetworkAddress(parsePrefix(first)!))
-      const largest = [...groups.values()].sort((a, b) => b.length - a.length).slice(0, 2)
-      return largest.filter(({ length }) => length === largest[0]!.length).map(([first = []]) => first)
-    }
-    const majority = new Map([...groupByVni(snapshot)].map(([vni, rows]) => [vni, findMajority(rows)]))
-    return (hostname) =>
-      evaluateRows(snapshot.rows(table, hostname) ?? [], (stored) => {
-        const local = listBridgeSubnets(stored)
-        const remote = majority
-          .get(String(stored.row.vni))
-          ?.find((candidate) => areSubnetsDisjoint(local, candidate))
-        if (!remote) return undefined
-        const reason = `bridge subnet ${formatShortList(local)} (other nodes: ${formatShortList(remote)})`
-        return { verdict: 'failed', about: toSubject(stored.row), reason }
-      })
-  },
-}
-
-function findL3Vnis(snapshot: CheckSnapshot): ReadonlySet<string> {
-  const rows = snapshot.hostnames.flatMap((hostname) => snapshot.rows(evpnTable, hostname) ?? [])
-  return new Set(rows.flatMap(({ row }) => (row.type === 'L3' ? [String(row.vni)] : [])))
-}
-
-/** The VLAN of an L3 VNI is locally significant, and NVUE assigns it automatically. */
-const vlanConsistencyTest: CheckTest = {
-  name: 'VLAN Consistency',
-  needs: [table],
-  createEvaluator(snapshot) {
-    const l3Vnis = findL3Vnis(snapshot)
-    const toL2Vni = ({ vni }: Row) => (l3Vnis.has(String(vni)) ? undefined : String(vni))
-    return createConsistencyTest({
-      name: vlanConsistencyTest.name,
-      table,
-      toKey: toL2Vni,
-      field: 'vlan',
-      label: 'VLAN',
-      toSubject,
-    }).createEvaluator(snapshot)
-  },
+function requireSameSubnet(snapshot: CheckSnapshot) {
+  const listSubnets = (row: Row, hostname: string) => {
+    const port = row.vlan === null ? snapshot.findLink(hostname, row.interface) : undefined
+    return port ? listUntaggedSubnets(snapshot, hostname, port, 4) : []
+  }
+  const majority = aggregateRows(snapshot.allRows(table), toVni, (rows) => {
+    const reported = rows
+      .map(({ row, hostname }) => listSubnets(row, hostname))
+      .filter(({ length }) => length > 0)
+    const groups = Map.groupBy(reported, ([first = '']) => toNetworkAddress(parsePrefix(first)!))
+    const largest = [...groups.values()].sort((a, b) => b.length - a.length).slice(0, 2)
+    return largest.filter(({ length }) => length === largest[0]!.length).map(([first = []]) => first)
+  })
+  return (row: Row, hostname: string) => {
+    const local = listSubnets(row, hostname)
+    const remote = majority.get(toVni(row))?.find((subnets) => areSubnetsDisjoint(local, subnets))
+    return remote && `bridge subnet ${formatShortList(local)} (other nodes: ${formatShortList(remote)})`
+  }
 }
 
 export const vxlanCheck: CheckDefinition = {
@@ -83,50 +82,18 @@ export const vxlanCheck: CheckDefinition = {
     ['VTEP IP', 'vtepIp'],
   ],
   summary: [
-    ['Checked Nodes', 'checkedNodeCount', 'judgedNodes'],
+    ['Checked Nodes', 'checkedNodeCount', 'checkedNodes'],
     ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
     ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
-    ['Checked VNIs', 'checkedVniCount', 'things'],
-    ['Failed VNIs', 'failedVniCount', 'failedThings'],
+    ['Checked VNIs', 'checkedVniCount', 'checkedItems'],
+    ['Failed VNIs', 'failedVniCount', 'failedItems'],
   ],
   tests: [
-    vlanConsistencyTest,
-    {
-      // BUM traffic reaches only the VTEPs in the replication list. An L3 VNI carries only routed traffic and
-      // has no list.
-      name: 'BUM Replication',
-      needs: [table, evpnTable],
-      createEvaluator(snapshot) {
-        const l3Vnis = findL3Vnis(snapshot)
-        // Count one VTEP per host, however many it reports.
-        const listVteps = (rows: readonly StoredRow[]) =>
-          new Map(rows.map(({ hostname, row }) => [hostname, row.vtepIp])).values()
-        const vtepsByVni = new Map(
-          [...groupByVni(snapshot)].map(([vni, rows]) => [vni, [...listVteps(rows)]]),
-        )
-        return (hostname) =>
-          evaluateRows(snapshot.rows(table, hostname) ?? [], ({ row }) => {
-            if (l3Vnis.has(String(row.vni))) return undefined
-            const list = getReplicationList(row)
-            const missing = new Set(vtepsByVni.get(String(row.vni)))
-            for (const covered of [null, row.vtepIp, ...list]) missing.delete(covered ?? null)
-            // A multicast group reaches all VTEPs.
-            if (missing.size === 0 || list.some((ip) => /^(22[4-9]|23\d)\.|^ff/.test(ip))) return undefined
-            const reason = `replication list is missing VTEP ${formatShortList([...missing].map(String))}`
-            return { verdict: 'failed', about: toSubject(row), reason }
-          })
-      },
-    },
-    subnetConsistencyTest,
-    {
-      name: 'Interface State',
-      needs: [table, linkTable],
-      createEvaluator: (snapshot) => (hostname) =>
-        evaluateRows(snapshot.rows(table, hostname) ?? [], ({ row }) => {
-          const [device] = snapshot.findRows(linkTable, hostname, 'interface', row.interface)
-          if (device?.row.state !== 'down') return undefined
-          return { verdict: 'failed', about: toSubject(row), reason: `${row.interface} is down` }
-        }),
-    },
+    createIndexedRowTest('VLAN Consistency', vnisWith(), requireSameVlan),
+    createIndexedRowTest('BUM Replication', vnisWith(evpnTable), requireFullReplication),
+    createIndexedRowTest('Network Consistency', vnisWith(linkTable, addressTable), requireSameSubnet),
+    createRowTest('Interface State', vnisWith(linkTable), (row, snapshot, hostname) =>
+      snapshot.findLink(hostname, row.interface)?.state === 'down' ? `${row.interface} is down` : undefined,
+    ),
   ],
 }

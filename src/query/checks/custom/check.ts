@@ -5,7 +5,9 @@ import { formatRowKey, type Row, type StoredRow, type Table } from '../../../tab
 import { findTable } from '../../../tables/index.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { compileCondition, formatConditionValue } from '../../../text/parse/condition.ts'
+import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckDefinition, CheckTest, TestFinding } from '../engine/types.ts'
+import { NODE_SUMMARY_FIELDS } from '../engine/types.ts'
 import { createSqlTest } from './sql-check.ts'
 
 /** Runs the operator-defined checks, each as one test. */
@@ -13,11 +15,7 @@ export const customCheck: CheckDefinition = {
   line: checkSpecs.own,
   reads: [],
   columns: [['What', 'what']],
-  summary: [
-    ['Total Nodes', 'checkedNodeCount', 'nodes'],
-    ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
-    ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
-  ],
+  summary: NODE_SUMMARY_FIELDS,
   hasDisjointTests: true,
   tests: [],
   async prepare({ customChecks }) {
@@ -36,49 +34,32 @@ export const customCheck: CheckDefinition = {
   },
 }
 
-function createTableTest(
-  { name, hosts, where, must, atLeast, message }: CustomTableCheck,
-  table: Table,
-): CheckTest {
+function createTableTest({ name, hosts, where, must, atLeast, message }: CustomTableCheck, table: Table) {
   const isHost = createHostMatcher(hosts)
   const [evaluateWhere, evaluateMust] = [compileConditions(where), compileConditions(must)]
+  const checkRow = ({ row, agentTime }: StoredRow): TestFinding | [] => {
+    const { verdict, field = '' } = evaluateMust(row)
+    if (verdict === true) return []
+    const about = { what: table.displayName?.(row) ?? formatRowKey(table, row) }
+    if (verdict === undefined) return toFinding({ unknown: `${field} has no value` }, about)
+    const reason = `${message} (${field}: ${formatConditionValue(row[field])})`
+    return { ...toFinding(reason, about), since: agentTime }
+  }
   return {
     name,
     // Hosts outside the check's scope need no data.
     needs: [],
     createEvaluator: (snapshot) => (hostname) => {
       if (!isHost(hostname)) return { checked: 0, findings: [] }
-      const tableRows = snapshot.rows(table, hostname)
-      if (!tableRows) {
-        const reason = snapshot.explainUnknown(table, hostname)
-        return { checked: 0, findings: [{ verdict: 'unknown', about: {}, reason }] }
-      }
-      const rows = tableRows.filter(({ row }) => evaluateWhere(row).verdict === true)
-      const findings = rows.flatMap(
-        (stored) => toFinding(stored, table, evaluateMust(stored.row), message) ?? [],
-      )
+      const unknownReason = snapshot.explainUnknown([table], hostname)
+      if (unknownReason) return toUnknownOutcome(unknownReason)
+      const rows = snapshot.rows(table, hostname)!.filter(({ row }) => evaluateWhere(row).verdict === true)
+      const findings = rows.flatMap(checkRow)
       if (rows.length >= atLeast) return { checked: rows.length, findings }
-      const reason = `${message} (${rows.length} of ${atLeast})`
-      return { checked: rows.length + 1, findings: [...findings, { verdict: 'failed', about: {}, reason }] }
+      findings.push(toFinding(`${message} (${rows.length} of ${atLeast})`))
+      return { checked: rows.length + 1, findings }
     },
-  }
-}
-
-function toFinding(
-  { row, agentTime }: StoredRow,
-  table: Table,
-  { verdict, field = '' }: ConditionResult,
-  message: string,
-): TestFinding | undefined {
-  if (verdict === true) return undefined
-  const about = { what: table.displayName?.(row) ?? formatRowKey(table, row) }
-  if (verdict === undefined) return { verdict: 'unknown', about, reason: `${field} has no value` }
-  return {
-    verdict: 'failed',
-    about,
-    reason: `${message} (${field}: ${formatConditionValue(row[field])})`,
-    since: agentTime,
-  }
+  } satisfies CheckTest
 }
 
 /** `verdict` is undefined if a condition cannot be evaluated. */
@@ -90,17 +71,14 @@ interface ConditionResult {
 
 /** Every column must match at least one of its conditions. */
 function compileConditions(conditions: CustomTableCheck['where']): (row: Row) => ConditionResult {
-  const columns = Object.entries(conditions).map(([field, predicates]) => ({
-    field,
-    predicates: predicates.map(compileCondition),
-  }))
+  const columns = Object.entries(conditions).map(
+    ([field, texts]) => [field, texts.map(compileCondition)] as const,
+  )
   return (row) => {
-    const results = columns.map(({ field, predicates }): ConditionResult => {
+    const results = columns.map(([field, predicates]): ConditionResult => {
       const outcomes = predicates.map((predicate) => predicate(row[field]))
-      return {
-        field,
-        verdict: outcomes.includes(true) ? true : outcomes.includes(undefined) ? undefined : false,
-      }
+      if (outcomes.includes(true)) return { field, verdict: true }
+      return { field, verdict: outcomes.includes(undefined) ? undefined : false }
     })
     const violated = results.find(({ verdict }) => verdict === false)
     return violated ?? results.find(({ verdict }) => verdict === undefined) ?? { verdict: true }

@@ -1,7 +1,10 @@
+import { toUnknownOutcome } from './row-tests.ts'
 import type { TestSelector } from './scope.ts'
 import type { CheckSnapshot } from './snapshot.ts'
 import type { SuppressionLookup } from './suppression.ts'
-import type { CheckDefinition, CheckTest, CheckVerdict, SummaryCounter, TestFinding } from './types.ts'
+import type { CheckDefinition, CheckVerdict, SummaryCounter, TestFinding } from './types.ts'
+
+const NO_AGENT_REASON = 'no agent with this hostname'
 
 /** A finding with the host and the test that produced it. */
 export interface CheckFinding extends TestFinding {
@@ -20,7 +23,6 @@ interface TestResult {
 }
 
 export interface SuppressedFailure extends CheckFinding {
-  /** The name of the suppression. */
   readonly suppressedBy: string
 }
 
@@ -44,84 +46,60 @@ export function evaluateCheck(
   snapshot: CheckSnapshot,
   hostnames: readonly string[],
   isSelected: TestSelector,
-  findSuppression: SuppressionLookup = () => undefined,
+  findSuppression: SuppressionLookup,
 ): CheckResult {
+  const failed: CheckFinding[] = []
   const suppressed: SuppressedFailure[] = []
-  const isCounted = (item: CheckFinding, number: number) => {
-    const suppressedBy = item.verdict === 'failed' ? findSuppression(item, number) : undefined
-    if (suppressedBy !== undefined) suppressed.push({ ...item, suppressedBy })
-    return suppressedBy === undefined
-  }
-  const evaluated = check.tests.flatMap((test, number) => {
-    if (!isSelected(number)) return []
-    const outcome = evaluateTest(test, snapshot, hostnames)
-    return [{ number, ...outcome, findings: outcome.found.filter((item) => isCounted(item, number)) }]
+  const unknownByTest: CheckFinding[] = []
+  const skippedHosts = new Set<string>()
+  const tests = check.tests.map((test, number): TestResult => {
+    const counts = { judged: 0, failed: 0, unknown: 0 }
+    if (!isSelected(number)) return { number, name: test.name, verdict: 'skipped', ...counts }
+    const evaluateHost = test.createEvaluator(snapshot)
+    for (const hostname of hostnames) {
+      const reason = snapshot.hasHost(hostname)
+        ? snapshot.explainUnknown(test.needs, hostname)
+        : NO_AGENT_REASON
+      if (reason !== undefined) skippedHosts.add(hostname)
+      const outcome = reason === undefined ? evaluateHost(hostname) : toUnknownOutcome(reason)
+      counts.judged += outcome.checked
+      for (const testFinding of outcome.findings) {
+        const finding = { hostname, test: test.name, ...testFinding }
+        const isFailure = finding.verdict === 'failed'
+        const suppressedBy = isFailure ? findSuppression(finding, number) : undefined
+        if (suppressedBy !== undefined) suppressed.push({ ...finding, suppressedBy })
+        else if (isFailure) failed.push(finding)
+        else unknownByTest.push(finding)
+        if (suppressedBy === undefined) counts[finding.verdict]++
+      }
+    }
+    return {
+      number,
+      name: test.name,
+      verdict: toVerdict(counts.judged, counts.failed, counts.unknown),
+      ...counts,
+    }
   })
-  const findings = evaluated.flatMap(({ findings }) => findings)
-  const failed = findings.filter(({ verdict }) => verdict === 'failed')
-  // Report a finding once if several tests are unknown for the same reason.
-  const unknownByTest = findings.filter(({ verdict }) => verdict === 'unknown')
   const unknown = dedupeFindings(unknownByTest)
-  const countNodes = (subset: readonly CheckFinding[]) => new Set(subset.map(({ hostname }) => hostname)).size
-  const skippedHosts = new Set(evaluated.flatMap(({ notJudged: skippedHosts }) => skippedHosts))
-  const sum = (of: (item: (typeof evaluated)[number]) => number) =>
-    evaluated.reduce((outcome, item) => outcome + of(item), 0)
-  return {
-    verdict: toVerdict(
-      sum(({ things: checked }) => checked),
-      failed.length,
-      unknownByTest.length,
-    ),
-    hostnames,
-    counts: {
-      nodes: hostnames.length,
-      judgedNodes: hostnames.length - skippedHosts.size,
-      failedNodes: countNodes(failed),
-      unknownNodes: countNodes(unknown),
-      // Tests that cover the same items must not count them twice.
-      things: check.hasDisjointTests
-        ? sum(({ things: checked }) => checked)
-        : Math.max(0, ...evaluated.map(({ things: checked }) => checked)),
-      failedThings: countSubjects(failed),
-      unknownThings: countSubjects(unknown.filter(({ about }) => Object.keys(about).length > 0)),
-    },
-    failed,
-    suppressed,
-    unknown,
-    unknownByTest,
-    tests: check.tests.map(({ name }, number) => {
-      const item = evaluated.find((other) => other.number === number)
-      if (!item) return { number, name, verdict: 'skipped', judged: 0, failed: 0, unknown: 0 }
-      const failedCount = item.findings.filter(({ verdict }) => verdict === 'failed').length
-      const unknownByTest = item.findings.length - failedCount
-      const verdict = toVerdict(item.things, failedCount, unknownByTest)
-      return { number, name, verdict, judged: item.things, failed: failedCount, unknown: unknownByTest }
-    }),
+  const checkedByTest = tests.map(({ judged }) => judged)
+  const checked = checkedByTest.reduce((sum, count) => sum + count, 0)
+  const counts = {
+    nodes: hostnames.length,
+    checkedNodes: hostnames.length - skippedHosts.size,
+    failedNodes: listFindingHosts(failed).length,
+    unknownNodes: listFindingHosts(unknown).length,
+    // Tests that cover the same items must not count them twice.
+    checkedItems: check.hasDisjointTests ? checked : Math.max(0, ...checkedByTest),
+    failedItems: countSubjects(failed),
+    unknownItems: countSubjects(unknown.filter(({ about }) => Object.keys(about).length > 0)),
   }
+  const verdict = toVerdict(checked, failed.length, unknown.length)
+  return { verdict, hostnames, counts, failed, suppressed, unknown, unknownByTest, tests }
 }
 
-function evaluateTest(test: CheckTest, snapshot: CheckSnapshot, hostnames: readonly string[]) {
-  const evaluateHost = test.createEvaluator(snapshot)
-  const found: CheckFinding[] = []
-  const skippedHosts: string[] = []
-  let checked = 0
-  for (const hostname of hostnames) {
-    const isUnknownHost = !snapshot.hasHost(hostname)
-    const missing = test.needs.find((table) => !snapshot.rows(table, hostname))
-    if (isUnknownHost || missing) {
-      const reason = isUnknownHost
-        ? 'no agent with this hostname'
-        : snapshot.explainUnknown(missing!, hostname)
-      found.push({ hostname, test: test.name, verdict: 'unknown', about: {}, reason })
-      skippedHosts.push(hostname)
-      continue
-    }
-    const { checked: of, findings } = evaluateHost(hostname)
-    checked += of
-    for (const finding of findings) found.push({ hostname, test: test.name, ...finding })
-  }
-  return { things: checked, found, notJudged: skippedHosts }
-}
+export const listFindingHosts = (findings: readonly CheckFinding[]) => [
+  ...new Set(findings.map((f) => f.hostname)),
+]
 
 /** A check that evaluated nothing has not passed. */
 function toVerdict(checked: number, failed: number, unknown: number): CheckVerdict {
@@ -135,5 +113,5 @@ const countSubjects = (findings: readonly CheckFinding[]) => new Set(findings.ma
 
 /** Keeps one finding per subject and reason, across tests. */
 export function dedupeFindings(findings: readonly CheckFinding[]): CheckFinding[] {
-  return [...new Map(findings.map((item) => [`${toFindingKey(item)}\t${item.reason}`, item])).values()]
+  return [...new Map(findings.map((f) => [`${toFindingKey(f)}\t${f.reason}`, f])).values()]
 }

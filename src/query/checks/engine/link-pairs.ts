@@ -1,8 +1,9 @@
-import type { FieldValue, Row, StoredRow, Table } from '../../../tables/core/table.ts'
+import type { Row, StoredRow, Table } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
+import { toFinding } from './row-tests.ts'
 import type { CheckSnapshot } from './snapshot.ts'
-import type { CheckDefinition, CheckTest, TestFinding } from './types.ts'
+import type { CheckDefinition, CheckTest } from './types.ts'
 
 export const LINK_COLUMNS = [
   ['Interface', 'interface'],
@@ -11,15 +12,17 @@ export const LINK_COLUMNS = [
 ] as const
 
 export const LINK_SUMMARY_FIELDS: CheckDefinition['summary'] = [
-  ['Checked Nodes', 'checkedNodeCount', 'judgedNodes'],
-  ['Checked Links', 'totalLinkCount', 'things'],
+  ['Checked Nodes', 'checkedNodeCount', 'checkedNodes'],
+  ['Checked Links', 'totalLinkCount', 'checkedItems'],
   ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
-  ['Failed Links', 'failedLinkCount', 'failedThings'],
-  ['Unverified Links', 'unverifiedLinkCount', 'unknownThings'],
+  ['Failed Links', 'failedLinkCount', 'failedItems'],
+  ['Unverified Links', 'unverifiedLinkCount', 'unknownItems'],
 ]
 
+export const toInterfaceSubject = (row: Row) => ({ interface: String(row.interface) })
+
 /** True for physical ports and bonds. */
-export const isCabledPort = ({ row }: StoredRow) => ['bond', 'eth', 'swp'].includes(String(row.type))
+export const isCabledPort = (row: Row) => ['bond', 'eth', 'swp'].includes(String(row.type))
 
 /** Describes a comparison of the two ends of a link. */
 interface LinkComparison {
@@ -39,15 +42,11 @@ interface LinkComparison {
    * in `port`, is passed as an empty row.
    * @param hosts the local and the remote hostname
    */
-  findMismatch(
-    local: Row,
-    remote: Row,
-    snapshot: CheckSnapshot,
-    hosts: readonly [string, string],
-  ): string | undefined
+  findMismatch(local: Row, remote: Row, snapshot: CheckSnapshot, hosts: [string, string]): string | undefined
 }
 
-const NO_ROW: Pick<StoredRow, 'row' | 'agentTime'> = { row: {}, agentTime: 0 }
+type LinkEnd = Pick<StoredRow, 'row' | 'agentTime'>
+const NO_ROW: LinkEnd = { row: {}, agentTime: 0 }
 
 /**
  * Creates a test that compares both ends of each link found by LLDP. A link whose peer has no agent is
@@ -69,35 +68,29 @@ export function createLinkTest(comparison: LinkComparison): CheckTest {
 
 const listTables = ({ table, extraTables = [] }: LinkComparison) => [linkTable, table, ...extraTables]
 
-function evaluateLink(
-  snapshot: CheckSnapshot,
-  comparison: LinkComparison,
-  { hostname, row }: StoredRow,
-): TestFinding | undefined {
+function evaluateLink(snapshot: CheckSnapshot, comparison: LinkComparison, { hostname, row }: StoredRow) {
   const about = {
     interface: String(row.interface),
     peerHostname: String(row.peerHostname),
     peerInterface: String(row.peerInterface),
   }
-  const unknown = (reason: string): TestFinding => ({ verdict: 'unknown', about, reason })
+  const unknown = (reason: string) => toFinding({ unknown: reason }, about)
   const peer = snapshot.resolveHost(about.peerHostname)
   if (peer === undefined) return unknown(`${about.peerHostname} has no agent`)
-  const missing = listTables(comparison).find((table) => !snapshot.rows(table, peer))
-  if (missing) return unknown(`${peer}: ${snapshot.explainUnknown(missing, peer)}`)
+  const peerProblem = snapshot.explainUnknownPeer(listTables(comparison), peer)
+  if (peerProblem) return unknown(peerProblem)
   const local = findLinkEnd(snapshot, comparison, hostname, about.interface)
   const remote = findLinkEnd(snapshot, comparison, peer, about.peerInterface)
   if (!local) return unknown(`${hostname} has no interface ${about.interface}`)
   if (!remote) return unknown(`${peer} has no interface ${about.peerInterface}`)
   const { requiredField } = comparison
-  if (
-    requiredField !== undefined &&
-    typeof local.row[requiredField] === 'string' &&
-    typeof remote.row[requiredField] !== 'string'
-  )
+  const isReported = ({ row }: LinkEnd) =>
+    requiredField !== undefined && typeof row[requiredField] === 'string'
+  if (isReported(local) && !isReported(remote))
     return unknown(`${peer} reports no ${requiredField} for ${about.peerInterface}`)
   const reason = comparison.findMismatch(local.row, remote.row, snapshot, [hostname, peer])
   if (reason === undefined) return undefined
-  return { verdict: 'failed', about, reason, since: Math.max(local.agentTime, remote.agentTime) }
+  return { ...toFinding(reason, about), since: Math.max(local.agentTime, remote.agentTime) }
 }
 
 /**
@@ -109,13 +102,12 @@ function findLinkEnd(
   { table, useBond, matches = () => true }: LinkComparison,
   hostname: string,
   name: string,
-): Pick<StoredRow, 'row' | 'agentTime'> | undefined {
-  const findLinks = (field: string, value: FieldValue | undefined) =>
-    snapshot.findRows(linkTable, hostname, field, value)
-  const port = findLinks('interface', name)[0] ?? findLinks('macAddress', name)[0]
+): LinkEnd | undefined {
+  const port =
+    snapshot.findLink(hostname, name) ?? snapshot.findRows(linkTable, hostname, 'macAddress', name)[0]?.row
   if (!port) return undefined
-  const [master] = findLinks('interface', port.row.master)
-  const end = useBond && master?.row.type === 'bond' ? master : port
-  const rows = snapshot.findRows(table, hostname, 'interface', end.row.interface)
+  const master = snapshot.findLink(hostname, port.master)
+  const end = useBond && master?.type === 'bond' ? master : port
+  const rows = snapshot.findRows(table, hostname, 'interface', end.interface)
   return rows.find(({ row }) => matches(row)) ?? NO_ROW
 }

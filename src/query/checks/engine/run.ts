@@ -11,31 +11,28 @@ import {
   type QuerySources,
 } from '../../core/handler.ts'
 import { buildUnknownValueWarning } from '../../core/not-found-warnings.ts'
-import { flapsTest, loadLinkFlaps } from '../builtin/flaps.ts'
-import { runTestQueries } from '../custom/sql-check.ts'
+
 import { type CheckResult, evaluateCheck } from './evaluate.ts'
 import { buildScopeWarnings, selectHosts, selectTests } from './scope.ts'
 import { CheckSnapshot } from './snapshot.ts'
 import { SuppressionFilter } from './suppression.ts'
-import type { CheckDefinition } from './types.ts'
+import type { CheckDefinition, TestLoader } from './types.ts'
 
 /** The results of a run, the snapshot they are based on, and warnings about its data. */
 export interface CheckRun {
   readonly results: readonly CheckResult[]
   readonly snapshot: CheckSnapshot
-  readonly notes: readonly Warning[]
+  readonly warnings: readonly Warning[]
 }
 
-/**
- * Loads one snapshot of all tables that the checks need, and evaluates them on the selected hosts or servers.
- */
+/** Loads one snapshot of the tables that the checks need, and evaluates the selected hosts or servers. */
 export async function runChecks(
   checks: readonly CheckDefinition[],
   params: QueryParams,
   sources: QuerySources,
   at: number,
 ): Promise<CheckRun> {
-  const { store, suppressions, servers, history } = sources
+  const { store, suppressions, servers } = sources
   const needsServers = checks.some(isServerCheck)
   const extraWarnings: Warning[] = []
   const [agents, health, suppressed, view] = await Promise.all([
@@ -61,61 +58,47 @@ export async function runChecks(
   ]
   const inVrf = createNameFilter(params.args, 'vrf')
   const vrfs = new Set<string>()
-  const loaded = await CheckSnapshot.load(tables, store, agents, health, at, ({ row }) => {
+  const tableData = await CheckSnapshot.load(tables, store, agents, health, at, ({ row }) => {
     if (typeof row.vrf === 'string') vrfs.add(row.vrf)
     // Rows without a VRF, such as LLDP neighbors, apply to every VRF.
     return row.vrf === undefined || inVrf(row.vrf)
   })
   if (vrf !== undefined && vrfs.size > 0 && ![...vrfs].some(inVrf))
     extraWarnings.push(buildUnknownValueWarning('VRF', vrf, vrfs))
-  const snapshot = loaded.with({
-    ...(view ? { servers: view } : {}),
-    ...(tests.includes(flapsTest) ? { flaps: await loadLinkFlaps(loaded, history) } : {}),
-    queryResults: await runTestQueries(tests, loaded, sources),
-  })
+  const loaded = new Map<TestLoader<unknown>, unknown>()
+  for (const [load, users] of Map.groupBy(tests, (test) => test.load))
+    if (load) loaded.set(load, await load(tableData, sources, users))
+  const snapshot = tableData.with({ loaded, ...(view && { servers: view }) })
   const { hostnames, unknownHosts } = selectHosts(agents, params)
   const matches = createHostFilter(params.hostname)
   const nodes = [...hostnames, ...unknownHosts]
   const addresses = (view?.servers ?? []).map(({ server }) => server).filter(matches)
   const matchingAgents = agents.filter(({ hostname }) => matches(hostname))
   const filters = checks.map(({ line }) => new SuppressionFilter(suppressed, toCheckName(line), at))
-  const results = checks.map((check, i) =>
-    evaluateCheck(
-      check,
-      snapshot,
-      isServerCheck(check) ? addresses : [...nodes, ...listExtraNodes(check, params, snapshot)],
-      selectors[i]!,
-      filters[i]!.findSuppression,
-    ),
-  )
-  return {
-    snapshot,
-    results,
-    notes: [
-      // Server checks do not read the local replica, so its staleness is irrelevant to them.
-      ...(checks.every(isServerCheck)
-        ? []
-        : [
-            ...buildReplicaWarnings(health, at),
-            ...buildHostWarnings(matchingAgents, params.hostname, health),
-            ...buildScopeWarnings(hostnames.length, agents.length),
-          ]),
-      ...extraWarnings,
-      ...filters.flatMap((item, i) => item.buildWarnings(isUnscoped(params) ? results[i] : undefined)),
-    ],
-  }
+  const results = checks.map((check, i) => {
+    const hosts = isServerCheck(check) ? addresses : [...nodes, ...listExtraNodes(check, params, snapshot)]
+    return evaluateCheck(check, snapshot, hosts, selectors[i]!, filters[i]!.findSuppression)
+  })
+  const nodeWarnings = [
+    ...buildReplicaWarnings(health, at),
+    ...buildHostWarnings(matchingAgents, params.hostname, health),
+    ...buildScopeWarnings(hostnames.length, agents.length),
+  ]
+  const warnings = [
+    // Server checks do not read the local replica, so its staleness is irrelevant to them.
+    ...(checks.every(isServerCheck) ? [] : nodeWarnings),
+    ...extraWarnings,
+    ...filters.flatMap((filter, i) => filter.buildWarnings(isUnscoped(params) ? results[i] : undefined)),
+  ]
+  return { snapshot, results, warnings }
 }
 
 /** Returns the nodes without an agent that a check covers, unless the query selects hosts. */
-function listExtraNodes(
-  { listExtraNodes }: CheckDefinition,
-  { hostname, args }: QueryParams,
-  snapshot: CheckSnapshot,
-): Set<string> {
-  if (hostname !== undefined || args.hostnames !== undefined) return new Set()
-  return new Set(listExtraNodes?.((name) => snapshot.resolveHost(name) !== undefined))
+function listExtraNodes(check: CheckDefinition, { hostname, args }: QueryParams, snapshot: CheckSnapshot) {
+  if (hostname !== undefined || args.hostnames !== undefined) return []
+  return new Set(check.listExtraNodes?.((name) => snapshot.resolveHost(name) !== undefined))
 }
 
 const isServerCheck = ({ target }: CheckDefinition) => target === 'servers'
 const isUnscoped = ({ hostname, args }: QueryParams) =>
-  [hostname, args.hostnames, args.tests, args.vrf].every((item) => item === undefined)
+  [hostname, args.hostnames, args.tests, args.vrf].every((value) => value === undefined)

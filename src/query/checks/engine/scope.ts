@@ -36,24 +36,19 @@ export function selectTests({ tests }: CheckDefinition, { args }: QueryParams): 
 }
 
 /** Returns the selected hosts in natural order, and the listed names that match no agent. */
-export function selectHosts(
-  agents: readonly AgentRecord[],
-  { hostname, args }: QueryParams,
-): { readonly hostnames: readonly string[]; readonly unknownHosts: readonly string[] } {
+export function selectHosts(agents: readonly AgentRecord[], { hostname, args }: QueryParams) {
   const list = stringArgument(args, 'hostnames')?.split(',') ?? []
   const matchers = list.map(createHostMatcher)
   const names = agents.map((agent) => agent.hostname).filter(createHostFilter(hostname))
+  const isListed = (name: string) => list.length === 0 || matchers.some((matches) => matches(name))
   return {
-    hostnames: names
-      .filter((name) => list.length === 0 || matchers.some((matches) => matches(name)))
-      .sort(naturalCompare),
+    hostnames: names.filter(isListed).sort(naturalCompare),
     unknownHosts: list.filter((_, i) => !names.some((name) => matchers[i]!(name))),
   }
 }
 
 /** Warns that only some hosts were checked, so that a pass is not read as covering the rest. */
 export function buildScopeWarnings(checked: number, hosts: number): Warning[] {
-  return checked === 0 || checked === hosts
-    ? []
-    : [queryWarnings.create('not-asked', { hosts: hosts - checked, of: hosts })]
+  if (checked === 0 || checked === hosts) return []
+  return [queryWarnings.create('not-asked', { hosts: hosts - checked, of: hosts })]
 }

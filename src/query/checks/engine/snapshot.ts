@@ -5,34 +5,24 @@ import type {
   StoreHealth,
   StoreReader,
 } from '../../../model/queries/store-reader.ts'
-import { type FieldValue, formatRowKey, type StoredRow, type Table } from '../../../tables/core/table.ts'
+import {
+  type FieldValue,
+  formatRowKey,
+  type Row,
+  type StoredRow,
+  type Table,
+} from '../../../tables/core/table.ts'
 import { getTableTitle } from '../../../tables/index.ts'
 import { macTable } from '../../../tables/l2/mac.ts'
 import { neighborTable } from '../../../tables/l3/neighbor.ts'
 import { routeTable } from '../../../tables/l3/route.ts'
+import { linkTable } from '../../../tables/link/link.ts'
 import { pluralize } from '../../../text/format/prose.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import type { ParsedChange } from '../../changes/range.ts'
 import { type AgentLiveness, evaluateLiveness } from '../../core/agent-liveness.ts'
 import { isTableCurrent, listUnreadableTables, type UnreadableTable } from '../../core/collection-warnings.ts'
-
-/** The recent link failures of one host, from the history. */
-export interface LinkFlaps {
-  /** Link-down times per interface, oldest first, in ms since the epoch. */
-  readonly downTimes: ReadonlyMap<string, readonly number[]>
-  /** Set if the history may be missing some. */
-  readonly unknownReason?: string
-}
-
-/** The result of a custom check's SQL query. */
-export interface TestQueryResult {
-  /** The tables that the query reads. */
-  readonly tables: readonly Table[]
-  /** The result rows as text, by host. */
-  readonly rows: ReadonlyMap<string, readonly string[]>
-  /** Set if the result may be incomplete. */
-  readonly unknownReason: string | undefined
-}
+import type { TestLoader } from './types.ts'
 
 interface SnapshotData {
   readonly agents: ReadonlyMap<string, AgentRecord>
@@ -45,8 +35,7 @@ interface SnapshotData {
   readonly matches: (stored: StoredRow) => boolean
   readonly onRead?: (table: Table, hostname: string) => void
   readonly servers?: ClusterView
-  readonly flaps?: ReadonlyMap<string, LinkFlaps>
-  readonly queryResults?: ReadonlyMap<string, TestQueryResult>
+  readonly loaded?: ReadonlyMap<TestLoader<unknown>, unknown>
 }
 
 /**
@@ -84,14 +73,8 @@ export class CheckSnapshot {
     matches: (stored: StoredRow) => boolean = () => true,
   ): Promise<CheckSnapshot> {
     const agentsByName = new Map(agents.map((agent) => [agent.hostname, agent]))
-    const empty = new CheckSnapshot({
-      agents: agentsByName,
-      rows: new Map(),
-      oversizedHosts: new Set(),
-      health,
-      at,
-      matches,
-    })
+    const noRows = { rows: new Map(), oversizedHosts: new Set<string>() }
+    const empty = new CheckSnapshot({ agents: agentsByName, health, at, matches, ...noRows })
     return empty.loadMore(tables, empty.hostnames, store)
   }
 
@@ -108,8 +91,8 @@ export class CheckSnapshot {
     const { matches } = this.data
     const names = [...new Set(tables.map(({ name }) => name))]
     const oversizedHosts = new Set(this.data.oversizedHosts)
-    const onMissing: MissingRowsCallback = (hostname, why) => {
-      if (why === 'no-room') oversizedHosts.add(hostname)
+    const onMissing: MissingRowsCallback = (hostname, cause) => {
+      if (cause === 'no-room') oversizedHosts.add(hostname)
     }
     const loaded = await store.rows(names, hostnames, onMissing, isWanted)
     const rows = new Map(this.data.rows)
@@ -139,7 +122,7 @@ export class CheckSnapshot {
   }
 
   /** Returns a copy with data that does not come from tables. */
-  with(extra: Pick<SnapshotData, 'servers' | 'flaps' | 'queryResults'>): CheckSnapshot {
+  with(extra: Pick<SnapshotData, 'servers' | 'loaded'>): CheckSnapshot {
     return new CheckSnapshot({ ...this.data, ...extra })
   }
 
@@ -147,14 +130,9 @@ export class CheckSnapshot {
     return this.data.servers
   }
 
-  /** Only for hosts with recently changed ports. */
-  get flaps(): ReadonlyMap<string, LinkFlaps> | undefined {
-    return this.data.flaps
-  }
-
-  /** Keyed by SQL text. */
-  get queryResults(): ReadonlyMap<string, TestQueryResult> | undefined {
-    return this.data.queryResults
+  /** Returns the result of a test's `load` step. */
+  getLoaded<T>(loader: TestLoader<T>): T {
+    return this.data.loaded?.get(loader) as T
   }
 
   /** The time of the snapshot, in ms since the epoch. */
@@ -181,6 +159,11 @@ export class CheckSnapshot {
     return byHost.get(hostname)
   }
 
+  /** Returns the rows of all hosts for which they are known. */
+  allRows(table: Table): StoredRow[] {
+    return this.hostnames.flatMap((hostname) => this.rows(table, hostname) ?? [])
+  }
+
   private findCurrentRows(table: Table, hostname: string): readonly StoredRow[] | undefined {
     const { agents, rows, health, at } = this.data
     const agent = agents.get(hostname)
@@ -190,17 +173,16 @@ export class CheckSnapshot {
   }
 
   /** Returns the rows in which a field has a value. Indexed, to avoid quadratic scans. */
-  findRows(
-    table: Table,
-    hostname: string,
-    field: string,
-    value: FieldValue | undefined,
-  ): readonly StoredRow[] {
+  findRows(table: Table, hostname: string, field: string, value?: FieldValue): readonly StoredRow[] {
     const rows = this.rows(table, hostname) ?? []
     const key = `${table.name} ${hostname} ${field}`
     const index = this.indexes.get(key) ?? Map.groupBy(rows, ({ row }) => row[field])
     this.indexes.set(key, index)
     return index.get(value) ?? []
+  }
+
+  findLink(hostname: string, name?: FieldValue): Row | undefined {
+    return this.findRows(linkTable, hostname, 'interface', name)[0]?.row
   }
 
   private isOversized({ name }: Table, hostname: string): boolean {
@@ -226,15 +208,15 @@ export class CheckSnapshot {
     return agent ? listUnreadableTables([agent]) : []
   }
 
-  /**
-   * Returns the number of rows per table that the agent dropped at its limit. Any of them could be a failure.
-   */
+  /** Counts the rows per table that the agent dropped at its limit. Any of them could be a failure. */
   getOmittedRows(hostname: string): Readonly<Record<string, number>> {
     return this.data.agents.get(hostname)?.info.leftOut ?? {}
   }
 
-  /** Explains why `rows` returned undefined. */
-  explainUnknown(table: Table, hostname: string): string {
+  /** Explains cause the first unknown table of a host is unknown; undefined if all are current. */
+  explainUnknown(tables: readonly Table[], hostname: string): string | undefined {
+    const table = tables.find((candidate) => !this.rows(candidate, hostname))
+    if (!table) return undefined
     const liveness = this.getLiveness(hostname)
     if (!liveness) return `${hostname} has no agent`
     if (liveness.status !== 'Fresh') return `agent is ${liveness.status}: ${liveness.reason}`
@@ -244,6 +226,12 @@ export class CheckSnapshot {
     const omitted = this.getOmittedRows(hostname)[name]
     if (omitted && !unreadable) return `agent omitted ${pluralize(omitted, 'row')} of table ${name}`
     return `table ${name} cannot be read: ${unreadable?.reason ?? 'reason unknown'}`
+  }
+
+  /** Like `explainUnknown`, prefixed with the name of the peer. */
+  explainUnknownPeer(tables: readonly Table[], peer: string): string | undefined {
+    const reason = this.explainUnknown(tables, peer)
+    return reason && `${peer}: ${reason}`
   }
 
   /** Resolves a name as advertised by a neighbor, with or without a domain, to an agent's hostname. */

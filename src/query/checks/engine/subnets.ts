@@ -23,20 +23,14 @@ const MAX_ADDRESSES = 16
  * Returns the subnets of a port's untagged traffic: its own or, for a bridge port, those of the SVI of its
  * PVID. Link-local and host addresses are ignored.
  */
-export function listUntaggedSubnets(
-  snapshot: CheckSnapshot,
-  hostname: string,
-  port: Row,
-  version: 4 | 6,
-): string[] {
-  const findLinks = (field: string, value: FieldValue | undefined) =>
-    snapshot.findRows(linkTable, hostname, field, value)
-  const master = findLinks('interface', port.master)[0]?.row
+export function listUntaggedSubnets(snapshot: CheckSnapshot, hostname: string, port: Row, version: 4 | 6) {
+  const master = snapshot.findLink(hostname, port.master)
   const l3Interfaces = new Set<FieldValue | undefined>()
   if (master?.type !== 'bridge') l3Interfaces.add(port.interface)
   else {
     if ((master.pvid ?? null) === (port.pvid ?? null)) l3Interfaces.add(master.interface)
-    const svis = indexByVlan(findLinks('parent', master.interface)).get(String(port.pvid)) ?? []
+    const children = snapshot.findRows(linkTable, hostname, 'parent', master.interface)
+    const svis = indexByVlan(children).get(String(port.pvid)) ?? []
     for (const { row } of svis.slice(0, MAX_ADDRESSES)) l3Interfaces.add(row.interface)
   }
   const addresses = [...l3Interfaces].flatMap((name) =>
@@ -54,13 +48,8 @@ export function listUntaggedSubnets(
 
 /** True if both lists are non-empty and no subnets overlap. */
 export function areSubnetsDisjoint(local: readonly string[], remote: readonly string[]): boolean {
-  const overlaps = (first: string, second: string) => {
-    const [a, b] = [parsePrefix(first)!, parsePrefix(second)!]
-    return containsPrefix(a, b) || containsPrefix(b, a)
-  }
-  return (
-    local.length > 0 &&
-    remote.length > 0 &&
-    !local.some((first) => remote.some((second) => overlaps(first, second)))
-  )
+  if (local.length === 0 || remote.length === 0) return false
+  const parse = (subnets: readonly string[]) => subnets.map((text) => parsePrefix(text)!)
+  const others = parse(remote)
+  return !parse(local).some((a) => others.some((b) => containsPrefix(a, b) || containsPrefix(b, a)))
 }

@@ -2,18 +2,11 @@ import { queryWarnings, type Warning } from '../../../model/messages/warnings.ts
 import { compileFailureMatcher, type Suppression } from '../../../model/settings/suppression.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { isInRanges } from '../../../text/parse/ranges.ts'
-import type { TestFinding } from './types.ts'
-
-type HostFinding = TestFinding & { readonly hostname: string }
-
-/** The part of a check result that shows what was not evaluated. */
-interface Outcome {
-  readonly unknownByTest: readonly HostFinding[]
-  readonly tests: readonly { readonly number: number; readonly verdict: string }[]
-}
+import type { CheckFinding, CheckResult } from './evaluate.ts'
+import { toLegacyReason } from './legacy-reasons.ts'
 
 /** Returns the name of the suppression that covers a failure, if any. */
-export type SuppressionLookup = (failure: HostFinding, test: number) => string | undefined
+export type SuppressionLookup = (failure: CheckFinding, test: number) => string | undefined
 
 /** Applies the active suppressions to the failures of one check, and reports what they matched. */
 export class SuppressionFilter {
@@ -23,8 +16,8 @@ export class SuppressionFilter {
   /** @param at ms since the epoch */
   constructor(suppressions: readonly Suppression[], check: string, at: number) {
     this.rules = suppressions
-      .filter((item) => item.check === check && item.created <= at && at < (item.until ?? Number.MAX_VALUE))
-      .map((item) => ({ ...item, matches: compileMatcher(item) }))
+      .filter((rule) => rule.check === check && rule.created <= at && at < (rule.until ?? Number.MAX_VALUE))
+      .map((rule) => ({ ...rule, matches: compileMatcher(rule) }))
   }
 
   readonly findSuppression: SuppressionLookup = (failure, test) => {
@@ -45,32 +38,26 @@ export class SuppressionFilter {
    * Reports the suppressions that matched, and those whose failure has cleared.
    * @param result undefined if the query was scoped, so that nothing can be declared cleared
    */
-  buildWarnings(result: Outcome | undefined): Warning[] {
+  buildWarnings(result: CheckResult | undefined): Warning[] {
     const isUndecided = ({ hostname = '*', tests }: Suppression) =>
       result === undefined ||
-      result.unknownByTest.some((item) => createHostMatcher(hostname)(item.hostname)) ||
+      result.unknownByTest.some((finding) => createHostMatcher(hostname)(finding.hostname)) ||
       result.tests.some(({ number, verdict }) => verdict === 'skipped' && coversTest(tests, number))
     const ended = this.rules.filter(
       (rule) => rule.until === undefined && !this.counts.has(rule.name) && !isUndecided(rule),
     )
-    return [
-      ...this.buildMatchWarnings(),
-      ...ended.map(({ name }) => queryWarnings.create('suppression-ended', { name })),
-    ]
-  }
-
-  private buildMatchWarnings(): Warning[] {
-    return [...this.counts].flatMap(([name, { suppressed, changed }]) => [
+    const matched = [...this.counts].flatMap(([name, { suppressed, changed }]) => [
       ...(suppressed > 0 ? [queryWarnings.create('suppressed', { name, failures: suppressed })] : []),
       ...(changed > 0 ? [queryWarnings.create('suppression-over', { name, failures: changed })] : []),
     ])
+    return [...matched, ...ended.map(({ name }) => queryWarnings.create('suppression-ended', { name }))]
   }
 }
 
 const coversTest = (tests: string | undefined, test: number) =>
   tests === undefined || isInRanges(tests.split(','), test)
 
-type FailureMatcher = (failure: HostFinding, test: number) => boolean
+type FailureMatcher = (failure: CheckFinding, test: number) => boolean
 
 function compileMatcher({ tests, hostname, about }: Suppression): FailureMatcher {
   const matchesHost = hostname === undefined ? () => true : createHostMatcher(hostname)
@@ -78,5 +65,6 @@ function compileMatcher({ tests, hostname, about }: Suppression): FailureMatcher
   return (failure, test) =>
     coversTest(tests, test) &&
     matchesHost(failure.hostname) &&
-    matchesSubject({ ...failure.about, reason: failure.reason })
+    (matchesSubject({ ...failure.about, reason: failure.reason }) ||
+      matchesSubject({ ...failure.about, reason: toLegacyReason(failure.reason) }))
 }

@@ -4,7 +4,7 @@
  */
 
 import type { Warning } from '../../../model/messages/warnings.ts'
-import type { QuerySpec, StoredRow, Table } from '../../../tables/core/table.ts'
+import type { QuerySpec, Table } from '../../../tables/core/table.ts'
 import type { QuerySources } from '../../core/handler.ts'
 import type { CheckSnapshot } from './snapshot.ts'
 
@@ -29,6 +29,12 @@ export interface HostOutcome {
   readonly findings: readonly TestFinding[]
 }
 
+/**
+ * Loads data that is not in a table, for `CheckSnapshot.getLoaded`. It runs once for all selected tests that
+ * declare it.
+ */
+export type TestLoader<T> = (snapshot: CheckSnapshot, sources: QuerySources, tests: CheckTest[]) => Promise<T>
+
 export interface CheckTest {
   /** For example `Session Establishment`. It is a key in the `numbered` JSON output. */
   readonly name: string
@@ -38,8 +44,9 @@ export interface CheckTest {
   readonly keyword?: string
   /** The test evaluates a time range, so `explain` cannot search for the start of its failures. */
   readonly usesHistory?: true
-  /** SQL whose result the test reads from `CheckSnapshot.queryResults`. */
+  /** The SQL of a custom check. */
   readonly query?: string
+  readonly load?: TestLoader<unknown>
   /**
    * Does the work shared by all nodes and returns the per-node evaluator. That is called only for nodes with
    * all tables in `needs`.
@@ -47,15 +54,8 @@ export interface CheckTest {
   createEvaluator(snapshot: CheckSnapshot): (hostname: string) => HostOutcome
 }
 
-/** `things` are the items that the tests evaluate: sessions, links or ports. */
-export type SummaryCounter =
-  | 'nodes'
-  | 'judgedNodes'
-  | 'failedNodes'
-  | 'unknownNodes'
-  | 'things'
-  | 'failedThings'
-  | 'unknownThings'
+/** Items are what the tests evaluate: sessions, links or ports. */
+export type SummaryCounter = 'nodes' | `${'checked' | 'failed' | 'unknown'}${'Nodes' | 'Items'}`
 
 export interface CheckDefinition {
   readonly line: QuerySpec
@@ -64,9 +64,9 @@ export interface CheckDefinition {
   /** Includes the tables read on peers. */
   readonly reads: readonly Table[]
   /** The columns between Hostname and Reason: the header, and the key in `about` and in JSON. */
-  readonly columns: readonly (readonly [head: string, key: string])[]
+  readonly columns: readonly (readonly [header: string, key: string])[]
   /** The summary line: the NetQ 1.x label, the JSON key and the counter of each field. */
-  readonly summary: readonly (readonly [label: string, key: string, counted: SummaryCounter])[]
+  readonly summary: readonly (readonly [label: string, key: string, counter: SummaryCounter])[]
   readonly tests: readonly CheckTest[]
   /** Set if each test covers different items, such as one sensor type, so that their counts add up. */
   readonly hasDisjointTests?: true
@@ -78,22 +78,14 @@ export interface CheckDefinition {
   listExtraNodes?(hasAgent: (name: string) => boolean): readonly string[]
 }
 
-export const SESSION_SUMMARY_FIELDS: CheckDefinition['summary'] = [
+export const NODE_SUMMARY_FIELDS: CheckDefinition['summary'] = [
   ['Total Nodes', 'checkedNodeCount', 'nodes'],
   ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
   ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
-  ['Total Sessions', 'totalSessionCount', 'things'],
-  ['Failed Sessions', 'failedSessionCount', 'failedThings'],
 ]
 
-/** Evaluates rows one by one. `evaluate` returns undefined for a row that passes. */
-export function evaluateRows(
-  rows: readonly StoredRow[],
-  evaluate: (stored: StoredRow) => Omit<TestFinding, 'since'> | undefined,
-): HostOutcome {
-  const findings = rows.flatMap((stored) => {
-    const finding = evaluate(stored)
-    return finding ? [{ ...finding, since: stored.agentTime }] : []
-  })
-  return { checked: rows.length, findings }
-}
+export const SESSION_SUMMARY_FIELDS: CheckDefinition['summary'] = [
+  ...NODE_SUMMARY_FIELDS,
+  ['Total Sessions', 'totalSessionCount', 'checkedItems'],
+  ['Failed Sessions', 'failedSessionCount', 'failedItems'],
+]

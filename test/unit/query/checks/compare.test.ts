@@ -92,9 +92,9 @@ it('a test that is unknown at both times does not hide the result of another', a
 })
 
 it('rejects a time that is not earlier', async () => {
-  await expect(compare(createHistory(), 'bgp', { 'text-endtime': 'now' })).rejects.toThrow(
-    /is not before .*, so nothing was compared$/,
-  )
+  await expect(compare(createHistory(), 'bgp', { 'text-endtime': 'now' })).rejects.toMatchObject({
+    reason: { code: 'not-earlier' },
+  })
 })
 
 it.each([

@@ -53,7 +53,7 @@ Hostname    VRF      Peer Name    Peer Hostname    Reason                       
 ----------  -------  -----------  ---------------  -----------------------------------  -------------
 leaf01      default  swp51        spine01          not established: Hold Timer Expired  10m:0s
 
-What changed on both ends in the minute before:
+Changes on both ends in the minute before the failure:
 When    Hostname    Table    What            Change
 ------  ----------  -------  --------------  ----------------------------------------------------
 10m:0s  leaf01      bgp      swp51(spine01)  state: established -> failed, reason: Interface down

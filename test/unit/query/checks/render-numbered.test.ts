@@ -39,9 +39,9 @@ Hostname    VRF      Peer Name    Peer Hostname    Reason           Last Changed
 leaf02      default  swp51        spine01          not established  1h:0m:0s
 
 Session Establishment Test unverified:
-Hostname    Reason                                       Last Changed
-----------  -------------------------------------------  --------------
-leaf03      its agent is Rotten: not heard for 1h:0m:0s  -
+Hostname    Reason                                      Last Changed
+----------  ------------------------------------------  --------------
+leaf03      agent is Rotten: no heartbeat for 1h:0m:0s  -
 `)
 })
 
@@ -64,5 +64,5 @@ it('uses the JSON keys of NetQ 2.4, and does not pass unknown results', async ()
 })
 
 it('rejects explain', async () => {
-  await expect(check({ explain: true })).rejects.toThrow('The numbered form has no place for what explain')
+  await expect(check({ explain: true })).rejects.toMatchObject({ reason: { code: 'numbered-alone' } })
 })

@@ -1,21 +1,33 @@
+import type { Message } from '../../../../src/model/messages/catalog.ts'
 import { wrapText } from '../../../../src/text/format/wrap.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 
-export async function trace(network: FakeNetwork, to: string, from: string, args = {}, hostname?: string) {
+async function runTrace(network: FakeNetwork, to: string, from: string, args = {}, hostname?: string) {
   const destination = /^(..:){5}..$/.test(to) ? { mac: to, '1-4096': '10' } : { ip: to }
   const request = { question: 'trace', args: { ...destination, source: from, ...args } }
-  const { body, exit } = await show(
-    { ...request, ...(hostname === undefined ? {} : { hostname }) },
-    network.reader(),
-    NOW,
-  )
-  // Wrapped for an 80-column terminal.
-  return { lines: wrapText(body, 80).split('\n'), body, exit }
+  return show({ ...request, ...(hostname === undefined ? {} : { hostname }) }, network.reader(), NOW)
 }
 
-export async function traceJson(...[network, to, from, args = {}]: Parameters<typeof trace>) {
-  return JSON.parse((await trace(network, to, from, { ...args, json: true })).body)
+export async function traceJson(...[network, to, from, args = {}, hostname]: Parameters<typeof runTrace>) {
+  return JSON.parse((await runTrace(network, to, from, { ...args, json: true }, hostname)).body)
+}
+
+/**
+ * Returns the text output, wrapped for an 80-column terminal. Each catalog message is replaced by its code and
+ * facts, as in `no-vrf(leaf01, red)`; dispositions.test.ts covers the wording.
+ */
+export async function trace(...request: Parameters<typeof runTrace>) {
+  const { body: text, exit } = await runTrace(...request)
+  const { paths, back } = await traceJson(...request)
+  const body = [...paths, ...(back?.paths ?? [])]
+    .flatMap(({ errors, unknown, warnings }): Message[] => [...errors, ...unknown, ...warnings])
+    .reduce(
+      (output, { code, facts, sentence }) =>
+        output.replaceAll(sentence, `${code}(${Object.values(facts).join(', ')})`),
+      text,
+    )
+  return { lines: wrapText(body, 80).split('\n'), body, exit }
 }
 
 /** Returns the lines after the summary, and the exit status. */

@@ -65,21 +65,21 @@ it('handles an invalid address from an agent or from the operator', async () => 
   network.drop('vxlan', () => true)
   const tunnel = { vni: 10, interface: 'vni10', protocol: 'EVPN', vtepIp: '10.0.0.1', vlan: 10 }
   network.put('vxlan', 'rogue', { ...tunnel, replicationList: ['nonsense'] })
-  const request = (args: Record<string, string>) =>
+  const request = (args: Record<string, string | true>) =>
     show({ question: 'trace', args: { source: 'rogue', ...args } }, network.reader(), NOW)
-  const { body } = await request({ mac: '02:00:00:00:00:99', '1-4096': '10' })
-  expect(body).toContain('has not learned')
-  await expect(request({ ip: 'nonsense' })).rejects.toThrow(
-    '"nonsense" is no IP address, so nothing was traced',
-  )
+  const { body } = await request({ mac: '02:00:00:00:00:99', '1-4096': '10', json: true })
+  expect(JSON.parse(body).paths).toMatchObject([{ errors: [{ code: 'mac-nowhere' }] }])
+  await expect(request({ ip: 'nonsense' })).rejects.toMatchObject({
+    reason: { code: 'no-ip', facts: { word: 'nonsense' } },
+  })
 })
 
 it.each(['127.0.0.1', '0.0.0.0', '224.0.0.5', '255.255.255.255', '::1', 'fe80::1', 'ff02::1'])(
   'rejects the non-routable destination %s',
   async (ip) => {
     const request = { question: 'trace', args: { ip, source: 'rogue' } }
-    await expect(show(request, createEndlessNetwork().reader(), NOW)).rejects.toThrow(
-      'is no address of one host',
-    )
+    await expect(show(request, createEndlessNetwork().reader(), NOW)).rejects.toMatchObject({
+      reason: { code: 'not-routed' },
+    })
   },
 )

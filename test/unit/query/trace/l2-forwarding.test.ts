@@ -22,7 +22,7 @@ it('drops at an SVI that is down', async () => {
     .neighbor('server01', 'eth1', '172.16.10.1', gateway)
   expect(await trace(network, '10.0.0.12', 'server01')).toMatchObject({
     exit: 1,
-    body: expect.stringMatching(/vlan10 .*down/),
+    body: expect.stringContaining('interface-down(leaf01, vlan10)'),
   })
 })
 

@@ -82,7 +82,7 @@ describe('netq trace', () => {
     const { lines } = await trace(network, FAR, 'server01')
     expect(lines).toContain('Path MTU: 1500')
     expect(lines).toContain('Number of Paths with Warnings: 1')
-    expect(lines).toContain('  the MTU is 1500 at spine01 swp2, and 9216 at leaf02 swp51')
+    expect(lines).toContain('  mtu-differs(spine01, swp2, 1500, leaf02, swp51, 9216)')
   })
 })
 
@@ -95,25 +95,25 @@ describe('a path that is not delivered', () => {
     [
       'without a route',
       (network) => network.drop('route', isRoute('spine01', '10.1.2.0/24')),
-      [up, `   dropped: spine01 has no route to ${FAR}`],
+      [up, `   dropped: no-route(spine01, default, ${FAR})`],
       1,
     ],
     [
       'into a blackhole',
       (network) => network.route('spine01', `${FAR}/32`, [], { type: 'blackhole' }),
-      [up, `   dropped: spine01 has a route to ${FAR}/32 that leads nowhere: blackhole`],
+      [up, `   dropped: route-to-nowhere(spine01, default, ${FAR}/32, blackhole)`],
       1,
     ],
     [
       'at an interface that is down',
       (network) => network.change('spine01', 'swp2', { state: 'down' }),
-      [up, '   dropped: swp2 of spine01 is down'],
+      [up, '   dropped: interface-down(spine01, swp2)'],
       1,
     ],
     [
       'at the other end of a cable that is down',
       (network) => network.change('leaf02', 'swp51', { state: 'down' }),
-      [`${up}:swp2`, '   dropped: swp51 of leaf02 is down'],
+      [`${up}:swp2`, '   dropped: interface-down(leaf02, swp51)'],
       1,
     ],
     [
@@ -122,17 +122,13 @@ describe('a path that is not delivered', () => {
         network
           .drop('route', isRoute('spine01', '10.1.2.0/24'))
           .route('spine01', '10.1.2.0/24', [`${linkLocal('leaf01', 'swp51')}: swp1`]),
-      [`${up}:swp1 -- leaf01`, '   dropped: routing loop: it comes to leaf01 a second time'],
+      [`${up}:swp1 -- leaf01`, '   dropped: routing-loop(leaf01, default)'],
       1,
     ],
     [
       'at a neighbor that has another MAC address',
       (network) => network.change('leaf02', 'swp51', { macAddress: '02:00:00:00:00:ff' }),
-      [
-        `${up}:swp2 -- leaf02`,
-        '   dropped: it is sent to MAC, which is not the MAC address of',
-        '     swp51 of leaf02',
-      ],
+      [`${up}:swp2 -- leaf02`, '   dropped: mac-elsewhere(leaf02, swp51, MAC)'],
       1,
     ],
     [
@@ -141,7 +137,7 @@ describe('a path that is not delivered', () => {
         network.agents.delete('spine01')
         return network
       },
-      ['1  server01 -- server01:eth1 -- leaf01:swp51', '   not known further: spine01 has no agent'],
+      ['1  server01 -- server01:eth1 -- leaf01:swp51', '   incomplete: no-agent(spine01)'],
       2,
     ],
     [
@@ -149,19 +145,14 @@ describe('a path that is not delivered', () => {
       (network) => network.silent('spine01'),
       [
         '1  server01 -- server01:eth1 -- leaf01:swp51',
-        '   not known further: of spine01 nothing is known now: its agent is Rotten: not',
-        '     heard for 1h:0m:0s',
+        '   incomplete: not-current(spine01, agent is Rotten: no heartbeat for 1h:0m:0s)',
       ],
       2,
     ],
     [
       'at a node whose routes cannot be read',
-      (network) => network.silent('spine01', { route: { since: NOW - HOUR, why: 'ip does not answer' } }),
-      [
-        up,
-        '   not known further: of spine01 nothing is known now: its route cannot be read:',
-        '     ip does not answer',
-      ],
+      (network) => network.silent('spine01', { route: { since: NOW - HOUR, why: 'timeout' } }),
+      [up, '   incomplete: not-current(spine01, table route cannot be read: timeout)'],
       2,
     ],
   ])('%s', async (_, change, lines, exit) => {
@@ -177,8 +168,7 @@ describe('a path that is not delivered', () => {
   it('at an address without an ARP entry', async () => {
     expect(await tracePaths(leafSpine(), '10.1.2.102', 'leaf02')).toEqual([
       '1  leaf02',
-      '   not known further: leaf02 has no neighbour 10.1.2.102 on swp1: nobody has',
-      '     that address, or it was not asked for',
+      '   incomplete: no-neighbor(leaf02, swp1, 10.1.2.102)',
       'exit 2',
     ])
   })
@@ -186,11 +176,9 @@ describe('a path that is not delivered', () => {
   it('with an unknown source host, address or VRF', async () => {
     const traceFrom = async (from: string, args = {}) =>
       (await tracePaths(leafSpine(), FAR, from, args)).slice(1).join(' ')
-    expect(await traceFrom('server09')).toBe('   not known further: server09 has no agent exit 2')
-    expect(await traceFrom('10.9.9.9')).toMatch('no agent that is heard has 10.9.9.9')
-    expect(await traceFrom('leaf01', { vrf: 'red' })).toBe(
-      '   not known further: leaf01 has no VRF red exit 2',
-    )
+    expect(await traceFrom('server09')).toBe('   incomplete: no-agent(server09) exit 2')
+    expect(await traceFrom('10.9.9.9')).toMatch('no-source(10.9.9.9)')
+    expect(await traceFrom('leaf01', { vrf: 'red' })).toBe('   incomplete: no-vrf(leaf01, red) exit 2')
   })
 })
 
@@ -198,9 +186,7 @@ it('warns of paths of unequal length', async () => {
   const detour = ({ hostname, row }: StoredRow) => hostname === 'spine02' && row.prefix === '10.1.2.0/24'
   const network = leafSpine().drop('route', detour).routed('spine02', 'swp9', 'spine01', 'swp9')
   network.route('spine02', '10.1.2.0/24', [`${linkLocal('spine01', 'swp9')}: swp9`])
-  expect(await tracePaths(network, FAR, 'server01')).toContain(
-    '  the ways are of unequal length: one has 6 nodes, the shortest 5',
-  )
+  expect(await tracePaths(network, FAR, 'server01')).toContain('  longer(6, 5)')
   expect((await traceJson(network, FAR, 'server01')).warningCount).toBe(1)
 })
 
@@ -212,8 +198,7 @@ describe('VRFs', () => {
     network.route('leaf01', '0.0.0.0/0', [], { vrf: 'red', type: 'unreachable', metric: 4278198272 })
     expect(await tracePaths(network, FAR, 'leaf01', { vrf: 'red' })).toEqual([
       '1  leaf01',
-      '   dropped: leaf01 in VRF red has a route to 0.0.0.0/0 that leads nowhere:',
-      '     unreachable',
+      '   dropped: route-to-nowhere(leaf01, red, 0.0.0.0/0, unreachable)',
       'exit 1',
     ])
     // A route leaked into another VRF.
@@ -225,7 +210,7 @@ describe('VRFs', () => {
 
 describe('bridges', () => {
   const getServerMac = (network: FakeNetwork) => getMac(network, 'server02', 'eth1')
-  const tunnel = '  packets of more than 9166 bytes do not pass the tunnel of VNI 10 in one piece'
+  const tunnel = '  tunnel-mtu(10, 9166)'
 
   it('forward through a VXLAN tunnel, which lowers the MTU', async () => {
     expect(await tracePaths(overlay(), '172.16.10.102', 'server01', { pretty: true })).toEqual([
@@ -249,26 +234,27 @@ describe('bridges', () => {
 
   it('flood unknown MAC addresses, and deliver only if a node owns the address', async () => {
     const network = overlay().drop('mac', () => true)
-    const floods = (leaf: string) => `  bridge of ${leaf} has not learned ${getServerMac(network)}: it floods`
+    const floods = (leaf: string) => `  flooded(${leaf}, bridge, ${getServerMac(network)})`
     expect(await tracePaths(network, getServerMac(network), 'server01')).toEqual([
       '1  server01 -- server01:eth1 -- leaf01:swp51 -- spine01:swp2 -- leaf02:swp1 --',
       '   server02:eth1',
       ...['', 'Warnings:', floods('leaf01'), tunnel, floods('leaf02'), 'exit 0'],
     ])
-    expect((await tracePaths(network, '02:00:00:00:00:fe', 'server01')).slice(0, 3)).toEqual([
+    expect((await tracePaths(network, '02:00:00:00:00:fe', 'server01')).slice(0, 2)).toEqual([
       '1  server01 -- server01:eth1 -- leaf01',
-      '   dropped: bridge of leaf01 has not learned 02:00:00:00:00:fe, and nobody to',
-      '     whom it floods has it',
+      '   dropped: mac-nowhere(leaf01, bridge, 02:00:00:00:00:fe)',
     ])
   })
 
   it('drop frames for a missing VLAN or VNI', async () => {
     const port = overlay().change('leaf02', 'swp1', { vlans: ['20'], pvid: 20 })
     expect(await tracePaths(port, '172.16.10.102', 'server01')).toContain(
-      '   dropped: swp1 of leaf02 is not in VLAN 10',
+      '   dropped: vlan-missing(leaf02, swp1, 10)',
     )
     const vni = overlay().drop('vxlan', ({ hostname }) => hostname === 'leaf02')
-    expect(await tracePaths(vni, '172.16.10.102', 'server01')).toContain('   dropped: leaf02 has no VNI 10')
+    expect(await tracePaths(vni, '172.16.10.102', 'server01')).toContain(
+      '   dropped: vni-missing(leaf02, 10)',
+    )
   })
 
   it('route between VLANs through an anycast gateway and an L3 VNI', async () => {
@@ -349,7 +335,7 @@ describe('a server with a bond to two switches', () => {
       '1  server01 -- server01:eth2 -- leaf02:br10',
       '',
       'Warnings:',
-      '  bond0 of server01 does without eth1: what is left carries all',
+      '  bond-part(server01, bond0, eth1)',
       'exit 0',
     ])
     const waiting = half.change('server01', 'bond0', { mode: 'active-backup' })
@@ -359,7 +345,7 @@ describe('a server with a bond to two switches', () => {
       '1  leaf02 -- leaf02:swp1 -- server01:bond0',
       '',
       'Warnings:',
-      '  bond1 of leaf02 is not connected to leaf01, the other switch of the pair',
+      '  single-homed(leaf02, bond1, leaf01)',
       'exit 0',
     ])
   })
@@ -370,7 +356,7 @@ describe('a server with a bond to two switches', () => {
       '1  leaf02 -- leaf02:swp1 -- server01:bond0',
       '',
       'Warnings:',
-      '  nobody is heard by LLDP on swp1 of leaf02: who has the MAC address was taken',
+      '  no-lldp(leaf02, swp1)',
       'exit 0',
     ])
     expect((await tracePaths(network, '172.16.10.1', 'server01', {}, 'leaf02')).at(0)).toBe(
@@ -387,7 +373,7 @@ describe('a server with a bond to two switches', () => {
     ])
     expect(await tracePaths(network, '172.16.10.101', 'leaf01')).toEqual([
       '1  leaf01 -- leaf01:swp1',
-      '   not known further: server01 has no agent',
+      '   incomplete: no-agent(server01)',
       'exit 2',
     ])
   })
@@ -465,12 +451,12 @@ describe('from a MAC address', () => {
     )
     expect(several).toMatchObject({
       exit: 2,
-      body: expect.stringContaining('may be 10.1.1.101, 10.1.1.102: name'),
+      body: expect.stringContaining(`several-sources(${MAC}, 10.1.1.101, 10.1.1.102)`),
     })
     const none = await trace(leafSpine(), '10.1.2.101', MAC, { bidir: true })
     expect(none).toMatchObject({
       exit: 2,
-      body: expect.stringContaining(`no agent that is heard has ${MAC}`),
+      body: expect.stringContaining(`no-source(${MAC})`),
     })
   })
 })

@@ -59,7 +59,7 @@ describe('netq check bgp', () => {
     const reader = new FakeReader([agent('leaf01')], { bgp: [session('leaf01', 'swp51')] })
     reader.oversizedHosts = ['leaf01']
     const { lines, exit } = await check(reader, 'bgp')
-    expect(lines).toContainEqual(expect.stringMatching(/^leaf01 +it has more rows of bgp than are looked/))
+    expect(lines).toContainEqual(expect.stringMatching(/^leaf01 +table bgp has too many rows to check/))
     expect(exit).toBe(2)
   })
 
@@ -75,10 +75,10 @@ describe('netq check bgp', () => {
       lines: [
         'Total Nodes: 2, Failed Nodes: 1, Unknown Nodes: 0, Total Sessions: 3, Failed Sessions: 2',
         '',
-        'Hostname    VRF      Peer Name    Peer Hostname    Reason                      Last Changed',
-        '----------  -------  -----------  ---------------  --------------------------  --------------',
-        'leaf02      default  swp51        spine01          not established             1h:0m:0s',
-        'leaf02      default  swp52        spine01          shut down by configuration  1h:0m:0s',
+        'Hostname    VRF      Peer Name    Peer Hostname    Reason                 Last Changed',
+        '----------  -------  -----------  ---------------  ---------------------  --------------',
+        'leaf02      default  swp51        spine01          not established        1h:0m:0s',
+        'leaf02      default  swp52        spine01          administratively down  1h:0m:0s',
         '',
       ],
       exit: 1,
@@ -89,11 +89,11 @@ describe('netq check bgp', () => {
   })
 
   it.each([
-    ['is silent', agent('leaf02', silent), 'its agent is Rotten: not heard for 10m:0s'],
+    ['is silent', agent('leaf02', silent), 'agent is Rotten: no heartbeat for 10m:0s'],
     [
       'cannot read its sessions',
       agent('leaf02', {}, { unreadable: { bgp: { since: NOW - HOUR, why: 'bgpd does not answer' } } }),
-      'its bgp cannot be read: bgpd does not answer',
+      'table bgp cannot be read: bgpd does not answer',
     ],
   ])('does not pass a host that %s, however healthy its last rows look', async (_, other, reason) => {
     const reader = new FakeReader([agent('leaf01'), other], {
@@ -104,7 +104,7 @@ describe('netq check bgp', () => {
     expect(lines[0]).toBe(
       'Total Nodes: 2, Failed Nodes: 0, Unknown Nodes: 1, Total Sessions: 1, Failed Sessions: 0',
     )
-    expect(lines[2]).toBe('Not judged:')
+    expect(lines[2]).toBe('Not checked:')
     expect(lines[5]).toMatch(new RegExp(`^leaf02 +${reason} +-$`))
     expect(await json(reader, 'bgp')).toMatchObject({
       verdict: 'unknown',
@@ -120,7 +120,7 @@ describe('netq check bgp', () => {
   it('does not pass if there is nothing to check', async () => {
     const { lines, exit } = await check(new FakeReader([agent('leaf01')]), 'bgp')
     expect(exit).toBe(2)
-    expect(lines[1]).toBe('There was nothing to judge.')
+    expect(lines[1]).toBe('Nothing to check.')
   })
 })
 
@@ -189,13 +189,13 @@ describe('link checks', () => {
     expect((await check(access(right), 'vlan')).exit).toBe(0)
     expect((await check(access(wrong, '10.1.10.101/32'), 'vlan')).exit).toBe(0)
     expect((await json(access(wrong), 'vlan')).failedNodes).toMatchObject([
-      { hostname: 'leaf01', reason: 'no IP network in common (10.1.20.2/24, 10.1.10.101/24)' },
-      { hostname: 'server01', reason: 'no IP network in common (10.1.10.101/24, 10.1.20.2/24)' },
+      { hostname: 'leaf01', reason: 'IP subnet mismatch (10.1.20.2/24, 10.1.10.101/24)' },
+      { hostname: 'server01', reason: 'IP subnet mismatch (10.1.10.101/24, 10.1.20.2/24)' },
     ])
   })
 
   it('ignores links without OSPF in the OSPF check', async () => {
-    expect((await check(pair({}, {}), 'ospf')).lines).toContain('There was nothing to judge.')
+    expect((await check(pair({}, {}), 'ospf')).lines).toContain('Nothing to check.')
   })
 
   it('reports a link as unknown if the peer has no agent or a silent one', async () => {
@@ -218,8 +218,8 @@ describe('link checks', () => {
       ],
     })
     expect((await json(reader, 'mtu')).failedNodes.map(({ reason }: { reason: string }) => reason)).toEqual([
-      'MTU 9300 is above that of bridge, 9216',
-      'MTU 9216 is above that of its member swp1, 1500',
+      'MTU 9300 exceeds that of parent bridge (9216)',
+      'MTU 9216 exceeds that of member swp1 (1500)',
     ])
   })
 })
@@ -239,7 +239,7 @@ describe('netq check addresses', () => {
       'addresses',
     )
     expect(failedNodes).toMatchObject([
-      { hostname: 'leaf01', address: '10.1.10.1/24', reason: 'leaf02 has it too, on vlan10' },
+      { hostname: 'leaf01', address: '10.1.10.1/24', reason: 'duplicate address: also on leaf02 vlan10' },
       { hostname: 'leaf02' },
     ])
   })
@@ -273,8 +273,8 @@ describe('netq check vxlan', () => {
   it.each([
     [vni('leaf03', '10.0.0.3', ['10.0.0.1', '10.0.0.2']), []],
     [vni('leaf03', '10.0.0.3', ['239.1.1.1']), []],
-    [vni('leaf03', '10.0.0.3', ['10.0.0.1']), ['its replication list lacks 10.0.0.2']],
-    [vni('leaf03', '10.0.0.3', ['10.0.0.1', '10.0.0.2'], 20), ['VLAN 20, elsewhere 10']],
+    [vni('leaf03', '10.0.0.3', ['10.0.0.1']), ['replication list is missing VTEP 10.0.0.2']],
+    [vni('leaf03', '10.0.0.3', ['10.0.0.1', '10.0.0.2'], 20), ['VLAN 20 (other nodes: 10)']],
   ])('%j: %j', async (third, reasons) => {
     const { failedNodes } = await json(fabric(third), 'vxlan')
     expect(failedNodes.map(({ reason }: { reason: string }) => reason)).toEqual(reasons)
@@ -294,7 +294,7 @@ describe('netq check vxlan', () => {
       },
     )
     expect((await json(reader, 'vxlan')).failedNodes).toMatchObject([
-      { hostname: 'leaf01', reason: 'its bridge has 10.1.20.2/24, elsewhere 10.1.10.3/24' },
+      { hostname: 'leaf01', reason: 'bridge subnet 10.1.20.2/24 (other nodes: 10.1.10.3/24)' },
     ])
   })
 
@@ -343,22 +343,34 @@ describe('single-row failures', () => {
 
   it.each<[string, string, Row, Partial<Row>, string[]]>([
     ['bgp', 'bgp-details', details, {}, []],
-    ['bgp', 'bgp-details', details, { receivedFamilies: [] }, ['only ipv4Unicast here']],
+    [
+      'bgp',
+      'bgp-details',
+      details,
+      { receivedFamilies: [] },
+      ['address family mismatch: ipv4Unicast (local only)'],
+    ],
     ['bgp', 'bgp-details', details, { configuredHoldTime: 180 }, ['Hold time mismatch (180, 9)']],
-    ['bgp', 'bgp-details', details, { routerId: 'leaf02' }, ['leaf02 (VRF default) is that of leaf02, too']],
+    ['bgp', 'bgp-details', details, { routerId: 'leaf02' }, ['leaf02 (VRF default) is also used by leaf02']],
     ['ospf', 'ospf', adjacency, {}, []],
     ['ospf', 'ospf', adjacency, { state: 'ExStart', neighborStates: ['ExStart'] }, ['ExStart']],
     ['ospf', 'ospf', adjacency, { state: 'Passive', neighborStates: [], passive: true }, []],
     ['ospf', 'ospf', adjacency, { state: '2-Way', neighborStates: ['2-Way'] }, ['2-Way']],
     ['ospf', 'ospf', adjacency, { neighborStates: ['2-Way', 'Full'] }, []],
-    ['clag', 'clag', mlag, { single: ['bond1'] }, ['on this switch alone: bond1']],
+    ['clag', 'clag', mlag, { single: ['bond1'] }, ['singly attached: bond1']],
     ['bfd', 'bfd', bfd, { state: 'down', diagnostic: 'time expired' }, ['down: time expired']],
     ['evpn', 'evpn', vni, {}, []],
-    ['evpn', 'evpn', vni, { type: 'L2' }, ['type L2, elsewhere L3']],
-    ['evpn', 'evpn', vni, { vrf: 'blue' }, ['VRF blue, elsewhere red']],
-    ['evpn', 'evpn', vni, { inKernel: false }, ['the kernel has no interface for it']],
-    ['evpn', 'evpn', vni, { duplicates: ['00:00:00:00:00:01'] }, ['on two VTEPs: 00:00:00:00:00:01']],
-    ['evpn', 'evpn', vni, { advertiseAll: false }, ['not announced: advertise-all-vni is off']],
+    ['evpn', 'evpn', vni, { type: 'L2' }, ['type L2 (other nodes: L3)']],
+    ['evpn', 'evpn', vni, { vrf: 'blue' }, ['VRF blue (other nodes: red)']],
+    ['evpn', 'evpn', vni, { inKernel: false }, ['VNI has no kernel interface']],
+    [
+      'evpn',
+      'evpn',
+      vni,
+      { duplicates: ['00:00:00:00:00:01'] },
+      ['duplicate address detected: 00:00:00:00:00:01'],
+    ],
+    ['evpn', 'evpn', vni, { advertiseAll: false }, ['not advertised: advertise-all-vni is off']],
     ['clag', 'clag', mlag, {}, []],
     [
       'clag',
@@ -367,7 +379,7 @@ describe('single-row failures', () => {
       { state: 'down', backup: null },
       ['the peer is not alive', 'no backup IP is configured'],
     ],
-    ['clag', 'clag', mlag, { down: ['bond1 conflict'] }, ['kept down: bond1 conflict']],
+    ['clag', 'clag', mlag, { down: ['bond1 conflict'] }, ['held down by clagd: bond1 conflict']],
   ])('netq check %s, %s: %j with %j', async (name, table, good, changed, found) => {
     expect(await reasons(name, table, good, changed)).toEqual(found)
   })
@@ -379,7 +391,7 @@ it('netq check coverage lists the blind spots of the other checks', async () => 
     lldp: [cable('leaf01', 'swp1', 'exit01', 'swp7')],
   })
   expect((await json(reader, 'coverage')).failedNodes).toMatchObject([
-    { hostname: 'leaf02', reason: 'its agent is Rotten: not heard for 10m:0s' },
+    { hostname: 'leaf02', reason: 'agent is Rotten: no heartbeat for 10m:0s' },
     { hostname: 'leaf01', table: 'bgp', reason: 'cannot be read: bgpd does not answer' },
     { hostname: 'leaf01', interface: 'swp1', reason: 'exit01 has no agent' },
   ])
@@ -409,7 +421,7 @@ it('netq check ntp and sensors evaluate the reported states', async () => {
     ],
   })
   expect((await json(reader, 'ntp')).failedNodes).toMatchObject([{ hostname: 'leaf01', ntpApp: 'chrony' }])
-  expect((await json(reader, 'ntp')).unknownNodes).toMatchObject([{ reason: 'it has no time daemon' }])
+  expect((await json(reader, 'ntp')).unknownNodes).toMatchObject([{ reason: 'no NTP daemon found' }])
   expect((await json(reader, 'sensors')).failedNodes).toMatchObject([
     { sensor: 'fan1', reason: 'bad: min 2000 RPM' },
   ])
@@ -470,8 +482,8 @@ it('netq check os and license evaluate only the switches they apply to', async (
     },
   )
   expect(await json(reader, 'os')).toMatchObject({
-    failedNodes: [{ hostname: 'leaf03', reason: 'release 5.8, elsewhere 5.9' }],
-    unknownNodes: [{ hostname: 'leaf04', reason: 'its release is not known' }],
+    failedNodes: [{ hostname: 'leaf03', reason: 'release 5.8 (other nodes: 5.9)' }],
+    unknownNodes: [{ hostname: 'leaf04', reason: 'OS release unknown' }],
     summary: { checkedSwitchCount: 4 },
   })
   expect(await json(reader, 'license')).toMatchObject({
@@ -494,10 +506,10 @@ it('detects MAC learning on an EVPN interface, and a peerlink missing the VLANs 
     ],
   })
   expect((await json(reader, 'evpn')).failedNodes).toMatchObject([
-    { vni: '10', reason: 'vni10 learns addresses by itself, besides EVPN' },
+    { vni: '10', reason: 'vni10 has MAC learning enabled alongside EVPN' },
   ])
   expect((await json(reader, 'clag')).failedNodes).toMatchObject([
-    { hostname: 'leaf01', reason: 'peerlink.4094 lacks VLANs of bond1' },
+    { hostname: 'leaf01', reason: 'peerlink.4094 does not carry all VLANs of bond1' },
   ])
 })
 
@@ -539,7 +551,7 @@ it('detects inconsistent neighbor MACs across VTEPs, only with mac-consistency',
   const { lines, exit } = await check(reader, 'evpn', { 'mac-consistency': true })
   expect(exit).toBe(1)
   expect(lines.filter((line) => line.startsWith('leaf'))).toEqual([
-    expect.stringMatching(/^leaf02 +10 +10\.1\.10\.101 has 02:bb, elsewhere 02:aa /),
+    expect.stringMatching(/^leaf02 +10 +10\.1\.10\.101 resolves to 02:bb \(other nodes: 02:aa\) /),
   ])
 })
 
@@ -625,7 +637,7 @@ describe('netq check clag compares both switches of a pair', () => {
 
   it('reports a silent peer as unknown', async () => {
     const { unknownNodes } = await json(paired({}, {}, silent), 'clag')
-    const reason = expect.stringMatching('^leaf02: its agent is Rotten')
+    const reason = expect.stringMatching('^leaf02: agent is Rotten')
     expect(unknownNodes).toContainEqual(
       expect.objectContaining({ hostname: 'leaf01', peer: 'leaf02', reason }),
     )

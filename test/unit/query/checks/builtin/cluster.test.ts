@@ -39,27 +39,27 @@ const backups = { every: HOUR, since: NOW - 9 * DAY }
 it.each<[string, Partial<Server>, string]>([
   ['a stale replica', { status: serverStatuses.create('stale') }, 'stale'],
   ['a lost quorum', { status: serverStatuses.create('no-quorum') }, 'no quorum'],
-  ['a full disk', { room: { ...room, diskFree: 4 } }, '4 % of the disk is free'],
-  ['low memory', { room: { ...room, memoryUsed: 97 } }, '3 % of the memory is free'],
-  ['an expiring certificate', { certificateEnd: NOW + DAY }, 'its certificate ends on 2026-11-24T15:00:00Z'],
+  ['a full disk', { room: { ...room, diskFree: 4 } }, 'disk is almost full: 4% free'],
+  ['low memory', { room: { ...room, memoryUsed: 97 } }, 'memory is almost full: 3% free'],
+  ['an expiring certificate', { certificateEnd: NOW + DAY }, 'certificate expires on 2026-11-24T15:00:00Z'],
+  ['an expired certificate', { certificateEnd: NOW - DAY }, 'certificate expired on 2026-11-22T15:00:00Z'],
   [
-    'an expired certificate',
-    { certificateEnd: NOW - DAY },
-    'its certificate has ended on 2026-11-22T15:00:00Z',
+    'an old backup',
+    { backups: { ...backups, last: NOW - DAY } },
+    'last backup was 1d:0h:0m:0s ago (overdue)',
   ],
-  ['an old backup', { backups: { ...backups, last: NOW - DAY } }, 'its last backup is of 1d:0h:0m:0s ago'],
   [
     'an old history backup',
     { backups: { ...backups, last: NOW, history: { last: NOW - DAY } } },
-    'its last history backup is of 1d:0h:0m:0s ago',
+    'last history backup was 1d:0h:0m:0s ago (overdue)',
   ],
   [
     'no history backup for days',
     { backups: { ...backups, last: NOW, history: {} } },
-    'no history backup was ever made',
+    'no history backup has ever completed',
   ],
-  ['no backup for days', { backups }, 'no backup was ever made'],
-  ['a wrong clock', { clock: NOW - 90 * SECOND }, "its clock is 1m:30s behind the master's"],
+  ['no backup for days', { backups }, 'no backup has ever completed'],
+  ['a wrong clock', { clock: NOW - 90 * SECOND }, 'clock is 1m:30s behind the master'],
 ])('%s fails the server', async (_, changed, reason) => {
   const { body, exit } = await check(changed, 'cluster', { json: true })
   expect(exit).toBe(1)
@@ -69,13 +69,13 @@ it.each<[string, Partial<Server>, string]>([
 })
 
 it.each<[string, Partial<Server>, string]>([
-  ['is unreachable', { status: serverStatuses.create('unreachable') }, 'it does not answer: unreachable'],
   [
-    'reports no backup status',
-    { backups: undefined as never },
-    'it has not said yet whether it makes backups',
+    'is unreachable',
+    { status: serverStatuses.create('unreachable') },
+    'server is not responding: unreachable',
   ],
-  ['has no backup yet', { backups: { every: HOUR, since: NOW - HOUR } }, 'no backup was made yet'],
+  ['reports no backup status', { backups: undefined as never }, 'backup status not reported yet'],
+  ['has no backup yet', { backups: { every: HOUR, since: NOW - HOUR } }, 'first backup has not run yet'],
 ])('reports a server that %s as unknown', async (_, changed, reason) => {
   const { body, exit } = await check(changed, 'cluster', { json: true })
   expect(exit).toBe(2)
@@ -94,7 +94,7 @@ it('fails for an unresponsive notifier only on the master', async () => {
   expect((await check({ notifierSilentSeconds: 40 })).exit).toBe(0)
   const { body, exit } = await check({}, 'cluster', {}, { notifierSilentSeconds: 40 })
   expect(exit).toBe(1)
-  expect(body).toMatch(/^10\.0\.0\.5 +its notifier has been silent for 40s: nobody is told of anything /m)
+  expect(body).toMatch(/^10\.0\.0\.5 +notifier unresponsive for 40s: no notifications are being sent /m)
 })
 
 it('does not pass if the servers cannot be queried', async () => {
@@ -109,7 +109,7 @@ it('does not pass if the servers cannot be queried', async () => {
     failingLoader,
   )
   expect({ exit, codes: warnings.map(({ code }) => code) }).toEqual({ exit: 2, codes: ['servers-unknown'] })
-  expect(body).toContain('There was nothing to judge.')
+  expect(body).toContain('Nothing to check.')
 })
 
 it('netq check all omits the servers when hosts are selected', async () => {

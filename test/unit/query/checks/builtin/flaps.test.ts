@@ -34,7 +34,7 @@ it('fails for a link that is up but has been flapping, and shows the time of the
   const { body, exit } = await checkFlaps(history, { explain: true })
   history.close()
   expect(exit).toBe(1)
-  expect(body).toMatch(/^leaf01 +swp1 +its link was lost 5 times within an hour +10m:0s$/m)
+  expect(body).toMatch(/^leaf01 +swp1 +link flapped 5 times in the last hour +10m:0s$/m)
 })
 
 it.each([
@@ -51,7 +51,7 @@ it.each([
   const { body, exit } = await checkFlaps(history)
   history.close()
   expect(exit).toBe(status)
-  expect(/^leaf01 +how often it lost links: the past begins 10m:0s ago/m.test(body)).toBe(status === 2)
+  expect(/^leaf01 +flap count unknown: history starts 10m:0s ago/m.test(body)).toBe(status === 2)
 })
 
 it('is unknown for a port that changed just before the history started', async () => {
@@ -69,7 +69,7 @@ it('is unknown for a port that changed just before the history started', async (
   history.add(NOW - 30 * SECOND, 'leaf01', { link: swp1('down') })
   const { body, exit } = await checkFlaps(history)
   history.close()
-  expect(body).toMatch(/^leaf01 +how often it lost links: the past begins 1m:0s ago/m)
+  expect(body).toMatch(/^leaf01 +flap count unknown: history starts 1m:0s ago/m)
   expect(exit).toBe(2)
 })
 
@@ -86,7 +86,7 @@ it('is unknown during a gap caused by a clock step', async () => {
     now,
   )
   history.close()
-  expect(body).toMatch(/^leaf01 +how often it lost links: the clock was set back/m)
+  expect(body).toMatch(/^leaf01 +flap count unknown: the clock was set back/m)
   expect(exit).toBe(2)
 })
 

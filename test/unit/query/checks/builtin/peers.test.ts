@@ -22,7 +22,7 @@ it('a session is unknown if the agent of its peer is silent, but passes if the p
   const network = createPeering('established', ['ipv4Unicast'])
   expect(await listReasons(network, 'bgp')).toEqual([])
   expect(await listReasons(network.silent('spine01'), 'bgp')).toEqual([
-    expect.stringMatching(/^spine01: its agent is Rotten/),
+    expect.stringMatching(/^spine01: agent is Rotten/),
   ])
 })
 
@@ -35,7 +35,7 @@ it('a VNI fails without an established EVPN session', async () => {
 
 it.each([
   ['a', []],
-  ['b', ['leaf02 has it too, on lo']],
+  ['b', ['duplicate address: also on leaf02 lo']],
 ])('only the switches of one MLAG pair may share a VTEP address: a and %s', async (other, reasons) => {
   const network = new FakeNetwork()
   for (const [name, sysMac] of Object.entries({ leaf01: 'a', leaf02: other })) {
@@ -74,6 +74,6 @@ it('a port that is up fails if LACP does not aggregate it or autonegotiation dif
     .put('port', 'leaf01', { interface: 'swp1', autoneg: 'on' })
     .put('port', 'leaf02', { interface: 'swp1', autoneg: 'off' })
   expect(await listReasons(network, 'interfaces')).toEqual(
-    expect.arrayContaining(['Autoneg mismatch (on, off)', 'LACP of bond1: not aggregated']),
+    expect.arrayContaining(['Autoneg mismatch (on, off)', 'LACP on bond1: not aggregated']),
   )
 })

@@ -60,17 +60,22 @@ it('fails on every end of swapped cables, and shows the actual peer', async () =
   const { exit, failedNodes } = await check(swapped)
   expect(exit).toBe(1)
   expect(failedNodes).toMatchObject([
-    { hostname: 'leaf01', interface: 'swp51', peerInterface: 'swp1', reason: 'it leads to spine01 swp2' },
-    { hostname: 'leaf02', interface: 'swp51', reason: 'it leads to spine01 swp1' },
-    { hostname: 'spine01', interface: 'swp1', reason: 'it leads to leaf02 swp51' },
-    { hostname: 'spine01', interface: 'swp2', reason: 'it leads to leaf01 swp51' },
+    {
+      hostname: 'leaf01',
+      interface: 'swp51',
+      peerInterface: 'swp1',
+      reason: 'miscabled: connected to spine01 swp2',
+    },
+    { hostname: 'leaf02', interface: 'swp51', reason: 'miscabled: connected to spine01 swp1' },
+    { hostname: 'spine01', interface: 'swp1', reason: 'miscabled: connected to leaf02 swp51' },
+    { hostname: 'spine01', interface: 'swp2', reason: 'miscabled: connected to leaf01 swp51' },
   ])
 })
 
 it('fails for a missing cable, and is unknown if the cable cannot be verified', async () => {
   expect(await check(correct.slice(2))).toMatchObject({
     failedNodes: [
-      { hostname: 'leaf01', interface: 'swp51', reason: 'nobody is heard there by LLDP' },
+      { hostname: 'leaf01', interface: 'swp51', reason: 'no LLDP neighbor' },
       { hostname: 'spine01', interface: 'swp1' },
     ],
   })
@@ -82,7 +87,7 @@ it('fails for a missing cable, and is unknown if the cable cannot be verified', 
   const beyond: ExpectedCable = ['server02', 'eth0', 'server03', 'eth0']
   expect(await check(correct, [...cables, beyond])).toMatchObject({
     exit: 2,
-    unknownNodes: [{ hostname: 'server02', reason: 'no agent has this name' }],
+    unknownNodes: [{ hostname: 'server02', reason: 'no agent with this hostname' }],
   })
   expect(await check(correct.slice(0, 2), cables.slice(0, 1), 'spine01')).toMatchObject({
     unknownNodes: [{ hostname: 'spine01' }],

@@ -78,13 +78,13 @@ it('reports all errors of all files at once, with line numbers', async () => {
   write('c.yml', 'table: link\nmessage: nothing\n')
   const errors = await new CustomCheckLoader(directory).load().catch((error: ConfigError) => error.lines)
   expect((errors as string[]).map((item) => item.replace(`${directory}/`, '')).sort()).toEqual([
-    expect.stringMatching(/^a\.yml, line 1: there is no table `interfaces`; there are: link, /),
-    expect.stringMatching(/^b\.yml, line 1: `message` must say what is wrong /),
-    expect.stringMatching(/^b\.yml, line 2: link has no column `speed`; it has: /),
-    'b.yml, line 4: the condition `> much` compares with no number',
-    expect.stringMatching(/^b\.yml, line 5: link has no column `color`; it has: /),
-    expect.stringMatching(/^b\.yml, line 6: the key `when` is not known \(known: table, /),
-    'c.yml, line 1: it has neither `must` nor `at_least`, and could not fail',
+    expect.stringMatching(/^a\.yml, line 1: unknown table `interfaces`; available tables: link, /),
+    expect.stringMatching(/^b\.yml, line 1: `message` must describe the failure /),
+    expect.stringMatching(/^b\.yml, line 2: link has no column `speed`; available columns: /),
+    'b.yml, line 4: the condition `> much` needs a number after the comparison operator',
+    expect.stringMatching(/^b\.yml, line 5: link has no column `color`; available columns: /),
+    expect.stringMatching(/^b\.yml, line 6: unknown key `when` \(valid keys: table, /),
+    'c.yml, line 1: the check needs `must` or `at_least`; without either it can never fail',
   ])
 })
 
@@ -124,9 +124,9 @@ it('reports each row of a query as a failure of its host, and ignores stale rows
 })
 
 it.each([
-  ["select 'nobody' as hostname", 'its query names nobody, which has no agent'],
+  ["select 'nobody' as hostname", 'query returned host nobody, which has no agent'],
   ['select hostname from link where json(state)', 'malformed JSON'],
-  ['select hostname from link_changes', 'keeps no past'],
+  ['select hostname from link_changes', 'has no history'],
 ])('reports %s as unknown', async (sql, message) => {
   writeQuery(sql)
   const { exit, unknownNodes } = await check([link('leaf01', 'swp1')])
@@ -155,7 +155,7 @@ it('a query over the changes of the last hour passes only if that history is com
   expect((await request(NOW - 2.5 * HOUR)).exit).toBe(2)
   expect((await request(NOW - HOUR)).exit).toBe(0)
   expect((await request(NOW, { against: true, 'text-endtime': '1h' })).body).toMatch(/^new .*leaf01 +swp1/m)
-  expect((await request(NOW, { explain: true })).body).toContain('When that began is not known')
+  expect((await request(NOW, { explain: true })).body).toContain('The start of the failure is unknown')
 
   history.file.metadata.setCheckpoint({ ...history.file.metadata.readCheckpoint()!, until: NOW - HOUR / 4 })
   const query = { question: 'query', args: { sql: 'select count(*) from link_changes' } }
@@ -163,11 +163,11 @@ it('a query over the changes of the last hour passes only if that history is com
 })
 
 it.each([
-  ['select interface from link', 'must select a column `hostname`: where it is wrong'],
-  ['select hostname from interface_stats', 'cannot be answered: no such table: interface_stats'],
-  ["attach '/tmp/x' as x", 'cannot be answered: not authorized'],
+  ['select interface from link', 'the query must select a `hostname` column that names the failing host'],
+  ['select hostname from interface_stats', 'invalid query: no such table: interface_stats'],
+  ["attach '/tmp/x' as x", 'invalid query: not authorized'],
 ])('rejects a file with %s', async (sql, message) => {
   writeQuery(sql)
   const errors = await new CustomCheckLoader(directory).load().catch((error: ConfigError) => error.lines)
-  expect(errors).toEqual([`${directory}/sql.yml, line 1: the query ${message}`])
+  expect(errors).toEqual([`${directory}/sql.yml, line 1: ${message}`])
 })

@@ -41,11 +41,15 @@ it.each([
 })
 
 it.each([
-  ['include', '6', 'There is no test 6, so nothing was judged. The tests are 0 Session Establishment, 1 '],
-  ['exclude', '3-1', 'There is no test 3-1, so nothing was judged.'],
-  ['exclude', '0-5', 'That leaves no test, so nothing was judged.'],
-])('rejects %s %s', async (word, tests, sentence) => {
-  await expect(check({ [word]: true, tests })).rejects.toThrow(sentence)
+  [
+    'include',
+    '6',
+    { code: 'no-test', facts: { test: '6', tests: expect.arrayContaining(['0 Session Establishment']) } },
+  ],
+  ['exclude', '3-1', { code: 'no-test', facts: { test: '3-1' } }],
+  ['exclude', '0-5', { code: 'no-test-left' }],
+])('rejects %s %s', async (word, tests, reason) => {
+  await expect(check({ [word]: true, tests })).rejects.toMatchObject({ reason })
 })
 
 it('warns how many hosts were not selected', async () => {
@@ -61,7 +65,7 @@ it('warns how many hosts were not selected', async () => {
 it('reports a hostname without an agent as unknown', async () => {
   const { body, exit } = await check({ hostnames: 'leaf01,leaf99' }, 'check-agents')
   expect(body).toMatch(/^Checked nodes: 2, Rotten nodes: 0, Unknown nodes: 1\n/)
-  expect(body).toMatch(/^leaf99 +no agent has this name +-$/m)
+  expect(body).toMatch(/^leaf99 +no agent with this hostname +-$/m)
   expect(exit).toBe(2)
   expect((await check({ hostnames: 'leaf99' }, 'check-all')).exit).toBe(2)
 })

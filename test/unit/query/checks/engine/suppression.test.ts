@@ -92,3 +92,19 @@ it('does not report a suppression as ended if its test was skipped', async () =>
   expect((await check(rules, 'evpn')).codes).toEqual([])
   expect((await check(rules, 'evpn', { 'mac-consistency': true })).codes).toEqual(['suppression-ended'])
 })
+
+it.each([
+  ['administratively down', 0],
+  ['shut down by configuration', 0],
+  ['reason=shut down*', 0],
+  ['/.*by configuration/', 0],
+  ['peerName=shut down*', 1],
+  ['it has no link', 1],
+])('matches the current and the legacy wording of a reason: %s', async (about, failures) => {
+  const shutDown = new FakeReader([agent('leaf01')], {
+    bgp: [stored('leaf01', session('swp51', 'shut down'))],
+  })
+  const request = { question: 'check-bgp', args: { json: true } } as const
+  const { body } = await show(request, shutDown, NOW, undefined, [rule({ about })])
+  expect(JSON.parse(body).failedNodes).toHaveLength(failures)
+})
