@@ -36,7 +36,7 @@ export interface HttpsServerOptions {
 
 /**
  * A public, connection-limited HTTPS port of a telemetry server. It uses the certificate that cts-auth
- * creates on first start (see server/pki/https-certificate.ts).
+ * creates on first start (see server/pki/service-certificates.ts).
  */
 export class HttpsServer {
   private readonly options: HttpsServerOptions

@@ -157,7 +157,7 @@ test('rejects a client with no certificate, a different certificate, or an unlis
   state.setDesired({ order: [a, c], clusterId: 'x', generation: 2, formed: true })
   expect(await send('/v1/join', {})).toMatchObject({
     status: 403,
-    text: expect.stringContaining(`${b} is not in the cluster of ${a} ${c}`),
+    text: expect.stringContaining(`${b} is not a member of the cluster ${a} ${c}`),
     // A former member is sent the list that excludes it.
     lists: JSON.stringify([{ clusterId: 'x', generation: 2, order: [a, c] }]),
   })
