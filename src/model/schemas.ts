@@ -13,6 +13,15 @@ export const idSchema = z.string().regex(/^[!-~]{1,100}$/)
 export const serverListSchema = z.array(ipv4Schema).max(3)
 export const serverOrderSchema = serverListSchema.min(1)
 
+/** Schemas for message facts and peer data. Strings are sanitized, since they are printed on terminals. */
+export const safeText = z.string().max(2000).transform(toPrintable)
+export const safeName = z.string().max(100).transform(toPrintable)
+export const nameList = z.array(safeName).max(10).readonly()
+export const numberFact = z.number()
+export const optional = <T extends z.ZodType>(schema: T) => z.exactOptional(schema)
+export const booleanFact = z.boolean()
+export const textList = z.array(safeText).max(1000).readonly()
+
 /** A field that older versions omit, and that is validated separately if present. */
 export const uncheckedField = z.unknown().optional()
 

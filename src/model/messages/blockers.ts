@@ -1,4 +1,5 @@
-import { type CatalogValue, defineCatalog, fixedText, safeName, safeText, template } from './catalog.ts'
+import { safeName, safeText } from '../schemas.ts'
+import { type CatalogValue, defineCatalog, fixedText, template } from './catalog.ts'
 import { controllerReasons } from './controller-reasons.ts'
 import { unreachableReasons } from './unreachable.ts'
 

@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { toPrintable } from '../../text/format/table.ts'
 
 /**
  * A catalog defines related messages as values: a stable code and its facts. Text is rendered only for
@@ -72,12 +71,3 @@ export function defineCatalog<K extends Templates>(templates: K): Catalog<K> {
     schema,
   }
 }
-
-/** Schemas for facts. Strings are printed on terminals, so control characters are replaced. */
-export const safeText = z.string().max(2000).transform(toPrintable)
-export const safeName = z.string().max(100).transform(toPrintable)
-export const nameList = z.array(safeName).max(10).readonly()
-export const numberFact = z.number()
-export const optional = <T extends z.ZodType>(schema: T) => z.exactOptional(schema)
-export const booleanFact = z.boolean()
-export const textList = z.array(safeText).max(1000).readonly()

@@ -1,15 +1,7 @@
 import { z } from 'zod'
 import { pluralize, stripPeriod } from '../../text/format/prose.ts'
-import {
-  type CatalogValue,
-  defineCatalog,
-  fixedText,
-  nameList,
-  numberFact,
-  safeName,
-  safeText,
-  template,
-} from './catalog.ts'
+import { nameList, numberFact, safeName, safeText } from '../schemas.ts'
+import { type CatalogValue, defineCatalog, fixedText, template } from './catalog.ts'
 import { unreachableReasons } from './unreachable.ts'
 
 const server = { server: safeName }

@@ -1,18 +1,8 @@
 import { pluralize, stripPeriod } from '../../text/format/prose.ts'
 import { TIME_OR_SNAPSHOT_EXAMPLES } from '../../text/parse/time.ts'
+import { nameList, numberFact, optional, safeName, safeText, textList } from '../schemas.ts'
 import { toLimitLabel } from '../settings/limits.ts'
-import {
-  type CatalogValue,
-  defineCatalog,
-  fixedText,
-  nameList,
-  numberFact,
-  optional,
-  safeName,
-  safeText,
-  template,
-  textList,
-} from './catalog.ts'
+import { type CatalogValue, defineCatalog, fixedText, template } from './catalog.ts'
 import { UserError } from './exit.ts'
 import { HTTP_RETRY_STATUS } from './problem.ts'
 

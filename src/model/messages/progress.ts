@@ -2,20 +2,9 @@ import { formatAge } from '../../text/format/duration.ts'
 import { ensurePeriod, pluralize, stripPeriod } from '../../text/format/prose.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { booleanFact, nameList, numberFact, optional, safeName, safeText, textList } from '../schemas.ts'
 import { changeBlockers } from './blockers.ts'
-import {
-  booleanFact,
-  type CatalogValue,
-  defineCatalog,
-  fixedText,
-  nameList,
-  numberFact,
-  optional,
-  safeName,
-  safeText,
-  template,
-  textList,
-} from './catalog.ts'
+import { type CatalogValue, defineCatalog, fixedText, template } from './catalog.ts'
 import { controllerReasons } from './controller-reasons.ts'
 import { apiErrors, noMasterMessage } from './errors.ts'
 import { unreachableReasons } from './unreachable.ts'

@@ -1,5 +1,6 @@
 import { pluralize } from '../../text/format/prose.ts'
-import { type CatalogValue, defineCatalog, numberFact, template } from './catalog.ts'
+import { numberFact } from '../schemas.ts'
+import { type CatalogValue, defineCatalog, template } from './catalog.ts'
 
 /**
  * The reasons that the store rejects a host's updates, keyed by the codes in lua/limits.lua. The agent keeps

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { toSafeJson } from '../../text/format/json.ts'
 import { pluralize } from '../../text/format/prose.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { numberFact, safeName, safeText } from '../schemas.ts'
 import { ENROLLMENT_MODE_DESCRIPTIONS, ENROLLMENT_MODES } from '../settings/enrollment.ts'
 import {
   formatLimitScope,
@@ -10,15 +11,7 @@ import {
   limitNames,
   toLimitLabel,
 } from '../settings/limits.ts'
-import {
-  type CatalogValue,
-  defineCatalog,
-  fixedText,
-  numberFact,
-  safeName,
-  safeText,
-  template,
-} from './catalog.ts'
+import { type CatalogValue, defineCatalog, fixedText, template } from './catalog.ts'
 import { EXIT } from './exit.ts'
 
 const named = { name: safeText }

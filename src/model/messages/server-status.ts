@@ -1,14 +1,6 @@
 import { formatAge } from '../../text/format/duration.ts'
-import {
-  type CatalogValue,
-  defineCatalog,
-  fixedText,
-  numberFact,
-  optional,
-  safeName,
-  safeText,
-  template,
-} from './catalog.ts'
+import { numberFact, optional, safeName, safeText } from '../schemas.ts'
+import { type CatalogValue, defineCatalog, fixedText, template } from './catalog.ts'
 import { unreachableReasons } from './unreachable.ts'
 
 /**

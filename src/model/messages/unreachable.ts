@@ -1,14 +1,6 @@
 import { shortenFingerprint } from '../../text/net/fingerprint.ts'
-import {
-  type CatalogValue,
-  defineCatalog,
-  fixedText,
-  nameList,
-  numberFact,
-  safeName,
-  safeText,
-  template,
-} from './catalog.ts'
+import { nameList, numberFact, safeName, safeText } from '../schemas.ts'
+import { type CatalogValue, defineCatalog, fixedText, template } from './catalog.ts'
 
 /** The reasons that a peer's report could not be fetched. */
 export const unreachableReasons = defineCatalog({

@@ -2,18 +2,8 @@ import { z } from 'zod'
 import { formatAge } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/prose.ts'
 import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
-import {
-  booleanFact,
-  type CatalogValue,
-  defineCatalog,
-  fixedText,
-  numberFact,
-  optional,
-  safeName,
-  safeText,
-  template,
-  textList,
-} from './catalog.ts'
+import { booleanFact, numberFact, optional, safeName, safeText, textList } from '../schemas.ts'
+import { type CatalogValue, defineCatalog, fixedText, template } from './catalog.ts'
 import { quotaReasons } from './quota-reasons.ts'
 
 const formatSeconds = (seconds: number) => formatAge(Math.round(seconds * 1000))

@@ -9,7 +9,6 @@ import {
   type ServerReport,
 } from '../cluster/report.ts'
 import { backupStatusSchema } from '../cluster/view.ts'
-import { safeName, safeText as sentence } from '../messages/catalog.ts'
 import { type ControllerReason, controllerReasons } from '../messages/controller-reasons.ts'
 import {
   counterSchema,
@@ -17,6 +16,8 @@ import {
   ipv4Schema,
   lenientEnum,
   type SchemaShape,
+  safeName,
+  safeText as sentence,
   serverListSchema,
   serverOrderSchema,
   uncheckedField,

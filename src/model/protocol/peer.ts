@@ -1,8 +1,14 @@
 import { z } from 'zod'
 import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import { type DeliveryRecord, type Event, SEVERITIES } from '../events/notifications.ts'
-import { safeName, safeText as sentence } from '../messages/catalog.ts'
-import { counterSchema, idSchema, ipv4Schema, type SchemaShape } from '../schemas.ts'
+import {
+  counterSchema,
+  idSchema,
+  ipv4Schema,
+  type SchemaShape,
+  safeName,
+  safeText as sentence,
+} from '../schemas.ts'
 import { serverReportSchema } from './peer-report.ts'
 import { STAGE_STEPS, STAGE_WRITE_COMMANDS } from './restore-stage.ts'
 

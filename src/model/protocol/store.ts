@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import { safeName } from '../messages/catalog.ts'
-import { ipv4Schema, serverListSchema } from '../schemas.ts'
+import { ipv4Schema, safeName, serverListSchema } from '../schemas.ts'
 import { resolveProtocol } from './version.ts'
 
 /**

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { safeText } from '../messages/catalog.ts'
 import type { ErrorValue } from '../messages/errors.ts'
 import type { CommandResult } from '../messages/results.ts'
+import { safeText } from '../schemas.ts'
 
 export const SETTING_NAME_PATTERN = /^[A-Za-z0-9][\w.-]{0,63}$/
 

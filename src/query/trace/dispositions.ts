@@ -1,14 +1,7 @@
 /** The message catalogs of a trace. Messages are phrases without a final period. */
 
-import {
-  type CatalogValue,
-  defineCatalog,
-  numberFact,
-  optional,
-  safeName,
-  safeText,
-  template,
-} from '../../model/messages/catalog.ts'
+import { type CatalogValue, defineCatalog, template } from '../../model/messages/catalog.ts'
+import { numberFact, optional, safeName, safeText } from '../../model/schemas.ts'
 import type { PartialPath, TracePath } from './path.ts'
 
 const node = { hostname: safeName }
