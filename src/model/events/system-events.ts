@@ -19,7 +19,7 @@ export function parseValidationRow(
 }
 
 /** Reports when a scheduled check starts failing and when it stops. An unknown result does neither. */
-export function toValidationEvent(key: string, { before, after }: TableChange): EventDraft | undefined {
+function toValidationEvent(key: string, { before, after }: TableChange): EventDraft | undefined {
   const name = truncatePrintable(key.slice(VALIDATION_KEY_PREFIX.length))
   const [wasAlerting, isNowAlerting] = [isAlerting(before), isAlerting(after)]
   if (wasAlerting === isNowAlerting) return undefined

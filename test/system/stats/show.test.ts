@@ -35,7 +35,7 @@ async function runQuery(
   const health = { markerTime, writableSince: now - 1e9 }
   const reader = Object.assign(new FakeReader(agents, { link: links }, health), { statsEnd: async () => end })
   const request = { question: 'interface-stats', args, ...(hostname ? { hostname } : {}) }
-  const { body, warnings: warnings } = await executeQuery(
+  const { body, warnings } = await executeQuery(
     request,
     {
       ...{
