@@ -1,17 +1,15 @@
-import { EXIT, UserError } from '../model/messages/exit.ts'
+import { EXIT } from '../model/messages/exit.ts'
 import type {
   ConsoleActionRequest,
   ConsoleActionResult,
   ConsoleActionStep,
 } from '../model/protocol/console.ts'
-import { errorMessage } from '../platform/log.ts'
 import type { QueryArguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
-import { ensurePeriod } from '../text/format/prose.ts'
 import { VERSION } from '../version.ts'
 import { buildEmbeddedCommands } from './commands/index.ts'
 import { getGrammar } from './core/command.ts'
-import { type CommandIo, NOT_CONFIRMED_ERROR, printCommandError } from './core/io.ts'
+import { type CommandIo, NOT_CONFIRMED_ERROR, printThrownError } from './core/io.ts'
 import { runRemoteCommand } from './core/request.ts'
 import type { CliTargets } from './core/targets.ts'
 import { completeCommandLine } from './parse/completion.ts'
@@ -36,7 +34,7 @@ export async function runEmbeddedCli(
   caller: ConsoleCaller,
   io: CommandIo,
 ): Promise<number> {
-  let parsedArgs: QueryArguments = detectJsonFlag(words)
+  let parsedArgs = detectJsonFlag(words)
   try {
     const { rest, on, help, version, watch } = parseGlobalOptions(words)
     if (help) return await printContextHelp(rest, { io, commands })
@@ -54,14 +52,7 @@ export async function runEmbeddedCli(
     const context = { io, targets, commands, session: caller.session }
     return await ('run' in command ? command.run(args, context) : runRemoteCommand(command, args, context))
   } catch (error) {
-    const failure = { code: 'said', facts: {}, sentence: ensurePeriod(errorMessage(error)) }
-    return printCommandError(
-      io,
-      parsedArgs,
-      failure,
-      error instanceof UserError ? EXIT.negative : EXIT.failed,
-      'netq: ',
-    )
+    return printThrownError(io, parsedArgs, error)
   }
 }
 
@@ -137,6 +128,5 @@ export async function completeEmbeddedCli(
 }
 
 function toTargets({ root }: ConsoleCaller): CliTargets {
-  const local = { root }
-  return { servers: [local], node: local, isDemo: false }
+  return { servers: [{ root }], node: { root }, isDemo: false }
 }

@@ -1,14 +1,10 @@
-import { EXIT, UserError } from '../model/messages/exit.ts'
-import { errorMessage } from '../platform/log.ts'
-import type { QueryArguments } from '../tables/core/table.ts'
+import { EXIT } from '../model/messages/exit.ts'
 import { tables } from '../tables/index.ts'
-import { ensurePeriod } from '../text/format/prose.ts'
 import { VERSION } from '../version.ts'
 import { demoCommand, isDemoCommand } from './commands/demo.ts'
 import { buildCommands } from './commands/index.ts'
 import type { CliCommand, CommandContext } from './core/command.ts'
-import type { CommandIo } from './core/io.ts'
-import { printCommandError } from './core/io.ts'
+import { type CommandIo, printThrownError } from './core/io.ts'
 import { runWithPager } from './core/pager.ts'
 import { RootRequiredError, rerunWithSudo } from './core/sudo.ts'
 import { getTargetByName, readCliTargets } from './core/targets.ts'
@@ -23,7 +19,7 @@ export async function runCommandLine(
   io: CommandIo,
 ): Promise<number> {
   const commands = buildCommands(tables)
-  let parsedArgs: QueryArguments = detectJsonFlag(words)
+  let parsedArgs = detectJsonFlag(words)
   try {
     if (words[0] === COMPLETE_SUBCOMMAND) {
       const candidates = await completeCommandLine(commands, words.slice(1), readCliTargets(env))
@@ -46,12 +42,7 @@ export async function runCommandLine(
     const targets = readCliTargets(env)
     if (on !== undefined) getTargetByName(targets, on)
     const runOnce = async (output: CommandIo) => {
-      const context: CommandContext = {
-        io: output,
-        targets,
-        commands,
-        ...(on === undefined ? {} : { on }),
-      }
+      const context: CommandContext = { io: output, targets, commands, ...(on && { on }) }
       if ('run' in command) return await command.run(args, context)
       const remote = await import('./core/request.ts')
       return await remote.runRemoteCommand(command, args, context)
@@ -60,30 +51,15 @@ export async function runCommandLine(
       return await (isReadOnly(command) ? runWithPager(runOnce, io, env) : runOnce(io))
     if (!isReadOnly(command)) throw new Error('`--watch` works only with read-only commands.')
     const watcher = await import('./core/watch.ts')
-    return await watcher.watchCommand(
-      `Every ${seconds} s: netq ${rest.join(' ')}`,
-      seconds * 1000,
-      runOnce,
-      io,
-    )
+    const title = `Every ${seconds} s: netq ${rest.join(' ')}`
+    return await watcher.watchCommand(title, seconds * 1000, runOnce, io)
   } catch (error) {
     const status = error instanceof RootRequiredError ? await rerunWithSudo(words) : undefined
-    if (status !== undefined) return status
-    const failure = { code: 'said', facts: {}, sentence: ensurePeriod(errorMessage(error)) }
-    return printCommandError(
-      io,
-      parsedArgs,
-      failure,
-      error instanceof UserError ? EXIT.negative : EXIT.failed,
-      'netq: ',
-    )
+    return status ?? printThrownError(io, parsedArgs, error)
   }
 }
 
 /** Only read-only commands are paged or accept `--watch`. */
 function isReadOnly(command: CliCommand): boolean {
-  if (command.handledBy === 'netqd') return true
-  return command.handledBy === 'cts-auth'
-    ? !command.mutates
-    : /^(config show|help|example) /.test(command.usage)
+  return 'request' in command ? !command.mutates : /^(config show|help|example) /.test(command.usage)
 }

@@ -39,10 +39,7 @@ const EXECUTORS: Readonly<Record<ConsoleRequestKind, Executor>> = {
   },
 }
 
-/**
- * Runs `netq` commands in-process for logged-in users, without a shell and with the permissions of their
- * session.
- */
+/** Runs `netq` commands in-process, without a shell and with the permissions of the user's session. */
 export class ConsoleCommandRunner {
   /** One entry per running command. */
   private readonly runningUsers: string[] = []

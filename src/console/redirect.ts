@@ -14,10 +14,7 @@ const REQUEST_TIMEOUT_MS = 5000
 /** Captures the hostname or IP address of a Host header, without the port. */
 const HOST_HEADER = /^([\w.-]+|\[[\da-fA-F:.]+\])(?::\d+)?$/
 
-/**
- * Listens on NetQ's plain HTTP port and redirects every request to the HTTPS console. Rejects if the port is
- * in use.
- */
+/** Redirects all requests on NetQ's plain HTTP port to the HTTPS console. Rejects if the port is in use. */
 export async function startConsoleRedirect(address: string | undefined): Promise<Server> {
   const limits = {
     requestTimeout: REQUEST_TIMEOUT_MS,

@@ -16,7 +16,7 @@ const MAX_CACHED_SESSIONS = 1000
  * is unknown.
  */
 const LOOKUP_RATE = { burst: 100, perSecond: 20 }
-const LOOKUP_RATE_PER_ADDRESS = { burst: 20, perSecond: 4 }
+const ADDRESS_RATE = { burst: 20, perSecond: 4 }
 
 /** The user of a session, and whether that user is an administrator. */
 export type ConsoleAccount = Extract<SessionLookupResponse, { user: string }>
@@ -26,10 +26,7 @@ export class ConsoleSessionCache {
   private readonly paths: Paths
   private readonly cache = new Map<string, { readonly account: ConsoleAccount; readonly expiresAt: number }>()
   private readonly lookupRate = new TokenBucket(LOOKUP_RATE.burst, LOOKUP_RATE.perSecond)
-  private readonly lookupRatePerAddress = new TokenBucket(
-    LOOKUP_RATE_PER_ADDRESS.burst,
-    LOOKUP_RATE_PER_ADDRESS.perSecond,
-  )
+  private readonly addressRate = new TokenBucket(ADDRESS_RATE.burst, ADDRESS_RATE.perSecond)
 
   constructor(paths: Paths) {
     this.paths = paths
@@ -37,13 +34,8 @@ export class ConsoleSessionCache {
 
   /** Rejects if cts-auth cannot verify the credentials either way. */
   async logIn(user: string, password: string): Promise<LoginSessionResponse> {
-    const credentials = { user, password }
-    const result = await callCtsAuth<LoginSessionResponse>(
-      this.paths,
-      '/v1/log-in',
-      credentials,
-      LOGIN_TIMEOUT_MS,
-    )
+    const body = { user, password }
+    const result = await callCtsAuth<LoginSessionResponse>(this.paths, '/v1/log-in', body, LOGIN_TIMEOUT_MS)
     if (result.ok) this.remember(result.session, result)
     return result
   }
@@ -57,7 +49,7 @@ export class ConsoleSessionCache {
     const now = performance.now()
     const cached = this.cache.get(session)
     if (cached && now < cached.expiresAt) return cached.account
-    if (!cached && !(this.lookupRatePerAddress.tryTake(address, now) && this.lookupRate.tryTake('', now)))
+    if (!cached && !(this.addressRate.tryTake(address, now) && this.lookupRate.tryTake('', now)))
       throw new OverloadedError('Too many requests with unknown sessions. Try again shortly.', 1)
     const account = await callCtsAuth<SessionLookupResponse>(this.paths, '/v1/log-in/session', { session })
     if (account.user === undefined) {

@@ -113,12 +113,10 @@ export function matchUsage(
       return
     }
     const previous = state.args[name]
+    const value = variadic && typeof previous === 'string' ? `${previous} ${typed}` : typed
     const after: MatchState = {
       position: state.position + 1,
-      args: {
-        ...state.args,
-        [name]: variadic && typeof previous === 'string' ? `${previous} ${typed}` : typed,
-      },
+      args: { ...state.args, [name]: value },
       words: [...state.words, typed],
       abbreviated: state.abbreviated,
     }
@@ -126,10 +124,7 @@ export function matchUsage(
     next(after)
   }
 
-  /**
-   * Returns undefined if the word is a valid value. Otherwise returns the expected type, or '' if the usage
-   * line is the only explanation.
-   */
+  /** Returns undefined for a valid value; otherwise the expected type, or '' if there is none to name. */
   function validateValue(name: string, typed: string, state: MatchState): string | undefined {
     const commandWords = state.words.slice(grammar.takesHostname && state.args.hostname !== undefined ? 1 : 0)
     if (isCommandPrefix([...commandWords, typed]) || grammar.keywords.has(typed)) return ''

@@ -1,5 +1,5 @@
 import { compileUsage, type GrammarNode } from './grammar.ts'
-import { matchUsage } from './match.ts'
+import { matchUsage, type UsageParse } from './match.ts'
 import { findValueHelp, findValueType, isPlainWord, parseRangeName } from './values.ts'
 
 /**
@@ -10,10 +10,7 @@ import { findValueHelp, findValueType, isPlainWord, parseRangeName } from './val
 export interface UsageParameter {
   readonly name: string
   readonly required: boolean
-  /**
-   * Names of the values that it accepts: `ip` accepts `<ip>` or `<ip/prefixlen>`. Empty if it takes only
-   * keywords.
-   */
+  /** Names of the values that it accepts, if any: `ip` accepts `<ip>` or `<ip/prefixlen>`. */
   readonly values: readonly string[]
   /** Keywords that it accepts. A parameter with neither choices nor values is a boolean flag. */
   readonly choices: readonly string[]
@@ -94,12 +91,8 @@ function collectSlots(node: GrammarNode, required: boolean): Slot[] {
       i++
     } else if (choice) {
       // In `show sensors all|temp`, the second word names the command, so the parameter is called `kind`.
-      slots.push({
-        parameter: words === 2 && required ? 'kind' : inner.word,
-        required,
-        words: [inner],
-        ...choice,
-      })
+      const parameter = words === 2 && required ? 'kind' : inner.word
+      slots.push({ parameter, required, words: [inner], ...choice })
       i++
     } else slots.push({ ...(inner.setsFlag ? toFlag(inner) : { words: [inner] }), required: false })
   }
@@ -191,10 +184,7 @@ function toCommandLine(slots: readonly Slot[], input: ReadonlyMap<string, string
   return { words, args }
 }
 
-function haveSameEntries(
-  item: Readonly<Record<string, unknown>>,
-  other: Readonly<Record<string, unknown>>,
-): boolean {
-  const names = Object.keys(item)
-  return names.length === Object.keys(other).length && names.every((name) => item[name] === other[name])
+function haveSameEntries(a: UsageParse['args'], b: UsageParse['args']): boolean {
+  const names = Object.keys(a)
+  return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name])
 }

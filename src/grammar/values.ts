@@ -178,9 +178,7 @@ export function parseRangeName(name: string): { readonly low: number; readonly h
   return low === undefined ? undefined : { low: Number(low), high: Number(high) }
 }
 
-/**
- * Returns the type for a value name, or undefined if any word is accepted. `<1-4096>` is an integer range.
- */
+/** Returns the type for a value name (`1-4096` is an integer range), or undefined if any word is valid. */
 export function findValueType(name: string): ValueType | undefined {
   const known = VALUE_TYPES[name]
   const range = known ? undefined : parseRangeName(name)

@@ -16,13 +16,11 @@ import { createSupervisor, type ServiceName } from '../../platform/daemon/superv
 import { publishFile, replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { type Paths, resolvePaths } from '../../platform/paths.ts'
-import type { QueryArguments } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { formatTable } from '../../text/format/table.ts'
-import type { CommandContext } from '../core/command.ts'
-import type { CommandIo } from '../core/io.ts'
-import { printCommandError } from '../core/io.ts'
+import type { CommandContext, CommandHandler } from '../core/command.ts'
+import { type CommandIo, printCommandError } from '../core/io.ts'
 import { RootRequiredError } from '../core/sudo.ts'
 import { getTargetByName } from '../core/targets.ts'
 import {
@@ -31,6 +29,8 @@ import {
   readLocalAgentState,
   toAgentStateJson,
 } from './agent-status.ts'
+
+type AgentConfig = NetqConfig['agent']
 
 /** Returns the file paths of the node that the command targets. */
 const getNodePaths = ({ targets, on }: CommandContext) =>
@@ -51,7 +51,7 @@ function requireRoot(paths: Paths, command: string): void {
  * not world-readable.
  * @param command the command line without `netq`, for the sudo hint
  */
-async function readAgentConfig(paths: Paths, command: string): Promise<NetqConfig['agent']> {
+async function readAgentConfig(paths: Paths, command: string): Promise<AgentConfig> {
   try {
     return (await readNetqConfig(paths)).agent
   } catch (error) {
@@ -59,6 +59,14 @@ async function readAgentConfig(paths: Paths, command: string): Promise<NetqConfi
     throw new RootRequiredError(`${paths.netqConfig} is not readable by this user. Run: sudo netq ${command}`)
   }
 }
+
+/** Prints a line on standard output, and returns the exit status. */
+const succeed = (io: CommandIo, text: string) => io.out(`${text}\n`).then(() => EXIT.success)
+/** Prints a line on standard error, and returns the exit status. */
+const fail = (io: CommandIo, text: string) => io.err(`${text}\n`).then(() => EXIT.negative)
+
+const RESTART_HINT = 'Run: netq config restart agent'
+const SAVED_BUT_INVALID = 'The change was saved, but netq-agent will reject its configuration'
 
 function formatWriteError(error: unknown, paths: Paths): string {
   if (error instanceof ConfigError)
@@ -72,134 +80,113 @@ function formatWriteError(error: unknown, paths: Paths): string {
 const formatConfigError = (error: unknown) =>
   error instanceof ConfigError ? error.message : errorMessage(error)
 
-/** Reports an invalid agent configuration, and returns the exit status. */
-async function reportBadConfig(error: unknown, args: QueryArguments, io: CommandIo): Promise<number> {
-  if (error instanceof RootRequiredError) throw error
-  const sentence = `The netq-agent configuration is invalid:\n${formatConfigError(error)}`
-  return printCommandError(io, args, { code: 'bad-configuration', facts: {}, sentence }, EXIT.negative)
+/** Defines a `config show` command, which prints the rendered configuration or the reason it is invalid. */
+function defineShowCommand(
+  command: string,
+  render: (agent: AgentConfig, json: boolean, paths: Paths) => Promise<string>,
+): CommandHandler {
+  return async (args, context) => {
+    const paths = getNodePaths(context)
+    let agent: AgentConfig
+    try {
+      agent = await readAgentConfig(paths, command)
+    } catch (error) {
+      if (error instanceof RootRequiredError) throw error
+      const sentence = `The netq-agent configuration is invalid:\n${formatConfigError(error)}`
+      const failure = { code: 'bad-configuration', facts: {}, sentence }
+      return printCommandError(context.io, args, failure, EXIT.negative)
+    }
+    return succeed(context.io, await render(agent, args.json === true, paths))
+  }
 }
 
-/**
- * `netq config show agent [json]`: lists the effective settings, defaults included, by their netq.yml keys.
- */
-export async function showAgentSettings(args: QueryArguments, context: CommandContext): Promise<number> {
-  const { io } = context
-  let agent: NetqConfig['agent']
-  try {
-    agent = await readAgentConfig(getNodePaths(context), 'config show agent')
-  } catch (error) {
-    return reportBadConfig(error, args, io)
-  }
+const readAgentState = async (paths: Paths) =>
+  readLocalAgentState(paths, (await createSupervisor(paths).running('netq-agent'))?.pid)
+
+/** Lists the effective settings, defaults included, by their netq.yml keys. */
+export const showAgentSettings = defineShowCommand('config show agent', async (agent, json) => {
   const toYamlKey = (name: string) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
   const rows = Object.entries(agent).map(([name, value]) => [toYamlKey(name), [value].flat().join(', ')])
   const footer = 'Sensor and container data is collected automatically when present.'
-  await io.out(`${args.json ? toSafeJson({ agent }, 4) : formatTable(['Setting', 'Value'], rows) + footer}\n`)
-  return EXIT.success
-}
+  return json ? toSafeJson({ agent }, 4) : formatTable(['Setting', 'Value'], rows) + footer
+})
 
-/** `netq config (add|del) [agent] stats` */
-export async function setAgentStats(args: QueryArguments, context: CommandContext): Promise<number> {
-  const { io } = context
-  const paths = getNodePaths(context)
-  const on = args.add === true
-  requireRoot(paths, `config ${on ? 'add' : 'del'} agent stats`)
-  if (
-    !(await applySetting(
-      context,
-      () => writeAgentStats(paths, on),
-      ({ stats }) => stats === on,
-    ))
-  )
-    return EXIT.negative
-  await io.out(
-    `Interface statistics will be ${on ? 'enabled' : 'disabled'} after a restart. Run: netq config restart agent\n`,
-  )
-  return EXIT.success
-}
-
-/** `netq config (add|del) agent loglevel ...` */
-export async function setAgentLogLevel(args: QueryArguments, context: CommandContext): Promise<number> {
-  const paths = getNodePaths(context)
-  const level = LOG_LEVELS.find((name) => args[name])
-  const desired = level ?? DEFAULT_LOG_LEVEL
-  requireRoot(paths, `config add agent loglevel ${desired}`)
-  const write = () => writeAgentLogLevel(paths, level)
-  if (!(await applySetting(context, write, ({ logLevel }) => logLevel === desired))) return EXIT.negative
-  await context.io.out(`netq-agent log level set to ${desired}. A running agent applies it within 2 s.\n`)
-  return EXIT.success
-}
-
-/** `netq config show agent loglevel [json]` */
-export async function showAgentLogLevel(args: QueryArguments, context: CommandContext): Promise<number> {
-  const { logLevel } = await readAgentConfig(getNodePaths(context), 'config show agent loglevel')
-  const text = args.json ? JSON.stringify({ loglevel: logLevel }, null, 4) : `Log level: ${logLevel}`
-  await context.io.out(`${text}\n`)
-  return EXIT.success
-}
-
-const LOG_LEVELS = ['debug', 'info', 'warning', 'error'] as const
-const DEFAULT_LOG_LEVEL = 'info'
-
-/** Updates netq.yml. Prints an error and returns false if the write fails or the change is not effective. */
-async function applySetting(
-  context: CommandContext,
-  write: () => Promise<boolean>,
-  isEffective: (agent: NetqConfig['agent']) => boolean,
-): Promise<boolean> {
-  const { io } = context
-  const paths = getNodePaths(context)
-  try {
-    await write()
-  } catch (error) {
-    await io.err(`${formatWriteError(error, paths)}\n`)
-    return false
-  }
-  try {
-    if (isEffective((await readNetqConfig(paths)).agent)) return true
-  } catch (error) {
-    await io.err(
-      `The change was saved, but netq-agent will reject its configuration:\n${formatConfigError(error)}\n`,
-    )
-    return false
-  }
-  await io.err(
-    `The change will not take effect: a file in ${paths.netqConfigDir} overrides ${paths.netqConfig}. Change the setting there.\n`,
-  )
-  return false
-}
-
-/** `netq config show agent stats [json]` */
-export async function showAgentStats(args: QueryArguments, context: CommandContext): Promise<number> {
-  const { io } = context
-  const paths = getNodePaths(context)
-  let configured: NetqConfig['agent']['stats']
-  try {
-    configured = (await readAgentConfig(paths, 'config show agent stats')).stats
-  } catch (error) {
-    return reportBadConfig(error, args, io)
-  }
-  const { status } = readLocalAgentState(paths, (await createSupervisor(paths).running('netq-agent'))?.pid)
-  const collecting = status?.stats === true
-  if (args.json) {
-    await io.out(`${JSON.stringify({ stats: { configured, collecting } }, null, 4)}\n`)
-    return EXIT.success
-  }
-  await io.out(`Interface statistics: ${describeStats(configured, collecting)}\n`)
-  return EXIT.success
-}
+export const showAgentStats = defineShowCommand('config show agent stats', async ({ stats }, json, paths) => {
+  const collecting = (await readAgentState(paths)).status?.stats === true
+  if (json) return JSON.stringify({ stats: { configured: stats, collecting } }, null, 4)
+  return `Interface statistics: ${describeStats(stats, collecting)}`
+})
 
 function describeStats(configured: boolean, collecting: boolean): string {
   if (configured && collecting) return 'collected every 15 s'
-  if (configured) return 'enabled, but not collected yet. Run: netq config restart agent'
-  return collecting
-    ? 'disabled, but still collected. Run: netq config restart agent'
-    : 'disabled. To enable them, run: netq config add stats'
+  if (configured) return `enabled, but not collected yet. ${RESTART_HINT}`
+  if (collecting) return `disabled, but still collected. ${RESTART_HINT}`
+  return 'disabled. To enable them, run: netq config add stats'
+}
+
+export const showAgentServers = defineShowCommand('config show server', async (agent, json, paths) => {
+  const state = await readAgentState(paths)
+  const { port, vrf } = agent
+  const rows = agent.servers.map((server) => ({ server, port, vrf, ...getConnectionStatus(state, server) }))
+  if (json) {
+    const toSeconds = (ms: number | undefined) => (ms === undefined ? null : ms / 1000)
+    const servers = rows.map(({ lastTried, ...row }) => ({ ...row, lastTried: toSeconds(lastTried) }))
+    return toSafeJson({ servers, agent: toAgentStateJson(state) }, 4)
+  }
+  const now = Date.now()
+  const formatTime = (at: number | undefined) => (at === undefined ? '-' : `${formatAge(now - at)} ago`)
+  const cells = rows.map((row) => [row.server, String(port), vrf, row.status, formatTime(row.lastTried)])
+  const table = formatTable(['Server', 'Port', 'Vrf', 'Status', 'Last Tried'], cells)
+  return [table.trimEnd(), ...listAgentWarnings(state, agent.servers, now)].join('\n')
+})
+
+export const showAgentLogLevel: CommandHandler = async ({ json }, context) => {
+  const { logLevel } = await readAgentConfig(getNodePaths(context), 'config show agent loglevel')
+  return succeed(context.io, json ? toSafeJson({ loglevel: logLevel }, 4) : `Log level: ${logLevel}`)
+}
+
+export const setAgentStats: CommandHandler = async (args, context) => {
+  const paths = getNodePaths(context)
+  const on = args.add === true
+  requireRoot(paths, `config ${on ? 'add' : 'del'} agent stats`)
+  const problem = await applySetting(paths, writeAgentStats(paths, on), ({ stats }) => stats === on)
+  const message = `Interface statistics will be ${on ? 'enabled' : 'disabled'} after a restart.`
+  return problem ? fail(context.io, problem) : succeed(context.io, `${message} ${RESTART_HINT}`)
+}
+
+export const setAgentLogLevel: CommandHandler = async (args, context) => {
+  const paths = getNodePaths(context)
+  const level = (['debug', 'info', 'warning', 'error'] as const).find((name) => args[name])
+  const desired = level ?? 'info'
+  requireRoot(paths, `config add agent loglevel ${desired}`)
+  const write = writeAgentLogLevel(paths, level)
+  const problem = await applySetting(paths, write, ({ logLevel }) => logLevel === desired)
+  const message = `netq-agent log level set to ${desired}. A running agent applies it within 2 s.`
+  return problem ? fail(context.io, problem) : succeed(context.io, message)
+}
+
+/** Awaits an edit of netq.yml. Returns an error message if it fails or does not take effect. */
+async function applySetting(
+  paths: Paths,
+  write: Promise<unknown>,
+  isEffective: (agent: AgentConfig) => boolean,
+): Promise<string | undefined> {
+  try {
+    await write
+  } catch (error) {
+    return formatWriteError(error, paths)
+  }
+  try {
+    if (isEffective((await readNetqConfig(paths)).agent)) return undefined
+  } catch (error) {
+    return `${SAVED_BUT_INVALID}:\n${formatConfigError(error)}`
+  }
+  return `The change will not take effect: a file in ${paths.netqConfigDir} overrides ${paths.netqConfig}. Change the setting there.`
 }
 
 const SECRET_FILE_MODE = 0o600
 
-/** `netq config add server ...` */
-export async function addAgentServers(args: QueryArguments, context: CommandContext): Promise<number> {
+export const addAgentServers: CommandHandler = async (args, context) => {
   const validation = validateServers(String(args.server).split(' '), 'agent')
   if ('problem' in validation) throw new UserError(validation.problem)
   const port = args.port === true ? Number(args['1025-65535']) : undefined
@@ -216,24 +203,14 @@ export async function addAgentServers(args: QueryArguments, context: CommandCont
       'invalid enrollment token. Nothing was changed. To create one, run on a telemetry server: netq config ts add enrollment-token <name>',
     )
   }
-  const words = [
-    ...validation.addresses,
-    ...(port === undefined ? [] : ['port', port]),
-    ...(vrf === undefined ? [] : ['vrf', vrf]),
-    ...(token === undefined ? [] : ['token', token]),
-  ]
-  const desired = {
-    servers: validation.addresses,
-    ...(port === undefined ? {} : { port }),
-    ...(vrf === undefined ? {} : { vrf }),
-  }
+  const options = Object.entries({ port, vrf, token }).filter(([, value]) => value !== undefined)
+  const words = [...validation.addresses, ...options.flat()]
+  const desired = { servers: validation.addresses, ...(port && { port }), ...(vrf && { vrf }) }
   return updateServers(context, `config add server ${words.join(' ')}`, desired, token)
 }
 
-/** `netq config del server` */
-export function deleteAgentServers(_args: QueryArguments, context: CommandContext): Promise<number> {
-  return updateServers(context, 'config del server', {})
-}
+export const deleteAgentServers: CommandHandler = (_args, context) =>
+  updateServers(context, 'config del server', {})
 
 async function updateServers(
   context: CommandContext,
@@ -252,8 +229,7 @@ async function updateServers(
     changed = await writeAgentServers(paths, desired)
   } catch (error) {
     rmSync(stagedToken, { force: true })
-    await io.err(`${formatWriteError(error, paths)}\n`)
-    return EXIT.negative
+    return fail(io, formatWriteError(error, paths))
   }
   if (token !== undefined) publishFile(stagedToken, paths.agentToken)
   if (desired.servers === undefined) {
@@ -281,13 +257,12 @@ async function reportEffectiveServers(
   { quiet, changed }: Readonly<Record<'quiet' | 'changed', boolean>>,
   { io }: CommandContext,
 ): Promise<number> {
-  let agent: NetqConfig['agent']
+  let agent: AgentConfig
   try {
     agent = (await readNetqConfig(paths)).agent
   } catch (error) {
-    const subject = changed ? 'The change was saved, but netq-agent' : 'netq-agent'
-    await io.err(`${subject} will reject its configuration:\n${formatConfigError(error)}\n`)
-    return EXIT.negative
+    const summary = changed ? SAVED_BUT_INVALID : 'netq-agent will reject its configuration'
+    return fail(io, `${summary}:\n${formatConfigError(error)}`)
   }
   const isEffective =
     agent.servers.join() === (desired.servers ?? ['127.0.0.1']).join() &&
@@ -297,7 +272,7 @@ async function reportEffectiveServers(
   const port = agent.port === 6379 ? '' : ` port ${agent.port}`
   const vrf = agent.vrf === 'default' ? '' : ` vrf ${agent.vrf}`
   await io.out(
-    `netq-agent will use ${agent.servers.join(', ')}${port}${vrf} after a restart. Run: netq config restart agent\n`,
+    `netq-agent will use ${agent.servers.join(', ')}${port}${vrf} after a restart. ${RESTART_HINT}\n`,
   )
   if (agent.vrf !== 'default' && !existsSync(join('/sys/class/net', agent.vrf)))
     await io.err(
@@ -305,55 +280,10 @@ async function reportEffectiveServers(
     )
   if (isEffective) return EXIT.success
   const overrides = listConfigFiles(paths).slice(1).join(', ')
-  await io.err(
-    `The setting in ${paths.netqConfig} is overridden by ${overrides}. Change the setting there.\n`,
-  )
-  return EXIT.negative
+  return fail(io, `The setting in ${paths.netqConfig} is overridden by ${overrides}. Change it there.`)
 }
 
-/** `netq config show server [json]` */
-export async function showAgentServers(args: QueryArguments, context: CommandContext): Promise<number> {
-  const { io } = context
-  const paths = getNodePaths(context)
-  let agent: NetqConfig['agent']
-  try {
-    agent = await readAgentConfig(paths, 'config show server')
-  } catch (error) {
-    return reportBadConfig(error, args, io)
-  }
-  const state = readLocalAgentState(paths, (await createSupervisor(paths).running('netq-agent'))?.pid)
-  const { port, vrf } = agent
-  const servers = agent.servers.map((server) => ({
-    server,
-    port,
-    vrf,
-    ...getConnectionStatus(state, server),
-  }))
-  if (args.json) {
-    const toSeconds = (ms: number | undefined) => (ms === undefined ? null : ms / 1000)
-    const json = {
-      servers: servers.map(({ lastTried, ...row }) => ({ ...row, lastTried: toSeconds(lastTried) })),
-      agent: toAgentStateJson(state),
-    }
-    await io.out(`${toSafeJson(json, 4)}\n`)
-    return EXIT.success
-  }
-  const now = Date.now()
-  const formatLastTried = (at: number | undefined) => (at === undefined ? '-' : `${formatAge(now - at)} ago`)
-  const rows = servers.map((row) => [
-    row.server,
-    String(row.port),
-    row.vrf,
-    row.status,
-    formatLastTried(row.lastTried),
-  ])
-  const lines = listAgentWarnings(state, agent.servers, now).map((line) => `${line}\n`)
-  await io.out(formatTable(['Server', 'Port', 'Vrf', 'Status', 'Last Tried'], rows) + lines.join(''))
-  return EXIT.success
-}
-
-/** `netq config (start|stop|status|restart) agent` */
-export async function controlAgent(args: QueryArguments, context: CommandContext): Promise<number> {
+export const controlAgent: CommandHandler = async (args, context) => {
   const { io } = context
   const paths = getNodePaths(context)
   const services = createSupervisor(paths)
@@ -362,45 +292,30 @@ export async function controlAgent(args: QueryArguments, context: CommandContext
   if (verb !== undefined) requireRoot(paths, `config ${verb} agent`)
   const running = await services.running(name)
   if (args.restart) return launchAgent(paths, io, 'Restarting', () => services.restart(name))
-  if (args.start) {
-    if (!running) return launchAgent(paths, io, 'Starting', () => services.start(name))
-    await io.out(`netq-agent is already running (pid ${running.pid}).\n`)
-    return EXIT.success
-  }
-  if (args.stop) {
-    if (running) return runWithProgress(io, 'Stopping netq-agent', () => services.stop(name))
-    await io.out('netq-agent is not running.\n')
-    return EXIT.success
-  }
+  if (args.start && running) return succeed(io, `netq-agent is already running (pid ${running.pid}).`)
+  if (args.start) return launchAgent(paths, io, 'Starting', () => services.start(name))
+  if (args.stop && running) return runWithProgress(io, 'Stopping netq-agent', () => services.stop(name))
+  if (args.stop) return succeed(io, 'netq-agent is not running.')
   if (!running) {
     await io.out('netq-agent is not running. To start it, run: netq config start agent\n')
     return EXIT.negative
   }
   const { status } = readLocalAgentState(paths, running.pid)
   const since = status ? `: ${status.sentence} (for ${formatAge(Date.now() - status.since)})` : ''
-  const lines = [`netq-agent is running (pid ${running.pid})${since}`]
-  if (status) lines.push(...listAgentWarnings({ status }, status.servers, Date.now()))
-  await io.out(`${lines.join('\n')}\n`)
-  return EXIT.success
+  const warnings = status ? listAgentWarnings({ status }, status.servers, Date.now()) : []
+  return succeed(io, [`netq-agent is running (pid ${running.pid})${since}`, ...warnings].join('\n'))
 }
 
 /**
  * Starts or restarts the agent, and reports success once it has written its status or has survived
  * STARTUP_WAIT_MS. An invalid configuration is rejected first, so that a running agent keeps running.
  */
-async function launchAgent(
-  paths: Paths,
-  io: CommandContext['io'],
-  label: string,
-  action: () => Promise<void>,
-): Promise<number> {
+async function launchAgent(paths: Paths, io: CommandIo, label: string, action: () => Promise<void>) {
   try {
     await readNetqConfig(paths)
   } catch (error) {
-    await io.err(
-      `${formatConfigError(error)}\nNothing was started or stopped. Fix the configuration and try again.\n`,
-    )
-    return EXIT.negative
+    const advice = 'Nothing was started or stopped. Fix the configuration and try again.'
+    return fail(io, `${formatConfigError(error)}\n${advice}`)
   }
   return runWithProgress(io, `${label} netq-agent`, async () => {
     await action()
@@ -422,19 +337,13 @@ async function launchAgent(
 const STARTUP_WAIT_MS = 10_000
 
 /** Prints the label, runs the action, and appends the outcome to the same line. */
-async function runWithProgress(
-  io: CommandContext['io'],
-  label: string,
-  action: () => Promise<void>,
-): Promise<number> {
+async function runWithProgress(io: CommandIo, label: string, action: () => Promise<void>): Promise<number> {
   await io.out(`${label}... `)
   try {
     await action()
   } catch (error) {
     await io.out('Failed!\n')
-    await io.err(`netq: ${errorMessage(error)}\n`)
-    return EXIT.negative
+    return fail(io, `netq: ${errorMessage(error)}`)
   }
-  await io.out('Success!\n')
-  return EXIT.success
+  return succeed(io, 'Success!')
 }

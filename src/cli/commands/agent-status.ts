@@ -60,18 +60,13 @@ export function getConnectionStatus(
     const isRejected = status.state === 'refused'
     return { status: isRejected ? `rejected: ${attempt.why}` : attempt.why, lastTried: attempt.at }
   }
-  return {
-    status:
-      status.state === 'connected' ? 'not contacted yet' : 'unknown: the agent is searching for the master',
-  }
+  if (status.state === 'connected') return { status: 'not contacted yet' }
+  return { status: 'unknown: the agent is searching for the master' }
 }
 
 export function toAgentStateJson({ pid, status }: LocalAgentState): object {
-  const timestampKeys = ['updated', 'since', 'heard', 'at']
-  return {
-    running: pid !== undefined,
-    ...(convertTimesToSeconds(status, timestampKeys) as object | undefined),
-  }
+  const converted = convertTimesToSeconds(status, ['updated', 'since', 'heard', 'at'])
+  return { running: pid !== undefined, ...(converted as object | undefined) }
 }
 
 /** Returns the lines printed below the server table, without line terminators. */
@@ -93,22 +88,18 @@ export function listAgentWarnings(
     lines.push(`Traffic to ${status.master} is unencrypted: this node cannot reach a TLS port on that server`)
   lines.push(...describeSpool(status))
   if (status.spoolProblem !== undefined) lines.push(`Spool error: ${status.spoolProblem}`)
-  if (status.state === 'searching') {
-    lines.push(
-      `No writable server for ${formatAge(now - status.since)}: updates are spooled and will be sent later`,
-    )
-  }
+  const duration = formatAge(now - status.since)
+  if (status.state === 'searching')
+    lines.push(`No writable server for ${duration}: updates are spooled and will be sent later`)
   if (status.asks) {
     const fingerprintHint =
       status.fingerprint === undefined ? '' : `; this agent's fingerprint is ${status.fingerprint}`
     lines.push(
-      `Enrollment has been pending approval for ${formatAge(now - status.since)} (on a telemetry server, run: netq config ts show ` +
+      `Enrollment has been pending approval for ${duration} (on a telemetry server, run: netq config ts show ` +
         `enrollment${fingerprintHint}). Updates are spooled and will be sent after approval`,
     )
   } else if (status.state === 'refused') {
-    lines.push(
-      `Updates from this node have been rejected for ${formatAge(now - status.since)}: updates are spooled and will be sent later`,
-    )
+    lines.push(`Updates have been rejected for ${duration}: they are spooled and will be sent later`)
   }
   if (now - status.updated > MAX_STATUS_AGE_MS) {
     lines.push(`netq-agent last updated its status ${formatAge(now - status.updated)} ago and may be hung`)
@@ -119,14 +110,11 @@ export function listAgentWarnings(
 /** Describes the spooled batches: those awaiting acknowledgment, or else those retained after it. */
 function describeSpool({ spooledBatches, spooledBytes, waitingBatches, inCluster }: AgentStatus): string[] {
   if (spooledBatches === 0) return []
+  const size = pluralize(spooledBytes, 'byte')
   if (waitingBatches > 0)
-    return [
-      `Spool: ${pluralize(waitingBatches, 'batch', 'batches')} not acknowledged yet, ${pluralize(spooledBytes, 'byte')} in total`,
-    ]
+    return [`Spool: ${pluralize(waitingBatches, 'batch', 'batches')} not acknowledged yet, ${size} in total`]
   const reason = inCluster
     ? 'not yet confirmed by two replicas'
     : 'retained for 10 minutes because there is only one server'
-  return [
-    `Spool (acknowledged, ${reason}): ${pluralize(spooledBatches, 'batch', 'batches')}, ${pluralize(spooledBytes, 'byte')}`,
-  ]
+  return [`Spool (acknowledged, ${reason}): ${pluralize(spooledBatches, 'batch', 'batches')}, ${size}`]
 }

@@ -2,8 +2,8 @@ import { EXIT } from '../../model/messages/exit.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
 import { checkSpecs, toCheckName } from '../../model/queries/check-specs.ts'
 import { builtinQueries, listQuerySpecs } from '../../model/queries/specs.ts'
-import type { QueryArguments, QuerySpec, Table } from '../../tables/core/table.ts'
-import { type CliCommand, type CommandContext, toAdminCommand } from '../core/command.ts'
+import type { QuerySpec, Table } from '../../tables/core/table.ts'
+import { type CliCommand, type CommandHandler, toAdminCommands } from '../core/command.ts'
 import { replaceKeywords } from '../parse/aliases.ts'
 import { COMPLETION_SCRIPTS } from '../parse/completion.ts'
 import { EXAMPLE_USAGE, printExample } from '../parse/examples.ts'
@@ -27,7 +27,7 @@ const buildDaemonCommands = (tables: readonly Table[]) => [
   ...listQuerySpecs(tables).flatMap(withSynonym).map(toQueryCommand),
   // Operators look for the retention setting next to the command that sets it.
   { ...toQueryCommand(builtinQueries.retention), usage: `config ts ${builtinQueries.retention.usage}` },
-  ...[...clusterCommands, ...settingCommands, ...notifierCommands].map(toAdminCommand),
+  ...[clusterCommands, settingCommands, notifierCommands].flatMap(toAdminCommands),
 ]
 
 /** Names that NetQ 2.4 and later use for these checks. */
@@ -56,8 +56,7 @@ function toQueryCommand(spec: QuerySpec): CliCommand {
     summary,
     handledBy: 'netqd',
     queryName: question,
-    request(commandArgs) {
-      const { hostname, ...args } = commandArgs
+    request({ hostname, ...args }) {
       const body: ShowRequest = { question, ...(typeof hostname === 'string' ? { hostname } : {}), args }
       return { path: '/v1/show', body }
     },
@@ -65,11 +64,11 @@ function toQueryCommand(spec: QuerySpec): CliCommand {
 }
 
 /** The agent commands are loaded on demand, because they need the YAML library. */
-const lazyAgentCommand = (name: keyof typeof import('./agent-config.ts')) =>
-  async function run(args: QueryArguments, context: CommandContext): Promise<number> {
-    const commands = await import('./agent-config.ts')
-    return commands[name](args, context)
-  }
+function runOnNode(name: keyof typeof import('./agent-config.ts')) {
+  const run: CommandHandler = async (args, context) =>
+    (await import('./agent-config.ts'))[name](args, context)
+  return { handledBy: 'node', run } as const
+}
 
 const nodeCommands: readonly CliCommand[] = [
   {
@@ -81,68 +80,58 @@ const nodeCommands: readonly CliCommand[] = [
     ],
     summary: "Set the telemetry servers that this node's agent reports to",
     values: {
-      server: { description: 'IPv4 address of a standalone server, or all three addresses of a cluster' },
-      vrf: { description: 'VRF name, up to 15 characters (default: the default VRF)' },
-      token: { description: 'enrollment token, if the servers require one from new hosts' },
+      server: 'IPv4 address of a standalone server, or all three addresses of a cluster',
+      vrf: 'VRF name, up to 15 characters (default: the default VRF)',
+      token: 'enrollment token, if the servers require one from new hosts',
     },
     examples: ['netq config add server 10.0.0.5 10.0.0.6 10.0.0.7'],
-    handledBy: 'node',
-    run: lazyAgentCommand('addAgentServers'),
+    ...runOnNode('addAgentServers'),
   },
   {
     usage: 'config show server [json]',
     summary: "Show the servers of this node's agent and the status of each connection",
-    handledBy: 'node',
-    run: lazyAgentCommand('showAgentServers'),
+    ...runOnNode('showAgentServers'),
   },
   {
     usage: 'config del server',
     summary: "Reset this node's agent to the default server (127.0.0.1)",
-    handledBy: 'node',
-    run: lazyAgentCommand('deleteAgentServers'),
+    ...runOnNode('deleteAgentServers'),
   },
   {
     usage: 'config (start|stop|status|restart) agent',
     summary: "Start, stop or restart this node's agent, or show its status",
-    handledBy: 'node',
-    run: lazyAgentCommand('controlAgent'),
+    ...runOnNode('controlAgent'),
   },
   {
     usage: 'config (add|del) [agent] stats',
     displayUsage: ['config (add|del) agent stats', 'config (add|del) stats'],
     summary: 'Enable or disable interface statistics on this node',
-    handledBy: 'node',
-    run: lazyAgentCommand('setAgentStats'),
+    ...runOnNode('setAgentStats'),
   },
   {
     usage: 'config show agent [json]',
     summary: "Show all settings of this node's agent",
-    handledBy: 'node',
-    run: lazyAgentCommand('showAgentSettings'),
+    ...runOnNode('showAgentSettings'),
   },
   {
     usage: 'config show agent stats [json]',
     summary: "Show whether this node's agent collects interface statistics",
-    handledBy: 'node',
-    run: lazyAgentCommand('showAgentStats'),
+    ...runOnNode('showAgentStats'),
   },
   {
     usage: 'config add agent loglevel [debug|info|warning|error]',
     summary: "Set the log level of this node's agent (default: info)",
-    handledBy: 'node',
-    run: lazyAgentCommand('setAgentLogLevel'),
+    ...runOnNode('setAgentLogLevel'),
   },
   {
     usage: 'config del agent loglevel',
     summary: "Reset the log level of this node's agent to the default",
-    handledBy: 'node',
-    run: lazyAgentCommand('setAgentLogLevel'),
+    ...runOnNode('setAgentLogLevel'),
   },
   {
     usage: 'config show agent loglevel [json]',
     summary: "Show the log level of this node's agent",
-    handledBy: 'node',
-    run: lazyAgentCommand('showAgentLogLevel'),
+    ...runOnNode('showAgentLogLevel'),
   },
 ]
 
@@ -150,7 +139,7 @@ const shellCommands: readonly CliCommand[] = [
   {
     usage: `[<hostname>] ${builtinQueries.query.usage.replace('[json|csv]', 'parquet <file>')}`,
     summary: 'Export the result of a SQL query as a Parquet file, for tools such as pandas and DuckDB',
-    values: { file: { description: 'output path; an existing Parquet file is overwritten' } },
+    values: { file: 'output path; an existing Parquet file is overwritten' },
     handledBy: 'here',
     run: async (args, context) => (await import('./parquet.ts')).runParquetExport(args, context),
   },
@@ -175,7 +164,7 @@ const helpCommands: readonly CliCommand[] = [
   {
     usage: 'help [<keywords>...]',
     summary: 'Search commands by keyword; if no usage line matches, search the descriptions',
-    values: { keywords: { description: 'whole or partial words: netq help notifier add' } },
+    values: { keywords: 'whole or partial words: netq help notifier add' },
     handledBy: 'here',
     run: printHelp,
   },

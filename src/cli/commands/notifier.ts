@@ -1,67 +1,44 @@
-import type { ValueHelp } from '../../grammar/values.ts'
 import { RULE_KEYS, SEVERITIES } from '../../model/events/notifications.ts'
-import type {
-  NotifierEdit,
-  NotifierExplainRequest,
-  NotifierServiceRequest,
-  NotifierTestRequest,
-} from '../../model/protocol/local-api.ts'
+import type { NotifierEdit } from '../../model/protocol/local-api.ts'
 import { EVENT_TYPES, type QueryArguments } from '../../tables/core/table.ts'
 import { parseDuration, parseIsoTime } from '../../text/parse/time.ts'
-import type { AdminCommandSpec } from '../core/command.ts'
+import type { AdminCommandSpecs } from '../core/command.ts'
 
-const requiredArg = (args: QueryArguments, name: string): string => String(args[name] ?? '')
-const optionalArg = (args: QueryArguments, name: string): string | undefined =>
-  typeof args[name] === 'string' ? args[name] : undefined
+const ADD = 'config ts add notifier'
+const SEVERITY = '[severity <severity>]'
+const SECURITY_MODES = ['starttls', 'tls', 'none'] as const
+const LOG_LEVELS = ['debug', 'info', 'warning', 'error'] as const
+const DELETABLE_KINDS = ['slack', 'pagerduty', 'webhook', 'email', 'filter', 'silence'] as const
+
+const INTEGRATION_HELP = {
+  name: 'up to 64 letters, digits, dots, dashes or underscores; reuse a name to update it',
+  url: 'https:// or http:// URL without credentials',
+  severity: {
+    description: `${SEVERITIES.join(', ')}: minimum severity to send (default: INFO, all events)`,
+    choices: SEVERITIES,
+  },
+}
+const RULE_HELP = {
+  key: { description: RULE_KEYS.join(', '), choices: RULE_KEYS },
+  value: `regular expression that matches the whole value: leaf-.*; event types are ${EVENT_TYPES.join(', ')}`,
+}
+const EXISTING_NAME_HELP = 'name, as listed by `show notifier`'
+
 /** Returns the keyword that was typed out of a choice. */
-const chosenKeyword = <Word extends string>(args: QueryArguments, words: readonly Word[]): Word | undefined =>
+const findChoice = <Word extends string>(args: QueryArguments, words: readonly Word[]): Word | undefined =>
   words.find((word) => args[word] === true)
 
-type HelpDetails = Pick<AdminCommandSpec, 'values' | 'examples'>
+/** The request of a command that edits the notifier settings on all servers. */
+const edit = (body: (args: QueryArguments) => NotifierEdit) => ({ path: '/v1/notifier/edit', body })
 
-/** Defines a command that edits the notifier settings on all servers. */
-function defineEditCommand(
-  usage: string,
-  summary: string,
-  edit: (args: QueryArguments) => NotifierEdit,
-  help: HelpDetails = {},
-): AdminCommandSpec {
-  return {
-    usage,
-    summary,
-    ...help,
-    mutates: true,
-    request: (args) => ({ path: '/v1/notifier/edit', body: edit(args) }),
-  }
-}
+type IntegrationType = 'slack' | 'pagerduty' | 'webhook' | 'email'
 
-/** Collects the arguments that were given. `names` maps each output key to its argument name. */
-function pickArgs(args: QueryArguments, names: Readonly<Record<string, string>>): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(names).flatMap(([key, argument]) => {
-      const value = optionalArg(args, argument)
-      return value === undefined ? [] : [[key, value]]
-    }),
-  )
-}
-
-const SEVERITY_USAGE = '[severity <severity>]'
-
-const severityValue: ValueHelp = {
-  description: `${SEVERITIES.join(', ')}: minimum severity to send (default: INFO, all events)`,
-  choices: SEVERITIES,
-}
-const keyValue: ValueHelp = { description: RULE_KEYS.join(', '), choices: RULE_KEYS }
-const patternValue: ValueHelp = {
-  description: `regular expression that matches the whole value: leaf-.*; event types are ${EVENT_TYPES.join(', ')}`,
-}
-const nameValue: ValueHelp = {
-  description: 'up to 64 letters, digits, dots, dashes or underscores; reuse a name to update it',
-}
-const urlValue: ValueHelp = { description: 'https:// or http:// URL without credentials' }
-
-/** Help for the values shared by several integration types. */
-const commonValues = { name: nameValue, url: urlValue, severity: severityValue }
+/** @param toKeys maps the arguments to the integration's keys in netq.yml */
+const addIntegration = (type: IntegrationType, toKeys: (args: QueryArguments) => object) =>
+  edit((args) => {
+    const keys = { ...toKeys(args), severity: args.severity }
+    return { do: 'add-integration', type, name: String(args.name), keys } as NotifierEdit
+  })
 
 /** Parses `mail.example.net`, `mail.example.net:587` or `[2001:db8::25]:587` into netq.yml keys. */
 function parseMailServer(word: string): { server: string; port?: number } {
@@ -71,233 +48,133 @@ function parseMailServer(word: string): { server: string; port?: number } {
 }
 
 /** Formats the arguments as netq.yml expects them: `udp://10.0.0.9:514`. */
-function formatSyslogUrl(args: QueryArguments): string {
-  const ip = requiredArg(args, 'ip')
-  return `${chosenKeyword(args, ['udp', 'tcp']) ?? 'udp'}://${ip.includes(':') ? `[${ip}]` : ip}:${optionalArg(args, '1-65535') ?? 514}`
+function formatSyslogUrl({ ip, tcp, '1-65535': port = '514' }: QueryArguments): string {
+  return `${tcp ? 'tcp' : 'udp'}://${String(ip).includes(':') ? `[${ip}]` : ip}:${port}`
 }
 
-const SECURITY_MODES = ['starttls', 'tls', 'none'] as const
-const LOG_LEVELS = ['debug', 'info', 'warning', 'error'] as const
-const DELETABLE_KINDS = ['slack', 'pagerduty', 'webhook', 'email', 'filter', 'silence'] as const
-
-const integrationCommands: readonly AdminCommandSpec[] = [
-  defineEditCommand(
-    `config ts add notifier slack <name> webhook <url> ${SEVERITY_USAGE} [tag <tag>]`,
-    'Send notifications to a Slack channel through its incoming webhook',
-    (args) => ({
-      do: 'add-integration',
-      type: 'slack',
-      name: requiredArg(args, 'name'),
-      keys: pickArgs(args, { webhook: 'url', severity: 'severity', tag: 'tag' }),
-    }),
-    {
-      values: { ...commonValues, tag: { description: 'text appended to every message: @netops' } },
-      examples: [
-        'netq config ts add notifier slack ops webhook https://hooks.slack.com/services/... severity ERROR',
-      ],
-    },
-  ),
-  defineEditCommand(
-    `config ts add notifier pagerduty <name> api-access-key <access-key> api-integration-key <integration-key> ${SEVERITY_USAGE}`,
-    'Send notifications to PagerDuty (Events API v2)',
-    (args) => ({
-      do: 'add-integration',
-      type: 'pagerduty',
-      name: requiredArg(args, 'name'),
-      keys: pickArgs(args, {
-        severity: 'severity',
-        api_access_key: 'access-key',
-        api_integration_key: 'integration-key',
-      }),
-    }),
-    {
-      values: {
-        ...commonValues,
-        'access-key': { description: 'stored but never sent, because API v2 does not use it' },
-        'integration-key': {
-          description: 'integration key of the PagerDuty service that receives the incidents',
-        },
-      },
-    },
-  ),
-  defineEditCommand(
-    `config ts add notifier webhook <name> url <url> secret <secret> ${SEVERITY_USAGE}`,
-    'Send notifications to a webhook as signed HTTP requests',
-    (args) => ({
-      do: 'add-integration',
-      type: 'webhook',
-      name: requiredArg(args, 'name'),
-      keys: pickArgs(args, { url: 'url', secret: 'secret', severity: 'severity' }),
-    }),
-    {
-      values: {
-        ...commonValues,
-        secret: { description: 'signing secret, 16 to 1000 characters' },
-      },
-      examples: [
-        'netq config ts add notifier webhook w1 url https://noc.example.net/netq secret "$(openssl rand -hex 16)"',
-      ],
-    },
-  ),
-  defineEditCommand(
-    `config ts add notifier email <name> server <mail-server> from <sender> to <receiver>... [security (starttls|tls|none)] [user <user> password <password>] ${SEVERITY_USAGE}`,
-    'Send notifications by email (default security: starttls)',
-    (args) => {
-      const security = chosenKeyword(args, SECURITY_MODES)
-      return {
-        do: 'add-integration',
-        type: 'email',
-        name: requiredArg(args, 'name'),
-        keys: {
-          ...parseMailServer(requiredArg(args, 'mail-server')),
-          ...(security === undefined ? {} : { security }),
-          ...pickArgs(args, { from: 'sender', severity: 'severity', user: 'user', password: 'password' }),
-          to: requiredArg(args, 'receiver').split(' '),
-        },
-      }
-    },
-    {
-      values: {
-        ...commonValues,
-        'mail-server': {
-          description: 'hostname or address, with an optional port (default: 25): mail.example.net:587',
-        },
-        sender: { description: 'sender address: netq@example.net' },
-        receiver: { description: 'up to 100 recipient addresses, separated by spaces: noc@example.net' },
-        user: { description: 'SMTP username; cannot be combined with security none' },
-        password: { description: 'SMTP password, in quotes; never displayed' },
-      },
-      examples: [
-        'netq config ts add notifier email noc server mail.example.net:465 from netq@example.net to noc@example.net security tls',
-      ],
-    },
-  ),
-  defineEditCommand(
-    'config ts add notifier syslog <ip> [port <1-65535>] [protocol (udp|tcp)]',
-    'Forward all notifier output to a remote syslog server (default: UDP, port 514)',
-    (args) => ({ do: 'set-syslog', server: formatSyslogUrl(args) }),
-    { examples: ['netq config ts add notifier syslog 10.0.0.9 port 601 protocol tcp'] },
-  ),
-]
-
-export const notifierCommands: readonly AdminCommandSpec[] = [
-  ...integrationCommands,
-  defineEditCommand(
-    'config ts add notifier filter <name> [(before <anchor>|after <anchor>)] [rule <key> <value>] [output <integration>]',
-    'Route events to integrations by regular expression. The first matching filter applies',
-    (args) => {
-      const key = optionalArg(args, 'key')
-      const output = optionalArg(args, 'integration')
-      return {
-        do: 'add-filter',
-        name: requiredArg(args, 'name'),
-        ...(args.before ? { before: requiredArg(args, 'anchor') } : {}),
-        ...(args.after ? { after: requiredArg(args, 'anchor') } : {}),
-        ...(key === undefined ? {} : { rule: [key, requiredArg(args, 'value')] as const }),
-        ...(output === undefined ? {} : { output }),
-      }
-    },
-    {
-      values: {
-        name: {
-          description: 'up to 64 characters; reuse a name to add a rule or output, or to move the filter',
-        },
-        anchor: {
-          description: 'an existing filter; by default the new one goes before the filter named default',
-          completeFrom: 'filter',
-        },
-        key: keyValue,
-        value: patternValue,
-        integration: {
-          description: 'comma-separated integration names, ALL or None',
-          completeFrom: 'integrations',
-        },
-      },
-      examples: ['netq config ts add notifier filter lab rule hostname lab-.* output None'],
-    },
-  ),
-  defineEditCommand(
-    'config ts add notifier silence <key> <value> (for <span>|until <end>)',
-    'Silence matching events for up to one year, for example during maintenance',
-    (args) => ({
-      do: 'add-silence',
-      rule: [requiredArg(args, 'key'), requiredArg(args, 'value')],
-      ...(args.for ? { forMs: parseDuration(requiredArg(args, 'span'))! } : {}),
-      ...(args.until ? { until: parseIsoTime(requiredArg(args, 'end'))! } : {}),
-    }),
-    {
-      values: {
-        key: keyValue,
-        value: patternValue,
-        end: { description: 'end time, in UTC unless a zone is given: 2026-11-23T18:00:00Z' },
-      },
-      examples: ['netq config ts add notifier silence hostname leaf01 for 2h'],
-    },
-  ),
-  defineEditCommand(
-    `config ts add notifier loglevel (${LOG_LEVELS.join('|')})`,
-    'Set the log level of the notifier',
-    (args) => ({ do: 'set-loglevel', level: chosenKeyword(args, LOG_LEVELS)! }),
-  ),
-  defineEditCommand('config ts del notifier loglevel', 'Reset the log level of the notifier to info', () => ({
-    do: 'del-loglevel',
-  })),
-  defineEditCommand('config ts del notifier syslog', 'Stop forwarding to the remote syslog server', () => ({
-    do: 'del-syslog',
-  })),
-  defineEditCommand(
-    `config ts del notifier (${DELETABLE_KINDS.join('|')}) <name>`,
-    'Delete an integration, a filter or a silence',
-    (args) => ({ do: 'del', what: chosenKeyword(args, DELETABLE_KINDS)!, name: requiredArg(args, 'name') }),
-    { values: { name: { description: 'name, as listed by `show notifier`', completeFrom: 'chosen' } } },
-  ),
-  {
-    usage: 'config ts show notifier',
-    summary: 'Show the integrations, filters and silences, and the delivery status of each receiver',
-    request: () => ({ path: '/v1/notifier/show' }),
+export const notifierCommands: AdminCommandSpecs = {
+  [`${ADD} slack <name> webhook <url> ${SEVERITY} [tag <tag>]`]: {
+    summary: 'Send notifications to a Slack channel through its incoming webhook',
+    values: { ...INTEGRATION_HELP, tag: 'text appended to every message: @netops' },
+    examples: [`netq ${ADD} slack ops webhook https://hooks.slack.com/services/... severity ERROR`],
+    ...addIntegration('slack', ({ url, tag }) => ({ webhook: url, tag })),
   },
-  {
-    usage: 'config ts notifier test <integration>',
-    summary: 'Send a test notification to an integration',
+  [`${ADD} pagerduty <name> api-access-key <access-key> api-integration-key <integration-key> ${SEVERITY}`]: {
+    summary: 'Send notifications to PagerDuty (Events API v2)',
     values: {
-      integration: { description: 'name, as listed by `show notifier`', completeFrom: 'integrations' },
+      ...INTEGRATION_HELP,
+      'access-key': 'stored but never sent, because API v2 does not use it',
+      'integration-key': 'integration key of the PagerDuty service that receives the incidents',
     },
-    mutates: true,
-    request: (args) => {
-      const body: NotifierTestRequest = { integration: requiredArg(args, 'integration') }
-      return { path: '/v1/notifier/test', body }
-    },
+    ...addIntegration('pagerduty', (args) => ({
+      api_access_key: args['access-key'],
+      api_integration_key: args['integration-key'],
+    })),
   },
-  {
-    usage:
-      'config ts notifier explain [hostname <host>] [type <type>] [severity <severity>] [message <message>]',
+  [`${ADD} webhook <name> url <url> secret <secret> ${SEVERITY}`]: {
+    summary: 'Send notifications to a webhook as signed HTTP requests',
+    values: { ...INTEGRATION_HELP, secret: 'signing secret, 16 to 1000 characters' },
+    examples: [`netq ${ADD} webhook w1 url https://noc.example.net/netq secret "$(openssl rand -hex 16)"`],
+    ...addIntegration('webhook', ({ url, secret }) => ({ url, secret })),
+  },
+  [`${ADD} email <name> server <mail-server> from <sender> to <receiver>... [security (starttls|tls|none)] [user <user> password <password>] ${SEVERITY}`]:
+    {
+      summary: 'Send notifications by email (default security: starttls)',
+      values: {
+        ...INTEGRATION_HELP,
+        'mail-server': 'hostname or address, with an optional port (default: 25): mail.example.net:587',
+        sender: 'sender address: netq@example.net',
+        receiver: 'up to 100 recipient addresses, separated by spaces: noc@example.net',
+        user: 'SMTP username; cannot be combined with security none',
+        password: 'SMTP password, in quotes; never displayed',
+      },
+      examples: [
+        `netq ${ADD} email noc server mail.example.net:465 from netq@example.net to noc@example.net security tls`,
+      ],
+      ...addIntegration('email', (args) => ({
+        ...parseMailServer(String(args['mail-server'])),
+        security: findChoice(args, SECURITY_MODES),
+        from: args.sender,
+        to: String(args.receiver).split(' '),
+        user: args.user,
+        password: args.password,
+      })),
+    },
+  [`${ADD} syslog <ip> [port <1-65535>] [protocol (udp|tcp)]`]: {
+    summary: 'Forward all notifier output to a remote syslog server (default: UDP, port 514)',
+    examples: [`netq ${ADD} syslog 10.0.0.9 port 601 protocol tcp`],
+    ...edit((args) => ({ do: 'set-syslog', server: formatSyslogUrl(args) })),
+  },
+  [`${ADD} filter <name> [(before <anchor>|after <anchor>)] [rule <key> <value>] [output <integration>]`]: {
+    summary: 'Route events to integrations by regular expression. The first matching filter applies',
+    values: {
+      ...RULE_HELP,
+      name: 'up to 64 characters; reuse a name to add a rule or output, or to move the filter',
+      anchor: { description: 'existing filter (default: before the default filter)', completeFrom: 'filter' },
+      integration: { description: 'comma-separated integrations, ALL or None', completeFrom: 'integrations' },
+    },
+    examples: [`netq ${ADD} filter lab rule hostname lab-.* output None`],
+    ...edit(({ name, before, after, anchor, key, value, integration }) => ({
+      do: 'add-filter',
+      name: String(name),
+      ...(before && { before: String(anchor) }),
+      ...(after && { after: String(anchor) }),
+      ...(key && { rule: [String(key), String(value)] as const }),
+      ...(integration && { output: String(integration) }),
+    })),
+  },
+  [`${ADD} silence <key> <value> (for <span>|until <end>)`]: {
+    summary: 'Silence matching events for up to one year, for example during maintenance',
+    values: { ...RULE_HELP, end: 'end time, in UTC unless a zone is given: 2026-11-23T18:00:00Z' },
+    examples: [`netq ${ADD} silence hostname leaf01 for 2h`],
+    ...edit(({ key, value, span, end }) => ({
+      do: 'add-silence',
+      rule: [String(key), String(value)],
+      ...(span ? { forMs: parseDuration(String(span))! } : { until: parseIsoTime(String(end))! }),
+    })),
+  },
+  [`${ADD} loglevel (${LOG_LEVELS.join('|')})`]: {
+    summary: 'Set the log level of the notifier',
+    ...edit((args) => ({ do: 'set-loglevel', level: findChoice(args, LOG_LEVELS)! })),
+  },
+  'config ts del notifier loglevel': {
+    summary: 'Reset the log level of the notifier to info',
+    ...edit(() => ({ do: 'del-loglevel' })),
+  },
+  'config ts del notifier syslog': {
+    summary: 'Stop forwarding to the remote syslog server',
+    ...edit(() => ({ do: 'del-syslog' })),
+  },
+  [`config ts del notifier (${DELETABLE_KINDS.join('|')}) <name>`]: {
+    summary: 'Delete an integration, a filter or a silence',
+    values: { name: { description: EXISTING_NAME_HELP, completeFrom: 'chosen' } },
+    ...edit((args) => ({ do: 'del', what: findChoice(args, DELETABLE_KINDS)!, name: String(args.name) })),
+  },
+  'config ts show notifier': {
+    summary: 'Show the integrations, filters and silences, and the delivery status of each receiver',
+    path: '/v1/notifier/show',
+  },
+  'config ts notifier test <integration>': {
+    summary: 'Send a test notification to an integration',
+    values: { integration: { description: EXISTING_NAME_HELP, completeFrom: 'integrations' } },
+    path: '/v1/notifier/test',
+    body: ({ integration }) => ({ integration }),
+  },
+  [`config ts notifier explain [hostname <host>] [type <type>] ${SEVERITY} [message <message>]`]: {
     summary: 'Show which filter would match an event, and why',
     values: {
       host: { description: 'hostname of the event (default: leaf01)', completeFrom: 'hosts' },
       type: { description: EVENT_TYPES.join(', '), choices: EVENT_TYPES },
       severity: { description: SEVERITIES.join(', '), choices: SEVERITIES },
-      message: { description: 'message text, in quotes' },
+      message: 'message text, in quotes',
     },
-    request: (args) => {
-      const event = pickArgs(args, {
-        hostname: 'host',
-        type: 'type',
-        severity: 'severity',
-        message: 'message',
-      })
-      const body: NotifierExplainRequest = { event }
-      return { path: '/v1/notifier/explain', body }
-    },
+    mutates: false,
+    path: '/v1/notifier/explain',
+    body: ({ host, type, severity, message }) => ({ event: { hostname: host, type, severity, message } }),
   },
-  {
-    usage: 'config ts (start|stop|status|restart) notifier',
+  'config ts (start|stop|status|restart) notifier': {
     summary: 'Start, stop or restart the notifier on this server, or show its status',
-    mutates: true,
-    request: (args) => {
-      const body: NotifierServiceRequest = {
-        do: chosenKeyword(args, ['start', 'stop', 'status', 'restart'] as const)!,
-      }
-      return { path: '/v1/notifier/service', body }
-    },
+    path: '/v1/notifier/service',
+    body: (args) => ({ do: findChoice(args, ['start', 'stop', 'status', 'restart']) }),
   },
-]
+}

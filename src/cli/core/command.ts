@@ -4,12 +4,6 @@ import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CommandIo } from './io.ts'
 import type { CliTargets } from './targets.ts'
 
-/** The path and JSON body of a POST request to a daemon. */
-interface DaemonRequest {
-  readonly path: string
-  readonly body?: object
-}
-
 /** The environment in which a command runs. */
 export interface CommandContext {
   readonly io: CommandIo
@@ -21,6 +15,9 @@ export interface CommandContext {
   readonly commands: readonly CliCommand[]
 }
 
+/** Runs a command within the CLI process, and resolves to its exit status. */
+export type CommandHandler = (args: QueryArguments, context: CommandContext) => Promise<number>
+
 interface CommandHelp {
   /** Usage line without `netq`; see grammar/grammar.ts for the notation. */
   readonly usage: string
@@ -30,7 +27,7 @@ interface CommandHelp {
   readonly aliases?: Readonly<Record<string, string>>
   readonly summary: string
   /** Help for values whose names are not described in grammar/values.ts. */
-  readonly values?: Readonly<Record<string, ValueHelp>>
+  readonly values?: Readonly<Record<string, ValueHelp | string>>
   /** Complete example command lines, including `netq`. */
   readonly examples?: readonly string[]
 }
@@ -41,48 +38,50 @@ export type CliCommand = CommandHelp &
     | {
         readonly handledBy: 'netqd' | 'cts-auth'
         /** A mutating command is never retried on another server. */
-        readonly mutates?: true
-        /**
-         * Without `yes`, the daemon only prints its plan. The CLI then prompts, and repeats the request with
-         * `yes`.
-         */
-        readonly needsConfirmation?: true
+        readonly mutates?: boolean
+        /** Without `yes`, the daemon only prints its plan. The CLI prompts and then sends `yes`. */
+        readonly needsConfirmation?: boolean
         /** Reads a file of the user. Not offered in the console, where it would read the server's files. */
         readonly readsFile?: true
         /** Overrides the default timeout for the first byte of the response. */
         readonly timeoutMs?: number
         /** Returns the output and exit status to use instead of an error if no daemon responds. */
-        onUnreachable?(
-          reason: string,
-          args: QueryArguments,
-        ): { readonly text: string; readonly status: number }
-        request(args: QueryArguments): DaemonRequest
+        onUnreachable?(reason: string, args: QueryArguments): { text: string; status: number }
+        /** Builds the path and JSON body of the POST request. */
+        request(args: QueryArguments): { readonly path: string; readonly body?: object }
         /** Name of the netqd query, used to look up completions for its arguments. */
         readonly queryName?: string
       }
     | {
         /** `node` commands access the files of this node; `here` commands run within the CLI process. */
         readonly handledBy: 'node' | 'here'
-        /** Resolves to the exit status. */
-        run(args: QueryArguments, context: CommandContext): Promise<number>
+        readonly run: CommandHandler
       }
   )
 
-/** Declares a cts-auth command, without the `json` option that they all share. */
-export type AdminCommandSpec = Omit<Extract<CliCommand, { request: unknown }>, 'handledBy' | 'queryName'>
+type DaemonCommand = Extract<CliCommand, { request: unknown }>
 
-export function toAdminCommand(spec: AdminCommandSpec): CliCommand {
-  const { usage, displayUsage } = spec
-  return {
+export interface AdminCommandSpec
+  extends Omit<DaemonCommand, 'usage' | 'handledBy' | 'queryName' | 'needsConfirmation' | 'request'> {
+  readonly path: string
+  /** Builds the request body. Undefined properties are not sent, and `yes` and `json` are added. */
+  body?(args: QueryArguments): object
+}
+
+/** Declares cts-auth commands by their usage lines, without the `json` option that they all share. */
+export type AdminCommandSpecs = Readonly<Record<string, AdminCommandSpec>>
+
+/** Commands other than `config ts show` mutate by default. Those that accept `yes` need confirmation. */
+export function toAdminCommands(specs: AdminCommandSpecs): CliCommand[] {
+  return Object.entries(specs).map(([usage, { path, body, displayUsage, ...spec }]) => ({
+    mutates: !usage.startsWith('config ts show '),
     ...spec,
     usage: `${usage} [json]`,
-    ...(displayUsage ? { displayUsage: displayUsage.map((line) => `${line} [json]`) } : {}),
+    ...(displayUsage && { displayUsage: displayUsage.map((line) => `${line} [json]`) }),
     handledBy: 'cts-auth',
-    request(args) {
-      const { path, body = {} } = spec.request(args)
-      return { path, body: args.json ? { ...body, json: true } : body }
-    },
-  }
+    needsConfirmation: usage.includes('[yes'),
+    request: (args) => ({ path, body: { yes: args.yes, ...body?.(args), json: args.json } }),
+  }))
 }
 
 const grammarCache = new WeakMap<CliCommand, UsageGrammar>()
@@ -99,7 +98,8 @@ export function formatUsageLines(command: CliCommand): string[] {
 }
 
 export function getValueHelp(command: CliCommand, name: string): ValueHelp | undefined {
-  return command.values?.[name] ?? findValueHelp(name)
+  const help = command.values?.[name] ?? findValueHelp(name)
+  return typeof help === 'string' ? { description: help } : help
 }
 
 const HOSTNAME_PREFIX = '[<hostname>] '
@@ -122,9 +122,7 @@ function matchesLeadingKeywords({ usage }: CliCommand, words: readonly string[])
   return keywords.every((word, index) => (words[index] ?? word) === word)
 }
 
-/**
- * Tests whether the words are the leading keywords of some command. If so, the last word cannot be a value.
- */
+/** Tests whether the words are leading keywords of some command, so that the last cannot be a value. */
 export type CommandPrefixTest = (words: readonly string[]) => boolean
 
 export function createPrefixTest(commands: readonly CliCommand[]): CommandPrefixTest {

@@ -1,6 +1,9 @@
+import { EXIT, UserError } from '../../model/messages/exit.ts'
+import { errorMessage } from '../../platform/log.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { colorize } from '../../text/format/color.ts'
 import { toSafeJson } from '../../text/format/json.ts'
+import { ensurePeriod } from '../../text/format/prose.ts'
 import { TextWrapper } from '../../text/format/wrap.ts'
 import type { ParsedProblem } from '../../text/parse/problem.ts'
 
@@ -31,10 +34,14 @@ export async function printCommandError(
   return exit
 }
 
-/**
- * The output streams and confirmation prompt of a command. Text is written verbatim, except that it is
- * wrapped on a terminal. Callers supply their own newlines.
- */
+/** Prints an error that a command has thrown, and returns the exit status. */
+export function printThrownError(io: CommandIo, args: QueryArguments, error: unknown): Promise<number> {
+  const failure = { code: 'said', facts: {}, sentence: ensurePeriod(errorMessage(error)) }
+  const exit = error instanceof UserError ? EXIT.negative : EXIT.failed
+  return printCommandError(io, args, failure, exit, 'netq: ')
+}
+
+/** The output streams and prompt of a command. Text is written verbatim, but wrapped on a terminal. */
 export interface CommandIo {
   /** @param isPartial more text follows, and this chunk may end mid-line or mid-character */
   out(text: string | Uint8Array, isPartial?: boolean): Promise<void>
@@ -44,17 +51,16 @@ export interface CommandIo {
 }
 
 export function createProcessIo(): CommandIo {
-  const { stdout, stderr } = process
+  const createWriter = (stream: NodeJS.WriteStream): CommandIo['out'] => {
+    const write = (text: string | Uint8Array) => writeToStream(stream, text)
+    return stream.isTTY ? createTerminalWriter(stream, write) : write
+  }
   return {
-    out: stdout.isTTY
-      ? createTerminalWriter(stdout, (text) => writeToStream(stdout, text))
-      : (text) => writeToStream(stdout, text),
-    err: stderr.isTTY
-      ? createTerminalWriter(stderr, (text) => writeToStream(stderr, text))
-      : (text) => writeToStream(stderr, text),
+    out: createWriter(process.stdout),
+    err: createWriter(process.stderr),
     confirm: async (prompt) => {
       if (!process.stdin.isTTY) return undefined
-      await writeToStream(stdout, `${prompt} [y/N] `)
+      await writeToStream(process.stdout, `${prompt} [y/N] `)
       const answer = await new Promise<string>((resolve) => {
         process.stdin.once('data', (data) => resolve(String(data)))
         process.stdin.once('end', () => resolve(''))
@@ -80,10 +86,7 @@ export function writeToStream(stream: NodeJS.WriteStream, text: string | Uint8Ar
   })
 }
 
-/**
- * Returns a writer that wraps text to the terminal width, and colors it unless NO_COLOR or the terminal
- * forbids it.
- */
+/** Returns a writer that wraps text to the terminal width, and colors it if supported (see NO_COLOR). */
 export function createTerminalWriter(
   stream: NodeJS.WriteStream,
   write: (text: string) => Promise<void>,

@@ -33,16 +33,15 @@ export async function watchCommand(
 ): Promise<number> {
   const { stdout } = process
   const isTerminal = stdout.isTTY === true
-  let [stopped, wake] = [false, () => {}]
+  const { promise: interrupted, resolve: wake } = Promise.withResolvers<void>()
+  let stopped = false
   const stop = () => {
     stopped = true
     wake()
   }
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
   for (const signal of signals) process.on(signal, stop)
-  const interrupted = new Promise<void>((resolve) => {
-    wake = resolve
-  })
+
   let lastGood: RunOutput | undefined
   let last: RunOutput = { text: '', status: EXIT.success, at: performance.now() }
   let startedAt = 0
@@ -81,16 +80,10 @@ export async function watchCommand(
 }
 
 async function captureOutput(run: (io: CommandIo) => Promise<number>): Promise<RunOutput> {
-  const chunks: (string | Uint8Array)[] = []
-  const collect = async (text: string | Uint8Array) => {
-    chunks.push(text)
-  }
+  const chunks: Buffer[] = []
+  const collect = async (text: string | Uint8Array) => void chunks.push(Buffer.from(text))
   const status = await run({ out: collect, err: collect, confirm: async () => undefined })
-  return {
-    text: Buffer.concat(chunks.map((chunk) => Buffer.from(chunk))).toString(),
-    status,
-    at: performance.now(),
-  }
+  return { text: Buffer.concat(chunks).toString(), status, at: performance.now() }
 }
 
 interface WatchState {
@@ -109,10 +102,8 @@ function renderScreen(
   const { columns, rows } = terminal
   const now = performance.now()
   const failed = last.status === EXIT.failed
-  const slowNotice =
-    startedAt > 0 && now - startedAt > SLOW_RESPONSE_MS
-      ? `no response for ${formatAge(now - startedAt)}`
-      : undefined
+  const isSlow = startedAt > 0 && now - startedAt > SLOW_RESPONSE_MS
+  const slowNotice = isSlow ? `no response for ${formatAge(now - startedAt)}` : undefined
   const problem = slowNotice ?? (failed ? last.text.trim() : undefined)
   const staleNotice =
     lastGood && problem !== undefined

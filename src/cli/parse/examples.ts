@@ -1,6 +1,5 @@
 import { EXIT } from '../../model/messages/exit.ts'
-import type { QueryArguments } from '../../tables/core/table.ts'
-import type { CommandContext } from '../core/command.ts'
+import type { CommandHandler } from '../core/command.ts'
 
 interface Example {
   readonly title: string
@@ -171,8 +170,7 @@ export const EXAMPLE_TOPICS: Readonly<Record<string, Example>> = {
 
 const TOPICS = Object.keys(EXAMPLE_TOPICS)
 
-/** `netq example [<topic>]` */
-export async function printExample(args: QueryArguments, { io }: CommandContext): Promise<number> {
+export const printExample: CommandHandler = async (args, { io }) => {
   const topic = TOPICS.find((name) => name.split(' ').every((word) => args[word]))
   if (topic === undefined) {
     const width = Math.max(...TOPICS.map((name) => name.length))

@@ -1,9 +1,9 @@
 import { EXIT } from '../../model/messages/exit.ts'
-import type { QueryArguments } from '../../tables/core/table.ts'
 import { demoCommand, hasDemo } from '../commands/demo.ts'
 import {
   type CliCommand,
   type CommandContext,
+  type CommandHandler,
   formatUsageLines,
   getGrammar,
   getValueHelp,
@@ -43,8 +43,7 @@ const offersDemo = (commands: readonly CliCommand[]) =>
 const listDocumented = (commands: readonly CliCommand[]) =>
   offersDemo(commands) ? [...commands, demoCommand] : commands
 
-/** `netq help [<keywords>...]` */
-export async function printHelp(args: QueryArguments, { io, commands }: CommandContext): Promise<number> {
+export const printHelp: CommandHandler = async (args, { io, commands }) => {
   if (typeof args.keywords !== 'string') {
     await io.out(formatIntro(offersDemo(commands)))
     return EXIT.success
@@ -61,25 +60,17 @@ export async function printHelp(args: QueryArguments, { io, commands }: CommandC
   // Fall back to the summaries, for users who know the task but not the command name.
   const found = byUsage.length > 0 ? byUsage : search(({ summary }) => summary)
   if (found.length > 0) return printCommands(found, io)
-  await io.err(
-    `netq: no command matches ${JSON.stringify(args.keywords)}. To list all commands, run: netq help list\n`,
-  )
+  await io.err(`netq: no command matches ${JSON.stringify(args.keywords)}. Run: netq help list\n`)
   return EXIT.negative
 }
 
-/** `netq help list` */
-export async function printHelpList(
-  _args: QueryArguments,
-  { io, commands }: CommandContext,
-): Promise<number> {
+export const printHelpList: CommandHandler = async (_args, { io, commands }) => {
   await io.out(`${listAllSpellings(listDocumented(commands)).flatMap(formatUsageLines).join('\n')}\n`)
   return EXIT.success
 }
 
-/** `netq help verbose` */
-export function printVerboseHelp(_args: QueryArguments, { io, commands }: CommandContext): Promise<number> {
-  return printCommands(listDocumented(commands), io)
-}
+export const printVerboseHelp: CommandHandler = (_args, { io, commands }) =>
+  printCommands(listDocumented(commands), io)
 
 /** `netq <words> --help`: shows the commands that start with the words, and what may follow. */
 export async function printContextHelp(
@@ -96,11 +87,8 @@ export async function printContextHelp(
     return EXIT.failed
   }
   await printCommands(matching, io)
-  const line =
-    next.length > 0
-      ? `${quoteWords(words)} can be followed by ${joinAlternatives(next)}.`
-      : `${quoteWords(words)} takes no further arguments.`
-  await io.out(`\n${line}\n`)
+  const hint = next.length > 0 ? `can be followed by ${joinAlternatives(next)}` : 'takes no further arguments'
+  await io.out(`\n${quoteWords(words)} ${hint}.\n`)
   return EXIT.success
 }
 

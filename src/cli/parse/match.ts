@@ -13,6 +13,9 @@ import {
 import { containsAlias, spellWithAliases, toCanonicalArgs, toCanonicalCommand } from './aliases.ts'
 import { findNearestWord, measureCommandDistance, suggestOmittedWords, suggestWord } from './suggest.ts'
 
+type Commands = readonly CliCommand[]
+type Words = readonly string[]
+
 /** The matched command and its arguments, or a usage error. */
 export type CommandMatch = { readonly command: CliCommand; readonly args: QueryArguments } | UsageProblem
 
@@ -33,18 +36,18 @@ export function formatUsageProblem(found: CommandMatch): string {
 const MAX_USAGE_LINES = 6
 
 /** Matches words (without `netq`) to a command. Exact keywords take precedence over abbreviations. */
-export function findCommand(commands: readonly CliCommand[], words: readonly string[]): CommandMatch {
+export function findCommand(commands: Commands, words: Words): CommandMatch {
   return matchCommand(commands, words) ?? diagnoseUnknown(selectSpelling(commands, words), words)
 }
 
 const hasAliases = ({ aliases }: CliCommand) => aliases !== undefined
 
 /** Usage errors refer to the current keywords, unless the user has typed an alias. */
-const selectSpelling = (commands: readonly CliCommand[], words: readonly string[]) =>
+const selectSpelling = (commands: Commands, words: Words) =>
   containsAlias(commands, words) ? spellWithAliases(commands) : commands
 
 /** Returns undefined if no command matches. */
-function matchCommand(commands: readonly CliCommand[], words: readonly string[]): CommandMatch | undefined {
+function matchCommand(commands: Commands, words: Words): CommandMatch | undefined {
   const aliased = spellWithAliases(commands)
   const exact = matchSpelling(commands, words, false) ?? matchSpelling(aliased, words, false)
   if (exact) return exact
@@ -56,52 +59,35 @@ function matchCommand(commands: readonly CliCommand[], words: readonly string[])
 }
 
 function matchSpelling(
-  commands: readonly CliCommand[],
-  words: readonly string[],
+  commands: Commands,
+  words: Words,
   abbreviate: boolean,
   candidates = abbreviate ? commands : commands.filter((command) => mayMatchCommand(command, words)),
 ): CommandMatch | undefined {
   const isCommandPrefix = createPrefixTest(commands)
-  const hits = candidates.flatMap((command) =>
-    matchUsage(getGrammar(command), words, isCommandPrefix, abbreviate).parses.map((parse) => ({
-      command,
-      parse,
-    })),
-  )
+  const hits = candidates.flatMap((command) => {
+    const { parses } = matchUsage(getGrammar(command), words, isCommandPrefix, abbreviate)
+    return parses.map((parse) => ({ command, parse }))
+  })
   const fewestAbbreviations = Math.min(...hits.map((hit) => hit.parse.abbreviated))
-  const best = preferUnhyphenated(
-    hits.filter((hit) => hit.parse.abbreviated === fewestAbbreviations),
-    words,
-  )
+  const leastAbbreviated = hits.filter((hit) => hit.parse.abbreviated === fewestAbbreviations)
+  const best = preferUnhyphenated(leastAbbreviated, words)
   if (best.length === 0) return undefined
   const { command, parse } = best[0]!
-  return (
-    findAmbiguity(commands, words, best) ?? {
-      command: toCanonicalCommand(command),
-      args: toCanonicalArgs(command, parse.args),
-    }
-  )
+  const ambiguity = findAmbiguity(commands, words, best)
+  return ambiguity ?? { command: toCanonicalCommand(command), args: toCanonicalArgs(command, parse.args) }
 }
 
 /** Lists the keywords that may follow the words, which may be abbreviated. */
-export function listNextKeywords(commands: readonly CliCommand[], words: readonly string[]): string[] {
-  return findPartialMatches(commands, words, ({ match }) => match.expectedKeywords.length > 0)
-    .flatMap(({ match }) => match.expectedKeywords)
-    .filter(isFirst)
-    .sort()
+export function listNextKeywords(commands: Commands, words: Words): string[] {
+  const matches = findPartialMatches(commands, words, ({ match }) => match.expectedKeywords.length > 0)
+  return sortUnique(matches.flatMap(({ match }) => match.expectedKeywords))
 }
 
 /** Finds the commands that the words start or complete, and the keywords and `<values>` that may follow. */
-export function findContinuations(
-  commands: readonly CliCommand[],
-  words: readonly string[],
-): { matching: readonly CliCommand[]; next: readonly string[] } {
+export function findContinuations(commands: Commands, words: Words): { matching: Commands; next: Words } {
   const matches = isMistypedKeyword(commands, words) ? [] : findPartialMatches(commands, words, () => true)
-  const next = (pick: (match: UsageMatch) => readonly string[]) =>
-    matches
-      .flatMap(({ match }) => pick(match))
-      .filter(isFirst)
-      .sort()
+  const next = (pick: (match: UsageMatch) => Words) => sortUnique(matches.flatMap(({ match }) => pick(match)))
   return {
     matching: matches.map(({ command }) => toCanonicalCommand(command)),
     next: [...next((match) => match.expectedKeywords), ...next((match) => match.expectedValues)],
@@ -116,8 +102,8 @@ interface PartialMatch {
 
 /** @param isUseful abbreviations are tried only if no exact match satisfies this predicate */
 export function findPartialMatches(
-  commands: readonly CliCommand[],
-  words: readonly string[],
+  commands: Commands,
+  words: Words,
   isUseful: (partial: PartialMatch) => boolean,
 ): PartialMatch[] {
   for (const abbreviate of [false, true]) {
@@ -136,10 +122,10 @@ export function findPartialMatches(
   return []
 }
 
-const isFirst = <T>(item: T, index: number, all: readonly T[]) => all.indexOf(item) === index
+const sortUnique = (words: Words) => [...new Set(words)].sort()
 
 /** A first word one edit away from a keyword is treated as a typo, not as a hostname. */
-function isMistypedKeyword(commands: readonly CliCommand[], [first = '']: readonly string[]): boolean {
+function isMistypedKeyword(commands: Commands, [first = '']: readonly string[]): boolean {
   const keywords = commands.map((command) => getGrammar(command).prefixes[0]!)
   return findNearestWord(first, keywords)?.distance === 1
 }
@@ -150,21 +136,15 @@ interface Hit {
 }
 
 /** Unhyphenated keywords win: `int` means `interfaces`, not `interface-stats`. */
-function preferUnhyphenated(hits: readonly Hit[], words: readonly string[]): readonly Hit[] {
+function preferUnhyphenated(hits: readonly Hit[], words: Words): readonly Hit[] {
   const unhyphenated = hits.filter(
     ({ parse }) => !parse.words.some((word, index) => word !== words[index] && word.includes('-')),
   )
   return unhyphenated.length > 0 ? unhyphenated : hits
 }
 
-/**
- * An abbreviation must be unique among the keywords at its position, even if only one of them fits the rest.
- */
-function findAmbiguity(
-  commands: readonly CliCommand[],
-  words: readonly string[],
-  best: readonly Hit[],
-): CommandMatch | undefined {
+/** An abbreviation must be unique at its position, even if only one keyword fits the rest of the line. */
+function findAmbiguity(commands: Commands, words: Words, best: readonly Hit[]): CommandMatch | undefined {
   const usage = [...new Set(best.flatMap((hit) => formatUsageLines(hit.command)))].slice(0, MAX_USAGE_LINES)
   for (const { parse } of best) {
     for (const [index, typed] of words.entries()) {
@@ -181,49 +161,36 @@ function findAmbiguity(
   return { problem: `${quoteWords(words)} matches more than one usage.`, usage }
 }
 
-function diagnoseUnknown(commands: readonly CliCommand[], words: readonly string[]): UsageProblem {
+function diagnoseUnknown(commands: Commands, words: Words): UsageProblem {
   if (words.length === 0) return { problem: 'no command given.', usage: [] }
   const isCommandPrefix = createPrefixTest(commands)
+  const formatUnknown = (...suggestions: readonly (string | undefined)[]) =>
+    `unknown command ${quoteWords(words)}.${formatSuggestion(...suggestions)}`
   if (words.length === 1 && !isCommandPrefix(words)) {
     const [word = ''] = words
     // The caller can ask the servers whether this is really a host.
     const host = findValueType('hostname')!.accepts(word) ? { host: word } : {}
     const allPrefixes = new Set(commands.flatMap((command) => getGrammar(command).prefixes))
     const suggestion = suggestWord(word, [...allPrefixes], (text) => text.split(' ').at(-1)!)
-    return {
-      problem: `unknown command ${quoteWords(words)}.${formatSuggestion(suggestion)}`,
-      usage: [],
-      ...host,
-    }
+    return { problem: formatUnknown(suggestion), usage: [], ...host }
   }
   const lowercased = words.map((word) => word.toLowerCase())
   const lowercaseMatch = lowercased.join() === words.join() ? undefined : matchCommand(commands, lowercased)
   if (lowercaseMatch && 'command' in lowercaseMatch)
-    return {
-      problem: `unknown command ${quoteWords(words)}.${formatSuggestion(lowercased.join(' '))}`,
-      usage: formatUsageLines(lowercaseMatch.command),
-    }
+    return { problem: formatUnknown(lowercased.join(' ')), usage: formatUsageLines(lowercaseMatch.command) }
   const [first = '', ...rest] = words
-  const matchWithoutHost = findValueType('hostname')!.accepts(first)
-    ? matchCommand(commands, rest)
-    : undefined
-  if (
-    matchWithoutHost &&
-    'command' in matchWithoutHost &&
-    !getGrammar(matchWithoutHost.command).takesHostname
-  ) {
+  const hostless = findValueType('hostname')!.accepts(first) ? matchCommand(commands, rest) : undefined
+  if (hostless && 'command' in hostless && !getGrammar(hostless.command).takesHostname) {
     const problem = `${quoteWords(rest)} does not take a hostname. Omit ${quoteWords([first])}.`
-    return { problem, usage: formatUsageLines(matchWithoutHost.command) }
+    return { problem, usage: formatUsageLines(hostless.command) }
   }
   const mistyped = isMistypedKeyword(commands, words)
   const fullCommands = mistyped ? [] : suggestFullCommands(commands, words, isCommandPrefix)
   if (fullCommands.length > 0) {
     const isSuggested = (command: CliCommand) =>
       getGrammar(command).prefixes.some((text) => fullCommands.some((path) => path.endsWith(text)))
-    return {
-      problem: `unknown command ${quoteWords(words)}.${formatSuggestion(...fullCommands.slice(0, 3))}`,
-      usage: commands.filter(isSuggested).flatMap(formatUsageLines).slice(0, MAX_USAGE_LINES),
-    }
+    const usage = commands.filter(isSuggested).flatMap(formatUsageLines).slice(0, MAX_USAGE_LINES)
+    return { problem: formatUnknown(...fullCommands.slice(0, 3)), usage }
   }
   const ranked = commands
     .map((command) => {
@@ -239,30 +206,18 @@ function diagnoseUnknown(commands: readonly CliCommand[], words: readonly string
     .sort((a, b) => a.rank - b.rank)
   const closeMatches = ranked.filter(({ rank }) => rank <= ranked[0]!.rank + 0.5)
   const consumed = Math.max(...closeMatches.map(({ match }) => match.consumed))
-  const closest = closeMatches.filter(({ match }) => match.consumed === consumed)
+  const closest = closeMatches.map(({ match }) => match).filter((match) => match.consumed === consumed)
   const usage = closeMatches.flatMap(({ command }) => formatUsageLines(command))
   const shown = usage.slice(0, MAX_USAGE_LINES)
   if (usage.length > MAX_USAGE_LINES) {
     const more = ['netq', ...words.slice(0, consumed), '--help'].join(' ')
     shown.push(`... and ${usage.length - MAX_USAGE_LINES} more: ${toPrintable(more)}`)
   }
-  return {
-    problem: describeMismatch(
-      words,
-      consumed,
-      closest.map(({ match }) => match),
-      (count) => findContinuations(commands, words.slice(0, count)).next,
-    ),
-    usage: shown,
-  }
+  return { problem: describeMismatch(commands, words, closest), usage: shown }
 }
 
 /** Suggests commands from which the user omitted a keyword, with or without a leading hostname. */
-function suggestFullCommands(
-  commands: readonly CliCommand[],
-  words: readonly string[],
-  isCommandPrefix: CommandPrefixTest,
-): string[] {
+function suggestFullCommands(commands: Commands, words: Words, isCommandPrefix: CommandPrefixTest): string[] {
   const [host = '', ...rest] = words
   const direct = isCommandPrefix(words.slice(0, 2)) ? [] : suggestOmittedWords(commands, words)
   const isHost = !isCommandPrefix([host]) && findValueType('hostname')!.accepts(host)
@@ -271,31 +226,20 @@ function suggestFullCommands(
   return suggestOmittedWords(hostCommands, rest).map((text) => `${host} ${text}`)
 }
 
-const NO_MATCH: UsageMatch = {
-  parses: [],
-  consumed: 0,
-  expectedKeywords: [],
-  expectedValues: [],
-  typeErrors: [],
-}
+const NO_MATCH = { parses: [], consumed: 0, expectedValues: [], typeErrors: [] }
 
-/** @param listExpected lists what any command accepts after the first `count` words */
-function describeMismatch(
-  words: readonly string[],
-  consumed: number,
-  matches: readonly UsageMatch[],
-  listExpected: (count: number) => readonly string[],
-): string {
+/** @param matches the closest matches, which have all consumed the same number of words */
+function describeMismatch(commands: Commands, words: Words, matches: readonly UsageMatch[]): string {
+  const { consumed } = matches[0]!
+  const listExpected = (count: number) => findContinuations(commands, words.slice(0, count)).next
   const unique = (pick: (match: UsageMatch) => readonly string[]) => [...new Set(matches.flatMap(pick))]
-  const next = [...unique((match) => match.expectedKeywords), ...unique((match) => match.expectedValues)]
+  const keywords = unique((match) => match.expectedKeywords)
+  const next = [...keywords, ...unique((match) => match.expectedValues)]
   const typed = words[consumed]
   if (typed === undefined) {
     return `${quoteWords(words)} is incomplete${next.length > 0 ? `: expected ${joinAlternatives(next)}` : ''}.`
   }
-  const suggestion = suggestWord(
-    typed,
-    unique((match) => match.expectedKeywords),
-  )
+  const suggestion = suggestWord(typed, keywords)
   const typeErrors = unique((match) => match.typeErrors)
   if (typeErrors.length > 0)
     return `${quoteWords([typed])} is not ${joinAlternatives(typeErrors)}.${formatSuggestion(suggestion)}`
@@ -317,13 +261,13 @@ const formatSuggestion = (...intended: readonly (string | undefined)[]) => {
 }
 
 /** Quotes user input for an error message, sanitized and limited to 200 characters. */
-export function quoteWords(words: readonly string[]): string {
+export function quoteWords(words: Words): string {
   const text = toPrintable(words.join(' '))
   return `\`${text.length > 200 ? `${text.slice(0, 200)}...` : text}\``
 }
 
 /** Returns `a`, `a or b`, or `a, b or c`. */
-export function joinAlternatives(words: readonly string[]): string {
+export function joinAlternatives(words: Words): string {
   if (words.length < 2) return words.join('')
   return `${words.slice(0, -1).join(', ')} or ${words.at(-1)}`
 }

@@ -1,8 +1,7 @@
 import { EXIT } from '../../model/messages/exit.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CliCommand } from '../core/command.ts'
-import type { CommandIo } from '../core/io.ts'
-import { printCommandError } from '../core/io.ts'
+import { type CommandIo, printCommandError } from '../core/io.ts'
 import type { CliTargets } from '../core/targets.ts'
 import { isReportingHost } from './completion.ts'
 import { type CommandMatch, findCommand, formatUsageProblem } from './match.ts'
@@ -22,10 +21,7 @@ export interface GlobalOptions {
 
 const DEFAULT_WATCH_INTERVAL_S = 2
 
-/**
- * Extracts `--on <name>`, `--on=<name>`, `-h`, `--help`, `--version` and `--watch [seconds]`. Throws if one
- * is invalid.
- */
+/** Extracts `--on <name>`, `-h`, `--help`, `--version` and `--watch [seconds]`. Throws if one is invalid. */
 export function parseGlobalOptions(words: readonly string[]): GlobalOptions {
   const helpIndex = words.findIndex((word) => word === '-h' || word === '--help')
   const relevant = helpIndex < 0 ? words : words.slice(0, helpIndex)
@@ -46,9 +42,7 @@ export function parseGlobalOptions(words: readonly string[]): GlobalOptions {
   if (names.length > 1) throw new Error('`--on` can be given only once.')
   if (names[0] === '') throw new Error('`--on` requires a server name, for example: netq --on ts01 ...')
   if (watch !== undefined && !(watch >= 1 && watch <= 3600))
-    throw new Error(
-      'the `--watch` interval must be 1 to 3600 seconds, for example: netq show agents --watch 5',
-    )
+    throw new Error('the `--watch` interval must be 1 to 3600 seconds, for example: --watch 5')
   return {
     rest,
     ...(watch === undefined ? {} : { watch }),
@@ -80,14 +74,9 @@ export async function parseCommandOrReport(
     ? `${host} is a hostname and must be followed by a command, for example: netq ${host} show interfaces`
     : problem.problem
   const outputFlags = detectJsonFlag(words)
+  const failure = { code: 'not-understood', facts: {}, sentence }
   if (isKnownHost || outputFlags.json)
-    await printCommandError(
-      io,
-      outputFlags,
-      { code: 'not-understood', facts: {}, sentence },
-      EXIT.failed,
-      'netq: ',
-    )
+    await printCommandError(io, outputFlags, failure, EXIT.failed, 'netq: ')
   else await io.err(formatUsageProblem(problem))
   return undefined
 }

@@ -22,20 +22,12 @@ export function suggestWord(
   return nearest.distance <= maxDistance ? nearest.word : undefined
 }
 
-export function findNearestWord(
-  typed: string,
-  words: readonly string[],
-  getKey = (word: string) => word,
-): { readonly word: string; readonly distance: number } | undefined {
-  const [first] = words
-    .map((word) => ({ word, distance: editDistance(typed, getKey(word)) }))
-    .sort((a, b) => a.distance - b.distance)
-  return first
+export function findNearestWord(typed: string, words: readonly string[], getKey = (word: string) => word) {
+  const candidates = words.map((word) => ({ word, distance: editDistance(typed, getKey(word)) }))
+  return candidates.sort((a, b) => a.distance - b.distance).at(0)
 }
 
-/**
- * Edit distance between the words and the leading keywords of a command. Missing trailing words cost little.
- */
+/** Edit distance between the words and a command's leading keywords. Missing trailing words cost little. */
 export function measureCommandDistance(
   command: CliCommand,
   words: readonly string[],

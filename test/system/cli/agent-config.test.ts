@@ -179,9 +179,7 @@ describe('netq config add server', () => {
     const { status, out, err } = await netq('config', 'add', 'server', ...cluster)
     expect(status).toBe(1)
     expect(out).toBe('netq-agent will use 10.9.9.9 after a restart. Run: netq config restart agent\n')
-    expect(err).toBe(
-      `The setting in ${paths.netqConfig} is overridden by ${other}. Change the setting there.\n`,
-    )
+    expect(err).toBe(`The setting in ${paths.netqConfig} is overridden by ${other}. Change it there.\n`)
   })
 
   it('reports a write error', async () => {

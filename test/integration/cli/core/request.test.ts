@@ -534,7 +534,7 @@ describe('help', () => {
     expect(await checkout.run(['help', 'teleport'])).toEqual({
       status: 1,
       out: '',
-      err: 'netq: no command matches "teleport". To list all commands, run: netq help list\n',
+      err: 'netq: no command matches "teleport". Run: netq help list\n',
     })
   })
 
