@@ -74,7 +74,7 @@ export type AdminCommandSpecs = Readonly<Record<string, AdminCommandSpec>>
 /** Commands other than `config ts show` mutate by default. Those that accept `yes` need confirmation. */
 export function toAdminCommands(specs: AdminCommandSpecs): CliCommand[] {
   return Object.entries(specs).map(([usage, { path, body, displayUsage, ...spec }]) => ({
-    mutates: !usage.startsWith('config ts show '),
+    mutates: usage.split(' ')[2] !== 'show',
     ...spec,
     usage: `${usage} [json]`,
     ...(displayUsage && { displayUsage: displayUsage.map((line) => `${line} [json]`) }),

@@ -34,7 +34,13 @@ const PORTS = {
 
 const CONSOLE_ROUTES = [
   ...['session', 'completion', 'cluster', 'changes'].map((name) => `GET /console/${name}`),
-  ...['POST /console/session', 'DELETE /console/session', 'POST /console/command', 'GET /api/v1/agents'],
+  ...[
+    'POST /console/session',
+    'DELETE /console/session',
+    'POST /console/command',
+    'POST /console/action',
+    'GET /api/v1/agents',
+  ],
 ]
 
 /** Lists the ports and the routes of the listeners. The REST queries are in queries.ts. */
