@@ -43,11 +43,10 @@ export function createHistoryRpcServer(
     } catch (error) {
       const isBug = isProgrammingError(error)
       if (isBug) log.error(`internal error while handling a request: ${describeUnexpectedError(error)}`)
-      const problem = createProblem(
-        isBug ? 500 : 503,
-        isBug ? 'internal-error' : 'unavailable',
-        errorMessage(error),
-      )
+      const message = errorMessage(error)
+      const problem = isBug
+        ? createProblem(500, 'internal-error', message)
+        : createProblem(503, 'unavailable', message)
       response.statusCode = problem.status
       response.setHeader('content-type', PROBLEM_CONTENT_TYPE)
       response.end(JSON.stringify(problem))

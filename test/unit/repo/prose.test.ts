@@ -15,6 +15,7 @@ const EXEMPT = /^src\/(model|tables|text)\//
 
 /** Foreign text that a file may match; `*` allows any. */
 const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {
+  'src/query/checks/engine/legacy-reasons.ts': { why: 'suppressions of an earlier release', literals: ['*'] },
   'src/query/sql/handler.ts': { why: 'SQLite', literals: ['/^no such /'] },
   'src/query/rest/handler.ts': { why: 'HTTP', literals: ['/^Bearer +(\\S+) *$/i'] },
   'src/platform/net/unix-http-client.ts': { why: 'HTTP', literals: ['/chunked/i'] },

@@ -1,7 +1,7 @@
 /**
- * A suppression can select failures by their reason, and stored ones may quote the wording of release 4e69027.
- * These rules translate a current reason back, so that such suppressions keep matching.
- * Add a rule whenever the reason for a failure is reworded.
+ * A suppression can select failures by their reason, and stored ones may quote release 4e69027. These rules
+ * translate a current reason back to that wording, so that such suppressions keep matching. Add a rule
+ * whenever the reason for a failure is reworded.
  */
 const LEGACY_WORDING: readonly (readonly [current: RegExp, legacy: string])[] = [
   [

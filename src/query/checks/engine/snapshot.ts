@@ -22,7 +22,6 @@ import { normalizeHostname } from '../../../text/net/hostname.ts'
 import type { ParsedChange } from '../../changes/range.ts'
 import { type AgentLiveness, evaluateLiveness } from '../../core/agent-liveness.ts'
 import { isTableCurrent, listUnreadableTables, type UnreadableTable } from '../../core/collection-warnings.ts'
-import type { TestLoader } from './types.ts'
 
 interface SnapshotData {
   readonly agents: ReadonlyMap<string, AgentRecord>
@@ -35,7 +34,8 @@ interface SnapshotData {
   readonly matches: (stored: StoredRow) => boolean
   readonly onRead?: (table: Table, hostname: string) => void
   readonly servers?: ClusterView
-  readonly loaded?: ReadonlyMap<TestLoader<unknown>, unknown>
+  /** The result of each test loader, keyed by the loader. */
+  readonly loaded?: ReadonlyMap<unknown, unknown>
 }
 
 /**
@@ -131,7 +131,7 @@ export class CheckSnapshot {
   }
 
   /** Returns the result of a test's `load` step. */
-  getLoaded<T>(loader: TestLoader<T>): T {
+  getLoaded<T>(loader: (...args: never[]) => Promise<T>): T {
     return this.data.loaded?.get(loader) as T
   }
 

@@ -27,10 +27,10 @@ const scenario = fc.tuple(steps, fc.nat(), fc.nat())
 
 test('applying the changes of a range to its first state yields its last state', async () => {
   await fc.assert(
-    fc.asyncProperty(scenario, async ([steps, item, other]) => {
+    fc.asyncProperty(scenario, async ([steps, a, b]) => {
       const db = new HistoryDb(':memory:')
       const states = recordSteps(db, steps)
-      const [first, second] = [item, other].map((n) => n % states.length).sort((a, b) => a - b)
+      const [first, second] = [a, b].map((n) => n % states.length).sort((x, y) => x - y)
       const [[from, before], [to, after]] = [states[first!]!, states[second!]!]
       const changes: Transition[] = []
       for (const host of HOSTS)

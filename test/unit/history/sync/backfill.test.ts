@@ -12,8 +12,8 @@ const scenario = fc.tuple(steps, fc.nat(), fc.nat(), fc.constantFrom(1, 2 ** 20)
 
 test('restores every missed state and change from a peer', async () => {
   await fc.assert(
-    fc.asyncProperty(scenario, async ([steps, item, other, maxBytes]) => {
-      const [left = 0, back = 0] = [item, other].map((n) => n % (steps.length + 1)).sort((a, b) => a - b)
+    fc.asyncProperty(scenario, async ([steps, a, b, maxBytes]) => {
+      const [left = 0, back = 0] = [a, b].map((n) => n % (steps.length + 1)).sort((x, y) => x - y)
       const [complete, incomplete] = [new HistoryDb(':memory:'), new HistoryDb(':memory:')]
       const states = recordSteps(complete, steps)
       const end = states.at(-1)![0]

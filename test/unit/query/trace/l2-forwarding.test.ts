@@ -30,13 +30,13 @@ it('reaches peerlink.4094 although the bridge of peerlink lacks that VLAN', asyn
   const network = overlay().cable('leaf01', 'peerlink', 'leaf02', 'peerlink')
   for (const i of [1, 2]) {
     network.link(`leaf0${i}`, 'peerlink', { master: 'bridge', vlans: ['1', '10'], pvid: 1 })
-    const own = network.link(`leaf0${i}`, 'peerlink.4094', {
+    const mac = network.link(`leaf0${i}`, 'peerlink.4094', {
       type: 'vlan',
       parent: 'peerlink',
       vlans: ['4094'],
     })
     network.address(`leaf0${i}`, 'peerlink.4094', `10.9.0.${i}/24`)
-    network.neighbor(`leaf0${3 - i}`, 'peerlink.4094', `10.9.0.${i}`, own)
+    network.neighbor(`leaf0${3 - i}`, 'peerlink.4094', `10.9.0.${i}`, mac)
   }
   expect((await trace(network, '10.9.0.2', 'leaf01')).exit).toBe(0)
 })

@@ -45,7 +45,7 @@ type Routed = typeof routed extends fc.Arbitrary<infer T> ? T : never
 /** The destination is the last node. */
 const END = NODES - 1
 const getCable = ({ cables }: Pick<Routed, 'cables'>, a: number, b: number) =>
-  cables[pairs.findIndex(([item, other]) => item === Math.min(a, b) && other === Math.max(a, b))] ?? 'none'
+  cables[pairs.findIndex(([low, high]) => low === Math.min(a, b) && high === Math.max(a, b))] ?? 'none'
 
 /** Next hops without a cable are ignored. */
 function getNextHops(model: Routed, node: number): readonly number[] | undefined {

@@ -67,8 +67,8 @@ describe('netq trace', () => {
 
   it('accepts any spelling of an IPv6 address', async () => {
     const network = leafSpine().address('server02', 'eth1', 'fd00:2::101/64')
-    const own = linkLocal('leaf02', 'swp51')
-    network.route('spine01', 'fd00:2::/64', [`${own}: swp2`]).route('leaf02', 'fd00:2::/64', ['swp1'])
+    const nextHop = linkLocal('leaf02', 'swp51')
+    network.route('spine01', 'fd00:2::/64', [`${nextHop}: swp2`]).route('leaf02', 'fd00:2::/64', ['swp1'])
     network.neighbor('leaf02', 'swp1', 'fd00:2::101', getMac(network, 'server02', 'eth1'))
     for (const ip of ['fd00:2::101', 'FD00:2:0:0::0101'])
       expect(await tracePaths(network, ip, 'spine01')).toEqual([
@@ -306,12 +306,12 @@ describe('a server with a bond to two switches', () => {
       network.link('server01', `eth${i}`, { master: 'bond0', macAddress: bond })
       network.link(leaf, 'swp1', { master: 'bond1' })
       network.link(leaf, 'bond1', { type: 'bond', master: 'br10', active: ['swp1'], members: ['swp1'] })
-      const own = network.link(leaf, 'br10', { type: 'bridge', macAddress: '00:00:5e:00:01:0a' })
+      const gatewayMac = network.link(leaf, 'br10', { type: 'bridge', macAddress: '00:00:5e:00:01:0a' })
       network
         .address(leaf, 'br10', '172.16.10.1/24')
         .learned(leaf, bond, 'bond1', { vlan: null, bridge: 'br10' })
       network.neighbor(leaf, 'br10', '172.16.10.101', bond)
-      network.neighbor('server01', 'bond0', '172.16.10.1', own)
+      network.neighbor('server01', 'bond0', '172.16.10.1', gatewayMac)
       network.cable('server01', `eth${i}`, leaf, 'swp1')
     }
     return network.address('server01', 'bond0', '172.16.10.101/24')
@@ -401,12 +401,12 @@ it('traces at a point in the history', async () => {
   onTestFinished(() => history.close())
   const network = leafSpine()
   for (const host of network.agents.keys()) {
-    const own = (name: string) => network.rows(name).filter(({ hostname }) => hostname === host)
+    const hostRows = (name: string) => network.rows(name).filter(({ hostname }) => hostname === host)
     const tables = ['link', 'address', 'lldp', 'route', 'neighbor']
     history.add(
       NOW - HOUR,
       host,
-      Object.fromEntries(tables.map((name) => [name, own(name).map(({ row }) => row)])),
+      Object.fromEntries(tables.map((name) => [name, hostRows(name).map(({ row }) => row)])),
     )
   }
   history.add(NOW - HOUR / 2, 'leaf01', { route: `default 10.1.2.0/24 unicast 0` })

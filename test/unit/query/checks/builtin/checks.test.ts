@@ -227,10 +227,10 @@ describe('link checks', () => {
 describe('netq check addresses', () => {
   const address = (hostname: string, text: string, name: string, vrf = 'default') =>
     stored(hostname, { address: text, interface: name, vrf })
-  const two = (text: string, own: Partial<Row>, other: Partial<Row>, vrf?: string) =>
+  const two = (text: string, first: Partial<Row>, other: Partial<Row>, vrf?: string) =>
     new FakeReader([agent('leaf01'), agent('leaf02')], {
       address: [address('leaf01', text, 'vlan10'), address('leaf02', text, 'vlan10', vrf)],
-      link: [linkRow('leaf01', 'vlan10', own), linkRow('leaf02', 'vlan10', other)],
+      link: [linkRow('leaf01', 'vlan10', first), linkRow('leaf02', 'vlan10', other)],
     })
 
   it('detects a duplicate address', async () => {
@@ -316,14 +316,14 @@ async function reasons(name: string, table: string, good: Row, changed: Partial<
     bgp: [session('leaf01', 'swp51')],
     [table]: [
       stored('leaf01', { ...good, ...changed } as Row),
-      ...['leaf02', 'leaf03'].map((hostname) => stored(hostname, { ...good, ...own(hostname) })),
+      ...['leaf02', 'leaf03'].map((hostname) => stored(hostname, { ...good, ...uniqueIds(hostname) })),
     ],
   })
   const { failedNodes } = await json(reader, name)
   const found = failedNodes as { hostname: string; reason: string }[]
   return found.filter(({ hostname }) => hostname === 'leaf01').map(({ reason }) => reason)
 }
-const own = (hostname: string) => ({ routerId: hostname, sysMac: hostname })
+const uniqueIds = (hostname: string) => ({ routerId: hostname, sysMac: hostname })
 
 describe('single-row failures', () => {
   const families = { sentFamilies: ['ipv4Unicast'], receivedFamilies: ['ipv4Unicast'] }
@@ -433,8 +433,10 @@ it('adds up the counts of tests that cover different items', async () => {
   const reader = new FakeReader([agent('leaf01')], { sensors: [bad('fan', 'fan1'), bad('psu', 'psu1')] })
   expect((await check(reader, 'sensors')).lines[0]).toMatch(/Checked Sensors: 2, Failed Sensors: 2$/)
   expect(await json(reader, 'sensors')).toMatchObject({ judged: 2, verdict: 'failed' })
-  const own = (address: string) => stored('leaf01', { address, interface: 'lo', vrf: 'default' })
-  const both = new FakeReader([agent('leaf01')], { address: [own('10.0.0.11/32'), own('fd00::11/128')] })
+  const loopback = (address: string) => stored('leaf01', { address, interface: 'lo', vrf: 'default' })
+  const both = new FakeReader([agent('leaf01')], {
+    address: [loopback('10.0.0.11/32'), loopback('fd00::11/128')],
+  })
   expect((await check(both, 'addresses')).lines[0]).toContain('Checked Addresses: 2,')
 })
 
@@ -502,7 +504,7 @@ it('detects MAC learning on an EVPN interface, and a peerlink missing the VLANs 
     link: [
       linkRow('leaf01', 'vni10', { type: 'vxlan', learning: true }),
       linkRow('leaf01', 'peerlink.4094', { type: 'vlan', parent: 'peerlink' }),
-      ...Object.entries(vlans).map(([name, own]) => linkRow('leaf01', name, { type: 'bond', vlans: own })),
+      ...Object.entries(vlans).map(([name, ids]) => linkRow('leaf01', name, { type: 'bond', vlans: ids })),
     ],
   })
   expect((await json(reader, 'evpn')).failedNodes).toMatchObject([
@@ -571,13 +573,13 @@ describe('netq check clag compares both switches of a pair', () => {
     extraTables: Record<string, readonly StoredRow[]> = {},
   ) => {
     const mlag = { sysMac: 'a', state: 'up', backup: 'up', backupIp: '10.0.0.9', anycastIp: '10.0.0.112' }
-    const own = { ...mlag, peerInterface: 'peerlink.4094', dual: ['bond1'], down: [] }
+    const common = { ...mlag, peerInterface: 'peerlink.4094', dual: ['bond1'], down: [] }
     const interfaces = (hostname: string, all: Record<string, Partial<Row> | null>) =>
       Object.entries(all).flatMap(([name, row]) => (row ? [linkRow(hostname, name, row)] : []))
     return new FakeReader([agent('leaf01'), agent('leaf02', other)], {
       clag: [
-        stored('leaf01', { ...own, peer: 'leaf02' }),
-        stored('leaf02', { ...own, peer: 'leaf01', ...changed } as Row),
+        stored('leaf01', { ...common, peer: 'leaf02' }),
+        stored('leaf02', { ...common, peer: 'leaf01', ...changed } as Row),
       ],
       link: [...interfaces('leaf01', links), ...interfaces('leaf02', { ...links, ...overrides })],
       ...extraTables,
