@@ -100,11 +100,8 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
   )
   // The local notifier calls this to have the master record notifications sent during a write outage.
   server.post('/v1/notifier/record', { bodyLimit: MAX_NOTIFIER_BODY_BYTES }, async (request) => {
-    const { records } = validateRequest(
-      peerRequestSchemas.notifier.options[2],
-      request.body,
-      'invalid notification records',
-    )
+    const schema = peerRequestSchemas.notifier.options[2]
+    const { records } = validateRequest(schema, request.body, 'invalid notification records')
     await (await deps.master(await deps.view())).record(records)
     return {}
   })
@@ -133,9 +130,7 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
   )
 }
 
-/**
- * Applies an edit to the cluster-wide settings. Manual changes to the local netq.yml are synchronized first.
- */
+/** Applies an edit to the cluster-wide settings, after syncing any manual change to the local netq.yml. */
 async function editSettings(deps: NotifierApiDeps, change: NotifierEdit): Promise<CommandResult[]> {
   const { settingsSync } = deps
   for (;;) {
@@ -151,10 +146,8 @@ async function editSettings(deps: NotifierApiDeps, change: NotifierEdit): Promis
       const result = applyNotifierEdit(sections, change, Date.now())
       const published = await validateSections(sections)
       await master.publish(version, published)
-      return [
-        result,
-        ...(view.formed ? [commandResults.create('used-by-all', { servers: view.servers.length })] : []),
-      ]
+      if (!view.formed) return [result]
+      return [result, commandResults.create('used-by-all', { servers: view.servers.length })]
     } catch (error) {
       // On a concurrent change, retry from the new version.
       if (!(error instanceof VersionConflictError)) throw error
@@ -165,9 +158,8 @@ async function editSettings(deps: NotifierApiDeps, change: NotifierEdit): Promis
 /** Validates and serializes the sections. Errors have no file or line, because the input is a command. */
 async function validateSections(sections: EditableSections): Promise<string> {
   try {
-    return serializeSections(
-      (await parseNotifierSections(serializeSections(sections as NotifierSections), 'command')).sections,
-    )
+    const parsed = await parseNotifierSections(serializeSections(sections as NotifierSections), 'command')
+    return serializeSections(parsed.sections)
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
     throw new ApiError(apiErrors.create('mistakes', { mistakes: error.issues.map(({ message }) => message) }))
@@ -180,22 +172,16 @@ async function sendTestNotification(
 ): Promise<CommandResult> {
   const settings = await readNotifierSettings(await local.store())
   const receivers = listReceivers(settings)
-  const receiver = receivers.find((entry) => entry.name === name)
+  const receiver = receivers.find((candidate) => candidate.name === name)
   if (!receiver) {
-    const known = receivers.map((entry) => entry.name)
+    const known = receivers.map((candidate) => candidate.name)
     throw new ApiError(apiErrors.create('no-integration', { name, known }))
   }
-  const channel = createChannel(receiver, {
-    server: hostname(),
-    logFile: paths.notifierLog,
-    log,
-    timeoutMs: TEST_TIMEOUT_MS,
-  })
+  const context = { server: hostname(), logFile: paths.notifierLog, log, timeoutMs: TEST_TIMEOUT_MS }
+  const channel = createChannel(receiver, context)
   try {
-    const event = createExampleEvent({
-      message: `TEST: test notification for ${name}, sent by an operator`,
-      severity: 'INFO',
-    })
+    const message = `TEST: test notification for ${name}, sent by an operator`
+    const event = createExampleEvent({ message, severity: 'INFO' })
     const sent = await channel.send([{ event, filter: 'test' }], AbortSignal.timeout(2 * TEST_TIMEOUT_MS))
     if (sent.accepted === 1) return commandResults.create('test-taken', { name })
     throw new ApiError(apiErrors.create('test-not-taken', { name, problem: sent.problem ?? '' }))

@@ -71,22 +71,18 @@ export class CheckScheduler {
       if (!isValidationDue(validation, since, now) || (validation.created === 0 && !isSettled)) continue
       const outcome = await this.runCheck(validation)
       if (outcome.verdict === 'unknown' && !isSettled) continue
-      await store.writeObservations([
-        toObservation(validation.name, toValidationResult(validation, outcome, last, now)),
-      ])
+      const result = toValidationResult(validation, outcome, last, now)
+      await store.writeObservations([toObservation(validation.name, result)])
     }
     return POLL_INTERVAL_MS
   }
 
-  /**
-   * Runs a check through netqd. If the request fails, the result is unknown, with the error as its reason.
-   */
+  /** Runs a check through netqd. A failed request gives an unknown result with the error as its reason. */
   private async runCheck({ check, args }: Validation): Promise<CheckOutcome> {
     const query = { question: `check-${check}`, args: { ...args, json: true } }
     try {
-      const response = await callDaemon(this.paths.netqdSocket, '/v1/show', query, CHECK_TIMEOUT_MS, {
-        schema: checkResponseSchema,
-      })
+      const options = { schema: checkResponseSchema }
+      const response = await callDaemon(this.paths.netqdSocket, '/v1/show', query, CHECK_TIMEOUT_MS, options)
       const { verdict, failedNodes, unknownNodes, judged } = response
       const [first] = [...failedNodes, ...unknownNodes]
       return {
@@ -106,9 +102,7 @@ export class CheckScheduler {
 function parseResults(observed: Readonly<Record<string, string>>): Map<string, ValidationResult> {
   const prefix = formatValidationResultField('')
   const entries = Object.entries(observed).filter(([field]) => field.startsWith(prefix))
-  return new Map(
-    entries.map(([field, text]) => [field.slice(prefix.length), JSON.parse(text) as ValidationResult]),
-  )
+  return new Map(entries.map(([field, text]) => [field.slice(prefix.length), JSON.parse(text)]))
 }
 
 function toValidationResult(
@@ -133,12 +127,8 @@ const toObservation = (name: string, row: ValidationResult | undefined): Observa
   ...{ table: 'cluster', host: CLUSTER_PSEUDO_HOST, key: `${VALIDATION_KEY_PREFIX}${name}`, row },
 })
 
-/**
- * Formats a finding as the host, the check's columns and the reason: `leaf01 default swp51: not established`.
- */
+/** Formats a finding's host, columns and reason, e.g. `leaf01 default swp51: not established`. */
 function formatFinding({ hostname, reason, ...columns }: z.infer<typeof findingsSchema>[number]): string {
-  const details = Object.entries(columns).filter(
-    ([key, value]) => key !== 'test' && typeof value === 'string',
-  )
+  const details = Object.entries(columns).filter(([key, text]) => key !== 'test' && typeof text === 'string')
   return `${[hostname, ...details.map(([, value]) => value)].join(' ')}: ${reason}`
 }

@@ -87,9 +87,8 @@ export class Notifier {
 
   /** Polls the state that is not in the change log. */
   private async poll(): Promise<void> {
-    const view = await callDaemon(this.paths.ctsAuthSocket, '/v1/view', {}, undefined, {
-      schema: clusterViewSchema,
-    })
+    const options = { schema: clusterViewSchema }
+    const view = await callDaemon(this.paths.ctsAuthSocket, '/v1/view', {}, undefined, options)
     const { store, reader, health, master } = await this.readLocalState().catch((error: unknown) => {
       // Without local Redis, this server is not the master, but it may still have to report that there is
       // none. That needs receivers from an earlier poll.
@@ -119,10 +118,7 @@ export class Notifier {
     return { store, reader, health: await reader.health(), master: await store.isMaster() }
   }
 
-  /**
-   * Reports the start or end of a write outage. A master that rejects writes reports it itself; if there is
-   * no master, every remaining server does.
-   */
+  /** Reports a write outage or its end. The master does so if it responds; otherwise every server does. */
   private checkWriteOutage(view: ClusterView, master: boolean): void {
     const reason = master || !findResponsiveMaster(view) ? getWriteOutageReason(view) : undefined
     const event = this.alarm.evaluate(reason, this.lastHeartbeatMs, Date.now())
@@ -132,20 +128,14 @@ export class Notifier {
   }
 
   private writeStatus(sends: boolean): void {
-    const status: NotifierStatus = {
-      pid: process.pid,
-      updated: Date.now(),
-      sends,
-      lanes: this.dispatcher.status(),
-    }
+    const lanes = this.dispatcher.status()
+    const status: NotifierStatus = { pid: process.pid, updated: Date.now(), sends, lanes }
     replaceFile(this.paths.notifierStatus, JSON.stringify(status))
   }
 
   private readReportedOutage(): WriteOutage | undefined {
     try {
-      return (
-        (JSON.parse(readFileIfExists(this.paths.notifierAlarm) ?? 'null') as WriteOutage | null) ?? undefined
-      )
+      return JSON.parse(readFileIfExists(this.paths.notifierAlarm) ?? 'null') ?? undefined
     } catch {
       return undefined
     }

@@ -9,16 +9,9 @@ import { findTable } from '../tables/index.ts'
 import type { Observation } from './store/notifier-store.ts'
 
 /** Returns an agent's status, such as Fresh or Rotten. See query/core/agent-liveness.ts. */
-export type AgentStatusGetter = (
-  agent: AgentRecord,
-  health: StoreHealth,
-  now: number,
-) => { readonly status: string }
+export type AgentStatusGetter = (agent: AgentRecord, health: StoreHealth, now: number) => { status: string }
 
-/**
- * Lists the tables that agents cannot read. `since` is server time, in milliseconds since the epoch. See
- * query/core/collection-warnings.ts.
- */
+/** Lists the tables that agents cannot read. `since` is server time, in milliseconds since the epoch. */
 export type UnreadableTableLister = (agents: readonly AgentRecord[]) => readonly {
   readonly hostname: string
   readonly table: string
@@ -34,6 +27,11 @@ export interface ObserverSnapshot {
   readonly view: ClusterView
   readonly now: number
 }
+
+/** Rows as JSON, keyed by `<table>\t<host>\t<key>`. */
+type StoredObservations = Readonly<Record<string, string>>
+type ObservedRow = Readonly<Record<string, unknown>>
+type AgentObservation = Omit<Observation, 'table'>
 
 /** Low memory or disk space recovers only above this free ratio, to prevent flapping. */
 const RECOVERED_FREE_RATIO = 0.15
@@ -64,8 +62,7 @@ export class ClusterObserver {
     this.listUnreadableTables = listUnreadableTables
   }
 
-  /** @param observed the stored rows, keyed by `<table>\t<host>\t<key>` */
-  findChanges(snapshot: ObserverSnapshot, observed: Readonly<Record<string, string>>): Observation[] {
+  findChanges(snapshot: ObserverSnapshot, observed: StoredObservations): Observation[] {
     const desired = new Map<string, Observation>()
     const put = (table: string, host: string, key: string, row: object | undefined) =>
       desired.set(`${table}\t${host}\t${key}`, { table, host, key, row })
@@ -74,11 +71,8 @@ export class ClusterObserver {
       put('agent', agent.hostname, agent.hostname, { status })
     }
     for (const { hostname, limited } of snapshot.agents) {
-      const row = toLimitRow(
-        limited,
-        snapshot.now,
-        parseObservedRow(observed, `agent\t${hostname}\t${LIMIT_REACHED_KEY}`),
-      )
+      const previous = parseObservedRow(observed, `agent\t${hostname}\t${LIMIT_REACHED_KEY}`)
+      const row = toLimitRow(limited, snapshot.now, previous)
       if (row) put('agent', hostname, LIMIT_REACHED_KEY, row)
     }
     for (const entry of this.findCollectionChanges(snapshot, observed))
@@ -116,8 +110,8 @@ export class ClusterObserver {
   /** Returns the tables that became unreadable or recovered. */
   private findCollectionChanges(
     snapshot: ObserverSnapshot,
-    observed: Readonly<Record<string, string>>,
-  ): Omit<Observation, 'table'>[] {
+    observed: StoredObservations,
+  ): AgentObservation[] {
     const unreadable = this.listUnreadableTables(snapshot.agents)
     const toKey = (table: string) => `${UNREADABLE_KEY_PREFIX}${table}`
     const isReported = (host: string, key: string) =>
@@ -136,7 +130,7 @@ export class ClusterObserver {
       })
     const stillUnreadable = new Set(unreadable.map(({ hostname, table }) => `${hostname}\t${toKey(table)}`))
     const agents = new Map(snapshot.agents.map((agent) => [agent.hostname, agent]))
-    const recoveries = Object.keys(observed).flatMap((field): Omit<Observation, 'table'>[] => {
+    const recoveries = Object.keys(observed).flatMap((field): AgentObservation[] => {
       const [table, host = '', key = ''] = field.split('\t')
       const agent = agents.get(host)
       if (table !== 'agent' || !key.startsWith(UNREADABLE_KEY_PREFIX) || !agent || !isReported(host, key))
@@ -171,10 +165,7 @@ export class ClusterObserver {
   }
 
   /** Returns deletions for the rows of removed agents and replaced servers. */
-  private findRemovedRows(
-    { agents, view }: ObserverSnapshot,
-    observed: Readonly<Record<string, string>>,
-  ): Observation[] {
+  private findRemovedRows({ agents, view }: ObserverSnapshot, observed: StoredObservations): Observation[] {
     const hosts = new Set(agents.map(({ hostname }) => hostname))
     const servers = new Set(view.servers.map(({ server }) => server))
     return Object.keys(observed).flatMap((field) => {
@@ -186,11 +177,7 @@ export class ClusterObserver {
 }
 
 /** Splits the agents pending approval into those that claim a known hostname and those with a new one. */
-function groupPendingAgents({
-  asking,
-  agents,
-  now,
-}: ObserverSnapshot): { readonly key: string; readonly hosts: string[] }[] {
+function groupPendingAgents({ asking, agents, now }: ObserverSnapshot): { key: string; hosts: string[] }[] {
   const known = new Set(agents.map(({ hostname }) => hostname))
   const recent = asking
     .filter((entry) => now - entry.asked < PENDING_AGENT_ACTIVE_MS)
@@ -208,7 +195,7 @@ function groupPendingAgents({
 function toHostListRow(
   activeState: 'asked' | 'held',
   hosts: readonly string[],
-  previous: Readonly<Record<string, unknown>> | undefined,
+  previous?: ObservedRow,
 ): object {
   const state = hosts.length > 0 ? activeState : 'quiet'
   if (previous?.state === state) return previous
@@ -220,7 +207,7 @@ function toHostListRow(
 function toLimitRow(
   limited: QuotaViolation | undefined,
   now: number,
-  previous: Readonly<Record<string, unknown>> | undefined,
+  previous?: ObservedRow,
 ): object | undefined {
   const isLimited = limited !== undefined && now - limited.last < LIMIT_ACTIVE_MS
   // The limit that was hit can change with every batch, so keep the first reason.
@@ -231,16 +218,13 @@ function toLimitRow(
   return previous ? { state: 'free' } : undefined
 }
 
-function toCapacityRow(free: number, previous: Readonly<Record<string, unknown>> | undefined): object {
+function toCapacityRow(free: number, previous?: ObservedRow): object {
   const low = free < LOW_FREE_FRACTION || (previous?.state === 'low' && free < RECOVERED_FREE_RATIO)
   if ((previous?.state === 'low') === low && previous) return previous
   return { state: low ? 'low' : 'ok', detail: `${Math.max(0, Math.round(free * 100))} % free` }
 }
 
-function parseObservedRow(
-  observed: Readonly<Record<string, string>>,
-  field: string,
-): Record<string, unknown> | undefined {
+function parseObservedRow(observed: StoredObservations, field: string): ObservedRow | undefined {
   const text = observed[field]
-  return text === undefined ? undefined : (JSON.parse(text) as Record<string, unknown>)
+  return text === undefined ? undefined : (JSON.parse(text) as ObservedRow)
 }

@@ -81,12 +81,8 @@ export function formatNotifierOverview(overview: NotifierOverview, logFile: stri
   return sections.join('')
 }
 
-function formatState({
-  running,
-  master,
-  masterSilentSeconds: silentSeconds,
-  status,
-}: NotifierOverview): string {
+function formatState(overview: NotifierOverview): string {
+  const { running, master, masterSilentSeconds: silentSeconds, status } = overview
   if (!running) {
     const consequence = master ? ', which is the master: no notifications are being sent' : ''
     return `netq-notifier is not running on this server${consequence}. To start it: netq config ts start notifier`
@@ -112,9 +108,7 @@ function formatReceiverStatus(receiverStatus: ReceiverStatus | undefined, now: n
     : `ok, last sent ${formatAge(now - receiverStatus.lastSent)} ago`
 }
 
-/**
- * Describes a receiver on a standby server from its cursor lag, which reveals a hung notifier on the master.
- */
+/** Describes a receiver by its cursor lag. On a standby server, this reveals a hung master notifier. */
 function formatLag(behindMs: number | undefined, isMasterSending: boolean): string {
   if (behindMs === undefined) return '-'
   if (behindMs < MAX_NORMAL_LAG_MS) return isMasterSending ? 'sent by the master' : 'not sending'

@@ -15,10 +15,7 @@ export interface NotifierStatus {
 /** Longer than a restart or upgrade takes. A running notifier updates its status every 2 s. */
 const MAX_SILENCE_MS = 30_000
 
-/**
- * Returns the age of the local notifier's status if it is stale. Returns undefined if the notifier has not
- * run since boot, which means that it is disabled.
- */
+/** Returns the age of a stale notifier status. A notifier that has not run since boot is not stale. */
 export function readNotifierSilenceSeconds(paths: Paths, now = Date.now()): number | undefined {
   const { updated = now } = readNotifierStatus(paths) ?? {}
   return now - updated > MAX_SILENCE_MS ? Math.round((now - updated) / 1000) : undefined

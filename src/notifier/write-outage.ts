@@ -23,10 +23,7 @@ export class WriteOutageAlarm {
   /** The outage that was reported and still needs a recovery event. */
   reported: WriteOutage | undefined
   private since: number | undefined
-  /**
-   * The heartbeat time when the outage was first seen. A later poll could already see one from after the
-   * recovery.
-   */
+  /** The heartbeat time when the outage was first seen. A later one could be from after the recovery. */
   private heartbeatAtStart = 0
 
   /** @param reported the outage that a previous process reported */
@@ -45,35 +42,22 @@ export class WriteOutageAlarm {
       this.since = undefined
       this.heartbeatAtStart = 0
       this.reported = undefined
-      return (
-        reported &&
-        toWriteStateEvent(
-          { taken: false, ...reported },
-          { taken: true, reason: null, since: now },
-          reported.since,
-          now,
-        )
-      )
+      if (!reported) return undefined
+      const resumed = { taken: true, reason: null, since: now }
+      return toWriteStateEvent({ taken: false, ...reported }, resumed, reported.since, now)
     }
     this.since ??= now
     this.heartbeatAtStart ||= lastHeartbeatMs
     if (this.reported || now - this.since < ALARM_DELAY_MS) return undefined
     const since = this.heartbeatAtStart || this.since
     this.reported = { since, reason }
-    return toWriteStateEvent(
-      { taken: true, reason: null, since: 0 },
-      { taken: false, reason, since },
-      since,
-      now,
-    )
+    const writable = { taken: true, reason: null, since: 0 }
+    return toWriteStateEvent(writable, { taken: false, reason, since }, since, now)
   }
 }
 
-export function findResponsiveMaster({
-  servers,
-  formed,
-  self,
-}: ClusterView): ClusterView['servers'][number] | undefined {
+export function findResponsiveMaster(view: ClusterView): ClusterView['servers'][number] | undefined {
+  const { servers, formed, self } = view
   // Before the cluster is formed, or with HA off, agents write to this server.
   const members = formed ? servers : servers.filter(({ server }) => server === self)
   return members.find(({ role, status }) => role === 'master' && !isRedisUnresponsive(status))

@@ -24,30 +24,10 @@ import { ospfTable } from './routing/ospf.ts'
 
 /** All network tables. */
 export const tables: readonly Table[] = [
-  linkTable,
-  portTable,
-  addressTable,
-  routeTable,
-  ruleTable,
-  neighborTable,
-  macTable,
-  stpTable,
-  clagTable,
-  vlanTable,
-  vxlanTable,
-  lldpTable,
-  bgpTable,
-  bgpPrefixesTable,
-  bgpDetailsTable,
-  ospfTable,
-  bfdTable,
-  evpnTable,
-  servicesTable,
-  sensorsTable,
-  ntpTable,
-  ...dockerTables,
-  containerdTable,
-  ...inventoryTables,
+  ...[linkTable, portTable, addressTable, routeTable, ruleTable, neighborTable, macTable, stpTable],
+  ...[clagTable, vlanTable, vxlanTable, lldpTable, bgpTable, bgpPrefixesTable, bgpDetailsTable, ospfTable],
+  ...[bfdTable, evpnTable, servicesTable, sensorsTable, ntpTable, ...dockerTables, containerdTable],
+  ...[...inventoryTables],
 ]
 
 const byName = new Map(tables.map((table) => [table.name, table]))
@@ -65,10 +45,7 @@ export function getTableTitle(name: string): string {
   return parentByJoinedTable.get(name) ?? findTable(name)?.title ?? name
 }
 
-/**
- * The tables that have their own queries. Excludes join-only tables such as BGP prefix counts, which change
- * constantly.
- */
+/** The tables with their own queries. Join-only tables, such as BGP prefix counts, change constantly. */
 export const visibleTables: readonly Table[] = tables.filter(({ shows }) => shows.length > 0)
 
 export const visibleTableTitles: readonly string[] = [
@@ -80,9 +57,7 @@ export function findTable(name: string): Table | undefined {
 }
 
 /** Returns the query spec with this name and its table, or undefined if it is not a table query. */
-export function findTableQuery(
-  queryName: string,
-): { readonly table: Table; readonly show: TableQuerySpec } | undefined {
+export function findTableQuery(queryName: string): { table: Table; show: TableQuerySpec } | undefined {
   for (const table of tables) {
     const show = table.shows.find(({ name }) => name === queryName)
     if (show) return { table, show }

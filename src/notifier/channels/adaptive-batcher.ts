@@ -34,13 +34,13 @@ export class AdaptiveBatcher {
         this.size = Math.min(this.maxSize, this.size * 2)
       } else if (delivery.outcome === 'retry') {
         const { problem, retryAfterMs } = delivery
-        return { accepted: accepted, problem, ...(retryAfterMs === undefined ? {} : { retryAfterMs }) }
+        return { accepted, problem, ...(retryAfterMs === undefined ? {} : { retryAfterMs }) }
       } else if (batch.length === 1) {
-        return { accepted: accepted, problem: delivery.problem, refused: true }
+        return { accepted, problem: delivery.problem, refused: true }
       } else {
         this.size = Math.ceil(batch.length / 2)
       }
     }
-    return { accepted: accepted }
+    return { accepted }
   }
 }

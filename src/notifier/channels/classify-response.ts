@@ -4,10 +4,7 @@
  */
 export type ReceiverResponseClass = 'accepted' | 'retry' | 'bad-credentials' | 'bad-message'
 
-/**
- * Other 4xx statuses are retried, because they concern the URL or key: a revoked webhook, or a proxy's
- * temporary 404.
- */
+/** Other 4xx statuses concern the URL or key (a revoked webhook, a proxy's 404), so they are retried. */
 const BAD_MESSAGE_STATUSES = [400, 413, 415, 422]
 /** Statuses that receivers also return for a wrong key: 400 by PagerDuty and Slack, 422 by Opsgenie. */
 const AMBIGUOUS_STATUSES = [400, 422]
@@ -82,24 +79,12 @@ function isErrorCode(code: unknown): boolean {
 /** Slack and compatible receivers respond with one word: `ok` or an error name. */
 function isSlackErrorName(body: string): boolean {
   const word = body.trim()
-  return (
-    /^[a-z]+(_[a-z]+)+$/.test(word) && (BAD_CREDENTIALS_PATTERN.test(word) || BAD_MESSAGE_PATTERN.test(word))
-  )
+  if (!/^[a-z]+(_[a-z]+)+$/.test(word)) return false
+  return BAD_CREDENTIALS_PATTERN.test(word) || BAD_MESSAGE_PATTERN.test(word)
 }
 
 /** Fields that hold an error reason. Other fields are ignored, because they can echo the message. */
-const REASON_FIELDS = [
-  'error',
-  'errors',
-  'message',
-  'msg',
-  'errmsg',
-  'description',
-  'detail',
-  'title',
-  'status',
-  'reason',
-]
+const REASON_FIELDS = 'error errors message msg errmsg description detail title status reason'.split(' ')
 /** Longer text, such as an HTML error page, is not treated as a reason. */
 const MAX_REASON_CHARS = 300
 

@@ -23,9 +23,7 @@ function emailSchema(zod: typeof z) {
   return integrationEntrySchema(zod, 'email', {
     server: requiredStringSchema(zod, 'server'),
     port: portSchema(zod),
-    /**
-     * `starttls` upgrades the connection (ports 25 and 587), and `tls` encrypts from the start (port 465).
-     */
+    /** `starttls` upgrades the connection (ports 25 and 587); `tls` encrypts from the start (465). */
     security: security.default('starttls'),
     user: requiredStringSchema(zod, 'user').optional(),
     password: requiredStringSchema(zod, 'password').optional(),
@@ -178,13 +176,8 @@ function formatBody(notifications: readonly Notification[]): string {
   const lines = notifications.map(
     ({ event }) => `${formatEventTime(event)} ${event.severity} ${toSingleLine(event.message)} [${event.id}]`,
   )
-  const summary =
-    lines.length === 1
-      ? []
-      : [
-          `${lines.length} events: ${formatSeverityCounts(notifications)} (${formatTypeCounts(notifications)})`,
-          '',
-        ]
+  const counts = `${formatSeverityCounts(notifications)} (${formatTypeCounts(notifications)})`
+  const summary = lines.length === 1 ? [] : [`${lines.length} events: ${counts}`, '']
   return `${[...summary, ...lines].join('\n')}\n`
 }
 

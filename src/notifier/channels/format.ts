@@ -7,10 +7,7 @@ export function formatEventTime({ time }: Event): string {
   return formatIsoTimeOrEpoch(time).replace(/\.\d+Z$/, 'Z')
 }
 
-/**
- * Formats a time as ISO 8601 with milliseconds. An invalid time becomes the epoch, so that the event is still
- * sent.
- */
+/** Formats a time as ISO 8601. An invalid time becomes the epoch, so that the event is still sent. */
 export function formatIsoTimeOrEpoch(time: number): string {
   const date = new Date(time)
   return Number.isNaN(date.getTime()) ? new Date(0).toISOString() : date.toISOString()

@@ -46,10 +46,8 @@ export async function postToReceiver(request: ReceiverRequest): Promise<Delivery
   }
 }
 
-async function sendRequest(
-  { url, body, headers, proxy: setting }: ReceiverRequest,
-  signal: AbortSignal,
-): Promise<ReceiverResponse> {
+async function sendRequest(request: ReceiverRequest, signal: AbortSignal): Promise<ReceiverResponse> {
+  const { url, body, headers, proxy: setting } = request
   const address = new URL(url)
   const allHeaders = { 'content-type': 'application/json', 'user-agent': 'netq-notifier', ...headers }
   const proxy = selectProxy(address, setting)
@@ -59,11 +57,8 @@ async function sendRequest(
     return { status: response.statusCode ?? 0, retryAfter, text: await readBodyPrefix(response) }
   }
   const response = await fetch(url, { method: 'POST', body, headers: allHeaders, redirect: 'manual', signal })
-  return {
-    status: response.status,
-    retryAfter: response.headers.get('retry-after'),
-    text: await readBodyPrefix(response.body),
-  }
+  const retryAfter = response.headers.get('retry-after')
+  return { status: response.status, retryAfter, text: await readBodyPrefix(response.body) }
 }
 
 function toDeliveryResult(host: string, { status, retryAfter, text }: ReceiverResponse): DeliveryResult {
@@ -71,18 +66,15 @@ function toDeliveryResult(host: string, { status, retryAfter, text }: ReceiverRe
   const summary = `${host} returned HTTP ${status}${statusText === undefined ? '' : ` (${statusText})`}`
   const responseClass = classifyResponse(status, text)
   if (responseClass === 'accepted') return { outcome: 'accepted' }
-  if (status >= 300 && status < 400) {
+  if (status >= 300 && status < 400)
     return {
       outcome: 'retry',
       problem: `${summary}: redirects are not followed; set the final URL in netq.yml`,
     }
-  }
   const isOk = status < 300
   if (responseClass === 'bad-message') {
-    return {
-      outcome: 'refused',
-      problem: isOk ? `${summary}, but the response body says that the message is invalid` : summary,
-    }
+    const detail = isOk ? ', but the response body says that the message is invalid' : ''
+    return { outcome: 'refused', problem: summary + detail }
   }
   const retryAfterMs = parseRetryAfter(retryAfter)
   const detail =
@@ -93,7 +85,7 @@ function toDeliveryResult(host: string, { status, retryAfter, text }: ReceiverRe
         : ''
   return {
     outcome: 'retry',
-    problem: `${summary}${detail}`,
+    problem: summary + detail,
     ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
   }
 }
@@ -105,9 +97,7 @@ function parseRetryAfter(header: string | null): number | undefined {
   return Number.isNaN(wait) ? undefined : Math.min(MAX_RETRY_AFTER_MS, Math.max(0, wait))
 }
 
-/**
- * Reads up to about 64 KiB. Reading the body lets the connection be reused, which is not worth a longer one.
- */
+/** Reads the body, so that the connection can be reused, but stops after about 64 KiB. */
 async function readBodyPrefix(body: AsyncIterable<Uint8Array> | null): Promise<string> {
   const chunks: Uint8Array[] = []
   try {

@@ -10,15 +10,11 @@ import { type Channel, type Event, SEVERITIES } from './types.ts'
 import { webhookIntegration } from './webhook.ts'
 
 /** The netq.yml schema and the redaction of secrets are derived from this list. */
-const INTEGRATION_TYPES = [
-  slackIntegration,
-  pagerDutyIntegration,
-  webhookIntegration,
-  emailIntegration,
-] as const
+const INTEGRATION_TYPES = [slackIntegration, pagerDutyIntegration, webhookIntegration, emailIntegration]
 
 /** A validated `notifier-integrations` entry, with the keys used in the file. */
-export type Integration = z.infer<ReturnType<(typeof INTEGRATION_TYPES)[number]['schema']>>
+export type Integration = z.infer<IntegrationSchema>
+type IntegrationSchema = ReturnType<(typeof INTEGRATION_TYPES)[number]['schema']>
 
 /** A destination of notifications: an integration, the log file or a remote syslog server. */
 export type Receiver =
@@ -41,9 +37,7 @@ export function listReceivers(settings: {
 
 /** The schema of one `notifier-integrations` entry of any type. */
 export function integrationSchema(zod: typeof z) {
-  const schemas = INTEGRATION_TYPES.map((entry) => entry.schema(zod)) as unknown as [
-    ReturnType<(typeof INTEGRATION_TYPES)[number]['schema']>,
-  ]
+  const schemas = INTEGRATION_TYPES.map(({ schema }) => schema(zod)) as unknown as [IntegrationSchema]
   return zod.discriminatedUnion('type', schemas, {
     error: `an integration requires a \`type\`, one of ${INTEGRATION_TYPES.map(({ type }) => type).join(', ')}`,
   })
@@ -89,8 +83,8 @@ export function redactIntegration(integration: Integration): Record<string, stri
   )
 }
 
-function getIntegrationType({
-  type,
-}: Integration): IntegrationType<string, z.ZodType<Integration> & z.ZodObject> {
-  return INTEGRATION_TYPES.find((entry) => entry.type === type) as never
+function getIntegrationType(
+  integration: Integration,
+): IntegrationType<string, z.ZodType<Integration> & z.ZodObject> {
+  return INTEGRATION_TYPES.find(({ type }) => type === integration.type) as never
 }

@@ -42,14 +42,9 @@ const RESERVED_NAMES = ['ALL', 'None', 'syslog', 'syslog-server'] as const
 export function integrationEntrySchema<Type extends string, Shape extends z.core.$ZodLooseShape>(
   zod: typeof z,
   type: Type,
-  extraFields: Shape,
+  fields: Shape,
 ) {
-  const shape = {
-    name: nameSchema(zod),
-    type: zod.literal(type),
-    severity: severitySchema(zod),
-    ...extraFields,
-  }
+  const shape = { name: nameSchema(zod), type: zod.literal(type), severity: severitySchema(zod), ...fields }
   return sectionSchema(zod, shape, 'an integration must be a mapping with keys such as `name` and `type`')
 }
 
@@ -67,12 +62,8 @@ function nameSchema({ string }: typeof z) {
 function severitySchema({ string }: typeof z) {
   const message = `\`severity\` must be one of ${SEVERITIES.join(', ')}`
   return string(message)
-    .transform((requiredStringSchema) => requiredStringSchema.toUpperCase())
-    .refine(
-      (requiredStringSchema): requiredStringSchema is Severity =>
-        SEVERITIES.some((known) => known === requiredStringSchema),
-      { error: message },
-    )
+    .transform((text) => text.toUpperCase())
+    .refine((text): text is Severity => SEVERITIES.some((known) => known === text), { error: message })
     .default('INFO')
 }
 

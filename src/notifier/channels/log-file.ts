@@ -44,7 +44,7 @@ export class LogFileChannel implements Channel {
       if (isProgrammingError(error)) throw error
       const { accepted, rest } = countCompleteLines(lines, written - prefixBytes)
       if (written > 0) this.hasPartialLine = rest > 0
-      return { accepted: accepted, problem: `cannot write to ${this.path} (${errorMessage(error)})` }
+      return { accepted, problem: `cannot write to ${this.path} (${errorMessage(error)})` }
     }
   }
 
@@ -62,10 +62,7 @@ export class LogFileChannel implements Channel {
   }
 }
 
-/**
- * Returns the number of complete lines in the first `bytes` bytes, and the length of the partial line after
- * them.
- */
+/** Counts the complete lines in the first `bytes` bytes. `rest` is the length of the partial line. */
 function countCompleteLines(lines: readonly Buffer[], bytes: number): { accepted: number; rest: number } {
   let rest = Math.max(0, bytes)
   for (const [accepted, line] of lines.entries()) {

@@ -105,14 +105,10 @@ export const pagerDutyIntegration = defineIntegrationType({
       proxy: proxySchema(zod).optional(),
     }),
   createChannel({ api_integration_key: key, url, proxy }, { server, timeoutMs }) {
-    const enqueue = (incident: object, signal: AbortSignal): Promise<DeliveryResult> =>
-      postToReceiver({
-        url,
-        body: JSON.stringify({ routing_key: key, ...incident }),
-        proxy,
-        signal,
-        timeoutMs,
-      })
+    const enqueue: Enqueue = (incident, signal) => {
+      const body = JSON.stringify({ routing_key: key, ...incident })
+      return postToReceiver({ url, body, proxy, signal, timeoutMs })
+    }
     return new PagerDutyChannel(server, enqueue)
   },
 })
@@ -124,9 +120,7 @@ class PagerDutyChannel {
   private readonly enqueue: Enqueue
   private readonly singles = new AdaptiveBatcher(1)
   private readonly bursts = new AdaptiveBatcher(500)
-  /**
-   * The recoveries already sent for the current burst. Without this, a 429 would restart the burst forever.
-   */
+  /** The recoveries already sent for this burst. Without them, a 429 would restart the burst forever. */
   private readonly resolvedIds = new Set<string>()
 
   constructor(server: string, enqueue: Enqueue) {

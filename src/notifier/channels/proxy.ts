@@ -31,10 +31,7 @@ export function selectProxy(url: URL, setting: string | undefined, env = process
   return isProxyUrl(address) ? new URL(address) : undefined
 }
 
-/**
- * NO_PROXY entries are domains (including subdomains), addresses or CIDR networks, each with an optional
- * port, or `*`.
- */
+/** NO_PROXY lists domains (with subdomains), addresses and networks, each with an optional port, or `*`. */
 function isProxyBypassed({ hostname, port, protocol }: URL, noProxy: string): boolean {
   const host = hostname.replace(/^\[|\]$/g, '').toLowerCase()
   if (host === 'localhost' || isInSubnet(host, '127.0.0.0/8') || host === '::1') return true

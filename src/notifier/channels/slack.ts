@@ -52,10 +52,7 @@ function formatEventLine({ event }: Notification): string {
 const escapeSlackText = (text: string) =>
   text.replace(/&/g, '&amp;').replace(/</g, '&lt;').replace(/>/g, '&gt;')
 
-/**
- * Sends to a Slack incoming webhook. Slack accepts about one message per second, so all pending events go
- * into one message.
- */
+/** Sends all pending events as one message, because a Slack webhook accepts about one per second. */
 export const slackIntegration = defineIntegrationType({
   type: 'slack',
   secrets: ['webhook', 'url'],

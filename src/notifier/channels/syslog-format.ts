@@ -26,10 +26,7 @@ function formatMicrosecondTime(time: number): string {
   return `${formatIsoTimeOrEpoch(Math.floor(time)).slice(0, -1)}${String(fraction).padStart(3, '0')}`
 }
 
-/**
- * Escapes control characters as rsyslog does (`#012` for a newline), to prevent log injection. Other
- * unprintable characters become `?`.
- */
+/** Prevents log injection: control characters are escaped as in rsyslog (`#012`), the rest become `?`. */
 function escapeControlChars(text: string): string {
   const line = text.replace(/[\0-\x1f\x7f]/g, (char) => `#${char.charCodeAt(0).toString(8).padStart(3, '0')}`)
   return toPrintable(line)

@@ -27,7 +27,7 @@ export function syslogServerSchema({ string }: typeof z) {
     '`syslog_server` must be udp:// or tcp:// with a unicast IP address and a port, such as udp://10.0.0.9:514'
   return string(message).transform((text, context): SyslogServer => {
     const server = parseSyslogUrl(text)
-    if (!server) context.addIssue({ code: 'custom', message: message })
+    if (!server) context.addIssue({ code: 'custom', message })
     return server ?? { protocol: 'udp', host: '', port: 0 }
   })
 }
@@ -64,17 +64,17 @@ class UdpSyslogChannel implements Channel {
   async send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
     let accepted = 0
     for (const notification of notifications) {
-      if (signal.aborted) return { accepted: accepted, problem: 'sending to the syslog server was canceled' }
+      if (signal.aborted) return { accepted, problem: 'sending to the syslog server was canceled' }
       try {
         await this.sendOne(truncateDatagram(encodeRfc5424Message(notification, this.server, process.pid)))
       } catch (error) {
         if (isProgrammingError(error)) throw error
         const { code } = error as NodeJS.ErrnoException
-        return { accepted: accepted, problem: `cannot send to syslog server ${this.target.host} (${code})` }
+        return { accepted, problem: `cannot send to syslog server ${this.target.host} (${code})` }
       }
       accepted++
     }
-    return { accepted: accepted }
+    return { accepted }
   }
 
   async close(): Promise<void> {
@@ -144,10 +144,8 @@ class TcpSyslogChannel implements Channel {
       if (timeout.aborted) {
         return { accepted: 0, problem: `sending to ${endpoint} timed out after ${this.timeoutMs / 1000} s` }
       }
-      return {
-        accepted: 0,
-        problem: `cannot connect to ${endpoint} (${(error as NodeJS.ErrnoException).code})`,
-      }
+      const { code } = error as NodeJS.ErrnoException
+      return { accepted: 0, problem: `cannot connect to ${endpoint} (${code})` }
     }
   }
 
@@ -193,9 +191,7 @@ class TcpSyslogChannel implements Channel {
   }
 }
 
-/**
- * Creates a channel that sends RFC 5424 messages: one per UDP datagram, or octet-counted over TCP (RFC 6587).
- */
+/** Creates a channel for RFC 5424 messages: one per UDP datagram, or octet-counted over TCP (RFC 6587). */
 export function createSyslogChannel(server: SyslogServer, context: ChannelContext): Channel {
   return server.protocol === 'udp'
     ? new UdpSyslogChannel(server, context)

@@ -39,10 +39,8 @@ export const webhookIntegration = defineIntegrationType({
         batcher.send(notifications, (batch) => {
           const body = toSafeJson({ version: 1, server, events: batch.map(toWebhookEvent) })
           const timestamp = String(Math.floor(Date.now() / 1000))
-          const headers = {
-            'x-netq-timestamp': timestamp,
-            'x-netq-signature': signBody(secret, timestamp, body),
-          }
+          const signature = signBody(secret, timestamp, body)
+          const headers = { 'x-netq-timestamp': timestamp, 'x-netq-signature': signature }
           return postToReceiver({ url, body, headers, proxy, signal, timeoutMs })
         }),
       close: async () => {},
@@ -51,18 +49,9 @@ export const webhookIntegration = defineIntegrationType({
 })
 
 function toWebhookEvent({ event, filter }: Notification) {
-  const { id, time, hostname, type, severity, message, subject, recovers } = event
-  return {
-    id,
-    time: formatIsoTimeOrEpoch(time),
-    hostname,
-    type,
-    severity,
-    message,
-    subject,
-    recovers,
-    filter,
-  }
+  const { id, hostname, type, severity, message, subject, recovers } = event
+  const time = formatIsoTimeOrEpoch(event.time)
+  return { id, time, hostname, type, severity, message, subject, recovers, filter }
 }
 
 function signBody(secret: string, timestamp: string, body: string): string {

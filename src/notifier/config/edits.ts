@@ -12,10 +12,7 @@ export interface EditableSections {
 
 type SectionEntry = { name: string } & Record<string, unknown>
 
-/**
- * The implicit filter when none is configured. It must be written out before another filter is added ahead of
- * it.
- */
+/** The implicit filter when none is configured. It is written out when the first filter is added. */
 const DEFAULT_FILTER: SectionEntry = { name: 'default', rule: null, output: ['ALL'] }
 
 /**
@@ -69,10 +66,8 @@ function setKey(sections: EditableSections, key: string, value: string | undefin
 type EditCommand<Action extends NotifierEdit['do']> = Extract<NotifierEdit, { do: Action }>
 
 /** Adding an existing name replaces all keys of that integration. */
-function addIntegration(
-  sections: EditableSections,
-  { type, name, keys }: EditCommand<'add-integration'>,
-): CommandResult {
+function addIntegration(sections: EditableSections, edit: EditCommand<'add-integration'>): CommandResult {
+  const { type, name, keys } = edit
   const items = sections['notifier-integrations'] ?? []
   sections['notifier-integrations'] = items
   const at = items.findIndex((item) => item.name === name)
@@ -98,10 +93,8 @@ function addFilter(sections: EditableSections, edit: EditCommand<'add-filter'>):
   else if (at < 0) item.rule = null
   if (edit.output !== undefined) item.output = mergeOutputs(item.output, edit.output)
   const anchor = edit.before ?? edit.after
-  const result = commandResults.create(at < 0 ? 'item-added' : 'item-changed', {
-    what: 'filter',
-    name: edit.name,
-  })
+  const code = at < 0 ? 'item-added' : 'item-changed'
+  const result = commandResults.create(code, { what: 'filter', name: edit.name })
   if (at >= 0 && anchor === undefined) return result
   const others = items.filter((other) => other !== item)
   others.splice(findFilterPosition(others, edit), 0, item)
@@ -109,14 +102,8 @@ function addFilter(sections: EditableSections, edit: EditCommand<'add-filter'>):
   return result
 }
 
-/**
- * A new filter goes before the default filter unless a position is given, because nothing after that one
- * matches.
- */
-function findFilterPosition(
-  others: readonly SectionEntry[],
-  { before, after }: EditCommand<'add-filter'>,
-): number {
+/** By default, a new filter goes before the default filter, because nothing after that one matches. */
+function findFilterPosition(others: SectionEntry[], { before, after }: EditCommand<'add-filter'>): number {
   const anchor = before ?? after ?? DEFAULT_FILTER.name
   const at = others.findIndex(({ name }) => name === anchor)
   if (at >= 0) return after === undefined ? at : at + 1
@@ -139,9 +126,11 @@ const MAX_SILENCE_MS = 366 * 24 * 3600 * 1000
 
 function addSilence(
   sections: EditableSections,
-  { rule: [key, value], until: end, forMs = 0 }: EditCommand<'add-silence'>,
+  edit: EditCommand<'add-silence'>,
   now: number,
 ): CommandResult {
+  const { until: end, forMs = 0 } = edit
+  const [key, value] = edit.rule
   const at = end ?? now + forMs
   if (at <= now) throw new ApiError(apiErrors.create('silence-past'))
   if (at - now > MAX_SILENCE_MS) throw new ApiError(apiErrors.create('silence-long'))
@@ -156,24 +145,18 @@ function addSilence(
   return commandResults.create('silence-added', { name, key, value, until })
 }
 
-const SECTION_BY_KIND = {
-  filter: 'notifier-filters',
-  silence: 'notifier-silences',
-} as const satisfies Record<string, keyof EditableSections>
-
 function remove(sections: EditableSections, { what, name }: EditCommand<'del'>): CommandResult {
-  const section = what === 'filter' || what === 'silence' ? SECTION_BY_KIND[what] : 'notifier-integrations'
+  const section =
+    what === 'filter' || what === 'silence' ? (`notifier-${what}s` as const) : 'notifier-integrations'
   const items = sections[section] ?? []
   const matches = (item: SectionEntry) =>
     item.name === name && (section !== 'notifier-integrations' || item.type === what)
   if (!items.some(matches)) {
-    const known = toNames(
-      section === 'notifier-integrations' ? items.filter(({ type }) => type === what) : items,
-    )
+    const known = toNames(items.filter(({ type }) => section !== 'notifier-integrations' || type === what))
     throw new ApiError(apiErrors.create('nothing-called', { what, name, known }))
   }
   const filters = section === 'notifier-integrations' ? findFiltersUsing(sections, name) : []
-  if (filters.length > 0) throw new ApiError(apiErrors.create('in-use', { name, filters: filters }))
+  if (filters.length > 0) throw new ApiError(apiErrors.create('in-use', { name, filters }))
   sections[section] = items.filter((item) => !matches(item))
   return commandResults.create('item-deleted', { what, name })
 }

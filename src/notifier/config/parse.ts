@@ -42,10 +42,7 @@ interface Silence {
   readonly until: number
 }
 
-/**
- * The notifier's sections as written in netq.yml. This form is stored, and synchronized to every server's
- * file.
- */
+/** The notifier's sections as written in netq.yml. This form is stored and synced to every server. */
 export type NotifierSections = { readonly [Name in NotifierSection]?: unknown }
 
 /**
@@ -60,10 +57,8 @@ export async function parseNotifierSections(
   const [{ z }, { notifierFileSchema }] = await Promise.all([import('zod'), import('./schema.ts')])
   const file = await parseYamlFile(path, text)
   const result = notifierFileSchema(z).safeParse(file.value)
-  const errors = [
-    ...(result.error?.issues ?? []).flatMap((issue) => toConfigIssues(issue, file)),
-    ...validateNames(file),
-  ]
+  const schemaErrors = (result.error?.issues ?? []).flatMap((issue) => toConfigIssues(issue, file))
+  const errors = [...schemaErrors, ...validateNames(file)]
   if (!result.success || errors.length > 0) throw new ConfigError(sortByLine(errors))
   const sections = Object.entries(file.value).filter(([name]) => isNotifierSection(name))
   return { sections: Object.fromEntries(sections), settings: toSettings(result.data) }
@@ -74,10 +69,8 @@ export async function parseNotifierSections(
  * sections and unchanged ones keep their comments. Throws if the text is not valid YAML.
  */
 export async function replaceNotifierSections(text: string, sections: NotifierSections): Promise<string> {
-  const [{ document, value }, { isDeepStrictEqual }] = await Promise.all([
-    parseYamlFile('netq.yml', text),
-    import('node:util'),
-  ])
+  const { document, value } = await parseYamlFile('netq.yml', text)
+  const { isDeepStrictEqual } = await import('node:util')
   const names = [...Object.keys(value), ...Object.keys(sections)].filter(isNotifierSection)
   let changed = false
   for (const name of new Set(names)) {
@@ -114,12 +107,8 @@ const DEFAULT_FILTER: NotifierFilter = { name: 'default', rule: {}, output: 'ALL
 function toFilter(entry: NonNullable<NotifierFile['notifier-filters']>[number]): NotifierFilter {
   const { name, rule, output, terminate_on_match: terminates } = entry
   const keyword = output?.length === 1 ? parseOutputKeyword(output[0]) : undefined
-  return {
-    name,
-    rule: (rule ?? {}) as FilterRule,
-    output: keyword ?? output ?? [],
-    terminateOnMatch: terminates ?? true,
-  }
+  const outputs = keyword ?? output ?? []
+  return { name, rule: (rule ?? {}) as FilterRule, output: outputs, terminateOnMatch: terminates ?? true }
 }
 
 /** `ALL` and `None` are case-insensitive. */
@@ -128,18 +117,12 @@ function parseOutputKeyword(output: unknown): 'ALL' | 'None' | undefined {
   return lower === 'all' ? 'ALL' : lower === 'none' ? 'None' : undefined
 }
 
-/**
- * Finds duplicate names and unknown outputs. It reads raw values, so that it also runs when the schema fails.
- */
+/** Finds duplicate names and unknown outputs. It reads raw values, so it also runs if the schema fails. */
 function validateNames(file: ParsedYamlFile): ConfigIssue[] {
   const errors: ConfigIssue[] = []
   const integrations = new Set<unknown>()
-  const kinds = {
-    'notifier-integrations': 'integration',
-    'notifier-filters': 'filter',
-    'notifier-silences': 'silence',
-  }
-  for (const [section, kind] of Object.entries(kinds)) {
+  for (const kind of ['integration', 'filter', 'silence']) {
+    const section = `notifier-${kind}s`
     const seen = section === 'notifier-integrations' ? integrations : new Set<unknown>()
     for (const [index, { name }] of getEntries(file, section)) {
       if (typeof name !== 'string') continue

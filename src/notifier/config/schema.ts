@@ -8,10 +8,7 @@ import { proxySchema } from '../channels/proxy.ts'
 import { syslogServerSchema } from '../channels/syslog.ts'
 import { SEVERITIES } from '../channels/types.ts'
 
-/**
- * Regular expressions by event field. All must match, and an empty rule matches everything (see
- * `routeEvent`).
- */
+/** Regular expressions by event field, all of which must match. An empty rule matches every event. */
 export type FilterRule = { readonly [Key in RuleKey]?: string }
 
 /** The schema of the notifier's sections of netq.yml. Checks that span entries are in parse.ts. */
@@ -75,11 +72,8 @@ function ruleSchema(zod: typeof z) {
     RuleKey,
     ReturnType<typeof value>
   >
-  return sectionSchema(
-    zod,
-    shape,
-    '`rule` must map keys to regular expressions, such as hostname: leaf.*',
-  ).partial()
+  const message = '`rule` must map keys to regular expressions, such as hostname: leaf.*'
+  return sectionSchema(zod, shape, message).partial()
 }
 
 const isSeverity = (text: string) => SEVERITIES.some((known) => known === text.toUpperCase())
@@ -94,7 +88,7 @@ function untilSchema({ string }: typeof z) {
   const message = '`until` must be a time such as 2026-11-23T18:00:00Z'
   return string(message).transform((text, context): number => {
     const time = parseIsoTime(text)
-    if (time === undefined) context.addIssue({ code: 'custom', message: message })
+    if (time === undefined) context.addIssue({ code: 'custom', message })
     return time ?? 0
   })
 }

@@ -1,9 +1,6 @@
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 
-/**
- * A receiver's position in the change log: everything up to and including this line of this entry is
- * processed.
- */
+/** A receiver's position in the change log: the last line of the last entry that was processed. */
 export interface ReceiverCursor {
   readonly entry: string
   readonly line: number

@@ -6,10 +6,7 @@ import { describeError, type Log } from '../../platform/log.ts'
 /** An outage and its recovery each produce one record per receiver. */
 const MAX_PENDING_RECORDS = 1000
 
-/**
- * Buffers the records of notifications sent during a write outage on local disk, until the master can store
- * them for `show notifications`.
- */
+/** Buffers delivery records on local disk during a write outage, until the master can store them. */
 export class PendingRecords {
   private readonly path: string
   private readonly log: Log
@@ -42,9 +39,7 @@ export class PendingRecords {
         this.save(this.records.filter((entry) => !batch.includes(entry)))
       }
     } catch (error) {
-      this.log.info(
-        `cannot record the notifications sent during the write outage yet: ${describeError(error)}`,
-      )
+      this.log.info(`cannot record notifications from the write outage yet: ${describeError(error)}`)
     }
   }
 
@@ -54,9 +49,7 @@ export class PendingRecords {
     try {
       replaceFile(this.path, JSON.stringify(records))
     } catch (error) {
-      this.log.warning(
-        `cannot save pending notification records to disk; keeping them in memory: ${describeError(error)}`,
-      )
+      this.log.warning(`cannot save pending records, keeping them in memory: ${describeError(error)}`)
     }
   }
 }

@@ -38,6 +38,8 @@ export interface ReceiverStatus {
 /** Returns the route of an event to this receiver, if any. A silenced event is recorded but not sent. */
 export type EventRouter = (event: Event) => { readonly filter: string; readonly silenced?: true } | undefined
 
+type EventPage = { events: PositionedEvent[]; end: ReceiverCursor; hasMore: boolean }
+
 export interface ReceiverQueueDeps {
   readonly integration: string
   readonly channel: Channel
@@ -94,10 +96,7 @@ export class ReceiverQueue {
     }
   }
 
-  /**
-   * Called while this server is not the master, so that the cursor is reloaded from the store after a
-   * promotion.
-   */
+  /** Called on a replica, so that the cursor is reloaded from the store after a promotion. */
   resetCursor(): void {
     this.cursor = undefined
     this.gatheringSince = undefined
@@ -111,13 +110,10 @@ export class ReceiverQueue {
     const done = this.direct.splice(0, sent.accepted + (sent.refused ? 1 : 0))
     this.recordResult(sent)
     if (done.length === 0) return
-    this.deps.record(
-      done.map((entry, i) =>
-        i < sent.accepted
-          ? this.toRecord(entry, 'sent', tries)
-          : this.toRecord(entry, 'refused', tries, sent.problem),
-      ),
+    const records = done.map((notification, i) =>
+      this.toRecord(notification, i < sent.accepted ? 'sent' : 'refused', tries, sent.problem),
     )
+    this.deps.record(records)
   }
 
   /**
@@ -168,14 +164,8 @@ export class ReceiverQueue {
     })
   }
 
-  /**
-   * Reads this receiver's events after the cursor, up to `end`. Entries are read whole, so the result can
-   * exceed one batch.
-   */
-  private async read(
-    store: NotifierStore,
-    cursor: ReceiverCursor,
-  ): Promise<{ events: PositionedEvent[]; end: ReceiverCursor; hasMore: boolean }> {
+  /** Reads this receiver's events after the cursor. Entries are read whole, so this can exceed a batch. */
+  private async read(store: NotifierStore, cursor: ReceiverCursor): Promise<EventPage> {
     const partialEntry = isAtEntryEnd(cursor) ? undefined : await store.entry(cursor.entry)
     const { entries, isLastPage } = await this.pageSize.read(
       (count) => store.entriesAfter(cursor.entry, count),
@@ -188,11 +178,8 @@ export class ReceiverQueue {
     // Stop at one batch: an entry can have a thousand events, and unsent ones are processed again.
     for (; scanned < entries.length && events.length < MAX_BATCH_SIZE; scanned++)
       events.push(...this.selectEvents(extractEvents(entries[scanned]!)))
-    return {
-      events,
-      end: toEntryEndCursor(entries[scanned - 1]?.id ?? cursor.entry),
-      hasMore: scanned < entries.length || !isLastPage,
-    }
+    const end = toEntryEndCursor(entries[scanned - 1]?.id ?? cursor.entry)
+    return { events, end, hasMore: scanned < entries.length || !isLastPage }
   }
 
   private selectEvents(events: readonly PositionedEvent[]): PositionedEvent[] {
@@ -227,11 +214,8 @@ export class ReceiverQueue {
     })
     const last = batch[done - 1]!
     const isComplete = end && done === events.length
-    await this.advanceCursor(
-      store,
-      isComplete ? end : { entry: last.event.id.slice(0, last.event.id.lastIndexOf('.')), line: last.line },
-      records,
-    )
+    const entry = last.event.id.slice(0, last.event.id.lastIndexOf('.'))
+    await this.advanceCursor(store, isComplete ? end : { entry, line: last.line }, records)
     return done < events.length && sent.problem === undefined
   }
 
@@ -254,15 +238,11 @@ export class ReceiverQueue {
     tries: number,
     problem?: string,
   ): DeliveryRecord {
-    const problemField = problem === undefined ? {} : { problem }
+    const problemField = outcome === 'refused' && problem !== undefined ? { problem } : {}
     return { time: Date.now(), integration: this.integration, filter, outcome, tries, ...problemField, event }
   }
 
-  private async advanceCursor(
-    store: NotifierStore,
-    cursor: ReceiverCursor,
-    records: readonly DeliveryRecord[],
-  ): Promise<void> {
+  private async advanceCursor(store: NotifierStore, cursor: ReceiverCursor, records: DeliveryRecord[]) {
     await store.saveCursor(this.integration, formatCursor(cursor), records)
     this.cursor = this.savedCursor = cursor
   }

@@ -104,10 +104,8 @@ function formatOutput({ output, terminateOnMatch }: NotifierFilter): string {
   return `${output.length === 0 ? 'no output: syslog only' : `output ${output.join(', ')}`}${continuation}`
 }
 
-function listFilterReceivers(
-  { output }: NotifierFilter,
-  { integrations, syslogServer }: NotifierSettings,
-): string[] {
+function listFilterReceivers({ output }: NotifierFilter, settings: NotifierSettings): string[] {
+  const { integrations, syslogServer } = settings
   if (output === 'None') return []
   const syslogReceivers = syslogServer ? ['syslog', 'syslog-server'] : ['syslog']
   const listed = output === 'ALL' ? integrations.map(({ name }) => name) : output
@@ -115,12 +113,8 @@ function listFilterReceivers(
 }
 
 /** Returns the receiver's minimum severity if the event is below it. */
-function getUnmetSeverity(
-  event: Event,
-  name: string,
-  { integrations }: NotifierSettings,
-): Severity | undefined {
-  const integration = integrations.find((entry) => entry.name === name)
+function getUnmetSeverity(event: Event, name: string, settings: NotifierSettings): Severity | undefined {
+  const integration = settings.integrations.find((entry) => entry.name === name)
   return integration && !meetsMinSeverity(event, integration) ? integration.severity : undefined
 }
 

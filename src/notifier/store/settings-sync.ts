@@ -94,8 +94,7 @@ export class NotifierSettingsSync {
     this.idleFingerprint = undefined
     const { sections } = await parseNotifierSections(localState.file, this.paths.netqConfig)
     const file = serializeSections(sections)
-    // A missing or empty file is treated as lost (e.g. to a full disk), not as a request to delete the
-    // settings.
+    // A missing or empty file counts as lost (e.g. to a full disk), not as a deletion of the settings.
     const action = decideSyncAction(file, shared, localState.file === '' ? '' : localState.agreed)
     if (action === 'agree') this.saveSyncedDigest(file)
     if (action === 'publish') await publish(file)

@@ -11,7 +11,7 @@ export const lastChangedColumn: Column = {
 
 /** Creates a column that shows one field, or `placeholder` if the field is empty. */
 export function fieldColumn(header: string, field: string, placeholder = ''): Column {
-  return { header: header, cell: ({ row }) => formatCell(row[field]) || placeholder }
+  return { header, cell: ({ row }) => formatCell(row[field]) || placeholder }
 }
 
 export function formatCell(value: FieldValue | undefined): string {
@@ -20,3 +20,16 @@ export function formatCell(value: FieldValue | undefined): string {
   if (Array.isArray(value)) return value.join(', ')
   return String(value ?? '')
 }
+
+/** Creates one column per header, for the field of that name in camelCase: `Peer ASN` shows `peerAsn`. */
+export function fieldColumns(...headers: string[]): Column[] {
+  return headers.map((header) => fieldColumn(header, toFieldName(header)))
+}
+
+/** Like `fieldColumns`, but shows `-` for an empty field. */
+export function optionalColumns(...headers: string[]): Column[] {
+  return headers.map((header) => fieldColumn(header, toFieldName(header), '-'))
+}
+
+const toFieldName = (header: string) =>
+  header.toLowerCase().replace(/ (\w)/g, (_, c: string) => c.toUpperCase())

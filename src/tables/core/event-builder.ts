@@ -37,6 +37,9 @@ export function createEventBuilder(type: EventType, prefix: string, about: strin
   })
 }
 
+/** Joins values for a message, with the same limits as `fieldText`. */
+export const formatEventList = (values: readonly string[]): string => truncatePrintable(values.join(', '))
+
 /** Returns ` vrf NAME`, or an empty string for the default VRF. */
 export function formatVrfSuffix(vrf: string): string {
   return vrf === 'default' ? '' : ` vrf ${vrf}`

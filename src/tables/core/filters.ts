@@ -11,16 +11,10 @@ export function stringArgument(args: QueryArguments, name: string): string | und
   return typeof value === 'string' ? value : undefined
 }
 
-/**
- * Longer names are not matched against globs: an agent can push a name of any length, and matching is linear
- * in it.
- */
+/** Longer names skip glob matching, whose cost grows with the length: an agent can push any name. */
 const MAX_MATCHED_NAME_CHARS = 1000
 
-/**
- * Creates a predicate that matches a name exactly or as a glob. It accepts everything if the argument is
- * absent.
- */
+/** Creates a predicate for an exact name or a glob. It accepts everything if the argument is absent. */
 export function createNameFilter(args: QueryArguments, argument: string): (name: unknown) => boolean {
   const pattern = stringArgument(args, argument)
   if (pattern === undefined) return () => true
@@ -35,6 +29,7 @@ interface ArgumentTarget {
   /** Candidate field names, which differ between tables. */
   readonly fields: readonly string[]
 }
+type ArgumentField = { label: string; field: string }
 const INTERFACE_TARGET: ArgumentTarget = { label: 'interface', fields: ['interface'] }
 
 /** Maps the arguments that filter on a row field to that field, for all tables. */
@@ -65,10 +60,7 @@ const ARGUMENT_TARGETS: Readonly<Record<string, ArgumentTarget>> = {
 }
 
 /** Returns the field of `table` that an argument filters on and its label, or undefined if there is none. */
-export function findArgumentField(
-  table: Table,
-  argument: string,
-): { label: string; field: string } | undefined {
+export function findArgumentField(table: Table, argument: string): ArgumentField | undefined {
   const target = Object.hasOwn(ARGUMENT_TARGETS, argument) ? ARGUMENT_TARGETS[argument] : undefined
   const field = target?.fields.find((candidate) => table.fields.includes(candidate))
   return target && field !== undefined ? { label: target.label, field } : undefined

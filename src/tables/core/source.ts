@@ -88,6 +88,8 @@ export type TableSource = ExecSource | VtySource | SocketSource | NetlinkSource
 
 /** For data that may be 30 s old. Keeps the idle agent below 1% CPU. */
 export const EVERY_SECOND_POLL = { pollEvery: 2 }
+/** Polls after a link change. FRR daemons took up to 70 ms to drop the neighbors behind a failed link. */
+export const AFTER_LINK_CHANGE = { dependsOn: { table: 'link', ms: 100 } }
 
 export function execSource(argv: readonly string[], schedule: Partial<PollSchedule> = {}): ExecSource {
   return { kind: 'exec', argv, triggers: [], ...schedule }

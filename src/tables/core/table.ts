@@ -31,20 +31,12 @@ export interface Column {
 
 /** Declares a query. The CLI grammar, help and completion are derived from it. */
 export interface QuerySpec {
-  /**
-   * The name in requests, matching `[a-z][a-z0-9-]*`. It must stay stable across releases even if `usage`
-   * changes.
-   */
+  /** The name in requests, matching `[a-z][a-z0-9-]*`. It must stay stable even if `usage` changes. */
   readonly name: string
-  /**
-   * The usage line after `netq [<hostname>] `, e.g. `show interfaces [<remote-interface>] [count] [json]`.
-   */
+  /** The usage line after `netq [<hostname>] `, e.g. `show lldp [<interface>] [count] [json]`. */
   readonly usage: string
   readonly summary: string
-  /**
-   * Defaults to `now`. Except for SQL, a query with `around`, `changes`, `explain` or `against` is always
-   * `past`.
-   */
+  /** Defaults to `now`. Except in SQL, `around`, `changes`, `explain` and `against` imply `past`. */
   readonly queryClass?: QueryClass
 }
 
@@ -59,10 +51,7 @@ export interface TableQuerySpec extends QuerySpec {
   readonly columns: readonly Column[]
   /** The columns for `changes`, if `columns` need rows of other tables or hosts. */
   readonly changeColumns?: readonly Column[]
-  /**
-   * Parses the arguments and returns the row predicate. Throws on an invalid argument. By default, all rows
-   * match.
-   */
+  /** Parses the arguments and returns the row predicate. Throws on an invalid argument. */
   filter?(args: QueryArguments): (stored: StoredRow) => boolean
   /** Reduces each row to the requested part, such as the ports of one VLAN. */
   project?(args: QueryArguments): (stored: StoredRow) => StoredRow
@@ -126,10 +115,7 @@ export interface EventDraft {
   readonly recovers?: true
 }
 
-/**
- * The schema and views of a network table: everything needed to store, query and report on its rows. The
- * agent's `LinuxTable` adds how the rows are collected.
- */
+/** The schema, queries and events of a network table. The agent's `LinuxTable` adds its collection. */
 export interface Table {
   /** The name in the store, in `Matching <name> records:` and in JSON output. Matches `[a-z][a-z0-9-]*`. */
   readonly name: string
@@ -156,9 +142,7 @@ export function getFieldType({ types = {} }: Table, field: string): FieldType {
   return (['integer', 'boolean', 'list'] as const).find((type) => types[type]?.includes(field)) ?? 'text'
 }
 
-/**
- * Joins a row's key fields with spaces. Control characters are replaced, so the key has no tab or newline.
- */
+/** Joins a row's key fields with spaces. Control characters are replaced, including tabs and newlines. */
 export function formatRowKey(table: Table, row: Row): string {
   const key = table.keys.map((field) => String(row[field] ?? '')).join(' ')
   return key.replace(/[\x00-\x1f]/g, '?')

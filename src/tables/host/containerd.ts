@@ -1,4 +1,4 @@
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
 import { createNameFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { Table } from '../core/table.ts'
 
@@ -19,15 +19,13 @@ export const containerdTable: Table = {
       summary: 'containerd containers, including Kubernetes containers',
       columns: [
         hostnameColumn,
-        fieldColumn('Namespace', 'namespace'),
-        fieldColumn('Name', 'name'),
-        fieldColumn('State', 'state', '-'),
-        fieldColumn('Image', 'image', '-'),
+        ...fieldColumns('Namespace', 'Name'),
+        ...optionalColumns('State', 'Image'),
         lastChangedColumn,
       ],
       filter(args) {
         const filters = ['name', 'image', 'namespace'].map(
-          (field) => [field, createNameFilter(args, field)] as const,
+          (key) => [key, createNameFilter(args, key)] as const,
         )
         return ({ row }) => filters.every(([field, matches]) => matches(row[field]))
       },

@@ -1,4 +1,10 @@
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import {
+  fieldColumn,
+  fieldColumns,
+  hostnameColumn,
+  lastChangedColumn,
+  optionalColumns,
+} from '../core/columns.ts'
 import { createNameFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { QueryArguments, StoredRow, Table } from '../core/table.ts'
 
@@ -18,14 +24,10 @@ export const dockerContainerTable: Table = {
       summary: 'Docker containers with their addresses, networks and services',
       columns: [
         hostnameColumn,
-        fieldColumn('Name', 'name'),
-        fieldColumn('State', 'state', '-'),
-        fieldColumn('IP', 'ip', '-'),
-        fieldColumn('IP Masq', 'ipMasq'),
-        fieldColumn('Network', 'network', '-'),
-        fieldColumn('Service Name', 'serviceName', '-'),
-        fieldColumn('Image', 'image', '-'),
-        fieldColumn('Ports', 'ports', '-'),
+        ...fieldColumns('Name'),
+        ...optionalColumns('State', 'IP'),
+        ...fieldColumns('IP Masq'),
+        ...optionalColumns('Network', 'Service Name', 'Image', 'Ports'),
         lastChangedColumn,
       ],
       filter(args) {
@@ -53,11 +55,9 @@ export const dockerNetworkTable: Table = {
       summary: 'Docker networks and the number of running containers in each',
       columns: [
         hostnameColumn,
-        fieldColumn('Name', 'name'),
-        fieldColumn('Driver', 'driver', '-'),
-        fieldColumn('Scope', 'scope', '-'),
-        fieldColumn('Subnets', 'subnets', '-'),
-        fieldColumn('IP Masq', 'ipMasq'),
+        ...fieldColumns('Name'),
+        ...optionalColumns('Driver', 'Scope', 'Subnets'),
+        ...fieldColumns('IP Masq'),
         fieldColumn('Containers', 'containers', '0'),
         lastChangedColumn,
       ],
@@ -84,11 +84,10 @@ export const dockerServiceTable: Table = {
       summary: 'Docker Swarm services with their running and desired replicas',
       columns: [
         hostnameColumn,
-        fieldColumn('Name', 'name'),
-        fieldColumn('Mode', 'mode', '-'),
+        ...fieldColumns('Name'),
+        ...optionalColumns('Mode'),
         { header: 'Replicas', cell: ({ row }) => `${row.running ?? '?'}/${row.wanted ?? '?'}` },
-        fieldColumn('Image', 'image', '-'),
-        fieldColumn('Ports', 'ports', '-'),
+        ...optionalColumns('Image', 'Ports'),
         lastChangedColumn,
       ],
       filter: buildNameFilter,
@@ -108,20 +107,12 @@ export const dockerSummaryTable: Table = {
       summary: 'Docker version and container counts per host',
       columns: [
         hostnameColumn,
-        fieldColumn('Version', 'version'),
-        fieldColumn('Installed', 'installed', '-'),
-        fieldColumn('Running', 'running', '-'),
-        fieldColumn('Images', 'images', '-'),
-        fieldColumn('Swarm', 'swarm', '-'),
+        ...fieldColumns('Version'),
+        ...optionalColumns('Installed', 'Running', 'Images', 'Swarm'),
         lastChangedColumn,
       ],
     },
   ],
 }
 
-export const dockerTables: readonly Table[] = [
-  dockerSummaryTable,
-  dockerContainerTable,
-  dockerNetworkTable,
-  dockerServiceTable,
-]
+export const dockerTables = [dockerSummaryTable, dockerContainerTable, dockerNetworkTable, dockerServiceTable]

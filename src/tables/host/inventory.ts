@@ -1,5 +1,5 @@
 import { compileGlob } from '../../text/parse/glob.ts'
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
 import { matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { Column, QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'
 
@@ -27,8 +27,6 @@ function defineComponent({ name, keys, fields, filterUsage, summary, columns }: 
   return { name, title: 'inventory', fields, keys, shows: [query] }
 }
 
-const dashColumn = (header: string, field: string) => fieldColumn(header, field, '-')
-
 /** Maps each filter argument to its field. Matching is case-insensitive. */
 const FIELD_BY_ARGUMENT: Readonly<Record<string, string>> = {
   vendor: 'vendor',
@@ -49,7 +47,7 @@ function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
     const matchers = [text, ...(argument === 'version' ? [`${text}[.~+-]*`] : [])].map(compileGlob)
     return [{ field, text, matchers }]
   })
-  const state = LICENSE_STATES.find((entry) => args[entry])
+  const state = LICENSE_STATES.find((keyword) => args[keyword])
   return ({ row }) =>
     matchesFilter(state, row.state) &&
     wanted.every(({ field, text, matchers }) => {
@@ -64,7 +62,7 @@ export const osTable = defineComponent({
   fields: ['name', 'version'],
   filterUsage: 'version <version>|name <name>',
   summary: 'operating system name and version',
-  columns: [dashColumn('Name', 'name'), dashColumn('Version', 'version'), lastChangedColumn],
+  columns: [...optionalColumns('Name', 'Version'), lastChangedColumn],
 })
 
 export const cpuTable = defineComponent({
@@ -73,12 +71,7 @@ export const cpuTable = defineComponent({
   fields: ['arch', 'model', 'freq', 'cores'],
   filterUsage: 'arch <arch>',
   summary: 'CPU architecture, model, frequency and core count',
-  columns: [
-    dashColumn('Arch', 'arch'),
-    dashColumn('Model', 'model'),
-    dashColumn('Freq', 'freq'),
-    dashColumn('Cores', 'cores'),
-  ],
+  columns: optionalColumns('Arch', 'Model', 'Freq', 'Cores'),
 })
 
 export const diskTable = defineComponent({
@@ -87,14 +80,7 @@ export const diskTable = defineComponent({
   fields: ['name', 'type', 'transport', 'size', 'vendor', 'model'],
   filterUsage: 'name <name>|transport <transport>|vendor <vendor>',
   summary: 'disks with their size, transport and vendor',
-  columns: [
-    dashColumn('Name', 'name'),
-    dashColumn('Type', 'type'),
-    dashColumn('Transport', 'transport'),
-    dashColumn('Size', 'size'),
-    dashColumn('Vendor', 'vendor'),
-    dashColumn('Model', 'model'),
-  ],
+  columns: optionalColumns('Name', 'Type', 'Transport', 'Size', 'Vendor', 'Model'),
 })
 
 export const memoryTable = defineComponent({
@@ -103,14 +89,7 @@ export const memoryTable = defineComponent({
   fields: ['name', 'type', 'size', 'speed', 'vendor', 'serialNo'],
   filterUsage: 'type <memory-type>|vendor <vendor>',
   summary: 'memory modules, or total memory if the host does not report modules',
-  columns: [
-    dashColumn('Name', 'name'),
-    dashColumn('Type', 'type'),
-    dashColumn('Size', 'size'),
-    dashColumn('Speed', 'speed'),
-    dashColumn('Vendor', 'vendor'),
-    dashColumn('Serial No', 'serialNo'),
-  ],
+  columns: optionalColumns('Name', 'Type', 'Size', 'Speed', 'Vendor', 'Serial No'),
 })
 
 export const boardTable = defineComponent({
@@ -119,15 +98,7 @@ export const boardTable = defineComponent({
   fields: ['vendor', 'model', 'baseMac', 'serialNo', 'partNo', 'rev', 'mfgDate'],
   filterUsage: 'vendor <vendor>|model <model>',
   summary: 'board vendor, model and serial number',
-  columns: [
-    dashColumn('Vendor', 'vendor'),
-    dashColumn('Model', 'model'),
-    dashColumn('Base MAC', 'baseMac'),
-    dashColumn('Serial No', 'serialNo'),
-    dashColumn('Part No', 'partNo'),
-    dashColumn('Rev', 'rev'),
-    dashColumn('Mfg Date', 'mfgDate'),
-  ],
+  columns: optionalColumns('Vendor', 'Model', 'Base MAC', 'Serial No', 'Part No', 'Rev', 'Mfg Date'),
 })
 
 export const asicTable = defineComponent({
@@ -136,12 +107,7 @@ export const asicTable = defineComponent({
   fields: ['vendor', 'model', 'modelId', 'ports'],
   filterUsage: 'vendor <vendor>|model <model>|model-id <model-id>',
   summary: 'switch ASICs (Broadcom and Mellanox)',
-  columns: [
-    dashColumn('Vendor', 'vendor'),
-    dashColumn('Model', 'model'),
-    dashColumn('Model ID', 'modelId'),
-    dashColumn('Ports', 'ports'),
-  ],
+  columns: optionalColumns('Vendor', 'Model', 'Model ID', 'Ports'),
 })
 
 const LICENSE_STATES = ['ok', 'missing', 'invalid']
@@ -152,7 +118,7 @@ export const licenseTable = defineComponent({
   fields: ['name', 'state'],
   filterUsage: `status (${LICENSE_STATES.join('|')})`,
   summary: 'license status of switches that require a license',
-  columns: [dashColumn('Name', 'name'), dashColumn('State', 'state'), lastChangedColumn],
+  columns: [...optionalColumns('Name', 'State'), lastChangedColumn],
 })
 
 export const inventoryBriefTable = defineComponent({
@@ -160,23 +126,10 @@ export const inventoryBriefTable = defineComponent({
   keys: ['cpu'],
   fields: ['switch', 'os', 'cpu', 'asic', 'ports'],
   summary: 'switch model, OS, CPU and ASIC of each host',
-  columns: [
-    dashColumn('Switch', 'switch'),
-    dashColumn('OS', 'os'),
-    dashColumn('CPU', 'cpu'),
-    dashColumn('ASIC', 'asic'),
-    dashColumn('Ports', 'ports'),
-  ],
+  columns: optionalColumns('Switch', 'OS', 'CPU', 'ASIC', 'Ports'),
 })
 
 /** The inventory tables, in help order. */
 export const inventoryTables: readonly Table[] = [
-  inventoryBriefTable,
-  asicTable,
-  boardTable,
-  cpuTable,
-  diskTable,
-  licenseTable,
-  memoryTable,
-  osTable,
+  ...[inventoryBriefTable, asicTable, boardTable, cpuTable, diskTable, licenseTable, memoryTable, osTable],
 ]

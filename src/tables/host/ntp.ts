@@ -1,5 +1,5 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumn, hostnameColumn } from '../core/columns.ts'
+import { fieldColumns, hostnameColumn, optionalColumns } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import { TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { EventDraft, Table, TableChange } from '../core/table.ts'
@@ -17,10 +17,9 @@ export const ntpTable: Table = {
       summary: 'NTP sync state and current time server',
       columns: [
         hostnameColumn,
-        fieldColumn('NTP Sync', 'ntpSync'),
-        fieldColumn('Current Server', 'currentServer', '-'),
-        fieldColumn('Stratum', 'stratum', '-'),
-        fieldColumn('NTP App', 'ntpApp'),
+        ...fieldColumns('NTP Sync'),
+        ...optionalColumns('Current Server', 'Stratum'),
+        ...fieldColumns('NTP App'),
       ],
       filter: (args) => {
         const wanted = args['in-sync'] ? 'yes' : args['out-of-sync'] ? 'no' : undefined
@@ -28,7 +27,7 @@ export const ntpTable: Table = {
       },
     },
   ],
-  toEvent: toEvent,
+  toEvent,
 }
 
 function toEvent(change: TableChange): EventDraft | undefined {

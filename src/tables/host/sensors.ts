@@ -1,5 +1,5 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import { createNameFilter, matchesFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { EventDraft, EventType, QueryArguments, StoredRow, Table, TableChange } from '../core/table.ts'
@@ -22,10 +22,10 @@ export const sensorsTable: Table = {
       summary: 'state of temperature sensors, fans and power supplies',
       columns: [
         hostnameColumn,
-        fieldColumn('Name', 'name'),
-        fieldColumn('Description', 'description', '-'),
-        fieldColumn('State', 'state'),
-        fieldColumn('Message', 'message', '-'),
+        ...fieldColumns('Name'),
+        ...optionalColumns('Description'),
+        ...fieldColumns('State'),
+        ...optionalColumns('Message'),
         lastChangedColumn,
       ],
       filter: buildFilter,
@@ -49,31 +49,19 @@ const SEVERITY_BY_STATE: Readonly<Record<string, EventDraft['severity']>> = {
   bad: 'ERROR',
 }
 
-/**
- * Reports state changes, e.g. `SENSORS: leaf01 temp coretemp-temp1 (Core 0): state changed from ok to high`.
- */
+/** Reports state changes, e.g. `SENSORS: leaf01 fan fan1: state changed from ok to absent`. */
 function toSensorEvent(change: TableChange): EventDraft | undefined {
   const row = change.after ?? change.before
-  const [kind, name, previous] = [
-    fieldText(row, 'type'),
-    fieldText(row, 'name'),
-    fieldText(change.before, 'state'),
-  ]
+  const [kind, name] = [fieldText(row, 'type'), fieldText(row, 'name')]
+  const previous = fieldText(change.before, 'state')
   const type =
     kind === undefined || !Object.hasOwn(EVENT_TYPE_BY_SENSOR, kind) ? undefined : EVENT_TYPE_BY_SENSOR[kind]
   if (type === undefined || name === undefined || previous === undefined) return undefined
   const description = fieldText(row, 'description')
-  const event = createEventBuilder(
-    type,
-    `SENSORS: ${truncatePrintable(change.hostname)} ${kind} ${name}${description ? ` (${description})` : ''}`,
-    name,
-  )
-  if (!change.after)
-    return event(
-      previous === 'ok' ? 'WARNING' : 'INFO',
-      `is gone; its state was ${previous}`,
-      previous !== 'ok',
-    )
+  const sensor = `${kind} ${name}${description ? ` (${description})` : ''}`
+  const event = createEventBuilder(type, `SENSORS: ${truncatePrintable(change.hostname)} ${sensor}`, name)
+  const wasOk = previous === 'ok'
+  if (!change.after) return event(wasOk ? 'WARNING' : 'INFO', `is gone; its state was ${previous}`, !wasOk)
   const state = fieldChange(change, 'state')
   if (!state) return undefined
   const message = fieldText(change.after, 'message')

@@ -1,6 +1,6 @@
 import { formatAge } from '../../text/format/duration.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText, formatVrfSuffix } from '../core/event-builder.ts'
 import { createNameFilter, matchesFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { EventDraft, QueryArguments, StoredRow, Table, TableChange } from '../core/table.ts'
@@ -27,13 +27,9 @@ export const servicesTable: Table = {
       summary: 'services with their status and uptime',
       columns: [
         hostnameColumn,
-        fieldColumn('Service', 'service'),
-        fieldColumn('PID', 'pid', '-'),
-        fieldColumn('VRF', 'vrf'),
-        fieldColumn('Enabled', 'enabled'),
-        fieldColumn('Active', 'active'),
-        fieldColumn('Monitored', 'monitored'),
-        fieldColumn('Status', 'status'),
+        ...fieldColumns('Service'),
+        ...optionalColumns('PID'),
+        ...fieldColumns('VRF', 'Enabled', 'Active', 'Monitored', 'Status'),
         {
           header: 'Uptime',
           cell: ({ row }, now) => (typeof row.since === 'number' ? formatAge(now - row.since * 1000) : '-'),
@@ -49,7 +45,7 @@ export const servicesTable: Table = {
 function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const name = createNameFilter(args, 'name')
   const vrf = createNameFilter(args, 'vrf')
-  const status = args.status ? ['ok', 'warning', 'error', 'fail'].find((entry) => args[entry]) : undefined
+  const status = args.status ? ['ok', 'warning', 'error', 'fail'].find((keyword) => args[keyword]) : undefined
   return ({ row }) =>
     (name(row.service) || name(String(row.service).split(':')[0])) &&
     vrf(row.vrf) &&
@@ -70,11 +66,8 @@ function toServiceEvent(change: TableChange): EventDraft | undefined {
   const previous = fieldText(change.before, 'status')
   if (name === undefined || previous === undefined) return undefined
   const vrf = fieldText(change.after ?? change.before, 'vrf') ?? 'default'
-  const event = createEventBuilder(
-    'Services',
-    `SERVICES: ${truncatePrintable(change.hostname)} ${name}${formatVrfSuffix(vrf)}`,
-    `${vrf} ${name}`,
-  )
+  const prefix = `SERVICES: ${truncatePrintable(change.hostname)} ${name}${formatVrfSuffix(vrf)}`
+  const event = createEventBuilder('Services', prefix, `${vrf} ${name}`)
   if (!change.after)
     return event('INFO', `is not there any more; its status was ${previous}`, previous !== 'ok')
   const status = fieldChange(change, 'status')

@@ -1,6 +1,6 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { subtractList } from '../../text/parse/difference.ts'
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumn, fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import { createEventBuilder, type EventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import { TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { Column, EventDraft, Row, Table, TableChange, TableQuerySpec } from '../core/table.ts'
@@ -29,7 +29,7 @@ export const clagTable: Table = {
   types: { list: ['dual', 'single', 'down'] },
   keys: ['sysMac'],
   shows: [createQuerySpec('clag'), createQuerySpec('mlag')],
-  toEvent: toEvent,
+  toEvent,
 }
 
 /** Creates the query under one of its two names, `clag` and `mlag`. */
@@ -42,7 +42,7 @@ function createQuerySpec(name: string): TableQuerySpec {
       localColumn,
       peer,
       fieldColumn('SysMac', 'sysMac'),
-      fieldColumn('State', 'state'),
+      ...fieldColumns('State'),
       fieldColumn('Backup', 'backup', 'n/a'),
       {
         header: '#Bonds',

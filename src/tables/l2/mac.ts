@@ -1,4 +1,4 @@
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
 import {
   createNameFilter,
   matchesFilter,
@@ -7,10 +7,6 @@ import {
   TIME_ARGS_USAGE,
 } from '../core/filters.ts'
 import type { Column, Table } from '../core/table.ts'
-
-// A bridge has one entry per address and VLAN. The port is not in the key, so that a MAC move is a single
-// change.
-const keys = ['macAddress', 'vlan', 'bridge']
 
 const egressPortColumn: Column = {
   header: 'Egress Port',
@@ -25,7 +21,8 @@ export const macTable: Table = {
   name: 'mac',
   fields: ['macAddress', 'vlan', 'bridge', 'origin', 'egressPort', 'vtep', 'remote'],
   types: { integer: ['vlan'], boolean: ['origin', 'remote'] },
-  keys,
+  // A bridge has one entry per address and VLAN. Without the port, a MAC move is a single change.
+  keys: ['macAddress', 'vlan', 'bridge'],
   isLarge: true,
   shows: [
     {
@@ -33,12 +30,11 @@ export const macTable: Table = {
       usage: `show macs [<mac>] [vlan <1-4096>] [egress-port <egress-port>] [origin] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'bridge MAC address tables; origin shows only the addresses that the host owns',
       columns: [
-        fieldColumn('Origin', 'origin'),
-        fieldColumn('MAC Address', 'macAddress'),
-        fieldColumn('VLAN', 'vlan', '-'),
+        ...fieldColumns('Origin', 'MAC Address'),
+        ...optionalColumns('VLAN'),
         hostnameColumn,
         egressPortColumn,
-        fieldColumn('Remote', 'remote'),
+        ...fieldColumns('Remote'),
         lastChangedColumn,
       ],
       filter: (args) => {

@@ -1,10 +1,8 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import { TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { Column, EventDraft, Table, TableChange } from '../core/table.ts'
-
-const keys = ['bridge']
 
 const rootColumn: Column = {
   header: 'Root',
@@ -23,7 +21,7 @@ export const stpTable: Table = {
     'topologyChanges',
   ],
   types: { integer: ['rootCost', 'topologyChanges'], list: ['forwarding', 'blocked'] },
-  keys,
+  keys: ['bridge'],
   shows: [
     {
       name: 'stp-topology',
@@ -31,28 +29,23 @@ export const stpTable: Table = {
       summary: 'spanning tree root, root port and blocked ports of each bridge',
       columns: [
         hostnameColumn,
-        fieldColumn('Bridge', 'bridge'),
-        fieldColumn('Protocol', 'protocol', '-'),
+        ...fieldColumns('Bridge'),
+        ...optionalColumns('Protocol'),
         rootColumn,
-        fieldColumn('Root Port', 'rootPort', '-'),
-        fieldColumn('Forwarding', 'forwarding', '-'),
-        fieldColumn('Blocked', 'blocked', '-'),
+        ...optionalColumns('Root Port', 'Forwarding', 'Blocked'),
         lastChangedColumn,
       ],
     },
   ],
-  toEvent: toEvent,
+  toEvent,
 }
 
 function toEvent(change: TableChange): EventDraft | undefined {
   const bridge = fieldText(change.after, 'bridge')
   if (bridge === undefined) return undefined
   const event = createEventBuilder('STP', `STP: ${truncatePrintable(change.hostname)} ${bridge}`, bridge)
-  const [rootChange, port, portChange] = [
-    fieldChange(change, 'rootId'),
-    fieldText(change.after, 'rootPort'),
-    fieldChange(change, 'rootPort'),
-  ]
+  const [rootChange, portChange] = [fieldChange(change, 'rootId'), fieldChange(change, 'rootPort')]
+  const port = fieldText(change.after, 'rootPort')
   if (rootChange) {
     const newRoot =
       fieldText(change.after, 'bridgeId') === rootChange.to

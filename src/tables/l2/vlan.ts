@@ -1,9 +1,13 @@
 import { isInRanges } from '../../text/parse/ranges.ts'
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import {
+  fieldColumn,
+  fieldColumns,
+  hostnameColumn,
+  lastChangedColumn,
+  optionalColumns,
+} from '../core/columns.ts'
 import { parseVlanArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { StoredRow, Table } from '../core/table.ts'
-
-const keys = ['interface']
 
 /**
  * Bridges and other interfaces that carry VLANs. `svis` lists the VLANs that have a VLAN interface on the
@@ -13,7 +17,7 @@ export const vlanTable: Table = {
   name: 'vlan',
   fields: ['interface', 'vlans', 'svis', 'ports'],
   types: { list: ['vlans', 'svis', 'ports'] },
-  keys,
+  keys: ['interface'],
   shows: [
     {
       name: 'vlan',
@@ -21,9 +25,8 @@ export const vlanTable: Table = {
       summary: 'VLANs and SVIs of each host',
       columns: [
         hostnameColumn,
-        fieldColumn('Interface', 'interface'),
-        fieldColumn('VLANs', 'vlans'),
-        fieldColumn('SVIs', 'svis', '-'),
+        ...fieldColumns('Interface', 'VLANs'),
+        ...optionalColumns('SVIs'),
         lastChangedColumn,
       ],
     },
@@ -33,9 +36,9 @@ export const vlanTable: Table = {
       summary: 'member ports of a VLAN',
       columns: [
         hostnameColumn,
-        fieldColumn('Interface', 'interface'),
+        ...fieldColumns('Interface'),
         fieldColumn('VLAN', 'vlans'),
-        fieldColumn('Ports', 'ports', '-'),
+        ...optionalColumns('Ports'),
         { header: 'SVI', cell: ({ row }) => ((row.svis as readonly string[]).length > 0 ? 'yes' : 'no') },
         lastChangedColumn,
       ],

@@ -1,8 +1,6 @@
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
 import { matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { Table } from '../core/table.ts'
-
-const keys = ['vni', 'interface']
 
 /**
  * The VNIs of the host's VXLAN interfaces, with their flood lists. `protocol` is the source of the list; a
@@ -12,7 +10,7 @@ export const vxlanTable: Table = {
   name: 'vxlan',
   fields: ['vni', 'interface', 'protocol', 'vtepIp', 'vlan', 'replicationList'],
   types: { integer: ['vni', 'vlan'], list: ['replicationList'] },
-  keys,
+  keys: ['vni', 'interface'],
   shows: [
     {
       name: 'vxlan',
@@ -20,11 +18,8 @@ export const vxlanTable: Table = {
       summary: 'VNIs with their VLAN and replication list',
       columns: [
         hostnameColumn,
-        fieldColumn('VNI', 'vni'),
-        fieldColumn('Protocol', 'protocol'),
-        fieldColumn('VTEP IP', 'vtepIp', '-'),
-        fieldColumn('VLAN', 'vlan', '-'),
-        fieldColumn('Replication List', 'replicationList', '-'),
+        ...fieldColumns('VNI', 'Protocol'),
+        ...optionalColumns('VTEP IP', 'VLAN', 'Replication List'),
         lastChangedColumn,
       ],
       filter: (args) => {

@@ -1,5 +1,5 @@
 import { type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import {
   createNameFilter,
   matchesAddressFilter,
@@ -8,13 +8,11 @@ import {
 } from '../core/filters.ts'
 import type { QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'
 
-const keys = ['address', 'interface']
-
 /** IPv4 and IPv6 interface addresses, excluding 127.0.0.0/8 and ::1. */
 export const addressTable: Table = {
   name: 'address',
   fields: ['address', 'interface', 'vrf'],
-  keys,
+  keys: ['address', 'interface'],
   shows: [createQuerySpec('ip', 4), createQuerySpec('ipv6', 6)],
 }
 
@@ -24,10 +22,9 @@ function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec 
     usage: `show ${family} addresses [<remote-interface>] [<ip>|<ip/prefixlen>] [vrf <vrf>] ${TIME_ARGS_USAGE} [count] [json]`,
     summary: `IPv${version} interface addresses, optionally within a prefix`,
     columns: [
-      fieldColumn('Address', 'address'),
+      ...fieldColumns('Address'),
       hostnameColumn,
-      fieldColumn('Interface', 'interface'),
-      fieldColumn('VRF', 'vrf'),
+      ...fieldColumns('Interface', 'VRF'),
       lastChangedColumn,
     ],
     filter: (args) => buildFilter(args, version),

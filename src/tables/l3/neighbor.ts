@@ -1,5 +1,5 @@
 import { containsPrefix, parsePrefix } from '../../text/net/ip.ts'
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import {
   createNameFilter,
   matchesFilter,
@@ -9,17 +9,12 @@ import {
 } from '../core/filters.ts'
 import type { QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'
 
-const keys = ['ipAddress', 'interface']
-
-/**
- * Neighbors with a resolved MAC address. The NUD state (REACHABLE, STALE, DELAY, PROBE) changes every few
- * seconds and is not stored.
- */
+/** Neighbors with a resolved MAC address. The NUD state changes every few seconds and is not stored. */
 export const neighborTable: Table = {
   name: 'neighbor',
   fields: ['ipAddress', 'interface', 'macAddress', 'vrf', 'remote'],
   types: { boolean: ['remote'] },
-  keys,
+  keys: ['ipAddress', 'interface'],
   isLarge: true,
   shows: [createQuerySpec('ip', 4), createQuerySpec('ipv6', 6)],
 }
@@ -30,12 +25,9 @@ function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec 
     usage: `show ${family} neighbors [<remote-interface>] [<ip>] [vrf <vrf>] [<mac>] ${TIME_ARGS_USAGE} [count] [json]`,
     summary: `IPv${version} neighbors with a resolved MAC address; Remote marks those learned from another switch`,
     columns: [
-      fieldColumn('IP Address', 'ipAddress'),
+      ...fieldColumns('IP Address'),
       hostnameColumn,
-      fieldColumn('Interface', 'interface'),
-      fieldColumn('MAC Address', 'macAddress'),
-      fieldColumn('VRF', 'vrf'),
-      fieldColumn('Remote', 'remote'),
+      ...fieldColumns('Interface', 'MAC Address', 'VRF', 'Remote'),
       lastChangedColumn,
     ],
     filter: (args) => buildFilter(args, version),

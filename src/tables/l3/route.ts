@@ -1,10 +1,8 @@
 import { containsPrefix, type IpPrefix, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import { formatVrfSuffix } from '../core/event-builder.ts'
 import { createNameFilter, parsePrefixArgument, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { Column, QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'
-
-const keys = ['vrf', 'prefix', 'type', 'metric']
 
 /** The Nexthops column text for routes that do not forward. */
 export const DISCARD_ROUTE_LABELS: Readonly<Record<string, string>> = {
@@ -40,7 +38,7 @@ export const routeTable: Table = {
   name: 'route',
   fields: ['vrf', 'prefix', 'type', 'metric', 'origin', 'protocol', 'nexthops'],
   types: { integer: ['metric'], boolean: ['origin'], list: ['nexthops'] },
-  keys,
+  keys: ['vrf', 'prefix', 'type', 'metric'],
   isLarge: true,
   shows: [createQuerySpec('ip', 4), createQuerySpec('ipv6', 6)],
   displayName: (row) => `${row.prefix}${formatVrfSuffix(String(row.vrf))}`,
@@ -90,14 +88,7 @@ function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec 
     name: `${family}-routes`,
     usage: `show ${family} routes [<ip>|<ip/prefixlen>] [vrf <vrf>] [origin] ${TIME_ARGS_USAGE} [count] [json]`,
     summary: `IPv${version} routes that cover an address or match a prefix exactly; origin shows only local and connected routes`,
-    columns: [
-      fieldColumn('Origin', 'origin'),
-      fieldColumn('VRF', 'vrf'),
-      fieldColumn('Prefix', 'prefix'),
-      hostnameColumn,
-      nexthops,
-      lastChangedColumn,
-    ],
+    columns: [...fieldColumns('Origin', 'VRF', 'Prefix'), hostnameColumn, nexthops, lastChangedColumn],
     filter: (args) => buildFilter(args, version),
   }
 }

@@ -1,15 +1,13 @@
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumn, fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import { TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { Row, Table, TableQuerySpec } from '../core/table.ts'
-
-const keys = ['version', 'priority', 'packets', 'action']
 
 /** Policy routing rules. */
 export const ruleTable: Table = {
   name: 'rule',
   fields: ['version', 'priority', 'packets', 'action', 'protocol'],
   types: { integer: ['version', 'priority'] },
-  keys,
+  keys: ['version', 'priority', 'packets', 'action'],
   shows: [createQuerySpec('ip', 4), createQuerySpec('ipv6', 6)],
 }
 
@@ -26,8 +24,7 @@ function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec 
     columns: [
       fieldColumn('Priority', 'priority', '0'),
       hostnameColumn,
-      fieldColumn('Packets', 'packets'),
-      fieldColumn('Action', 'action'),
+      ...fieldColumns('Packets', 'Action'),
       lastChangedColumn,
     ],
     filter: () => (stored) => stored.row.version === version,

@@ -1,5 +1,5 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import { createEventBuilder, type EventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import { createNameFilter, matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { Column, EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
@@ -8,16 +8,13 @@ const LINK_TYPES = [
   ...['bond', 'bridge', 'dummy', 'eth', 'geneve', 'gre', 'loopback', 'macvlan', 'swp', 'veth', 'vlan'],
   ...['vrf', 'vxlan', 'wireguard'],
 ]
-const keys = ['interface']
+
 export const LINK_STATES: readonly string[] = ['up', 'down', 'testing', 'dormant']
 
 const detailsColumn: Column = { header: 'Details', cell: ({ row }) => formatDetails(row) }
 const columns: readonly Column[] = [
   hostnameColumn,
-  fieldColumn('Interface', 'interface'),
-  fieldColumn('Type', 'type'),
-  fieldColumn('State', 'state'),
-  fieldColumn('VRF', 'vrf'),
+  ...fieldColumns('Interface', 'Type', 'State', 'VRF'),
   detailsColumn,
   lastChangedColumn,
 ]
@@ -31,19 +28,8 @@ const columns: readonly Column[] = [
 export const linkTable: Table = {
   name: 'link',
   fields: [
-    ...[
-      'interface',
-      'type',
-      'state',
-      'adminState',
-      'vrf',
-      'mtu',
-      'macAddress',
-      'master',
-      'parent',
-      'members',
-    ],
-    ...['vlans', 'pvid', 'vni', 'vtep', 'mode', 'tableId', 'kind'],
+    ...['interface', 'type', 'state', 'adminState', 'vrf', 'mtu', 'macAddress', 'master', 'parent'],
+    ...['members', 'vlans', 'pvid', 'vni', 'vtep', 'mode', 'tableId', 'kind'],
     ...['lacp', 'active', 'local', 'remote', 'learning'],
   ],
   types: {
@@ -51,7 +37,7 @@ export const linkTable: Table = {
     boolean: ['learning'],
     list: ['members', 'vlans', 'active'],
   },
-  keys,
+  keys: ['interface'],
   shows: [
     {
       name: 'interfaces',
@@ -120,10 +106,7 @@ const CONFIGURED_TYPES = new Set([
   ...['ip6gretap', 'ipip', 'ip6tnl', 'sit', 'vti', 'vti6', 'xfrm'],
 ])
 const PHYSICAL_PORT_NAME = /^(swp|eth|em|lan|wan)\d|^en[opsxv][\da-fs]|^Ethernet\d/
-/**
- * Matches guest interfaces by name, for those without a link kind (Xen, VirtualBox, VMware) and for older
- * agents, which do not report the kind.
- */
+/** Matches guest interfaces without a link kind: Xen, VirtualBox, VMware, or any from an older agent. */
 const GUEST_INTERFACE_NAME =
   /^(azv|cali|eni[\da-f]{8}|fwln|fwpr|genev_sys|gke|lxc|macvtap|qg-|qr-|qv[bo]|tap|vboxnet|veth|vif\d|vmnet|vnet)/
 
@@ -133,10 +116,8 @@ export const isPhysicalPortName = (name: string) => PHYSICAL_PORT_NAME.test(name
 /** Returns true for an interface that belongs to a container or VM and disappears with it. */
 function isGuestInterface(row: Row | undefined, name: string): boolean {
   const kind = fieldText(row, 'kind')
-  return (
-    GUEST_INTERFACE_NAME.test(name) ||
-    (kind !== undefined && !HARDWARE_LIKE_KINDS.has(kind) && !isPhysicalPortName(name))
-  )
+  const isVirtual = kind !== undefined && !HARDWARE_LIKE_KINDS.has(kind) && !isPhysicalPortName(name)
+  return isVirtual || GUEST_INTERFACE_NAME.test(name)
 }
 
 /**
@@ -148,7 +129,7 @@ export function toLinkEvent(change: TableChange): EventDraft | undefined {
   const previous = fieldText(change.before, 'state')
   if (name === undefined || previous === undefined) return undefined
   const event = createEventBuilder('Link', `LINK: ${truncatePrintable(change.hostname)} ${name}`, name)
-  if (!change.after) return toRemovalEvent(change, name, previous, event)
+  if (!change.after) return toRemovalEvent(change.before!, name, previous, event)
 
   const isShutDown = fieldChange(change, 'adminState')?.to === 'down'
   const state = fieldChange(change, 'state')
@@ -167,10 +148,7 @@ export function toLinkEvent(change: TableChange): EventDraft | undefined {
     : event('ERROR', `${text} (admin up)`)
 }
 
-/**
- * Reports LACP changes on a bond member whose link stays up. If the link changes too, only the link is
- * reported.
- */
+/** Reports LACP changes on a bond member whose link stays up. Otherwise the link event covers them. */
 function toLacpEvent(change: TableChange, event: EventBuilder): EventDraft | undefined {
   const lacp = fieldChange(change, 'lacp')
   const master = fieldText(change.after, 'master')
@@ -180,12 +158,7 @@ function toLacpEvent(change: TableChange, event: EventBuilder): EventDraft | und
   return event('ERROR', `LACP of ${master} went down, though the link is up: ${lacp.to}`)
 }
 
-function toRemovalEvent(
-  { before }: TableChange,
-  name: string,
-  previous: string,
-  event: EventBuilder,
-): EventDraft {
+function toRemovalEvent(before: Row, name: string, previous: string, event: EventBuilder): EventDraft {
   // Removing a down interface resolves its alert. Removing a permanent interface that was up is a warning.
   if (previous !== 'up') return event('INFO', `is gone; it was ${previous}`, true)
   const isUnexpected = PERMANENT_TYPES.has(fieldText(before, 'type') ?? '') && !isGuestInterface(before, name)

@@ -1,4 +1,4 @@
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import { createNameFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { Table } from '../core/table.ts'
 
@@ -16,9 +16,7 @@ export const lldpTable: Table = {
       summary: 'LLDP neighbors',
       columns: [
         hostnameColumn,
-        fieldColumn('Interface', 'interface'),
-        fieldColumn('Peer Hostname', 'peerHostname'),
-        fieldColumn('Peer Interface', 'peerInterface'),
+        ...fieldColumns('Interface', 'Peer Hostname', 'Peer Interface'),
         lastChangedColumn,
       ],
       filter: (args) => {

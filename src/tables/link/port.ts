@@ -1,22 +1,18 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
 import { createNameFilter, matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 import { lldpTable } from './lldp.ts'
 
-const keys = ['interface']
-
-/**
- * Physical ports. `module` is the transceiver type, `empty`, `RJ45`, or null if the port does not report it.
- */
+/** Physical ports. `module` is the transceiver type, `empty`, `RJ45`, or null if it is not reported. */
 export const portTable: Table = {
   name: 'port',
   fields: [
     ...['interface', 'state', 'speed', 'autoneg', 'module', 'vendor', 'model', 'serial'],
     ...['transceiver', 'connector', 'length'],
   ],
-  keys,
+  keys: ['interface'],
   shows: [
     {
       name: 'interfaces-physical',
@@ -24,13 +20,8 @@ export const portTable: Table = {
       summary: 'physical ports with their speed, transceiver modules and peers',
       columns: [
         hostnameColumn,
-        fieldColumn('Interface', 'interface'),
-        fieldColumn('State', 'state'),
-        fieldColumn('Speed', 'speed', '-'),
-        fieldColumn('AutoNeg', 'autoneg', '-'),
-        fieldColumn('Module', 'module', '-'),
-        fieldColumn('Vendor', 'vendor', '-'),
-        fieldColumn('Model', 'model', '-'),
+        ...fieldColumns('Interface', 'State'),
+        ...optionalColumns('Speed', 'AutoNeg', 'Module', 'Vendor', 'Model'),
         lastChangedColumn,
       ],
       views: {
@@ -38,24 +29,17 @@ export const portTable: Table = {
           joins: [lldpTable],
           columns: [
             hostnameColumn,
-            fieldColumn('Interface', 'interface'),
-            fieldColumn('Peer Hostname', 'peerHostname', '-'),
-            fieldColumn('Peer Interface', 'peerInterface', '-'),
-            fieldColumn('State', 'state'),
+            ...fieldColumns('Interface'),
+            ...optionalColumns('Peer Hostname', 'Peer Interface'),
+            ...fieldColumns('State'),
             { header: 'Message', cell: ({ row }) => explainMissingPeer(row) },
           ],
         },
         module: {
           columns: [
             hostnameColumn,
-            fieldColumn('Interface', 'interface'),
-            fieldColumn('Module', 'module', '-'),
-            fieldColumn('Vendor', 'vendor', '-'),
-            fieldColumn('Model', 'model', '-'),
-            fieldColumn('Serial', 'serial', '-'),
-            fieldColumn('Transceiver', 'transceiver', '-'),
-            fieldColumn('Connector', 'connector', '-'),
-            fieldColumn('Length', 'length', '-'),
+            ...fieldColumns('Interface'),
+            ...optionalColumns('Module', 'Vendor', 'Model', 'Serial', 'Transceiver', 'Connector', 'Length'),
             lastChangedColumn,
           ],
         },
@@ -63,7 +47,7 @@ export const portTable: Table = {
       filter: buildFilter,
     },
   ],
-  toEvent: toEvent,
+  toEvent,
 }
 
 function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {

@@ -1,11 +1,10 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText, formatVrfSuffix } from '../core/event-builder.ts'
 import { createNameFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { EventDraft, Row, Table, TableChange } from '../core/table.ts'
 
 const ENDPOINT_FIELDS = ['vrf', 'interface', 'localAddress', 'peer']
-const keys = [...ENDPOINT_FIELDS, 'multihop']
 
 /**
  * BFD sessions. `state` is `up`, `down`, `init` or `shutdown`. `diagnostic` and `peerDiagnostic` are the
@@ -22,7 +21,7 @@ export const bfdTable: Table = {
     integer: ['transmitInterval', 'receiveInterval', 'multiplier', 'detectionTime'],
     boolean: ['multihop'],
   },
-  keys,
+  keys: [...ENDPOINT_FIELDS, 'multihop'],
   shows: [
     {
       name: 'bfd',
@@ -30,9 +29,9 @@ export const bfdTable: Table = {
       summary: 'BFD sessions with their state, diagnostic and detection time',
       columns: [
         hostnameColumn,
-        fieldColumn('Peer', 'peer'),
-        fieldColumn('Interface', 'interface', '-'),
-        fieldColumn('VRF', 'vrf'),
+        ...fieldColumns('Peer'),
+        ...optionalColumns('Interface'),
+        ...fieldColumns('VRF'),
         { header: 'State', cell: ({ row }) => formatState(row) },
         {
           header: 'Detection',
@@ -47,7 +46,7 @@ export const bfdTable: Table = {
       },
     },
   ],
-  toEvent: toEvent,
+  toEvent,
 }
 
 function getDownReason(row: Row): string | undefined {
@@ -66,11 +65,8 @@ function toEvent(change: TableChange): EventDraft | undefined {
   if (!row || peer === undefined || previous === undefined) return undefined
   const [vrf, interfaceName] = [fieldText(row, 'vrf') ?? 'default', fieldText(row, 'interface')]
   const about = `${interfaceName === undefined ? '' : `${interfaceName} `}${peer}`
-  const event = createEventBuilder(
-    'BFD',
-    `BFD: ${truncatePrintable(change.hostname)} ${about}${formatVrfSuffix(vrf)}`,
-    `${vrf} ${about}`,
-  )
+  const prefix = `BFD: ${truncatePrintable(change.hostname)} ${about}${formatVrfSuffix(vrf)}`
+  const event = createEventBuilder('BFD', prefix, `${vrf} ${about}`)
   // The client that requested the session, such as bgpd, has released it.
   if (!change.after) return event('INFO', `session is gone; it was ${previous}`, true)
   const state = fieldChange(change, 'state')

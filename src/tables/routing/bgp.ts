@@ -1,5 +1,5 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText, formatVrfSuffix } from '../core/event-builder.ts'
 import { createNameFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { Column, EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
@@ -13,7 +13,7 @@ export const BGP_STATE_SHUT_DOWN = 'shut down'
 /** Returns the prefix counts of the address families that `pfxRx` does not cover. */
 function getExtraPrefixCounts(prefixes: unknown): string[] {
   const entries = Array.isArray(prefixes) ? prefixes.map(String) : []
-  return entries.filter((entry) => !BGP_PFX_RX_FAMILIES.includes(entry.split(':')[0]!))
+  return entries.filter((count) => !BGP_PFX_RX_FAMILIES.includes(count.split(':')[0]!))
 }
 const keys = ['vrf', 'peerName']
 
@@ -32,13 +32,8 @@ export const bgpDetailsTable: Table = {
   ],
   types: {
     integer: [
-      'holdTime',
-      'keepalive',
-      'configuredHoldTime',
-      'configuredKeepalive',
-      'timesEstablished',
-      'timesDropped',
-      'lastReset',
+      ...['holdTime', 'keepalive', 'configuredHoldTime', 'configuredKeepalive'],
+      ...['timesEstablished', 'timesDropped', 'lastReset'],
     ],
     list: ['sentFamilies', 'receivedFamilies', 'stalePathTimes'],
   },
@@ -51,9 +46,7 @@ export const bgpDetailsTable: Table = {
 const session: readonly Column[] = [
   hostnameColumn,
   { header: 'Neighbor', cell: ({ row }) => formatPeer(row) },
-  fieldColumn('VRF', 'vrf'),
-  fieldColumn('ASN', 'asn'),
-  fieldColumn('Peer ASN', 'peerAsn'),
+  ...fieldColumns('VRF', 'ASN', 'Peer ASN'),
 ]
 
 /**
@@ -137,11 +130,8 @@ function toBgpEvent(change: TableChange): EventDraft | undefined {
   const previous = fieldText(change.before, 'state')
   if (neighbor === undefined || previous === undefined) return undefined
   const vrf = fieldText(change.after ?? change.before, 'vrf') ?? 'default'
-  const event = createEventBuilder(
-    'BgpSession',
-    `BGP: ${truncatePrintable(change.hostname)} ${neighbor}${formatVrfSuffix(vrf)}`,
-    `${vrf} ${neighbor}`,
-  )
+  const prefix = `BGP: ${truncatePrintable(change.hostname)} ${neighbor}${formatVrfSuffix(vrf)}`
+  const event = createEventBuilder('BgpSession', prefix, `${vrf} ${neighbor}`)
   if (!change.after) {
     // The row does not show which of the two happened. The services table reports a bgpd crash.
     const reason = 'bgpd stopped, or the neighbor was removed from the configuration'

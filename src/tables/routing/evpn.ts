@@ -1,13 +1,13 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { subtractList } from '../../text/parse/difference.ts'
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
-import { createEventBuilder, fieldText } from '../core/event-builder.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
+import { createEventBuilder, fieldText, formatEventList } from '../core/event-builder.ts'
 import { matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { Column, EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 
 const keys = ['daemon', 'vni']
 
-const vniColumns: readonly Column[] = [hostnameColumn, fieldColumn('VNI', 'vni')]
+const vniColumns: readonly Column[] = [hostnameColumn, ...fieldColumns('VNI')]
 const buildFilter = (args: QueryArguments) => {
   const vni = stringArgument(args, 'text-vni')
   return ({ row }: StoredRow) => matchesFilter(vni, String(row.vni))
@@ -37,10 +37,9 @@ export const evpnTable: Table = {
       summary: 'EVPN VNIs with their route targets and kernel state',
       columns: [
         ...vniColumns,
-        fieldColumn('VTEP IP', 'vtepIp', '-'),
-        fieldColumn('In Kernel', 'inKernel'),
-        fieldColumn('Export RT', 'exportRt', '-'),
-        fieldColumn('Import RT', 'importRt', '-'),
+        ...optionalColumns('VTEP IP'),
+        ...fieldColumns('In Kernel'),
+        ...optionalColumns('Export RT', 'Import RT'),
         lastChangedColumn,
       ],
       filter: buildFilter,
@@ -49,12 +48,7 @@ export const evpnTable: Table = {
       name: 'evpn-duplicates',
       usage: `show evpn duplicates [vni <text-vni>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'MAC and IP addresses flagged by EVPN duplicate address detection',
-      columns: [
-        ...vniColumns,
-        fieldColumn('VRF', 'vrf', '-'),
-        fieldColumn('Duplicates', 'duplicates'),
-        lastChangedColumn,
-      ],
+      columns: [...vniColumns, ...optionalColumns('VRF'), ...fieldColumns('Duplicates'), lastChangedColumn],
       filter: (args) => {
         const matches = buildFilter(args)
         return (stored) => matches(stored) && getList(stored.row, 'duplicates').length > 0
@@ -62,7 +56,7 @@ export const evpnTable: Table = {
     },
   ],
   displayName: (row) => `VNI ${row.vni}`,
-  toEvent: toEvent,
+  toEvent,
 }
 
 function getList(row: Row | undefined, field: string): string[] {
@@ -78,15 +72,7 @@ function toEvent({ hostname, before, after }: TableChange): EventDraft | undefin
   const event = createEventBuilder('EVPN', `EVPN: ${truncatePrintable(hostname)} VNI ${vni}`, `VNI ${vni}`)
   const found = subtractList(current, previous)
   if (found.length > 0)
-    return event(
-      'ERROR',
-      `duplicate address: ${truncatePrintable(found.join(', '))} is flapping between hosts`,
-    )
-  return previous.length > 0 && current.length === 0
-    ? event(
-        'INFO',
-        `no duplicate address any more; there was ${truncatePrintable(previous.join(', '))}`,
-        true,
-      )
-    : undefined
+    return event('ERROR', `duplicate address: ${formatEventList(found)} is flapping between hosts`)
+  if (previous.length === 0 || current.length > 0) return undefined
+  return event('INFO', `no duplicate address any more; there was ${formatEventList(previous)}`, true)
 }

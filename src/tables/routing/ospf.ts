@@ -1,6 +1,6 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
-import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
+import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
+import { createEventBuilder, fieldChange, fieldText, formatEventList } from '../core/event-builder.ts'
 import { createNameFilter, matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import type { Column, EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 
@@ -8,10 +8,10 @@ const keys = ['interface', 'daemon']
 
 const localColumns: readonly Column[] = [
   hostnameColumn,
-  fieldColumn('Interface', 'interface'),
-  fieldColumn('Area', 'area', '-'),
+  ...fieldColumns('Interface'),
+  ...optionalColumns('Area'),
   { header: 'Type', cell: ({ row }) => `${row.type}${isVersion3(row) ? ' (v3)' : ''}` },
-  fieldColumn('State', 'state'),
+  ...fieldColumns('State'),
 ]
 
 /**
@@ -36,18 +36,13 @@ export const ospfTable: Table = {
       name: 'ospf',
       usage: `show ospf [<remote-interface>] [area <area-id>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'OSPF and OSPFv3: interfaces, areas and neighbors',
-      columns: [
-        ...localColumns,
-        fieldColumn('Peer Hostname', 'peerHostname', '-'),
-        fieldColumn('Peer Interface', 'peerInterface', '-'),
-        lastChangedColumn,
-      ],
+      columns: [...localColumns, ...optionalColumns('Peer Hostname', 'Peer Interface'), lastChangedColumn],
       changeColumns: localColumns,
       derived: { fields: ['peerHostname', 'peerInterface'], compute: createPeerResolver },
       filter: buildFilter,
     },
   ],
-  toEvent: toEvent,
+  toEvent,
 }
 
 const isVersion3 = ({ daemon }: Row) => String(daemon).endsWith('ospf6d')
@@ -77,15 +72,12 @@ function toEvent(change: TableChange): EventDraft | undefined {
   const before = getAdjacencies(change.before)
   const full = [...before].filter(([, state]) => state === FULL).map(([id]) => id)
   const version = daemon.endsWith('ospf6d') ? 'OSPFv3' : 'OSPF'
-  const event = createEventBuilder(
-    'OSPF',
-    `${version}: ${truncatePrintable(change.hostname)} ${name}`,
-    `${daemon} ${name}`,
-  )
+  const prefix = `${version}: ${truncatePrintable(change.hostname)} ${name}`
+  const event = createEventBuilder('OSPF', prefix, `${daemon} ${name}`)
   if (!change.after) {
     const reason = `${daemon} stopped, or the interface was removed from the configuration`
     return full.length > 0
-      ? event('WARNING', `is gone; it had the neighbor ${truncatePrintable(full.join(', '))}: ${reason}`)
+      ? event('WARNING', `is gone; it had the neighbor ${formatEventList(full)}: ${reason}`)
       : event('INFO', 'is gone; it had no neighbor', true)
   }
   const current = getAdjacencies(change.after)
@@ -95,13 +87,11 @@ function toEvent(change: TableChange): EventDraft | undefined {
       (id) => `${id} (${current.has(id) ? `from ${FULL} to ${current.get(id)}` : 'not heard any more'})`,
     )
     const down = fieldChange(change, 'state')?.to === 'Down' ? ': the interface is down' : ''
-    return event('ERROR', `neighbor lost: ${truncatePrintable(states.join(', '))}${down}`)
+    return event('ERROR', `neighbor lost: ${formatEventList(states)}${down}`)
   }
-  const gained = [...current]
-    .filter(([id, state]) => state === FULL && before.get(id) !== FULL)
-    .map(([id]) => id)
+  const gained = [...current.keys()].filter((id) => current.get(id) === FULL && before.get(id) !== FULL)
   return gained.length > 0
-    ? event('INFO', `neighbor is ${FULL}: ${truncatePrintable(gained.join(', '))}`, true)
+    ? event('INFO', `neighbor is ${FULL}: ${formatEventList(gained)}`, true)
     : undefined
 }
 
@@ -125,10 +115,8 @@ function createPeerResolver(allRows: readonly StoredRow[]): (stored: StoredRow) 
     const version = getOspfVersion(row)
     const peers = ids.map((id, i) => {
       const addressMatch = addresses[i] ? byAddress(hostname, `${version} ${addresses[i]}`) : undefined
-      return {
-        hostname: (addressMatch ?? byRouter(hostname, id))?.hostname ?? id,
-        interface: addressMatch?.interface,
-      }
+      const peer = addressMatch ?? byRouter(hostname, id)
+      return { hostname: peer?.hostname ?? id, interface: addressMatch?.interface }
     })
     return {
       peerHostname: peers.map((peer) => peer.hostname).join(', ') || null,
@@ -143,10 +131,7 @@ interface PeerMatch {
   readonly interface: string | undefined
 }
 
-/**
- * Creates a lookup of the rows of other hosts by key. Results are cached, because an agent could list the
- * same neighbor 100,000 times.
- */
+/** Looks up other hosts' rows by key, with a cache: an agent could list one neighbor 100,000 times. */
 function createPeerLookup(allRows: readonly StoredRow[], getKey: (stored: StoredRow) => string) {
   const rows = Map.groupBy(allRows, getKey)
   const cache = new Map<string, PeerMatch | undefined>()

@@ -92,7 +92,7 @@ test('a scheduled check survives a failover and notifies once on failure and onc
   const add = ['config', 'ts', 'add', 'validation', 'peering', 'type', 'bgp', 'every', '5m']
   expect(await cluster.netq('ts02', ...add)).toMatchObject({
     status: 0,
-    out: 'peering: the master makes check bgp every 5m, and tells when it fails and passes again. To see what came of it: netq show validation peering\n',
+    out: 'Added validation peering: the master runs check bgp every 5m and sends an event when it fails or recovers. To see the results: netq show validation peering\n',
   })
   await expect
     .poll(async () => (await cluster.netq('ts03', 'config', 'ts', 'show', 'validation')).out)
@@ -170,6 +170,6 @@ test('built-in validations run without notifications, and each server checks its
     return validation.every(({ first }) => !/argument|question/.test(first ?? ''))
   })
   const { out } = await cluster.netq('ts02', 'show', 'validation', 'upkeep')
-  expect(out).toMatch(/^upkeep +cluster +unknown .* no backup was made yet$/m)
+  expect(out).toMatch(/^upkeep +cluster +unknown .* first backup has not run yet$/m)
   expect(validationMessages()).toEqual([])
 })

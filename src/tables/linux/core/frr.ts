@@ -1,11 +1,6 @@
 import type { TableSource } from '../../core/source.ts'
 import { parseJsonOutput } from './json.ts'
 
-/**
- * Polls again after a link change. FRR daemons took up to 70 ms to drop the neighbors behind a failed link.
- */
-export const AFTER_LINK_CHANGE = { dependsOn: { table: 'link', ms: 100 } }
-
 /** Replaces the response of a daemon that is not running, which is a valid result and not a failure. */
 export const formatNoDaemonLine = (daemon: string) => `no ${daemon}\n`
 
@@ -15,10 +10,13 @@ export const VTYSH_NO_DAEMON = /failed to connect to any daemons/
 /** Precedes the response of a daemon that runs in a pathspace. */
 export const formatPathspaceLine = (pathspace: string) => `pathspace ${pathspace}\n`
 
+/** One JSON document from a daemon. FRR started with `-N NAME` runs in a pathspace, with its own daemons. */
 export interface FrrResponse {
-  /** Set if FRR was started with `-N NAME`, which puts its sockets in a subdirectory of that name. */
-  readonly pathspace: string | undefined
   readonly value: unknown
+  /** Prefixes a VRF with the pathspace, whose network namespace and default VRF are usually not the host's. */
+  qualifyVrf(vrf: string): string
+  /** Prefixes a daemon name with the pathspace, e.g. `ns1/zebra`. */
+  qualifyDaemon(daemon: string): string
 }
 
 /**
@@ -34,28 +32,20 @@ export function parseFrrResponses(output: string | undefined, source: TableSourc
     text
       .split(/^no \S+$|(?<=^[}\]])\s*\n(?=[{[])/m)
       .filter((document) => document.trim() !== '')
-      .map((document) => ({ pathspace, value: parseJsonOutput(document, source) })),
+      .map((document) => toResponse(pathspace, parseJsonOutput(document, source))),
   )
 }
 
-/**
- * Like `parseFrrResponses`, for a command that some FRR versions lack. An unknown command yields no response.
- */
+/** Like `parseFrrResponses`, but an FRR version that lacks the command yields no response. */
 export function parseOptionalFrrResponses(output: string | undefined, source: TableSource): FrrResponse[] {
   return parseFrrResponses(output?.replace(/^%.*(unknown|incomplete) command.*$/gim, ''), source)
 }
 
-/**
- * Prefixes a VRF name with the response's pathspace. A pathspace usually has its own network namespace, so
- * its default VRF is not the host's.
- */
-export function qualifyVrf({ pathspace }: FrrResponse, vrf: string): string {
-  const name = vrf === 'Default' ? 'default' : vrf
-  if (pathspace === undefined) return name
-  return name === 'default' ? pathspace : `${pathspace}:${name}`
-}
-
-/** Prefixes a daemon name with the response's pathspace, e.g. `ns1/zebra`. */
-export function qualifyDaemon({ pathspace }: FrrResponse, daemon: string): string {
-  return pathspace === undefined ? daemon : `${pathspace}/${daemon}`
+function toResponse(pathspace: string | undefined, value: unknown): FrrResponse {
+  const qualifyVrf = (vrf: string) => {
+    const name = vrf === 'Default' ? 'default' : vrf
+    if (pathspace === undefined) return name
+    return name === 'default' ? pathspace : `${pathspace}:${name}`
+  }
+  return { value, qualifyVrf, qualifyDaemon: (daemon) => (pathspace ? `${pathspace}/${daemon}` : daemon) }
 }

@@ -8,10 +8,7 @@ const CLOSING = new Set([0x5d, 0x7d])
 /** Far larger than any real object. Input that runs on for longer is not an array of objects. */
 const MAX_OBJECT_BYTES = 16 << 20
 
-/**
- * Parses a JSON array of objects chunk by chunk, so that the whole output is never in memory. It accepts and
- * rejects the same input as `parseJsonObjects`.
- */
+/** A streaming `parseJsonObjects`, which never holds the whole output in memory. */
 export class JsonArrayStream {
   private readonly source: NetlinkSource
   private pending: Buffer = Buffer.alloc(0)

@@ -105,10 +105,7 @@ function parseScalar(token: string): unknown {
 }
 
 function parseString(token: string): string {
-  const escaped = token.replace(
-    /[\0-\x1f]/g,
-    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  )
+  const escaped = token.replace(/[\0-\x1f]/g, (char) => JSON.stringify(char).slice(1, -1))
   try {
     return JSON.parse(escaped) as string
   } catch {

@@ -3,6 +3,9 @@ import type { JsonObject, KernelEvent, KernelObjectKind, TableSource } from '../
 import type { Row, Table } from '../../core/table.ts'
 import { parseJsonObjects } from './json.ts'
 
+type SourceOutputs = readonly (string | undefined)[]
+type RowBuilder = (key: string, items: readonly JsonObject[]) => Row[]
+
 /** Describes how the agent collects a table's rows on Linux. */
 interface Collection {
   readonly sources: readonly TableSource[]
@@ -11,7 +14,7 @@ interface Collection {
    * not installed. Throws on unexpected output.
    * @param at the time of the poll in milliseconds since the epoch; defaults to the current time
    */
-  parse(outputs: readonly (string | undefined)[], at?: number): Row[]
+  parse(outputs: SourceOutputs, at?: number): Row[]
   /** Set for a large table, which netlink events update in place. */
   readonly incremental?: IncrementalSpec
 }
@@ -40,25 +43,16 @@ export interface IncrementalSpec {
    * @param outputs the source outputs in declared order, except those of sources that list objects
    * @param allObjects all objects, when available
    */
-  createRowBuilder(
-    outputs: readonly (string | undefined)[],
-    allObjects: readonly JsonObject[],
-  ): (name: string, items: readonly JsonObject[]) => Row[]
+  createRowBuilder(outputs: SourceOutputs, allObjects: readonly JsonObject[]): RowBuilder
 }
 
 /** Adds a collection to a table's schema. The parsed rows are deduplicated and sorted by key. */
 export function defineLinuxTable(table: Table, collection: Collection): LinuxTable {
-  return {
-    ...table,
-    ...collection,
-    parse: (outputs, at) => uniqueRows(table.keys, collection.parse(outputs, at)),
-  }
+  const parse: Collection['parse'] = (outputs, at) => uniqueRows(table.keys, collection.parse(outputs, at))
+  return { ...table, ...collection, parse }
 }
 
-/**
- * Defines an incremental table, deriving `parse` from its spec. The table is empty if the source at index
- * `requiredSource` is not installed.
- */
+/** Derives `parse` from an incremental spec. The table is empty if `requiredSource` is not installed. */
 export function defineIncrementalTable(
   table: Table,
   incremental: IncrementalSpec,
@@ -83,9 +77,7 @@ export function defineIncrementalTable(
   return defineLinuxTable(table, { sources, parse, incremental })
 }
 
-/**
- * Keeps the first row of each key and sorts by key, so that the result does not depend on the kernel's order.
- */
+/** Keeps the first row of each key and sorts by key, to be independent of the kernel's order. */
 export function uniqueRows(keys: readonly string[], rows: readonly Row[]): Row[] {
   const byKey = new Map<string, Row>()
   for (const row of rows) {

@@ -5,16 +5,8 @@ import {
   dockerServiceTable,
   dockerSummaryTable,
 } from '../../host/docker.ts'
-import {
-  getNumber,
-  getObject,
-  getObjects,
-  getString,
-  getStrings,
-  parseJsonObjects,
-  parseJsonOutput,
-  unexpectedOutputError,
-} from '../core/json.ts'
+import { getNumber, getObject, getObjects, getString, getStrings } from '../core/fields.ts'
+import { parseJsonObjects, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable, type LinuxTable } from '../core/linux-table.ts'
 
 /** Excludes exec events, which health checks cause every few seconds. */
@@ -37,22 +29,16 @@ const serviceSource = dockerSource('/services?status=true')
 const infoSource = dockerSource('/info')
 
 /** Parses a Docker list response. The list is empty if Docker is stopped or not installed. */
-function parseList(
-  output: string | undefined,
-  source: TableSource,
-  requiredFields: readonly string[],
-): JsonObject[] {
-  return output ? parseJsonObjects(output, source, requiredFields) : []
+function parseList(output: string | undefined, source: TableSource, requiredField: string): JsonObject[] {
+  return output ? parseJsonObjects(output, source, [requiredField]) : []
 }
 
-const parseNetworks = (output: string | undefined) => parseList(output, networkSource, ['Name'])
+const parseNetworks = (output: string | undefined) => parseList(output, networkSource, 'Name')
 
 /** Bridge networks masquerade outgoing traffic unless they are internal or have the option disabled. */
 function isMasqueraded(network: JsonObject | undefined): boolean {
   if (!network || getString(network, 'Driver') !== 'bridge' || network.Internal === true) return false
-  return (
-    getString(getObject(network, 'Options'), 'com.docker.network.bridge.enable_ip_masquerade') !== 'false'
-  )
+  return getObject(network, 'Options')['com.docker.network.bridge.enable_ip_masquerade'] !== 'false'
 }
 
 /** Returns a container's networks, each with its endpoint settings. */
@@ -61,11 +47,11 @@ function getAttachments(container: JsonObject): [string, JsonObject][] {
   return Object.keys(networks).map((name) => [name, getObject(networks, name)])
 }
 
-const linuxDockerContainerTable = defineLinuxTable(dockerContainerTable, {
+const containerTable = defineLinuxTable(dockerContainerTable, {
   sources: [containerSource, networkSource],
   parse([containers, networks]) {
     const byName = new Map(parseNetworks(networks).map((entry) => [getString(entry, 'Name')!, entry]))
-    const rows = parseList(containers, containerSource, ['Id']).map((item) => {
+    const rows = parseList(containers, containerSource, 'Id').map((item) => {
       const attached = getAttachments(item)
       // Skip `--link` aliases such as `/app/db`.
       const primaryName = getStrings(item, 'Names').find((name) => name.lastIndexOf('/') <= 0)
@@ -85,12 +71,8 @@ const linuxDockerContainerTable = defineLinuxTable(dockerContainerTable, {
 })
 
 function formatAddresses(attachment: JsonObject): string[] {
-  return (
-    [
-      ['IPAddress', 'IPPrefixLen'],
-      ['GlobalIPv6Address', 'GlobalIPv6PrefixLen'],
-    ] as const
-  ).flatMap(([address, length]) => {
+  const fields = { IPAddress: 'IPPrefixLen', GlobalIPv6Address: 'GlobalIPv6PrefixLen' }
+  return Object.entries(fields).flatMap(([address, length]) => {
     const text = getString(attachment, address)
     return text ? [`${text}/${getNumber(attachment, length) ?? ''}`] : []
   })
@@ -100,25 +82,20 @@ function formatAddresses(attachment: JsonObject): string[] {
 function formatPort(port: JsonObject): string[] {
   const [privatePort, publicPort] = [getNumber(port, 'PrivatePort'), getNumber(port, 'PublicPort')]
   if (privatePort === undefined) return []
-  return [
-    `${publicPort === undefined ? '' : `${publicPort}->`}${privatePort}/${getString(port, 'Type') ?? 'tcp'}`,
-  ]
+  const published = publicPort === undefined ? '' : `${publicPort}->`
+  return [`${published}${privatePort}/${getString(port, 'Type') ?? 'tcp'}`]
 }
 
-const linuxDockerNetworkTable = defineLinuxTable(dockerNetworkTable, {
+const networkTable = defineLinuxTable(dockerNetworkTable, {
   sources: [networkSource, containerSource],
   parse([networks, containers]) {
-    const running = parseList(containers, containerSource, ['Id']).filter(
-      (entry) => getString(entry, 'State') === 'running',
-    )
+    const running = parseList(containers, containerSource, 'Id').filter(({ State }) => State === 'running')
     const attachedNetworks = running.flatMap((entry) => getAttachments(entry).map(([name]) => name))
     const rows = parseNetworks(networks).map((item) => ({
       name: getString(item, 'Name')!,
       driver: getString(item, 'Driver') ?? null,
       scope: getString(item, 'Scope') ?? null,
-      subnets: getObjects(getObject(item, 'IPAM'), 'Config').flatMap(
-        (entry) => getString(entry, 'Subnet') ?? [],
-      ),
+      subnets: getObjects(getObject(item, 'IPAM'), 'Config').flatMap((ip) => getString(ip, 'Subnet') ?? []),
       ipMasq: isMasqueraded(item),
       containers: attachedNetworks.filter((name) => name === getString(item, 'Name')).length,
     }))
@@ -126,7 +103,7 @@ const linuxDockerNetworkTable = defineLinuxTable(dockerNetworkTable, {
   },
 })
 
-const linuxDockerServiceTable = defineLinuxTable(dockerServiceTable, {
+const serviceTable = defineLinuxTable(dockerServiceTable, {
   sources: [serviceSource],
   parse([services]) {
     if (!services || isNotManagerResponse(services)) return []
@@ -164,7 +141,7 @@ function isNotManagerResponse(output: string): boolean {
   return typeof message === 'string' && message.includes('swarm manager')
 }
 
-const linuxDockerSummaryTable = defineLinuxTable(dockerSummaryTable, {
+const summaryTable = defineLinuxTable(dockerSummaryTable, {
   sources: [infoSource],
   parse([info]) {
     if (!info) return []
@@ -187,8 +164,8 @@ const linuxDockerSummaryTable = defineLinuxTable(dockerSummaryTable, {
 })
 
 export const linuxDockerTables: readonly LinuxTable[] = [
-  linuxDockerSummaryTable,
-  linuxDockerContainerTable,
-  linuxDockerNetworkTable,
-  linuxDockerServiceTable,
+  summaryTable,
+  containerTable,
+  networkTable,
+  serviceTable,
 ]

@@ -41,9 +41,7 @@ fi
   { pollEvery: 20 },
 )
 
-/**
- * Reads hardware inventory only once an hour, because a switch's EEPROM is on a slow bus and takes a second.
- */
+/** Polled only once an hour, because reading a switch's EEPROM over its slow bus takes a second. */
 const hardwareSource = scriptSource(
   'hardware',
   `cd /sys/class/dmi/id 2>/dev/null && grep -s . sys_vendor product_name product_version product_sku \
@@ -57,9 +55,7 @@ sed -n 's/^MemTotal:/total &/p' /proc/meminfo
   { pollEvery: 240 },
 )
 
-/**
- * Groups lines by their first word and returns a lookup by that section name. Throws on an unknown section.
- */
+/** Groups lines by their first word, the section name, and returns a lookup. Throws on an unknown one. */
 function parseSections(output: string, sectionNames: readonly string[]): SectionLines {
   const byName = new Map(sectionNames.map((name) => [name, [] as string[]]))
   for (const line of output.split('\n').filter((text) => text !== '')) {
@@ -117,7 +113,7 @@ function dropPlaceholder(text: string | undefined): string | undefined {
   return trimmed === undefined || PLACEHOLDER_VALUE.test(trimmed) ? undefined : trimmed
 }
 
-const linuxOsTable = collectComponent(osTable, software, (lines) =>
+const os = collectComponent(osTable, software, (lines) =>
   [parseOs(lines)].filter(({ name }) => name !== undefined),
 )
 
@@ -133,7 +129,7 @@ function parseOs(lines: SectionLines): { name?: string | undefined; version?: st
   return { name: setting('NAME'), version: hasPointRelease ? debian : (version ?? setting('VERSION')) }
 }
 
-const linuxCpuTable = collectComponent(cpuTable, software, (lines) =>
+const cpu = collectComponent(cpuTable, software, (lines) =>
   lines('arch').map((arch) => ({ arch, ...parseCpu(lines('cpu')) })),
 )
 
@@ -150,7 +146,7 @@ function parseCpu(lines: readonly string[]) {
   }
 }
 
-const linuxDiskTable = collectComponent(diskTable, software, (lines) =>
+const disk = collectComponent(diskTable, software, (lines) =>
   lines('disk')
     .map(parseDisk)
     .filter(({ name, type, size }) => isDisk(name, type, size)),
@@ -176,12 +172,11 @@ function parseDisk(line: string) {
 
 /** Excludes loop devices, RAM disks, network block devices and drives without media. */
 function isDisk(name?: string, type?: string, size?: string): boolean {
-  return (
-    name !== undefined && type === 'disk' && !/^(zram|ram|nbd|fd)\d/.test(name) && !/^0B?$/.test(size ?? '0')
-  )
+  if (name === undefined || type !== 'disk') return false
+  return !/^(zram|ram|nbd|fd)\d/.test(name) && !/^0B?$/.test(size ?? '0')
 }
 
-const linuxMemoryTable = collectComponent(memoryTable, hardware, (lines) => {
+const memory = collectComponent(memoryTable, hardware, (lines) => {
   const modules = parseMemoryModules(lines('memory'))
   return modules.length > 0
     ? modules
@@ -220,7 +215,7 @@ function parseMemoryModules(lines: readonly string[]) {
     })
 }
 
-const linuxBoardTable = collectComponent(boardTable, hardware, (lines) =>
+const board = collectComponent(boardTable, hardware, (lines) =>
   [parseBoard(lines)].filter(({ vendor, model }) => vendor !== undefined || model !== undefined),
 )
 
@@ -244,12 +239,12 @@ function parseBoard(lines: SectionLines) {
   }
 }
 
-const linuxAsicTable = collectComponent(asicTable, software, (lines) => {
+const asic = collectComponent(asicTable, software, (lines) => {
   const found = detectAsic(lines('pci'))
   return found ? [{ ...found, ports: summarizePorts(lines('port')) }] : []
 })
 
-const linuxLicenseTable = collectComponent(licenseTable, software, (lines) =>
+const license = collectComponent(licenseTable, software, (lines) =>
   lines('license').map((code) => {
     // A virtual switch has no ASIC and needs no license.
     const missing = detectAsic(lines('pci')) ? 'missing' : undefined
@@ -258,29 +253,25 @@ const linuxLicenseTable = collectComponent(licenseTable, software, (lines) =>
   }),
 )
 
-const linuxInventoryBriefTable = collectComponent(
-  inventoryBriefTable,
-  [...software, ...hardware],
-  (lines) => {
-    const found = detectAsic(lines('pci'))
-    const isSwitch = found !== undefined || lines('eeprom').length > 0
-    return lines('arch').map((cpu) => ({
-      switch: isSwitch ? parseBoard(lines).model : undefined,
-      os: parseOs(lines).name,
-      cpu,
-      asic: found?.model ?? found?.modelId,
-      ports: summarizePorts(lines('port')),
-    }))
-  },
-)
+const brief = collectComponent(inventoryBriefTable, [...software, ...hardware], (lines) => {
+  const found = detectAsic(lines('pci'))
+  const isSwitch = found !== undefined || lines('eeprom').length > 0
+  return lines('arch').map((cpu) => ({
+    switch: isSwitch ? parseBoard(lines).model : undefined,
+    os: parseOs(lines).name,
+    cpu,
+    asic: found?.model ?? found?.modelId,
+    ports: summarizePorts(lines('port')),
+  }))
+})
 
 export const linuxInventoryTables: readonly LinuxTable[] = [
-  linuxInventoryBriefTable,
-  linuxAsicTable,
-  linuxBoardTable,
-  linuxCpuTable,
-  linuxDiskTable,
-  linuxLicenseTable,
-  linuxMemoryTable,
-  linuxOsTable,
+  brief,
+  asic,
+  board,
+  cpu,
+  disk,
+  license,
+  memory,
+  os,
 ]

@@ -48,22 +48,15 @@ function parseSensors(output: string): Row[] {
 }
 
 function toChipRows(chip: string, values: SysfsValues): Row[] {
-  const sensorsTable = [...values.keys()].map((file) => /^((?:temp|fan)\d+)_/.exec(file)?.[1])
+  const sensors = [...values.keys()].map((file) => /^((?:temp|fan)\d+)_/.exec(file)?.[1])
   // Skip disabled sensors.
-  const enabled = sensorsTable.filter(
-    (sensor) => sensor !== undefined && values.get(`${sensor}_enable`) !== '0',
-  )
+  const enabled = sensors.filter((sensor) => sensor !== undefined && values.get(`${sensor}_enable`) !== '0')
   const rows = [...new Set(enabled as string[])].map((sensor): Row => {
     const number = (attribute: string) => getInteger(values, `${sensor}_${attribute}`)
     const type = sensor.startsWith('fan') ? 'fan' : 'temp'
     const { state, message } = type === 'fan' ? evaluateFan(number) : evaluateTemperature(number)
-    return {
-      type,
-      name: `${chip}-${sensor}`,
-      description: values.get(`${sensor}_label`) ?? null,
-      state,
-      message,
-    }
+    const description = values.get(`${sensor}_label`) ?? null
+    return { type, name: `${chip}-${sensor}`, description, state, message }
   })
   // PMBus power supplies label their input voltage `vin`.
   if (values.get('in1_label') === 'vin') rows.push(toPmbusSupplyRow(chip, values))

@@ -1,14 +1,8 @@
 import { EVERY_SECOND_POLL, scriptSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { servicesTable } from '../../host/services.ts'
-import {
-  getNumber,
-  getObject,
-  getObjects,
-  getString,
-  parseJsonOutput,
-  unexpectedOutputError,
-} from '../core/json.ts'
+import { getNumber, getObject, getObjects, getString } from '../core/fields.ts'
+import { parseJsonOutput, sampleOutput, unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /** The units that matter to network operators. Units that a host does not have are skipped. */
@@ -21,12 +15,8 @@ const WATCHED_UNITS = [
 ]
 const UNIT_PROPERTIES = [
   ...['Id', 'LoadState', 'UnitFileState', 'ActiveState', 'SubState', 'MainPID', 'Restart', 'Type', 'Result'],
-  ...[
-    'ConditionResult',
-    'ConditionTimestampMonotonic',
-    'ActiveEnterTimestamp',
-    'ActiveEnterTimestampMonotonic',
-  ],
+  ...['ConditionResult', 'ConditionTimestampMonotonic'],
+  ...['ActiveEnterTimestamp', 'ActiveEnterTimestampMonotonic'],
 ].join()
 
 /** Prints the boot time, to detect and correct start times recorded before the clock was set. */
@@ -104,11 +94,8 @@ const commandSource = scriptSource(
 
 export const linuxServicesTable = defineLinuxTable(servicesTable, {
   sources: [systemdSource, frrSource, commandSource],
-  parse: ([systemd, frr, commands]) => [
-    ...parseSystemdUnits(systemd ?? ''),
-    ...parseFrrDaemons(frr ?? ''),
-    ...parseUserCommands(commands ?? ''),
-  ],
+  parse: ([systemd = '', frr = '', commands = '']) =>
+    [parseSystemdUnits(systemd), parseFrrDaemons(frr), parseUserCommands(commands)].flat(),
 })
 
 /** Returns a row for each enabled command that has run at least once. */
@@ -145,10 +132,7 @@ function parseSystemdUnits(output: string): Row[] {
     const property = (name: string) => values.get(name)?.trim() ?? ''
     const id = /^([^@]+)(?:@(.*))?\.service$/.exec(property('Id'))
     if (!id || property('ActiveState') === '')
-      throw unexpectedOutputError(
-        'systemctl show',
-        `expected a systemd unit, got "${block.trim().slice(0, 60)}"`,
-      )
+      throw unexpectedOutputError('systemctl show', `expected a systemd unit, got "${sampleOutput(block)}"`)
     if (property('LoadState') !== 'loaded') return []
     const active = property('ActiveState') === 'active'
     const instance = id[2] !== undefined

@@ -2,7 +2,8 @@ import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { type JsonObject, scriptSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { clagTable } from '../../l2/clag.ts'
-import { getObject, getString, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
+import { getObject, getString } from '../core/fields.ts'
+import { parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /**
@@ -42,10 +43,7 @@ function parseClagStatus(output: string): Row[] {
     throw unexpectedOutputError(source, 'missing "sysMac" in the status')
   }
   const ports = Object.entries(getObject(response as JsonObject, 'clagIntfs'))
-    .map(([name, port]) => ({
-      name,
-      state: getString({ port: undefined, ...(port as JsonObject) }, 'status'),
-    }))
+    .map(([name, port]) => ({ name, state: getString({ ...(port as JsonObject) }, 'status') }))
     .sort((a, b) => naturalCompare(a.name, b.name))
   const portsWhere = (matches: (state: string | undefined) => boolean) =>
     ports.filter(({ state }) => matches(state))

@@ -1,7 +1,7 @@
 import type { JsonObject, TableSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { macTable } from '../../l2/mac.ts'
-import { getNumber, getString, getStrings } from '../core/json.ts'
+import { getNumber, getString, getStrings } from '../core/fields.ts'
 import { defineIncrementalTable, type IncrementalSpec, uniqueRows } from '../core/linux-table.ts'
 import {
   expandNexthopGroup,
@@ -41,9 +41,7 @@ const incremental: IncrementalSpec = {
     const interfaces = parseInterfaces(outputs[1] ?? '[]')
     const isVlanAware = createVlanAwareLookup(interfaces)
     const vlanByVni = createVlanByVniLookup(outputs[2], isVlanAware)
-    const vxlans = new Map(
-      interfaces.filter(({ kind }) => kind === 'vxlan').map((entry) => [entry.name, entry]),
-    )
+    const vxlans = new Map(interfaces.filter(({ kind }) => kind === 'vxlan').map((link) => [link.name, link]))
     const nexthops = indexNexthopObjects([], outputs[3])
     return (_, items) => toMacRows(items, { isVlanAware, vlanByVni, vxlans, nexthops })
   },
@@ -84,10 +82,8 @@ interface BridgeContext {
 }
 
 /** Builds the rows of one MAC address from all of its FDB entries. */
-function toMacRows(
-  items: readonly JsonObject[],
-  { isVlanAware, vlanByVni, vxlans, nexthops }: BridgeContext,
-): Row[] {
+function toMacRows(items: readonly JsonObject[], context: BridgeContext): Row[] {
+  const { isVlanAware, vlanByVni, vxlans, nexthops } = context
   const entries = items.map((item): FdbEntry => {
     const port = getString(item, 'ifname')!
     const vlan = isVlanAware(port) ? (getNumber(item, 'vlan') ?? null) : null
@@ -125,11 +121,7 @@ function toMacRows(
   ])
 }
 
-function toBridgedRow(
-  entry: FdbEntry,
-  vxlans: ReadonlyMap<string, LinuxInterface>,
-  vteps: ReadonlyMap<string, string>,
-): Row {
+function toBridgedRow(entry: FdbEntry, vxlans: BridgeContext['vxlans'], vteps: Map<string, string>): Row {
   const { macAddress, port, vlan, item } = entry
   const isLocal =
     getString(item, 'state') === 'permanent' && !getStrings(item, 'flags').includes('extern_learn')
@@ -152,11 +144,7 @@ function toBridgedRow(
  * If the kernel has no VLAN-to-VNI map, the VLAN is inferred from the common convention that the VNI ends in
  * the VLAN ID.
  */
-function assignVlans(
-  group: readonly FdbEntry[],
-  bridged: readonly FdbEntry[],
-  vlanByVni: VlanByVniLookup,
-): FdbEntry[] {
+function assignVlans(group: FdbEntry[], bridged: FdbEntry[], vlanByVni: VlanByVniLookup): FdbEntry[] {
   const vnis = new Set(group.map(({ item }) => getNumber(item, 'src_vni')).filter((vni) => vni !== undefined))
   const inferred = inferVlans([...vnis], bridged)
   return group.flatMap((entry) => {

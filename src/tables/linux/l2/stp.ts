@@ -2,7 +2,8 @@ import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { EVERY_SECOND_POLL, type JsonObject, scriptSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { stpTable } from '../../l2/stp.ts'
-import { getNumber, getString, parseJsonObjects } from '../core/json.ts'
+import { getNumber, getString } from '../core/fields.ts'
+import { parseJsonObjects } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { interfaceSource, type LinuxInterface, parseInterfaces } from '../link/ip-link.ts'
 
@@ -26,20 +27,16 @@ export const linuxStpTable = defineLinuxTable(stpTable, {
 })
 
 function toStpRows(interfaces: readonly LinuxInterface[], output: string): Row[] {
-  const trees = new Map(
-    (output.trim() ? parseJsonObjects(output, mstpSource, ['bridge']) : []).map((entry) => [
-      entry.bridge,
-      entry,
-    ]),
-  )
+  const mstpBridges = output.trim() ? parseJsonObjects(output, mstpSource, ['bridge']) : []
+  const trees = new Map(mstpBridges.map((tree) => [tree.bridge, tree]))
   return interfaces
     .filter(({ kind, data }) => kind === 'bridge' && (getNumber(data, 'stp_state') ?? 0) !== 0)
     .map(({ name, data }) => {
-      const ports = interfaces.filter((entry) => entry.master === name && entry.masterKind !== 'vrf')
+      const ports = interfaces.filter((link) => link.master === name && link.masterKind !== 'vrf')
       const portsWhere = (matches: (state: string | undefined) => boolean) =>
         ports
           .filter(({ port }) => matches(getString(port, 'state')))
-          .map((entry) => entry.name)
+          .map((link) => link.name)
           .sort(naturalCompare)
       return {
         bridge: name,
@@ -51,19 +48,16 @@ function toStpRows(interfaces: readonly LinuxInterface[], output: string): Row[]
     })
 }
 
-/**
- * Takes the root ID from the root port, because iproute2 before 6.6 prints the bridge's own ID as the root
- * ID.
- */
+/** Takes the root ID from the root port: iproute2 before 6.6 prints the bridge's own ID as the root's. */
 function getKernelTree(data: JsonObject, ports: readonly LinuxInterface[]): Row {
   const rootPortNumber = getNumber(data, 'root_port') ?? 0
   const port = ports.find(
-    (entry) => rootPortNumber !== 0 && Number(getString(entry.port, 'no')) === rootPortNumber,
+    ({ port }) => rootPortNumber !== 0 && Number(getString(port, 'no')) === rootPortNumber,
   )
   const bridgeId = normalizeBridgeId(getString(data, 'bridge_id'))
   return {
     protocol: 'stp',
-    bridgeId: bridgeId,
+    bridgeId,
     rootId: rootPortNumber === 0 ? bridgeId : normalizeBridgeId(port && getString(port.port, 'root_id')),
     rootPort: port?.name ?? null,
     rootCost: getNumber(data, 'root_path_cost') ?? null,
@@ -87,9 +81,7 @@ function getMstpdNumber(tree: JsonObject = {}, field: string): number | null {
   return text !== undefined && /^\d+$/.test(text) ? Number(text) : (getNumber(tree, field) ?? null)
 }
 
-/**
- * Converts the kernel's `8000.2:0:0:0:0:1` and mstpd's `8.000.02:00:00:00:00:01` to `8000.02:00:00:00:00:01`.
- */
+/** Normalizes `8000.2:0:0:0:0:1` (kernel) and `8.000.02:00:...` (mstpd) to `8000.02:00:00:00:00:01`. */
 function normalizeBridgeId(text: string | undefined): string | null {
   const match = /^([\da-f])\.?([\da-f]{3})\.([\da-f:]+)$/i.exec(text ?? '')
   if (!match) return null

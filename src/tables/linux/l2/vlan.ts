@@ -1,6 +1,6 @@
 import type { Row } from '../../core/table.ts'
 import { vlanTable } from '../../l2/vlan.ts'
-import { getNumber } from '../core/json.ts'
+import { getNumber } from '../core/fields.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { bridgeVlanSource, mergeVlanRanges, type PortVlans, parsePortVlans } from '../link/bridge-vlans.ts'
 import {
@@ -34,19 +34,9 @@ function toVlanRows(interfaces: readonly LinuxInterface[], portVlans: ReadonlyMa
     const subinterfaceIds = (parents.get(name) ?? []).flatMap(({ data }) => getNumber(data, 'id') ?? [])
     const subinterfaceVlans = mergeVlanRanges(subinterfaceIds.map(String))
     const inBridge = isBridge && isVlanAware(name) ? (portVlans.get(name)?.vlans ?? []) : []
-    const vlans = mergeVlanRanges([
-      ...subinterfaceVlans,
-      ...inBridge,
-      ...tagged.flatMap((port) => port.vlans),
-    ])
+    const vlans = mergeVlanRanges([subinterfaceVlans, inBridge, ...tagged.map((port) => port.vlans)].flat())
     if (vlans.length === 0) return []
-    return [
-      {
-        interface: name,
-        vlans,
-        svis: isBridge ? subinterfaceVlans : [],
-        ports: isBridge ? tagged.map((port) => `${port.port} ${port.vlans.join(' ')}`) : [],
-      },
-    ]
+    const members = tagged.map((port) => `${port.port} ${port.vlans.join(' ')}`)
+    return [{ interface: name, vlans, svis: isBridge ? subinterfaceVlans : [], ports: members }]
   })
 }

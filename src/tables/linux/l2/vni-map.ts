@@ -1,10 +1,8 @@
 import { scriptSource } from '../../core/source.ts'
-import { getNumber, getObjects, getString, parseJsonObjects } from '../core/json.ts'
+import { getNumber, getObjects, getString } from '../core/fields.ts'
+import { parseJsonObjects } from '../core/json.ts'
 
-/**
- * Lists the VLAN-to-VNI map of single VXLAN devices. If `bridge` or the kernel lacks the command, no such
- * device exists.
- */
+/** Lists the VLAN-to-VNI map of single VXLAN devices. A system that lacks the command has none. */
 export const vlanTunnelSource = scriptSource(
   'vlan tunnels',
   `command -v bridge >/dev/null || exit 0
@@ -32,10 +30,7 @@ export function parseVlanVniRanges(output: string | undefined): VlanVniRange[] {
   )
 }
 
-/**
- * Returns the VLAN of a VNI on a VXLAN device: null if it has none, undefined if the kernel has no map for
- * the device.
- */
+/** Returns the VLAN of a VNI on a device: null if it has none, undefined if the kernel has no map. */
 export type VlanByVniLookup = (port: string, vni: number) => number | null | undefined
 
 /** Builds the lookup from the output of `vlanTunnelSource`. A bridge that is not VLAN-aware has no VLANs. */
@@ -47,7 +42,7 @@ export function createVlanByVniLookup(
   return (port, vni) => {
     if (!isVlanAware(port)) return null
     const portRanges = ranges.filter((range) => range.port === port)
-    const range = portRanges.find((entry) => entry.vni <= vni && vni <= entry.last)
+    const range = portRanges.find((candidate) => candidate.vni <= vni && vni <= candidate.last)
     if (range) return range.vlan + vni - range.vni
     return portRanges.length === 0 ? undefined : null
   }

@@ -2,7 +2,8 @@ import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { scriptSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { vxlanTable } from '../../l2/vxlan.ts'
-import { getNumber, getObjects, getString, parseJsonObjects, unexpectedOutputError } from '../core/json.ts'
+import { getNumber, getObjects, getString } from '../core/fields.ts'
+import { parseJsonObjects, unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { bridgeVlanSource, parsePortVlans } from '../link/bridge-vlans.ts'
 import {
@@ -35,10 +36,7 @@ export const linuxVxlanTable = defineLinuxTable(vxlanTable, {
 
 type VxlanOutputs = Readonly<Record<'vlans' | 'tunnels' | 'flooding', string | undefined>>
 
-function toVxlanRows(
-  interfaces: readonly LinuxInterface[],
-  { vlans, tunnels, flooding }: VxlanOutputs,
-): Row[] {
+function toVxlanRows(interfaces: LinuxInterface[], { vlans, tunnels, flooding }: VxlanOutputs): Row[] {
   const isVlanAware = createVlanAwareLookup(interfaces)
   const ports = vlans === undefined ? new Map() : parsePortVlans(vlans)
   const ranges = parseVlanVniRanges(tunnels)
@@ -47,10 +45,7 @@ function toVxlanRows(
     .filter(({ kind }) => kind === 'vxlan')
     .flatMap((device) => {
       const { name, data } = device
-      const floodTargets = (vni: number) => [
-        ...(lists.get(name) ?? []),
-        ...(lists.get(`${name} ${vni}`) ?? []),
-      ]
+      const floodTargets = (vni: number) => [name, `${name} ${vni}`].flatMap((key) => lists.get(key) ?? [])
       const row = (vni: number, vlan: number | null): Row => ({
         vni,
         interface: name,

@@ -1,7 +1,7 @@
 import type { JsonObject, TableSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { neighborTable } from '../../l3/neighbor.ts'
-import { getString, getStrings } from '../core/json.ts'
+import { getString, getStrings } from '../core/fields.ts'
 import { defineIncrementalTable, type IncrementalSpec } from '../core/linux-table.ts'
 import { createInterfaceVrfLookup, interfaceSource, isMacAddress, parseInterfaces } from '../link/ip-link.ts'
 

@@ -1,5 +1,6 @@
 import { type JsonObject, scriptSource } from '../../core/source.ts'
-import { getNumber, getObject, getObjects, parseJsonObjects } from '../core/json.ts'
+import { getNumber, getObject, getObjects } from '../core/fields.ts'
+import { parseJsonObjects } from '../core/json.ts'
 
 /**
  * Lists nexthop objects. FDB entries use them for EVPN multihoming. Routes need them only if
@@ -18,10 +19,7 @@ ip -j nexthop show $only 2>/dev/null || :`,
 export type NexthopObjects = ReadonlyMap<number, JsonObject>
 
 /** Combines the `nh_info` of the routes with the output of `nexthopSource`. */
-export function indexNexthopObjects(
-  routes: readonly JsonObject[],
-  output: string | undefined,
-): NexthopObjects {
+export function indexNexthopObjects(routes: readonly JsonObject[], output?: string): NexthopObjects {
   const listed = output?.trim() ? parseJsonObjects(output, nexthopSource, []) : []
   return new Map(
     [...routes.map((item) => getObject(item, 'nh_info')), ...listed].flatMap((object) => {
@@ -31,10 +29,7 @@ export function indexNexthopObjects(
   )
 }
 
-/**
- * Returns the members of a nexthop group, or the nexthop itself. An unknown one has only its ID. Groups do
- * not nest.
- */
+/** Returns the members of a group, which never nests, or the nexthop itself. Unknown ones have only an ID. */
 export function expandNexthopGroup(id: number, objects: NexthopObjects): JsonObject[] {
   const object = objects.get(id) ?? { id }
   const group = getObjects(object, 'group')

@@ -2,7 +2,7 @@ import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import type { JsonObject, KernelEvent, KernelObjectKind, TableSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { DISCARD_ROUTE_LABELS, isLoopbackOrLinkLocal, routeTable } from '../../l3/route.ts'
-import { getNumber, getObject, getObjects, getString, getStrings } from '../core/json.ts'
+import { getNumber, getObject, getObjects, getString, getStrings } from '../core/fields.ts'
 import { defineIncrementalTable, type IncrementalSpec } from '../core/linux-table.ts'
 import { createRouteTableVrfLookup, interfaceSource, parseInterfaces } from '../link/ip-link.ts'
 import { expandNexthopGroup, indexNexthopObjects, type NexthopObjects, nexthopSource } from './nexthops.ts'
@@ -82,18 +82,18 @@ function applyRouteEvent(
   items: readonly JsonObject[],
   { kind, op, item }: KernelEvent,
 ): readonly JsonObject[] | undefined {
-  const group = items.filter((entry) => getRouteIdentity(entry) === getRouteIdentity(item))
-  const equal = group.find((entry) => getPaths(entry).join() === getPaths(item).join())
-  const others = items.filter((entry) => entry !== equal)
+  const group = items.filter((route) => getRouteIdentity(route) === getRouteIdentity(item))
+  const equal = group.find((route) => getPaths(route).join() === getPaths(item).join())
+  const others = items.filter((route) => route !== equal)
   if (op === 'gone') {
     const paths = new Set(getPaths(item))
     const isPart =
-      kind === 'ipv6-route' && group.some((entry) => getPaths(entry).some((path) => paths.has(path)))
+      kind === 'ipv6-route' && group.some((route) => getPaths(route).some((path) => paths.has(path)))
     return equal || !isPart ? others : undefined
   }
   // The event does not say which of several routes was replaced.
   if (op === 'replaced')
-    return group.length > 1 ? undefined : [...items.filter((entry) => !group.includes(entry)), item]
+    return group.length > 1 ? undefined : [...items.filter((route) => !group.includes(route)), item]
   if (equal || group.length === 0) return [...others, item]
   return kind === 'ipv4-route' ? [...items, item] : undefined
 }
@@ -123,10 +123,7 @@ function getHops(item: JsonObject, objects: NexthopObjects): JsonObject[] {
   return expandNexthopGroup(id, objects.has(id) ? objects : indexNexthopObjects([item], undefined))
 }
 
-/**
- * Formats a hop as `10.9.2.2: swp2` or `swp2`, with any attributes in parentheses: `10.9.2.2: swp2
- * (linkdown)`.
- */
+/** Formats a hop as `10.9.2.2: swp2` or `swp2`, followed by any attributes, e.g. `(linkdown)`. */
 function formatHop(hop: JsonObject, tos: string | undefined): string {
   const gateway = getString(hop, 'gateway') ?? getString(getObject(hop, 'via'), 'host')
   const weight = getNumber(hop, 'weight') ?? 1
@@ -154,10 +151,7 @@ function formatEncap(hop: JsonObject): string[] {
   return [['encap', kind ?? legacyKind, id === undefined ? '' : `id ${id}`, to].filter(Boolean).join(' ')]
 }
 
-/**
- * Merges routes with the same key into one row with all their next hops, such as an IPv6 network connected on
- * two interfaces.
- */
+/** Merges the next hops of routes with the same key, e.g. an IPv6 network connected on two interfaces. */
 function mergeRows(rows: readonly Row[]): Row[] {
   const byKey = Map.groupBy(rows, (row) => routeTable.keys.map((field) => row[field]).join(' '))
   return [...byKey.values()].map((group) => ({

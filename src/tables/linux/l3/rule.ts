@@ -1,7 +1,8 @@
 import { execSource, type JsonObject, type TableSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { ruleTable } from '../../l3/rule.ts'
-import { getNumber, getString, parseJsonObjects } from '../core/json.ts'
+import { getNumber, getString } from '../core/fields.ts'
+import { parseJsonObjects } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /** Netlink reports every rule change, so the periodic poll only catches missed events. */

@@ -1,13 +1,6 @@
 import { execSource, type JsonObject } from '../../core/source.ts'
-import {
-  getNumber,
-  getObjects,
-  getString,
-  getStrings,
-  parseJsonObjects,
-  parseJsonOutput,
-  unexpectedOutputError,
-} from '../core/json.ts'
+import { getNumber, getObjects, getString, getStrings } from '../core/fields.ts'
+import { parseJsonObjects, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
 
 /** `-compressvlans` prints ranges, so a trunk with 4,094 VLANs is one object instead of 4,094. */
 export const bridgeVlanSource = execSource(['bridge', '-compressvlans', '-j', 'vlan', 'show'], {
@@ -33,10 +26,8 @@ export function parsePortVlans(output: string): Map<string, PortVlans> {
       }))
       .sort((a, b) => a.first - b.first)
     const vlans = entries.map(({ first, last }) => (last === undefined ? `${first}` : `${first}-${last}`))
-    return [
-      getString(port, 'ifname')!,
-      { vlans, pvid: entries.find((entry) => entry.untagged)?.first ?? null },
-    ]
+    const pvid = entries.find(({ untagged }) => untagged)?.first ?? null
+    return [getString(port, 'ifname')!, { vlans, pvid }]
   })
   return new Map(ports)
 }

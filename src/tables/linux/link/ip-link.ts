@@ -1,10 +1,8 @@
 import { execSource, type JsonObject } from '../../core/source.ts'
-import { getNumber, getObject, getObjects, getString, getStrings, parseJsonObjects } from '../core/json.ts'
+import { getNumber, getObject, getObjects, getString, getStrings } from '../core/fields.ts'
+import { parseJsonObjects } from '../core/json.ts'
 
-/**
- * Lists interfaces and their addresses. Every table that needs an interface's kind, master or VRF uses this
- * source, so that one run of `ip` keeps them consistent.
- */
+/** Lists interfaces and addresses. All tables share this source, which keeps them consistent. */
 export const interfaceSource = execSource(['ip', '-d', '-j', 'addr', 'show'], {
   triggers: ['link', 'address'],
 })
@@ -59,17 +57,14 @@ export function parseInterfaces(output: string): LinuxInterface[] {
  * VLAN 1 on every port, which must not be shown.
  */
 export function createVlanAwareLookup(interfaces: readonly LinuxInterface[]): (name: string) => boolean {
-  const byName = new Map(interfaces.map((entry) => [entry.name, entry]))
+  const byName = new Map(interfaces.map((link) => [link.name, link]))
   return (name) => {
     const bridge = byName.get(name)?.kind === 'bridge' ? name : byName.get(name)?.master
     return Boolean(bridge) && getNumber(byName.get(bridge!)?.data ?? {}, 'vlan_filtering') !== 0
   }
 }
 
-/**
- * Creates a lookup from interface name to VRF. A VRF device belongs to its own VRF, because it holds the
- * VRF's loopback addresses.
- */
+/** Creates a lookup from interface to VRF. A VRF device holds loopback addresses and is in its own VRF. */
 export function createInterfaceVrfLookup(interfaces: readonly LinuxInterface[]): (name: string) => string {
   const vrfs = new Map<string, string>()
   for (const { name, kind, master, masterKind } of interfaces) {

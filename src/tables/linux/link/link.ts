@@ -2,7 +2,7 @@ import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import type { JsonObject } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { isPhysicalPortName, linkTable } from '../../link/link.ts'
-import { getNumber, getObject, getString } from '../core/json.ts'
+import { getNumber, getObject, getString } from '../core/fields.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { bridgeVlanSource, type PortVlans, parsePortVlans } from './bridge-vlans.ts'
 import {
@@ -82,9 +82,7 @@ function getTunnelAddress(data: JsonObject, ...fields: readonly string[]): strin
   return address === undefined || address === 'any' ? null : address
 }
 
-/**
- * Returns the link kind, except for interfaces named like ports, which are virtual on a containerized node.
- */
+/** Returns the link kind, except for interfaces named like ports, which are virtual inside a container. */
 function getLinkType({ name, kind, linkType }: LinuxInterface): string {
   if (linkType === 'loopback') return 'loopback'
   if (kind !== undefined && (NON_PORT_KINDS.has(kind) || linkType !== 'ether' || !isPhysicalPortName(name)))
@@ -120,10 +118,7 @@ function getLacpState(member: LinuxInterface, bond: LinuxInterface | undefined):
   return (actor & partner & LACP_ACTIVE_BITS) === LACP_ACTIVE_BITS ? 'up' : 'not in sync'
 }
 
-/**
- * Returns true if the member carries traffic. If LACP finds no partner at all, the kernel still uses one
- * member.
- */
+/** Returns true if the member carries traffic. Without any LACP partner, the kernel still uses one member. */
 function isActiveBondMember(member: LinuxInterface): boolean {
   return isUp(member) && getString(member.port, 'state') !== 'BACKUP'
 }

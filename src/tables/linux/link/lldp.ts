@@ -1,7 +1,8 @@
 import { EVERY_SECOND_POLL, type JsonObject, scriptSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { lldpTable } from '../../link/lldp.ts'
-import { getObjects, getString, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
+import { getObjects, getString } from '../core/fields.ts'
+import { parseJsonOutput, sampleOutput, unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /**
@@ -41,14 +42,13 @@ function parseLldpNeighbors(output: string): Row[] {
     const chassis = toNamedObjects(neighbor.chassis, 'id')[0] ?? {}
     const peerName = getPeerHostname(chassis)
     if (name === '' || peerName === '') return []
-    return [
-      { interface: name, peerHostname: peerName, peerInterface: getPeerInterface(toObject(neighbor.port)) },
-    ]
+    const peerInterface = getPeerInterface(toObject(neighbor.port))
+    return [{ interface: name, peerHostname: peerName, peerInterface }]
   })
   if (rows.length === 0 && interfaces.length > 0)
     throw unexpectedOutputError(
       LABEL,
-      `missing the interface name or chassis in ${JSON.stringify(interfaces[0]).slice(0, 60)}`,
+      `missing the name or chassis in ${sampleOutput(JSON.stringify(interfaces[0]))}`,
     )
   return rows
 }
@@ -70,10 +70,7 @@ function getPeerInterface(port: JsonObject): string {
   return isName ? id : toText(port.descr) || id
 }
 
-/**
- * Normalizes a value to a list of objects. `json0` always prints lists, while `json` unwraps a single
- * element.
- */
+/** Normalizes a value to a list: `json0` always prints lists, while `json` unwraps a single element. */
 function toObjects(value: unknown): JsonObject[] {
   const list: unknown[] = Array.isArray(value) ? value : [value]
   return getObjects({ list }, 'list')
@@ -83,9 +80,7 @@ function toObject(value: unknown): JsonObject {
   return toObjects(value)[0] ?? {}
 }
 
-/**
- * Normalizes `json`'s `{NAME: {...}}` to `json0`'s `{name: NAME, ...}`. Every such object has `markerField`.
- */
+/** Normalizes `{NAME: {...}}` (json) to `{name: NAME, ...}` (json0), recognized by `markerField`. */
 function toNamedObjects(value: unknown, markerField: string): JsonObject[] {
   return toObjects(value).flatMap((item) => {
     if (markerField in item || 'name' in item) return [item]

@@ -116,10 +116,7 @@ function recordModuleField(moduleInfo: Record<string, string>, name: string, val
   } else if (EMPTY_CAGE_ERROR.test(value)) moduleInfo.silent = value
 }
 
-/**
- * Matches driver errors for an empty cage (ENXIO, ENODEV, EIO). A port without a cage reports "not
- * supported".
- */
+/** Matches the errors of an empty cage (ENXIO, ENODEV, EIO), but not "not supported", which means no cage. */
 const EMPTY_CAGE_ERROR =
   /no such device|input\/output error|remote i\/o|no data available|not present|unplugged|no module/i
 

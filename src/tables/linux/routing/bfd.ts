@@ -1,8 +1,9 @@
-import { type JsonObject, vtySource } from '../../core/source.ts'
+import { AFTER_LINK_CHANGE, type JsonObject, vtySource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { bfdTable } from '../../routing/bfd.ts'
-import { AFTER_LINK_CHANGE, parseFrrResponses, qualifyVrf } from '../core/frr.ts'
-import { getNumber, getObjects, getString, unexpectedOutputError } from '../core/json.ts'
+import { getNumber, getObjects, getString } from '../core/fields.ts'
+import { parseFrrResponses } from '../core/frr.ts'
+import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 const source = vtySource('bfdd', 'show bfd peers json', AFTER_LINK_CHANGE)
@@ -15,7 +16,7 @@ export const linuxBfdTable = defineLinuxTable(bfdTable, {
         throw unexpectedOutputError(source, 'expected a JSON array of peers')
       return getObjects({ peers: response.value }, 'peers').flatMap((item) => {
         const peer = getString(item, 'peer')
-        const vrf = qualifyVrf(response, getString(item, 'vrf') ?? 'default')
+        const vrf = response.qualifyVrf(getString(item, 'vrf') ?? 'default')
         return peer ? [{ vrf, ...toSessionRow(peer, item) }] : []
       })
     }),

@@ -1,4 +1,4 @@
-import { type JsonObject, vtySource } from '../../core/source.ts'
+import { AFTER_LINK_CHANGE, type JsonObject, vtySource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import {
   BGP_PFX_RX_FAMILIES,
@@ -7,14 +7,9 @@ import {
   bgpPrefixesTable,
   bgpTable,
 } from '../../routing/bgp.ts'
-import {
-  AFTER_LINK_CHANGE,
-  type FrrResponse,
-  parseFrrResponses,
-  parseOptionalFrrResponses,
-  qualifyVrf,
-} from '../core/frr.ts'
-import { getNumber, getObject, getString, isJsonObject, unexpectedOutputError } from '../core/json.ts'
+import { getNumber, getObject, getObjectEntries, getString, isJsonObject } from '../core/fields.ts'
+import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
+import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 export const bgpSummarySource = vtySource('bgpd', 'show bgp vrf all summary json', AFTER_LINK_CHANGE)
@@ -41,14 +36,9 @@ function parseSessions(output: string | undefined): BgpSession[] {
   if (output?.trim() === '') throw unexpectedOutputError(bgpSummarySource, 'empty output')
   return parseFrrResponses(output, bgpSummarySource).flatMap((response) => {
     const vrfs = getVrfSummaries(response)
-    const populatedVrf = Object.entries(response.value as JsonObject).find(
-      ([, entry]) => isJsonObject(entry) && hasFields(entry),
-    )
-    if (populatedVrf && !vrfs.some(({ families }) => families.size > 0))
-      throw unexpectedOutputError(
-        bgpSummarySource,
-        `VRF "${populatedVrf[0].slice(0, 30)}" has no address families`,
-      )
+    const [populated] = getObjectEntries(response.value as JsonObject).find(([, vrf]) => hasFields(vrf)) ?? []
+    if (populated !== undefined && !vrfs.some(({ families }) => families.size > 0))
+      throw unexpectedOutputError(bgpSummarySource, `VRF "${populated.slice(0, 30)}" has no address families`)
     return vrfs.flatMap(({ vrf, families }) => {
       const names = [...families.values()].flatMap((family) => Object.keys(getObject(family, 'peers')))
       return [...new Set(names)].map((name) => toSession(vrf, name, families))
@@ -57,14 +47,12 @@ function parseSessions(output: string | undefined): BgpSession[] {
 }
 
 /** Returns a lookup of FRR's reason for each session that is not established. */
-function parseFailureReasons(
-  output: string | undefined,
-): (vrf: string, peerName: string) => string | undefined {
+function parseFailureReasons(output?: string): (vrf: string, peerName: string) => string | undefined {
   const reasons = new Map<string, string>()
   for (const { vrf, families } of parseOptionalFrrResponses(output, failedSource).flatMap(getVrfSummaries)) {
     for (const peers of [...families.values()].map((family) => getObject(family, 'peers'))) {
-      for (const name of Object.keys(peers)) {
-        const reason = getResetReason(getObject(peers, name))
+      for (const [name, peer] of getObjectEntries(peers)) {
+        const reason = getResetReason(peer)
         if (reason !== undefined) reasons.set(`${vrf} ${name}`, reason)
       }
     }
@@ -105,14 +93,10 @@ function getVrfSummaries(response: FrrResponse): VrfSummary[] {
   const vrfs = response.value
   return Object.keys(vrfs).map((vrf) => {
     const summary = getObject(vrfs, vrf)
-    const families = Object.keys(summary).map((name): [string, JsonObject] => [
-      name,
-      getObject(summary, name),
-    ])
-    const addressFamilies = families.filter(
-      ([name, family]) => BGP_PFX_RX_FAMILIES.includes(name) || 'peers' in family,
-    )
-    return { vrf: qualifyVrf(response, vrf), families: new Map(addressFamilies) }
+    const addressFamilies = Object.keys(summary)
+      .map((name) => [name, getObject(summary, name)] as const)
+      .filter(([name, family]) => BGP_PFX_RX_FAMILIES.includes(name) || 'peers' in family)
+    return { vrf: response.qualifyVrf(vrf), families: new Map(addressFamilies) }
   })
 }
 
@@ -160,10 +144,12 @@ export const linuxBgpDetailsTable = defineLinuxTable(bgpDetailsTable, {
       if (!isJsonObject(vrfs)) throw unexpectedOutputError(neighborsSource, 'expected a JSON object of VRFs')
       return Object.keys(vrfs).flatMap((name) => {
         const neighbors = getObject(vrfs, name)
-        const vrf = qualifyVrf(response, name)
-        return Object.keys(neighbors)
-          .filter((peerName) => isJsonObject(neighbors[peerName]))
-          .map((peerName) => ({ vrf, peerName, ...toDetailsRow(getObject(neighbors, peerName), at) }))
+        const vrf = response.qualifyVrf(name)
+        return getObjectEntries(neighbors).map(([peerName, peer]) => ({
+          vrf,
+          peerName,
+          ...toDetailsRow(peer, at),
+        }))
       })
     }),
 })
@@ -216,9 +202,7 @@ function getAddress(peer: JsonObject, field: string): string | null {
   return text === undefined || /^(unknown|0\.0\.0\.0|\(unspec\))$/i.test(text) ? null : text
 }
 
-/**
- * Returns the address families with a capability flag that matches `direction`, e.g. `advertisedAndReceived`.
- */
+/** Returns the address families with a flag matching `direction`, e.g. `advertisedAndReceived`. */
 function getFamilies(capabilities: unknown, direction: RegExp): string[] | null {
   if (!isJsonObject(capabilities)) return null
   return Object.keys(capabilities).filter((family) =>

@@ -2,21 +2,15 @@ import { EVERY_SECOND_POLL, type JsonObject, type TableSource, vtySource } from 
 import type { Row } from '../../core/table.ts'
 import { evpnTable } from '../../routing/evpn.ts'
 import {
-  type FrrResponse,
-  parseFrrResponses,
-  parseOptionalFrrResponses,
-  qualifyDaemon,
-  qualifyVrf,
-} from '../core/frr.ts'
-import {
   getNumber,
-  getObject,
+  getObjectEntries,
   getObjects,
   getString,
   getStrings,
   isJsonObject,
-  unexpectedOutputError,
-} from '../core/json.ts'
+} from '../core/fields.ts'
+import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
+import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 const zebraSource = vtySource('zebra', 'show evpn vni detail json')
@@ -28,30 +22,29 @@ const ipSource = vtySource('zebra', 'show evpn arp-cache vni all duplicate json'
 export const linuxEvpnTable = defineLinuxTable(evpnTable, {
   sources: [zebraSource, bgpSource, macSource, ipSource],
   parse: ([vnis, bgpOutput, macs, ips]) => {
-    const bgpVni = parseBgpVnis(bgpOutput)
+    const bgpVnis = parseBgpVnis(bgpOutput)
     const duplicates = [...parseDuplicates(macs, macSource), ...parseDuplicates(ips, ipSource)]
     const zebraVnis = parseFrrResponses(vnis, zebraSource).flatMap((response) => {
+      const daemon = response.qualifyDaemon('zebra')
       // FRR 9 and later print `{}` if EVPN is disabled, as on spines.
       const entries =
         isJsonObject(response.value) && Object.keys(response.value).length === 0 ? [] : response.value
       if (!Array.isArray(entries)) throw unexpectedOutputError(zebraSource, 'expected a JSON array of VNIs')
       return getObjects({ all: entries }, 'all').flatMap((item) => {
         const vni = getNumber(item, 'vni')
-        return vni === undefined
-          ? []
-          : [{ daemon: qualifyDaemon(response, 'zebra'), vni, answer: response, item }]
+        return vni === undefined ? [] : [{ daemon, vni, response, item }]
       })
     })
-    const isBgpOnly = (entry: BgpVni) =>
-      !zebraVnis.some(({ daemon, vni }) => daemon === entry.daemon && vni === entry.vni)
-    const bgpOnlyVnis = bgpVni
+    const isBgpOnly = (other: BgpVni) =>
+      !zebraVnis.some(({ daemon, vni }) => daemon === other.daemon && vni === other.vni)
+    const bgpOnlyVnis = bgpVnis
       .filter(isBgpOnly)
-      .map((entry) => ({ ...entry, item: { type: getString(entry.item, 'type') } }))
-    return [...zebraVnis, ...bgpOnlyVnis].map(({ daemon, vni, answer: response, item }) => {
-      const isSameVni = (entry: { daemon: string; vni: number }) =>
-        entry.daemon === daemon && entry.vni === vni
+      .map((other) => ({ ...other, item: { type: getString(other.item, 'type') } }))
+    return [...zebraVnis, ...bgpOnlyVnis].map(({ daemon, vni, response, item }) => {
+      const isSameVni = (other: { daemon: string; vni: number }) =>
+        other.daemon === daemon && other.vni === vni
       const found = duplicates.filter(isSameVni).map(({ address }) => address)
-      return { daemon, vni, ...toVniRow(response, item, bgpVni.find(isSameVni)), duplicates: found.sort() }
+      return { daemon, vni, ...toVniRow(response, item, bgpVnis.find(isSameVni)), duplicates: found.sort() }
     })
   },
 })
@@ -61,12 +54,11 @@ function toVniRow(response: FrrResponse, item: JsonObject, bgpVni: BgpVni | unde
   const firstValue = (...fields: string[]) =>
     fields.map((field) => dropPlaceholder(getString(item, field))).find(Boolean) ?? null
   const vrf = firstValue('vrf', 'tenantVrf')
-  // bgpd reports `True` for every L3 VNI, so trust it only if zebra has no `vxlanIntf` (`None` if it is
-  // missing).
+  // bgpd says `True` for every L3 VNI, so trust it only if zebra reports no `vxlanIntf` field at all.
   const isReportedByBgp = item.vxlanIntf === undefined && getString(bgpItem, 'inKernel') === 'True'
   return {
     type: getString(item, 'type') ?? null,
-    vrf: vrf === null ? null : qualifyVrf(response, vrf),
+    vrf: vrf === null ? null : response.qualifyVrf(vrf),
     interface: firstValue('vxlanInterface', 'vxlanIntf'),
     svi: firstValue('sviInterface', 'sviIntf'),
     vtepIp:
@@ -86,11 +78,9 @@ function toVniRow(response: FrrResponse, item: JsonObject, bgpVni: BgpVni | unde
 /** FRR up to 9 lists the addresses under `numRemoteVteps`; later versions list objects with `ip`. */
 function getRemoteVteps(item: JsonObject): string[] {
   const lists = ['remoteVteps', 'numRemoteVteps']
+  const objects = lists.flatMap((field) => getObjects(item, field))
   const texts = lists.flatMap((field) => getStrings(item, field))
-  return [
-    ...texts,
-    ...lists.flatMap((field) => getObjects(item, field)).flatMap((entry) => getString(entry, 'ip') ?? []),
-  ]
+  return [...texts, ...objects.flatMap((vtep) => getString(vtep, 'ip') ?? [])]
 }
 
 const getRouteTargets = (item: JsonObject, ...fields: string[]) =>
@@ -110,7 +100,7 @@ function parseFlag(text: string | undefined): boolean | null {
 interface BgpVni {
   readonly daemon: string
   readonly vni: number
-  readonly answer: FrrResponse
+  readonly response: FrrResponse
   readonly item: JsonObject
   readonly advertiseAll: boolean | null
 }
@@ -119,15 +109,12 @@ function parseBgpVnis(output: string | undefined): BgpVni[] {
   return parseFrrResponses(output, bgpSource).flatMap((response) => {
     const entries = response.value
     if (!isJsonObject(entries)) throw unexpectedOutputError(bgpSource, 'expected a JSON object of VNIs')
+    const daemon = response.qualifyDaemon('zebra')
     const advertiseAll = parseFlag(getString(entries, 'advertiseAllVnis'))
-    return Object.keys(entries)
-      .map((name) => getObject(entries, name))
-      .flatMap((item) => {
-        const vni = getNumber(item, 'vni')
-        return vni === undefined
-          ? []
-          : [{ daemon: qualifyDaemon(response, 'zebra'), vni, answer: response, item, advertiseAll }]
-      })
+    return getObjectEntries(entries).flatMap(([, item]) => {
+      const vni = getNumber(item, 'vni')
+      return vni === undefined ? [] : [{ daemon, vni, response, item, advertiseAll }]
+    })
   })
 }
 
@@ -135,12 +122,10 @@ function parseBgpVnis(output: string | undefined): BgpVni[] {
 function parseDuplicates(output: string | undefined, source: TableSource) {
   return parseOptionalFrrResponses(output, source).flatMap((response) => {
     const vnis = isJsonObject(response.value) ? response.value : {}
-    return Object.keys(vnis).flatMap((name) => {
-      const vni = getObject(vnis, name)
+    return getObjectEntries(vnis).flatMap(([name, vni]) => {
       const entries = isJsonObject(vni.macs) ? vni.macs : vni
-      return Object.keys(entries)
-        .filter((address) => isJsonObject(entries[address]))
-        .map((address) => ({ daemon: qualifyDaemon(response, 'zebra'), vni: Number(name), address }))
+      const daemon = response.qualifyDaemon('zebra')
+      return getObjectEntries(entries).map(([address]) => ({ daemon, vni: Number(name), address }))
     })
   })
 }

@@ -1,22 +1,16 @@
-import { type JsonObject, type TableSource, vtySource } from '../../core/source.ts'
+import { AFTER_LINK_CHANGE, type JsonObject, type TableSource, vtySource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { ospfTable } from '../../routing/ospf.ts'
 import {
-  AFTER_LINK_CHANGE,
-  type FrrResponse,
-  parseFrrResponses,
-  parseOptionalFrrResponses,
-  qualifyDaemon,
-  qualifyVrf,
-} from '../core/frr.ts'
-import {
   getNumber,
   getObject,
+  getObjectEntries,
   getObjects,
   getString,
   isJsonObject,
-  unexpectedOutputError,
-} from '../core/json.ts'
+} from '../core/fields.ts'
+import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
+import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /** The OSPFv3 commands require FRR 8.2 or later. */
@@ -41,10 +35,9 @@ function parseOspfv2Interfaces(interfaces: string | undefined, neighbors: string
   const parsedNeighbors = parseOspfv2Neighbors(neighbors)
   return parseVrfs(interfaces, ospfSources.interfaces).flatMap(({ daemon, vrf, value }) => {
     const entries = getObject(value, 'interfaces')
-    return Object.keys(entries)
-      .map((name) => ({ name, item: getObject(entries, name) }))
-      .filter(({ item }) => item.ospfEnabled === true)
-      .map(({ name, item }) =>
+    return getObjectEntries(entries)
+      .filter(([, item]) => item.ospfEnabled === true)
+      .map(([name, item]) =>
         toOspfRow(daemon, name, parsedNeighbors, {
           vrf,
           area: parseAreaId(getString(item, 'area')),
@@ -68,11 +61,10 @@ function parseOspfv3Interfaces(interfaces: string | undefined, neighbors: string
   const parsedNeighbors = parseOspfv3Neighbors(neighbors)
   return parseOptionalFrrResponses(interfaces, ospfSources.interfaces6).flatMap((response) => {
     const entries = requireObject(response, ospfSources.interfaces6)
-    return Object.keys(entries)
-      .map((name) => ({ name, item: getObject(entries, name) }))
-      .filter(({ item }) => item.attachedToArea === true)
-      .map(({ name, item }) =>
-        toOspfRow(qualifyDaemon(response, 'ospf6d'), name, parsedNeighbors, {
+    return getObjectEntries(entries)
+      .filter(([, item]) => item.attachedToArea === true)
+      .map(([name, item]) =>
+        toOspfRow(response.qualifyDaemon('ospf6d'), name, parsedNeighbors, {
           vrf: null,
           area: parseAreaId(getString(item, 'areaId')),
           type: normalizeNetworkType(getString(item, 'operatingAsType') ?? getString(item, 'type')),
@@ -103,12 +95,7 @@ interface OspfInterface {
   readonly dead: number | null
 }
 
-function toOspfRow(
-  daemon: string,
-  name: string,
-  allNeighbors: readonly OspfNeighbor[],
-  settings: OspfInterface,
-): Row {
+function toOspfRow(daemon: string, name: string, allNeighbors: OspfNeighbor[], settings: OspfInterface): Row {
   const { up, passive, hello, dead, vrf, area, type, ...rest } = settings
   const neighbors = allNeighbors.filter(({ interfaceKey }) => interfaceKey === `${daemon} ${name}`)
   const states = [...new Set(neighbors.map(({ state }) => state))]
@@ -155,20 +142,13 @@ const OSPFV2_STATE_NAMES = new Map([
 function parseOspfv3Neighbors(output: string | undefined): OspfNeighbor[] {
   return parseOptionalFrrResponses(output, ospfSources.neighbors6).flatMap((response) => {
     const entries = requireObject(response, ospfSources.neighbors6)
-    return Object.keys(entries).flatMap((key) => {
-      const item = getObject(entries, key)
+    return getObjectEntries(entries).flatMap(([key, item]) => {
       const [name, state] = [getString(item, 'interface'), getString(item, 'neighborState')]
       if (!name || !state) return []
-      const interfaceKey = `${qualifyDaemon(response, 'ospf6d')} ${name}`
+      const interfaceKey = `${response.qualifyDaemon('ospf6d')} ${name}`
       const address = getString(item, 'linkLocalAddress') ?? null
-      return [
-        {
-          interfaceKey,
-          id: key.split('%')[0]!,
-          address,
-          state: OSPFV2_STATE_NAMES.get(state) ?? stripRole(state),
-        },
-      ]
+      const id = key.split('%')[0]!
+      return [{ interfaceKey, id, address, state: OSPFV2_STATE_NAMES.get(state) ?? stripRole(state) }]
     })
   })
 }
@@ -178,10 +158,12 @@ function parseVrfs(output: string | undefined, source: TableSource) {
   return parseFrrResponses(output, source).flatMap((response) => {
     const entries = requireObject(response, source)
     const instance = getNumber(entries, 'ospfInstance')
-    const daemon = qualifyDaemon(response, instance ? `ospfd-${instance}` : 'ospfd')
-    return Object.keys(entries)
-      .filter((name) => isJsonObject(entries[name]))
-      .map((name) => ({ daemon, vrf: qualifyVrf(response, name), value: getObject(entries, name) }))
+    const daemon = response.qualifyDaemon(instance ? `ospfd-${instance}` : 'ospfd')
+    return getObjectEntries(entries).map(([name, value]) => ({
+      daemon,
+      vrf: response.qualifyVrf(name),
+      value,
+    }))
   })
 }
 
@@ -213,13 +195,12 @@ const stripRole = (state: string) => state.split('/')[0]!
 const toSeconds = (ms: number | undefined) => (ms === undefined ? null : ms / 1000)
 
 function getLinkLocalAddress(item: JsonObject): string | null {
-  const addresses = getObjects(item, 'internetAddress').map((entry) => getString(entry, 'address') ?? '')
+  const addresses = getObjects(item, 'internetAddress').map((item) => getString(item, 'address') ?? '')
   return addresses.find((address) => address.startsWith('fe80:'))?.split('/')[0] ?? null
 }
-const { interfaces, neighbors, interfaces6, neighbors6 } = ospfSources
 
 export const linuxOspfTable = defineLinuxTable(ospfTable, {
-  sources: [interfaces, neighbors, interfaces6, neighbors6],
+  sources: Object.values(ospfSources),
   parse: ([interfaceOutput, neighborOutput, interfaceOutput6, neighborOutput6]) => [
     ...parseOspfv2Interfaces(interfaceOutput, neighborOutput),
     ...parseOspfv3Interfaces(interfaceOutput6, neighborOutput6),
