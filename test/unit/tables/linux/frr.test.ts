@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import type { Row, StoredRow } from '../../../src/tables/core/table.ts'
-import { captured, getLinuxTable } from '../../support/tables/fixtures.ts'
+import type { Row, StoredRow } from '../../../../src/tables/core/table.ts'
+import { captured, getLinuxTable } from '../../../support/tables/fixtures.ts'
 
 /*
  * Output of other FRR versions and configurations, derived from FRR's source and tests. The fixtures are from

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { captured, getLinuxTable } from '../../support/tables/fixtures.ts'
+import { captured, getLinuxTable } from '../../../support/tables/fixtures.ts'
 
 // Synthetic output for tool versions and states that the lab cannot produce.
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { toSourceKey } from '../../../src/agent/collect/source-state.ts'
-import { formatRowKey } from '../../../src/tables/core/table.ts'
-import { findTable, tables } from '../../../src/tables/index.ts'
-import { linuxTables } from '../../../src/tables/linux/index.ts'
-import { captured, getLinuxTable, handwritten } from '../../support/tables/fixtures.ts'
+import { toSourceKey } from '../../../../src/agent/collect/source-state.ts'
+import { formatRowKey } from '../../../../src/tables/core/table.ts'
+import { findTable, tables } from '../../../../src/tables/index.ts'
+import { linuxTables } from '../../../../src/tables/linux/index.ts'
+import { captured, getLinuxTable, handwritten } from '../../../support/tables/fixtures.ts'
 
 /** The source outputs of each table, in declared order. */
 const outputs = {
