@@ -165,7 +165,7 @@ export class NotifierStore {
       return newVersion
     } catch (error) {
       if (error instanceof Error && error.message.startsWith('STALE '))
-        throw new VersionConflictError(error.message.slice(6))
+        throw new VersionConflictError(error.message.slice(6), { cause: error })
       throw error
     }
   }

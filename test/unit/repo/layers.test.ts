@@ -131,6 +131,12 @@ describe('imports', () => {
 })
 
 describe('single responsibility', () => {
+  it('only the agent loads the table parsers', () => {
+    const agent = /^src\/(tables\/linux\/|agent\/|app\/netq-agent\.ts$)/
+    const others = imports.filter(({ from, to }) => to.startsWith('src/tables/linux/') && !agent.test(from))
+    expect(others.filter(({ from }) => !from.startsWith('lab/')).map(({ where }) => where)).toEqual([])
+  })
+
   it('the cts-auth API polls its peers in one module', () => {
     const commands = files.filter((file) => file.startsWith('src/server/api/'))
     const asking = commands.filter((file) =>
