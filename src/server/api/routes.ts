@@ -76,6 +76,9 @@ export interface AdminApiDeps extends ServerStatusDeps {
   check(): ClusterHealth
 }
 
+/** Runs a command that reports its steps, and resolves to its exit status. */
+type StreamingCommand = (emit: EmitProgress, isClientConnected: ClientConnectedCheck) => Promise<number>
+
 /** Creates the HTTP API behind `netq config ts ...`, which cts-auth serves on its unix socket. */
 export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   const server = fastify({ ...FASTIFY_NO_SCHEMA_OPTIONS, bodyLimit: 64 * 1024, forceCloseConnections: true })
@@ -96,87 +99,56 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   // Polling peers can take seconds, so send 102 Processing to keep the client waiting
   // (cli/core/http-client.ts).
   server.addHook('preHandler', async (_request, reply) => reply.raw.writeProcessing())
-  server.post<{ Body: AddServersRequest }>('/v1/servers', async (request, reply) => {
+  /** Registers a streaming command. `prepare` runs first, so that its errors still get an HTTP status. */
+  const postCommand = <Body extends JsonRequest>(
+    path: string,
+    prepare: (body: Body, reply: FastifyReply) => StreamingCommand | Promise<StreamingCommand>,
+  ) =>
+    server.post(path, async (request, reply) => {
+      const body = (request.body ?? {}) as Body
+      return streamSteps(deps.log, reply, await prepare(body, reply), body)
+    })
+  postCommand<AddServersRequest>('/v1/servers', async (body, reply) => {
     await waitForPendingLeave(deps)
-    const change = acceptServerList(deps, request.body)
+    const change = acceptServerList(deps, body)
     if (change.kind === 'formation' && change.self !== deps.address) {
       const reason = `this server is switching to the address ${change.self}`
       reply.raw.once('close', () => deps.restart(reason))
       throw new ApiError(apiErrors.create('starting-anew', { why: reason }))
     }
-    return streamSteps(
-      deps.log,
-      reply,
-      (emit, isClientConnected) => applyServerList(deps, change, emit, isClientConnected),
-      request.body,
-    )
+    return (emit, isConnected) => applyServerList(deps, change, emit, isConnected)
   })
-  server.post<{ Body: TrustRequest }>('/v1/servers/trust', async (request, reply) => {
-    const command = parseTrustRequest(deps, request.body)
-    return streamSteps(deps.log, reply, (emit) => trustServer(deps, command, emit), request.body)
+  postCommand<TrustRequest>('/v1/servers/trust', (body) => {
+    const target = parseTrustRequest(deps, body)
+    return (emit) => trustServer(deps, target, emit)
   })
-  server.post<{ Body: DecommissionRequest }>('/v1/decommission', async (request, reply) => {
-    const { hostname, yes } = request.body ?? {}
+  postCommand<DecommissionRequest>('/v1/decommission', ({ hostname, yes }) => {
     if (typeof hostname !== 'string' || hostname === '') throw new ApiError(apiErrors.create('host-missing'))
-    return streamSteps(
-      deps.log,
-      reply,
-      (emit) => decommissionHosts(deps, { hostname, yes: yes === true }, emit),
-      request.body,
-    )
+    return (emit) => decommissionHosts(deps, { hostname, yes: yes === true }, emit)
   })
-  server.post<{ Body: AcceptAgentRequest }>('/v1/enrolment/accept', async (request, reply) => {
-    const command = parseAcceptRequest(request.body ?? {})
-    return streamSteps(deps.log, reply, (emit) => acceptAgents(deps, command, emit), request.body)
+  postCommand<AcceptAgentRequest>('/v1/enrolment/accept', (body) => {
+    const approval = parseAcceptRequest(body)
+    return (emit) => acceptAgents(deps, approval, emit)
   })
-  server.post<{ Body: ConfirmRequest }>('/v1/servers/delete', async (request, reply) => {
-    return streamSteps(
-      deps.log,
-      reply,
-      (emit, isClientConnected) => disableHa(deps, request.body?.yes === true, emit, isClientConnected),
-      request.body,
-    )
+  postCommand<ConfirmRequest>('/v1/servers/delete', ({ yes }) => {
+    return (emit, isConnected) => disableHa(deps, yes === true, emit, isConnected)
   })
-  server.post<{ Body: JsonRequest }>('/v1/cancel', async (request, reply) => {
-    return streamSteps(deps.log, reply, (emit) => cancelPendingChanges(deps, emit), request.body)
-  })
-  server.post<{ Body: ConfirmRequest }>('/v1/reset', async (request, reply) => {
-    return streamSteps(
-      deps.log,
-      reply,
-      (emit) => resetCluster(deps, request.body?.yes === true, emit),
-      request.body,
-    )
-  })
-  server.post<{ Body: JsonRequest }>('/v1/step-down', async (request, reply) => {
-    return streamSteps(deps.log, reply, (emit) => stepDown(deps, emit), request.body)
-  })
-  server.post<{ Body: JsonRequest }>('/v1/backup', async (request, reply) => {
-    return streamSteps(deps.log, reply, (emit) => createBackupNow(deps, emit), request.body)
-  })
-  server.post<{ Body: RestoreRequest }>('/v1/restore', async (request, reply) => {
-    const { file, yes } = request.body ?? {}
+  postCommand<ConfirmRequest>('/v1/reset', (body) => (emit) => resetCluster(deps, body.yes === true, emit))
+  postCommand('/v1/cancel', () => (emit) => cancelPendingChanges(deps, emit))
+  postCommand('/v1/step-down', () => (emit) => stepDown(deps, emit))
+  postCommand('/v1/backup', () => (emit) => createBackupNow(deps, emit))
+  postCommand<RestoreRequest>('/v1/restore', ({ file, yes }, { request }) => {
     if (typeof file !== 'string' || file === '') throw new ApiError(apiErrors.create('file-missing'))
     // This process is root, so console users may only restore listed backups, not arbitrary paths.
     if (request.headers.authorization !== undefined && !isListedBackup(deps.paths, file))
       throw new ApiError(apiErrors.create('not-listed'))
-    const command = { file, yes: yes === true }
-    return streamSteps(
-      deps.log,
-      reply,
-      (emit, isClientConnected) => restoreBackup(deps, command, emit, isClientConnected),
-      request.body,
-    )
+    return (emit, isConnected) => restoreBackup(deps, { file, yes: yes === true }, emit, isConnected)
   })
   server.post<{ Body: JsonRequest }>('/v1/backups/show', async (request, reply) => {
     const restored = (await deps.controller.report()).redis?.restored
-    const history = findNewestHistoryBackup(deps.paths.historyBackups)
-    const view = {
-      backups: listBackups(deps.paths),
-      safetyCopies: listSafetyCopies(deps.paths),
-      history,
-      restored,
-    }
+    const { paths } = deps
+    const history = findNewestHistoryBackup(paths.historyBackups)
+    const view = { backups: listBackups(paths), safetyCopies: listSafetyCopies(paths), history, restored }
     return request.body?.json
       ? toBackupListingJson(view)
       : reply.type('text/plain').send(formatBackupListing(view, Date.now()))
@@ -190,9 +162,8 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
     const { mine: localReport, peers, reports } = await pollCluster(deps)
     const [rows, pending] = [buildServerConfigRows(localReport, peers), listPendingChanges(reports)]
     if (request.body?.json) return { servers: rows, pending: toPendingChangesJson(pending) }
-    return reply
-      .type('text/plain')
-      .send(formatServerConfigTable(rows) + formatPendingChanges(pending, Date.now()))
+    const text = formatServerConfigTable(rows) + formatPendingChanges(pending, Date.now())
+    return reply.type('text/plain').send(text)
   })
   server.post<{ Body: JsonRequest }>('/v1/check', async (request, reply) => {
     const health = deps.check()
@@ -237,10 +208,10 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
 function streamSteps(
   log: Log,
   reply: FastifyReply,
-  run: (emit: EmitProgress, isClientConnected: ClientConnectedCheck) => Promise<number>,
-  body: JsonRequest | undefined,
+  run: StreamingCommand,
+  body: JsonRequest,
 ): FastifyReply {
-  const json = body?.json === true
+  const json = body.json === true
   const stream = new PassThrough()
   const writeLine = (text: string) => stream.writable && stream.write(`${text}\n`)
   const emit: EmitProgress = (step) =>
@@ -278,7 +249,7 @@ function acceptServerList(
   { address, ownAddresses, state, controller }: AdminApiDeps,
   request: AddServersRequest,
 ): ServerListChange {
-  const addresses: unknown = request?.addresses
+  const addresses: unknown = request.addresses
   if (!Array.isArray(addresses) || !addresses.every((entry) => typeof entry === 'string')) {
     throw new ApiError(apiErrors.create('addresses-missing'))
   }

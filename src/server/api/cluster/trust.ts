@@ -21,7 +21,7 @@ export function parseTrustRequest(
   { self, controller, state, peers }: CommandDeps,
   request: TrustRequest,
 ): TrustTarget {
-  const { server, fingerprint } = { ...request }
+  const { server, fingerprint } = request
   const knownServers = [...(state.desired?.order ?? []), ...controller.candidates()]
   if (!peers || server === self || !knownServers.includes(server))
     throw new ApiError(apiErrors.create('not-to-be-trusted', { server: String(server) }))
@@ -48,12 +48,8 @@ export async function trustServer(
     presented = await peers.fingerprint(server)
   } catch (error) {
     const problem = unreachableReasons.create('failed', { problem: errorMessage(error) })
-    emit(
-      progressSteps.create('certificate-unseen', {
-        server,
-        why: error instanceof PeerUnreachableError ? error.reason : problem,
-      }),
-    )
+    const why = error instanceof PeerUnreachableError ? error.reason : problem
+    emit(progressSteps.create('certificate-unseen', { server, why }))
     return EXIT.negative
   }
   if (!presented.startsWith(fingerprintPrefix)) {
@@ -67,9 +63,8 @@ export async function trustServer(
     emit(progressSteps.create('certificate-believed', { server }))
   }
   // Do this even if the pin was already known here: a member may have been down last time.
-  const others = (state.desired?.formed ? state.desired.order : []).filter(
-    (ip) => ip !== self && ip !== server,
-  )
+  const members = state.desired?.formed ? state.desired.order : []
+  const others = members.filter((ip) => ip !== self && ip !== server)
   const updated: string[] = []
   for (const member of others) {
     try {

@@ -24,29 +24,23 @@ import {
   writeSetting,
 } from '../core/master-forward.ts'
 
+type SetLimitRequest = JsonRequest & { name?: unknown; amount?: unknown; table?: unknown }
+
 /** Registers the routes of `netq config ts set limit` and `netq config ts show limits`. */
 export function registerLimitRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
-  server.post<{ Body: JsonRequest & { name?: unknown; amount?: unknown; table?: unknown } }>(
-    '/v1/limits/set',
-    async (request, reply) => {
-      const { name: requested, amount, table } = request.body ?? {}
-      const name = limitNames.find((item) => item === requested)
-      if (name === undefined) throw new ApiError(apiErrors.create('no-limit', { known: [...limitNames] }))
-      if (amount !== undefined && !isValidAmount(amount)) throw new ApiError(apiErrors.create('bad-limit'))
-      const tableScope = table === undefined ? {} : { table: requireLimitTable(name, table) }
-      const edit = { name, ...(amount === undefined ? {} : { amount }), ...tableScope }
-      await writeSetting(deps, 'limit', edit)
-      const result =
-        tableScope.table === undefined || amount !== undefined
-          ? commandResults.create('limit-set', {
-              limit: name,
-              amount: amount ?? LIMITS[name].amount,
-              ...tableScope,
-            })
-          : commandResults.create('limit-of-all', { limit: name, table: tableScope.table })
-      return replyWithResults(reply, request.body, result)
-    },
-  )
+  server.post<{ Body: SetLimitRequest }>('/v1/limits/set', async (request, reply) => {
+    const { name, amount, table } = request.body ?? {}
+    const limit = limitNames.find((known) => known === name)
+    if (limit === undefined) throw new ApiError(apiErrors.create('no-limit', { known: [...limitNames] }))
+    if (amount !== undefined && !isValidAmount(amount)) throw new ApiError(apiErrors.create('bad-limit'))
+    const scope = table === undefined ? {} : { table: requireLimitTable(limit, table) }
+    await writeSetting(deps, 'limit', { name: limit, ...(amount === undefined ? {} : { amount }), ...scope })
+    const result =
+      scope.table === undefined || amount !== undefined
+        ? commandResults.create('limit-set', { limit, amount: amount ?? LIMITS[limit].amount, ...scope })
+        : commandResults.create('limit-of-all', { limit, table: scope.table })
+    return replyWithResults(reply, request.body, result)
+  })
   server.post<{ Body: JsonRequest }>('/v1/limits/show', async (request, reply) => {
     const { redis, keys } = await openLocalStore(deps)
     const overrides = await redis.hgetall(keys.limits)
@@ -76,13 +70,9 @@ function toLimitsJson(overrides: LimitOverrides) {
 }
 
 function formatLimits(overrides: LimitOverrides): string {
-  const rows = toLimitsJson(overrides).map(({ name, amount, of, default: defaultAmount }) => [
-    ...[
-      toLimitLabel(name),
-      `${amount}${formatLimitUnit(name)}`,
-      of,
-      `${defaultAmount}${formatLimitUnit(name)}`,
-    ],
-  ])
+  const rows = toLimitsJson(overrides).map(({ name, amount, of, default: defaultAmount }) => {
+    const unit = formatLimitUnit(name)
+    return [toLimitLabel(name), `${amount}${unit}`, of, `${defaultAmount}${unit}`]
+  })
   return formatTable(['Limit', 'Amount', 'Of', 'Default'], rows)
 }
