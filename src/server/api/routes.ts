@@ -53,9 +53,8 @@ import type { ClientConnectedCheck } from './core/deps.ts'
 import { replyFromLocalStore } from './core/master-forward.ts'
 import { formatPendingChanges, listPendingChanges, toPendingChangesJson } from './core/pending.ts'
 import { pollCluster } from './core/poll.ts'
-import { acceptAgents, parseAcceptRequest } from './settings/approve-agent.ts'
 import { decommissionHosts } from './settings/decommission.ts'
-import { readEnrollmentStatus } from './settings/enrollment.ts'
+import { acceptAgents, parseAcceptRequest, readEnrollmentStatus } from './settings/enrollment.ts'
 import { listSettingNames } from './settings/named-settings.ts'
 import { fetchClusterView, serializeClusterView } from './status/cluster-view.ts'
 import { buildServerConfigRows, formatServerConfigTable } from './status/config-view.ts'
@@ -205,12 +204,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
  * Streams an operation's steps, one line each as text or JSON, followed by its exit status. An operation that
  * fails with anything but an ApiError may already have changed something.
  */
-function streamSteps(
-  log: Log,
-  reply: FastifyReply,
-  run: StreamingCommand,
-  body: JsonRequest,
-): FastifyReply {
+function streamSteps(log: Log, reply: FastifyReply, run: StreamingCommand, body: JsonRequest): FastifyReply {
   const json = body.json === true
   const stream = new PassThrough()
   const writeLine = (text: string) => stream.writable && stream.write(`${text}\n`)

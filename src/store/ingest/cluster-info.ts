@@ -19,8 +19,8 @@ export interface ClusterInfo {
   readonly previousClusterIds?: readonly string[]
 }
 
-export const parseClusterInfo = ([, mark, servers, clusterId]: FunctionReply): ClusterInfo => ({
-  lastAppliedSeq: mark,
+export const parseClusterInfo = ([, lastAppliedSeq, servers, clusterId]: FunctionReply): ClusterInfo => ({
+  lastAppliedSeq,
   servers,
   clusterId,
 })

@@ -29,10 +29,6 @@ class AttemptLog {
   record(ip: string, reason: string): void {
     this.attempts[ip] = { why: reason, at: Date.now() }
   }
-
-  remove(ip: string): void {
-    delete this.attempts[ip]
-  }
 }
 
 export interface MasterConnection {
@@ -104,7 +100,7 @@ export class MasterFinder {
       (noSentinelAnswered ? undefined : await this.findPromotedReplica(candidate))
     if (!master) throw new MasterNotFoundError(log.attempts)
     this.close(master.redis)
-    log.remove(master.ip)
+    delete log.attempts[master.ip]
     return { ...master, tried: log.attempts }
   }
 

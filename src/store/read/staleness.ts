@@ -21,14 +21,8 @@ export function buildReplicaWarnings(replica: ReplicaState, now: number): Warnin
 function buildHistoryWarnings({ at, server, gap }: NonNullable<ReplicaState['past']>): Warning[] {
   const asOf = queryWarnings.create('as-of', { time: formatIsoSeconds(at), server })
   if (!gap) return [asOf]
-  return [
-    asOf,
-    queryWarnings.create('past-unknown', {
-      from: formatIsoSeconds(gap.from),
-      until: formatIsoSeconds(gap.until),
-      why: gap.why,
-    }),
-  ]
+  const [from, until] = [formatIsoSeconds(gap.from), formatIsoSeconds(gap.until)]
+  return [asOf, queryWarnings.create('past-unknown', { from, until, why: gap.why })]
 }
 
 /** Builds the warning, if any, that the local replica is not up to date at `now`. */

@@ -11,9 +11,9 @@ export async function removeHosts(
   prefix: string,
   clusterSize: number,
   hosts: readonly string[],
-  { thoughHeard = false } = {},
+  { force = false } = {},
 ): Promise<DecommissionPeerResponse> {
-  const functionName = thoughHeard ? 'netq_purge' : 'netq_decommission'
+  const functionName = force ? 'netq_purge' : 'netq_decommission'
   const tables = await scanHostTables(redis, prefix, hosts)
   const gone: string[] = []
   const heard: string[] = []

@@ -13,8 +13,7 @@ import {
 import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
 import { type ClusterPoll, createDeadlineCheck, pollCluster, pollClusterWhile } from '../core/poll.ts'
 import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
-import { dryRunServerList } from './dry-run.ts'
-import { type ProposalRequest, proposeChange } from './propose.ts'
+import { dryRunServerList, type ProposalRequest, proposeChange } from './propose.ts'
 
 /** Leaving includes stopping the local Redis and Sentinel. */
 const LEAVE_TIMEOUT_MS = 10_000
@@ -266,12 +265,8 @@ function reportUnconfiguredServers(
   const other = reports.find((r) => r.desired && r.desired.order.join() !== order.join())
   if (other) {
     const { formed, order: otherOrder } = other.desired!
-    emit(
-      progressSteps.create(formed ? 'in-another-cluster' : 'other-list', {
-        server: other.ip,
-        order: otherOrder,
-      }),
-    )
+    const code = formed ? 'in-another-cluster' : 'other-list'
+    emit(progressSteps.create(code, { server: other.ip, order: otherOrder }))
     return formed ? EXIT.success : EXIT.negative
   }
   if (reportUntrustedPeers(peers, emit)) return EXIT.negative

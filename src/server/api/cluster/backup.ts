@@ -32,13 +32,10 @@ export async function createBackupNow(
     return EXIT.negative
   }
   const history = findNewestHistoryBackup(paths.historyBackups)
-  if (history && history.manifest.createdMs >= startedMs)
-    emit(
-      progressSteps.create('history-backed-up', {
-        path: history.directory,
-        bytes: sumFileSizes(history.manifest.files),
-      }),
-    )
+  if (history && history.manifest.createdMs >= startedMs) {
+    const bytes = sumFileSizes(history.manifest.files)
+    emit(progressSteps.create('history-backed-up', { path: history.directory, bytes }))
+  }
   emit(progressSteps.create('backed-up', { path: newest.path, bytes: newest.bytes }))
   if (succeeded) return EXIT.success
   emit(progressSteps.create('history-not-backed-up', { log: paths.backupLog }))

@@ -43,11 +43,8 @@ export async function resetCluster(deps: ResetDeps, confirmed: boolean, emit: Em
   for (const ip of desired.order)
     for (const finding of diagnoseServer(ip, members.get(ip), desired.order, master)) emit(finding)
   if (master === undefined) {
-    emit(
-      masters.length > 1
-        ? progressSteps.create('several-masters', { servers: masters })
-        : progressSteps.create('leaderless'),
-    )
+    if (masters.length > 1) emit(progressSteps.create('several-masters', { servers: masters }))
+    else emit(progressSteps.create('leaderless'))
     return EXIT.negative
   }
   const epoch = findHighestEpoch(members) + 1
@@ -65,12 +62,8 @@ export async function resetCluster(deps: ResetDeps, confirmed: boolean, emit: Em
       if (hasDiscoveredPeers) break
     }
     if (!hasDiscoveredPeers) {
-      emit(
-        progressSteps.create('others-not-known', {
-          server: ip,
-          seconds: SENTINEL_DISCOVERY_TIMEOUT_MS / 1000,
-        }),
-      )
+      const seconds = SENTINEL_DISCOVERY_TIMEOUT_MS / 1000
+      emit(progressSteps.create('others-not-known', { server: ip, seconds }))
       return EXIT.indeterminate
     }
     emit(progressSteps.create('renewed', { server: ip, master }))

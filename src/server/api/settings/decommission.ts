@@ -48,9 +48,9 @@ export async function decommissionHosts(
   }
   const now = Date.now()
   const isAlive = ({ seen, info }: KnownHost) => now - seen < computeHeartbeatTimeoutMs(info.heartbeatMs)
-  const thoughHeard = redis?.memoryFull === true && !isGlobPattern(hostname) && known.some(isAlive)
-  if (thoughHeard) emit(progressSteps.create('heard-and-full', { hostname }))
-  const silent = known.filter((host) => thoughHeard || !isAlive(host))
+  const force = redis?.memoryFull === true && !isGlobPattern(hostname) && known.some(isAlive)
+  if (force) emit(progressSteps.create('heard-and-full', { hostname }))
+  const silent = known.filter((host) => force || !isAlive(host))
   const alive = known.filter((host) => !silent.includes(host)).map((host) => host.hostname)
   if (alive.length > 0) emit(progressSteps.create('hosts-heard', truncateHostList(alive)))
   if (silent.length === 0) return EXIT.negative
@@ -62,10 +62,9 @@ export async function decommissionHosts(
   const removedHosts: string[] = []
   const revived: string[] = []
   for (let i = 0; i < hosts.length; i += MAX_HOSTS_PER_REQUEST) {
-    const result = await removeOnMaster(deps, master, {
-      hosts: hosts.slice(i, i + MAX_HOSTS_PER_REQUEST),
-      ...(thoughHeard && { thoughHeard }),
-    })
+    const removal = { hosts: hosts.slice(i, i + MAX_HOSTS_PER_REQUEST), ...(force && { thoughHeard: force }) }
+    const peers = master === deps.self ? undefined : deps.peers
+    const result = await (peers ? peers.decommission(master, removal) : removeHostsLocally(deps, removal))
     removedHosts.push(...result.gone)
     revived.push(...result.heard)
   }
@@ -77,21 +76,11 @@ export async function decommissionHosts(
 /** Removes hosts on this server, which must be the master. */
 export async function removeHostsLocally(
   { local, controller }: LocalStoreDeps,
-  { hosts, thoughHeard = false }: DecommissionPeerRequest,
+  { hosts, thoughHeard: force = false }: DecommissionPeerRequest,
 ): Promise<DecommissionPeerResponse> {
   const clusterSize = await fetchClusterSize({ controller })
-  return removeHosts(await local.redisWithLongTimeout(), controller.secrets.prefix, clusterSize, hosts, {
-    thoughHeard,
-  })
-}
-
-function removeOnMaster(
-  deps: CommandDeps,
-  master: string,
-  removal: DecommissionPeerRequest,
-): Promise<DecommissionPeerResponse> {
-  const { self, peers } = deps
-  return master === self || !peers ? removeHostsLocally(deps, removal) : peers.decommission(master, removal)
+  const redis = await local.redisWithLongTimeout()
+  return removeHosts(redis, controller.secrets.prefix, clusterSize, hosts, { force })
 }
 
 /** Reads the records of the agents whose hostnames match. */

@@ -1,7 +1,11 @@
 import type { FastifyInstance } from 'fastify'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { EXIT } from '../../../model/messages/exit.ts'
+import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { commandResults } from '../../../model/messages/results.ts'
 import type { JsonRequest } from '../../../model/protocol/local-api.ts'
+import { type AcceptAgentRequest, EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
+import { MAX_HOSTS_PER_REQUEST } from '../../../model/protocol/peer.ts'
 import { apiTokenSetting } from '../../../model/settings/api-token.ts'
 import {
   ENROLLMENT_MODE_DESCRIPTIONS,
@@ -10,20 +14,27 @@ import {
   PENDING_AGENT_TTL_MS,
   type PendingAgent,
 } from '../../../model/settings/enrollment.ts'
+import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { parsePendingAgents } from '../../../store/read/reader.ts'
 import { readEnrollmentSettings } from '../../../store/settings/read.ts'
 import { generateEnrollmentToken, hashEnrollmentToken } from '../../../store/settings/tokens.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { formatTable } from '../../../text/format/table.ts'
-import { formatAgentFingerprint } from '../../../text/net/fingerprint.ts'
+import { formatAgentFingerprint, parseAgentFingerprint } from '../../../text/net/fingerprint.ts'
+import { createHostMatcher, normalizeHostname } from '../../../text/net/hostname.ts'
+import { isGlobPattern } from '../../../text/parse/glob.ts'
+import type { CommandDeps } from '../core/deps.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,
   replyFromLocalStore,
   replyWithResults,
   writeSetting,
+  writeSettingOn,
 } from '../core/master-forward.ts'
+import { findWritableServer, pollCluster } from '../core/poll.ts'
+import { truncateHostList } from './decommission.ts'
 import {
   buildNamedRecord,
   type NamedSettingRoute,
@@ -31,6 +42,91 @@ import {
   requireSettingName,
   type SettingsDeps,
 } from './named-settings.ts'
+
+interface ApprovalRequest {
+  /** A hostname or a glob pattern. */
+  readonly hostname: string
+  /** A prefix of the digest of the agent's secret, if the operator gave a fingerprint. */
+  readonly digest?: string
+  readonly yes: boolean
+}
+
+/** Validates an `accept agent` request. Throws ApiError if it is invalid. */
+export function parseAcceptRequest({ hostname, fingerprint, yes }: AcceptAgentRequest): ApprovalRequest {
+  if (typeof hostname !== 'string' || hostname === '') throw new ApiError(apiErrors.create('host-missing'))
+  if (fingerprint === undefined) return { hostname, yes: yes === true }
+  const digest = parseAgentFingerprint(String(fingerprint))
+  if (digest === undefined)
+    throw new ApiError(apiErrors.create('bad-agent-fingerprint', { fingerprint: String(fingerprint) }))
+  if (isGlobPattern(hostname)) throw new ApiError(apiErrors.create('fingerprint-of-several', { hostname }))
+  return { hostname: normalizeHostname(hostname), digest, yes: yes === true }
+}
+
+/**
+ * Runs `netq config ts accept agent`: assigns hostnames to agents that are pending approval.
+ * @returns the exit status of the command
+ */
+export async function acceptAgents(
+  deps: CommandDeps,
+  command: ApprovalRequest,
+  emit: EmitProgress,
+): Promise<number> {
+  const { hostname, digest, yes } = command
+  const master = findWritableServer(await pollCluster(deps))?.ip
+  if (master === undefined) {
+    emit(progressSteps.create('none-to-accept-at'))
+    return EXIT.indeterminate
+  }
+  const { pending } = await readEnrollmentStatus(deps, Date.now())
+  const matches = createHostMatcher(hostname)
+  const matching = pending.filter(
+    (agent) => matches(agent.hostname) && (digest === undefined || agent.digest?.startsWith(digest)),
+  )
+  const agents = matching.map((agent) => ({ host: agent.hostname, digest: agent.digest ?? '-' }))
+  // An agent identified by fingerprint need not be pending: another may have requested the name first, or it
+  // may not have connected yet.
+  const unlistedDigest = digest !== undefined && agents.length === 0 ? digest : undefined
+  if (unlistedDigest !== undefined) agents.push({ host: hostname, digest: unlistedDigest })
+  if (agents.length === 0) {
+    emit(progressSteps.create('nobody-asks', { hostname }))
+    return EXIT.negative
+  }
+  if (!yes) {
+    for (const agent of matching.filter(({ known }) => known).slice(0, MAX_PLAN_LINES))
+      emit(
+        progressSteps.create('name-to-go', {
+          hostname: agent.hostname,
+          ...(agent.digest === undefined ? {} : { fingerprint: formatAgentFingerprint(agent.digest) }),
+          ...(agent.address === undefined ? {} : { address: agent.address }),
+        }),
+      )
+    if (unlistedDigest !== undefined) {
+      const details = { hostname, fingerprint: formatAgentFingerprint(unlistedDigest) }
+      const code = (await isKnownHost(deps, hostname)) ? 'name-to-go' : 'host-to-come'
+      emit(progressSteps.create(code, details))
+    }
+    const newHosts = matching.filter(({ known }) => !known).map((agent) => agent.hostname)
+    if (newHosts.length > 0) emit(progressSteps.create('hosts-to-come', truncateHostList(newHosts)))
+    return EXIT_NEEDS_CONFIRMATION
+  }
+  const changed: string[] = []
+  for (let i = 0; i < agents.length; i += MAX_HOSTS_PER_REQUEST) {
+    const edit = { do: 'accept', agents: agents.slice(i, i + MAX_HOSTS_PER_REQUEST) } as const
+    changed.push(...(await writeSettingOn(deps, master, 'enrollment', edit)).changed)
+  }
+  const accepted = agents.map(({ host }) => host).filter((host) => !changed.includes(host))
+  if (changed.length > 0) emit(progressSteps.create('asker-changed', truncateHostList(changed)))
+  if (accepted.length > 0) emit(progressSteps.create('agents-accepted', truncateHostList(accepted)))
+  return changed.length > 0 ? EXIT.negative : EXIT.success
+}
+
+/** The maximum number of hostname takeovers that the plan lists individually. */
+const MAX_PLAN_LINES = 20
+
+async function isKnownHost({ local, controller }: CommandDeps, hostname: string): Promise<boolean> {
+  const { hosts } = buildStoreKeys(controller.secrets.prefix)
+  return (await (await local.redis()).sismember(hosts, hostname)) === 1
+}
 
 const SHA1_HEX_LENGTH = 40
 
@@ -137,20 +233,14 @@ function formatEnrollment({ choice, tokens, pending, expected }: EnrollmentStatu
   if (pending.length === 0) return `${sections.join('')}\nNo agents are pending approval.\n`
   const rows = pending.map(({ hostname, known, since, asked: lastAttempt, digest, address }) => [
     ...[hostname, known ? 'a hostname already in use' : 'enrollment', formatAge(now - since)],
-    ...[
-      `${formatAge(now - lastAttempt)} ago`,
-      address ?? '-',
-      digest === undefined ? '-' : formatAgentFingerprint(digest),
-    ],
+    ...[`${formatAge(now - lastAttempt)} ago`, address ?? '-', digest ? formatAgentFingerprint(digest) : '-'],
   ])
   const headers = ['Hostname', 'Asks For', 'Since', 'Last Asked', 'Says It Is At', 'Fingerprint']
-  sections.push(
-    `\n${formatTable(headers, rows)}To approve an agent, run: netq config ts accept agent <hostname>\n`,
-  )
+  const command = 'netq config ts accept agent <hostname>'
+  sections.push(`\n${formatTable(headers, rows)}To approve an agent, run: ${command}\n`)
   if (pending.length >= MAX_PENDING_AGENTS)
     sections.push(
-      `The list is full, so further pending agents are not shown. To approve one, run: netq config ts accept agent <hostname> ` +
-        `fingerprint <fingerprint>\n`,
+      `The list is full, so further pending agents are not shown. To approve one, run: ${command} fingerprint <fingerprint>\n`,
     )
   return sections.join('')
 }
