@@ -14,9 +14,7 @@ export interface ConnectionLimits {
   readonly anonymousConnectsPerSecond: number
   /** Requests per second for each untrusted client, across all of its connections. */
   readonly requestsPerSecond: number
-  /**
-   * Identifies clients that are exempt from the request rate and the combined connection rate. Default: none.
-   */
+  /** Selects the clients exempt from the request rate and the combined connection rate. Default: none. */
   readonly isTrusted?: (address: string) => boolean
   /** Returns the client ID for a connection, or undefined to reject it. Default: the remote address. */
   readonly identifyClient?: (socket: Socket) => string | undefined
@@ -180,12 +178,7 @@ export function limitConnectionsPerUser(
     return peer && (peer.uid === serviceUid ? `${SERVICE_CLIENT_PREFIX}${peer.pid}` : `uid ${peer.uid}`)
   }
   const isTrusted = (name: string) => name.startsWith(SERVICE_CLIENT_PREFIX)
-  limitConnections(server, {
-    ...UNIX_SOCKET_LIMITS,
-    requestsPerSecond,
-    isTrusted: isTrusted,
-    identifyClient: identifyClient,
-  })
+  limitConnections(server, { ...UNIX_SOCKET_LIMITS, requestsPerSecond, isTrusted, identifyClient })
 }
 
 const clientIds = new WeakMap<Socket, string>()

@@ -17,9 +17,7 @@ export interface PinnedRequest {
   readonly path: string
   /** JSON body. The method is POST with a body, and GET without. */
   readonly body?: string | undefined
-  /**
-   * Checks the SHA-256 fingerprint of the server's self-signed certificate. If it throws, nothing is sent.
-   */
+  /** Checks the SHA-256 of the server's self-signed certificate. If it throws, nothing is sent. */
   readonly verifyCertificate: (fingerprint: string | undefined, socket: Socket) => void
   /** Called once the certificate has been accepted and the request is being sent. */
   readonly onConnected?: () => void
@@ -42,15 +40,8 @@ export class PinnedHttpsClient {
     this.agent = new HandshakeFirstAgent(options)
   }
 
-  request({
-    host,
-    port,
-    path,
-    body,
-    verifyCertificate,
-    onConnected,
-    onProcessing,
-  }: PinnedRequest): PendingResponse {
+  request(options: PinnedRequest): PendingResponse {
+    const { host, port, path, body, verifyCertificate, onConnected, onProcessing } = options
     const contentHeaders = {
       'content-type': 'application/json',
       'content-length': Buffer.byteLength(body ?? ''),
@@ -81,7 +72,7 @@ export class PinnedHttpsClient {
       resolve(response)
     })
     outgoing.end(body)
-    return { response: promise, abort: abort }
+    return { response: promise, abort }
   }
 
   close(): void {
@@ -101,9 +92,7 @@ export async function readResponseBody(
   return text
 }
 
-/**
- * Hands out connections only after the TLS handshake, so the certificate is verified before anything is sent.
- */
+/** Hands out a connection only after the TLS handshake, so nothing is sent before verification. */
 class HandshakeFirstAgent extends Agent {
   private readonly connectOptions: PinnedClientOptions
 

@@ -30,13 +30,8 @@ export function toProblemReply(
   extra: Pick<HttpReply, 'warningText' | 'exitStatus' | 'headers'> = {},
 ): HttpReply {
   const problem = { ...reason, detail: ensurePeriod(reason.detail) }
-  return {
-    ...extra,
-    status: problem.status,
-    type: PROBLEM_CONTENT_TYPE,
-    body: `${toSafeJson(problem)}\n`,
-    problem,
-  }
+  const body = `${toSafeJson(problem)}\n`
+  return { ...extra, status: problem.status, type: PROBLEM_CONTENT_TYPE, body, problem }
 }
 
 /** Suggested retry delay while a dependency is unavailable. */
@@ -56,15 +51,13 @@ export function toErrorReply(error: unknown, log: Pick<Log, 'warning' | 'error'>
   })
 }
 
-/**
- * Sends errors as plain text unless the client accepts problem documents. Older clients print the body as is.
- */
+/** Converts an error to plain text for older clients, which would print a problem document as is. */
 export function negotiateReply({ headers }: IncomingMessage, reply: HttpReply): HttpReply {
   if (!reply.problem || headers.accept?.includes(PROBLEM_CONTENT_TYPE)) return reply
   return { ...reply, type: 'text/plain', body: `${reply.problem.detail}\n` }
 }
 
-/** Closes a response that can no longer carry an error. Anything but a bug is normally a client disconnect. */
+/** Closes a response that can no longer carry an error. Unless that is a bug, the client has gone away. */
 export function abortResponse(response: ServerResponse, error: unknown, log: Log): void {
   if (isUnexpectedError(error)) reportUnexpectedError(error, log)
   else log.debug(errorMessage(error))
@@ -93,10 +86,7 @@ function encodeWarningHeader(warningText: string): string {
   const encoded = encodeURIComponent(warningText)
   if (encoded.length <= MAX_WARNING_HEADER_BYTES) return encoded
   const omittedNotice = 'More warnings were omitted. Add `json` to the command to see them all.'
-  while (
-    lines.length > 0 &&
-    encodeURIComponent([...lines, omittedNotice].join('\n')).length > MAX_WARNING_HEADER_BYTES
-  )
-    lines.pop()
-  return encodeURIComponent([...lines, omittedNotice].join('\n'))
+  const encode = () => encodeURIComponent([...lines, omittedNotice].join('\n'))
+  while (lines.length > 0 && encode().length > MAX_WARNING_HEADER_BYTES) lines.pop()
+  return encode()
 }

@@ -27,7 +27,7 @@ export interface QueuedRequest<T, R> {
 /** Limits how many requests execute at a time. Queues that share the slots take turns. */
 export class ExecutionSlots {
   private freeCount: number
-  /** One callback per queue with waiters, in round-robin order. It returns false if the queue has none left. */
+  /** One callback per queue with waiters, in round-robin order. It returns false if none is left. */
   private readonly rotation = new Set<() => boolean>()
 
   constructor(count: number) {
@@ -74,7 +74,7 @@ export class RequestQueue {
     this.limits = limits
   }
 
-  /** Rejects with OverloadedError if the queue is full, the client is over its limit or the deadline passes. */
+  /** Rejects with OverloadedError if the queue is full, or the client's limit or the deadline is reached. */
   async run<T, R>(clientId: string, request: QueuedRequest<T, R>): Promise<R> {
     const pending = this.pendingByClient.get(clientId) ?? 0
     if (pending >= this.limits.maxPerClient)
@@ -111,9 +111,7 @@ export class RequestQueue {
     const timer = setTimeout(() => {
       this.remove(clientId, waiter)
       reject(
-        new OverloadedError(
-          `This server is busy: the query was queued and timed out after ${deadlineMs / 1000} s.`,
-        ),
+        new OverloadedError(`This server is busy: the queued query timed out after ${deadlineMs / 1000} s.`),
       )
     }, deadlineMs).unref()
     waiter.promise.then(() => this.executeInSlot(request)).then(resolve, reject)

@@ -13,6 +13,7 @@ import { normalizeIp } from '../../text/net/ip.ts'
 import {
   type AvailableRange,
   createHostFilter,
+  defineQuery,
   type QueryHandler,
   type QueryParams,
   renderResultTable,
@@ -53,64 +54,53 @@ const LOCATORS_BY_TABLE: Readonly<Record<string, (row: Row) => AddressLocation>>
   }),
 }
 
+const TIMELINE_FIELDS = {
+  time: timestampSchema,
+  hostname: stringSchema,
+  what: createEnumSchema(...TIMELINE_ACTIONS),
+  vlan: nullableNumberSchema,
+  from: nullableStringSchema,
+  to: nullableStringSchema,
+  sentence: stringSchema,
+}
+
 /** @param getKeyPrefixes returns the row key prefixes of the requested address */
 function createAddressHistoryHandler(
   spec: QuerySpec,
   tables: readonly Table[],
   getKeyPrefixes: (args: QueryParams['args']) => readonly string[],
 ): QueryHandler {
-  const fields = {
-    time: timestampSchema,
-    hostname: stringSchema,
-    what: createEnumSchema(...TIMELINE_ACTIONS),
-    vlan: nullableNumberSchema,
-  }
-  return {
-    name: spec.name,
-    command: {
-      line: spec,
-      records: {
-        name: spec.name,
-        fields: { ...fields, from: nullableStringSchema, to: nullableStringSchema, sentence: stringSchema },
-      },
-    },
-    async execute(params, sources, now) {
-      const keyPrefixes = getKeyPrefixes(params.args)
-      const vlan = parseVlanArgument(params.args)
-      const select = (transition: Transition) => {
-        if (!keyPrefixes.some((entry) => transition.key.startsWith(entry))) return undefined
-        const change = parseTransition(transition)
-        return change && (vlan === undefined || getVlan(change) === vlan) ? change : undefined
-      }
-      const { items, isTruncated, range, warnings } = await scanHistory(
-        tables,
-        defaultToLastDay(params),
-        sources,
-        now,
-        select,
-      )
-      // Include the hosts that had the address throughout the range.
-      const initial = await readInitialRows(range, tables, createHostFilter(params.hostname), select)
-      const timeline = buildAddressTimeline([
-        ...initial.map((change) => ({ ...toSighting(change), time: range.from, isInitial: true as const })),
-        ...items.toReversed().map(toSighting),
-      ])
-      const resultTable = {
-        name: spec.name,
-        count: timeline.length,
-        isTruncated,
-        headers: ['When', 'What'],
-        cells: () => timeline.map((entry) => [formatAge(now - entry.time), formatTimelineEntry(entry)]),
-        records: () =>
-          timeline.map((entry) => ({
-            ...entry,
-            time: entry.time / 1000,
-            sentence: formatTimelineEntry(entry),
-          })),
-      }
-      return renderResultTable(resultTable, params, warnings, { markerTime: now, writableSince: 0 }, now)
-    },
-  }
+  return defineQuery(spec, { name: spec.name, fields: TIMELINE_FIELDS }, async (params, sources, now) => {
+    const keyPrefixes = getKeyPrefixes(params.args)
+    const vlan = parseVlanArgument(params.args)
+    const select = (transition: Transition) => {
+      if (!keyPrefixes.some((prefix) => transition.key.startsWith(prefix))) return undefined
+      const change = parseTransition(transition)
+      return change && (vlan === undefined || getVlan(change) === vlan) ? change : undefined
+    }
+    const scan = await scanHistory(tables, defaultToLastDay(params), sources, now, select)
+    const { items, isTruncated, range, warnings } = scan
+    // Include the hosts that had the address throughout the range.
+    const initial = await readInitialRows(range, tables, createHostFilter(params.hostname), select)
+    const timeline = buildAddressTimeline([
+      ...initial.map((change) => ({ ...toSighting(change), time: range.from, isInitial: true as const })),
+      ...items.toReversed().map(toSighting),
+    ])
+    const resultTable = {
+      name: spec.name,
+      count: timeline.length,
+      isTruncated,
+      headers: ['When', 'What'],
+      cells: () => timeline.map((entry) => [formatAge(now - entry.time), formatTimelineEntry(entry)]),
+      records: () =>
+        timeline.map((entry) => ({
+          ...entry,
+          time: entry.time / 1000,
+          sentence: formatTimelineEntry(entry),
+        })),
+    }
+    return renderResultTable(resultTable, params, warnings)
+  })
 }
 
 /** Reads the selected rows that existed at the start of the range. */
@@ -121,17 +111,14 @@ async function readInitialRows(
   select: (transition: Transition) => ParsedChange | undefined,
 ): Promise<ParsedChange[]> {
   const changes: ParsedChange[] = []
-  const isComplete = await forEachHost(
-    hosts.filter(matchesHost),
-    performance.now() + CHANGE_SCAN_TIMEOUT_MS,
-    (hostname) => {
-      for (const { name: table } of tables)
-        for (const [key, { row, changed }] of readStateAt(file, hostname, table, from)) {
-          const change = select({ hostname, table, key, at: from, changed, after: row })
-          if (change) changes.push(change)
-        }
-    },
-  )
+  const deadline = performance.now() + CHANGE_SCAN_TIMEOUT_MS
+  const isComplete = await forEachHost(hosts.filter(matchesHost), deadline, (hostname) => {
+    for (const { name: table } of tables)
+      for (const [key, { row, changed }] of readStateAt(file, hostname, table, from)) {
+        const change = select({ hostname, table, key, at: from, changed, after: row })
+        if (change) changes.push(change)
+      }
+  })
   if (!isComplete) throw new ApiError(apiErrors.create('many-changes'))
   return changes
 }
@@ -159,10 +146,7 @@ export const macHistoryHandler = createAddressHistoryHandler(
   (args) => [`${parseMacArgument(args)} `],
 )
 
-/**
- * Handles `show address-history`: the interfaces that had an IP address, and the MAC addresses it resolved
- * to.
- */
+/** Handles `show address-history`: the interfaces that had an IP address, and its MAC addresses. */
 export const addressHistoryHandler = createAddressHistoryHandler(
   builtinQueries['address-history'],
   [addressTable, neighborTable],

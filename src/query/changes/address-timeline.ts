@@ -62,12 +62,8 @@ export function buildAddressTimeline(sightings: readonly AddressSighting[]): Tim
     )
     if (counterpart) {
       const [gone, learned] = isDeparture ? [entry, counterpart] : [counterpart, entry]
-      timeline[timeline.indexOf(counterpart)] = {
-        ...learned,
-        time: counterpart.time,
-        what: 'moved',
-        from: gone.from,
-      }
+      const index = timeline.indexOf(counterpart)
+      timeline[index] = { ...learned, time: counterpart.time, what: 'moved', from: gone.from }
       departures.delete(counterpart)
       arrivals.delete(counterpart)
       continue
@@ -79,18 +75,9 @@ export function buildAddressTimeline(sightings: readonly AddressSighting[]): Tim
   return timeline
 }
 
-/**
- * Returns undefined for irrelevant sightings. Remote entries are ignored, because every other switch reports
- * one.
- */
-function toTimelineEntry({
-  hostname,
-  time,
-  vlan,
-  before,
-  after,
-  isInitial,
-}: AddressSighting): TimelineEntry | undefined {
+/** Returns undefined if nothing relevant changed. Remote entries are ignored: every switch has one. */
+function toTimelineEntry(sighting: AddressSighting): TimelineEntry | undefined {
+  const { hostname, time, vlan, before, after, isInitial } = sighting
   const [from, to] = [before, after].map((location) => (location?.kind === 'far' ? undefined : location))
   const action = isInitial && to ? 'was' : classifyTransition(from, to)
   const formatLocation = (location: AddressLocation | undefined) =>
@@ -100,10 +87,7 @@ function toTimelineEntry({
   return action && { time, hostname, what: action, vlan, from: formatLocation(from), to: formatLocation(to) }
 }
 
-function classifyTransition(
-  from: AddressLocation | undefined,
-  to: AddressLocation | undefined,
-): TimelineEntry['what'] | undefined {
+function classifyTransition(from?: AddressLocation, to?: AddressLocation): TimelineEntry['what'] | undefined {
   if (!from && !to) return undefined
   if (!to) return from!.kind === 'own' ? 'removed' : 'gone'
   if (from?.kind !== to.kind) return to.kind === 'own' ? 'configured' : 'learned'

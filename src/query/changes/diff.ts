@@ -13,13 +13,15 @@ import { MissingRowTracker } from '../core/collection-warnings.ts'
 import {
   buildHostWarnings,
   createHostFilter,
+  defineQuery,
   type QueryHandler,
   type QueryParams,
-  type QueryResult,
   type QuerySources,
 } from '../core/handler.ts'
 import {
   booleanSchema,
+  createArraySchema,
+  createObjectSchema,
   nullableTimestampSchema,
   numberSchema,
   stringSchema,
@@ -50,44 +52,30 @@ interface TableDiffCounts {
   changed: number
 }
 
-/** Handles `netq diff`: the differences in network state between two points in time. */
-export const diffHandler: QueryHandler = {
-  name: builtinQueries.diff.name,
-  command: {
-    line: builtinQueries.diff,
-    records: {
-      name: 'differences',
-      fields: { ...changeSummaryFields, lastChanged: nullableTimestampSchema },
-      extraFields: {
-        ...{ from: timestampSchema, to: timestampSchema },
-        complete: {
-          ...booleanSchema,
-          description: 'false if some data could not be compared; see `notes` for details',
-        },
-        tables: {
-          type: 'array',
-          items: {
-            type: 'object',
-            properties: {
-              table: stringSchema,
-              added: numberSchema,
-              removed: numberSchema,
-              changed: numberSchema,
-            },
-          },
-        },
-      },
-    },
+const countsSchema = {
+  table: stringSchema,
+  added: numberSchema,
+  removed: numberSchema,
+  changed: numberSchema,
+}
+const DIFF_SCHEMA = {
+  name: 'differences',
+  fields: { ...changeSummaryFields, lastChanged: nullableTimestampSchema },
+  extraFields: {
+    from: timestampSchema,
+    to: timestampSchema,
+    complete: { ...booleanSchema, description: 'false if some data could not be compared; see `notes`' },
+    tables: createArraySchema(createObjectSchema(countsSchema)),
   },
-  hasVerdict: true,
-  execute: executeDiff,
 }
 
-async function executeDiff(
-  params: QueryParams,
-  { history }: QuerySources,
-  now: number,
-): Promise<QueryResult> {
+/** Handles `netq diff`: the differences in network state between two points in time. */
+export const diffHandler: QueryHandler = {
+  ...defineQuery(builtinQueries.diff, DIFF_SCHEMA, executeDiff),
+  hasVerdict: true,
+}
+
+async function executeDiff(params: QueryParams, { history }: QuerySources, now: number) {
   const range = parseTimeRange(params, now)!
   const before = history.openAt(range.from, now)
   const available = history.openRange(range, now)
@@ -122,60 +110,39 @@ async function executeDiff(
     ),
   )
   const earlierWarnings = await readAgentWarnings({ store: before, to: range.from }, tables, matchesHost)
-  const allWarnings = [
+  const time = formatIsoSeconds(range.from)
+  const warnings = [
     queryWarnings.create('differences', toRangeDetails({ ...range, server: available.server })),
     ...gaps.flat().filter(({ code }) => code === 'past-unknown'),
     ...buildRetentionWarnings(available, tables, matchesHost),
     ...(hosts.length > 0 ? [] : buildHostWarnings([], params.hostname, await available.store.health())),
     ...earlierWarnings
       .filter(({ code }) => !BENIGN_WARNING_CODES.includes(code))
-      .map((warning) =>
-        queryWarnings.create('of-earlier', {
-          time: formatIsoSeconds(range.from),
-          note: queryWarnings.format(warning),
-        }),
-      ),
+      .map((warning) => queryWarnings.create('of-earlier', { time, note: queryWarnings.format(warning) })),
     ...(await readAgentWarnings(available, tables, matchesHost)),
     ...missing.warnings,
   ]
   const hasHosts = hosts.length > 0 || params.hostname === undefined
-  const isCertain = allWarnings.every(({ code }) => BENIGN_WARNING_CODES.includes(code))
+  const isCertain = warnings.every(({ code }) => BENIGN_WARNING_CODES.includes(code))
   const json = {
-    ...warningsToJson(allWarnings),
-    ...{ from: range.from / 1000, to: range.to / 1000 },
+    ...warningsToJson(warnings),
+    from: range.from / 1000,
+    to: range.to / 1000,
     complete: isCertain,
     tables: tableCounts,
     differences: changes.map(toDifferenceJson),
     truncatedResult: isTruncated,
   }
-  const noDifferenceText =
-    hosts.length === 0
-      ? 'Nothing was compared.'
-      : `No differences${isCertain ? '' : ' in the available data'}.`
-  return {
-    ...(params.args.json === true
-      ? { json }
-      : {
-          text:
-            tableCounts.length > 0
-              ? renderDiffText(tableCounts, changes, isTruncated)
-              : `${noDifferenceText}\n`,
-        }),
-    warnings: allWarnings,
-    exit: !hasHosts
-      ? EXIT.failed
-      : tableCounts.length > 0
-        ? EXIT.negative
-        : isCertain
-          ? EXIT.success
-          : EXIT.indeterminate,
-  }
+  const isDifferent = tableCounts.length > 0
+  const exitIfEqual = isCertain ? EXIT.success : EXIT.indeterminate
+  const exit = !hasHosts ? EXIT.failed : isDifferent ? EXIT.negative : exitIfEqual
+  if (params.args.json === true) return { json, warnings, exit }
+  if (isDifferent) return { text: renderDiffText(tableCounts, changes, isTruncated), warnings, exit }
+  if (hosts.length === 0) return { text: 'Nothing was compared.\n', warnings, exit }
+  return { text: `No differences${isCertain ? '' : ' in the available data'}.\n`, warnings, exit }
 }
 
-/**
- * Warnings that do not make a comparison incomplete. All others mean that data is missing at one of the two
- * times.
- */
+/** Warnings that do not imply missing data, and so leave a comparison complete. */
 const BENIGN_WARNING_CODES: readonly Warning['code'][] = ['differences', 'clocks-wrong', 'clock-behind']
 
 function countChange(counts: Map<string, TableDiffCounts>, change: ParsedChange): void {

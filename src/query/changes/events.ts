@@ -6,40 +6,33 @@ import { builtinQueries } from '../../model/queries/specs.ts'
 import { EVENT_TYPES } from '../../tables/core/table.ts'
 import { tables } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
-import { type QueryHandler, type QueryParams, renderResultTable } from '../core/handler.ts'
+import { defineQuery, type QueryParams, renderResultTable } from '../core/handler.ts'
 import { booleanSchema, createEnumSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { scanHistory } from './range.ts'
 
 const EVENT_SOURCE_TABLES = tables.filter(({ toEvent }) => toEvent)
 
-/** Handles `show events`: derives events from the history by the same rules as the notifier. */
-export const eventsHandler: QueryHandler = {
-  name: builtinQueries.events.name,
-  command: {
-    line: builtinQueries.events,
-    records: {
-      name: 'events',
-      fields: {
-        time: timestampSchema,
-        hostname: stringSchema,
-        type: createEnumSchema(...EVENT_TYPES),
-        severity: createEnumSchema(...SEVERITIES),
-        message: stringSchema,
-        subject: stringSchema,
-        recovers: booleanSchema,
-      },
-    },
+const EVENTS_SCHEMA = {
+  name: 'events',
+  fields: {
+    time: timestampSchema,
+    hostname: stringSchema,
+    type: createEnumSchema(...EVENT_TYPES),
+    severity: createEnumSchema(...SEVERITIES),
+    message: stringSchema,
+    subject: stringSchema,
+    recovers: booleanSchema,
   },
-  async execute(params, sources, now) {
+}
+
+/** Handles `show events`: derives events from the history by the same rules as the notifier. */
+export const eventsHandler = defineQuery(
+  builtinQueries.events,
+  EVENTS_SCHEMA,
+  async (params, sources, now) => {
     const select = createEventSelector(params)
-    const { items, count, isTruncated, warnings } = await scanHistory(
-      EVENT_SOURCE_TABLES,
-      params,
-      sources,
-      now,
-      select,
-      SERVER_WRITTEN_TABLES,
-    )
+    const scan = await scanHistory(EVENT_SOURCE_TABLES, params, sources, now, select, SERVER_WRITTEN_TABLES)
+    const { items, count, isTruncated, warnings } = scan
     const resultTable = {
       name: 'events',
       count,
@@ -49,9 +42,9 @@ export const eventsHandler: QueryHandler = {
         items.map(({ time, severity, type, message }) => [formatAge(now - time), severity, type, message]),
       records: () => items.map((event) => ({ ...event, time: event.time / 1000 })),
     }
-    return renderResultTable(resultTable, params, warnings, { markerTime: now, writableSince: 0 }, now)
+    return renderResultTable(resultTable, params, warnings)
   },
-}
+)
 
 /** Creates a function that returns the event for a change, if it matches the query's filters. */
 function createEventSelector({ args }: QueryParams): (change: Transition) => UnidentifiedEvent | undefined {

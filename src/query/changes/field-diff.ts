@@ -31,10 +31,7 @@ const getLabel = (part: string) => /^[^:]+: /.exec(part)?.[0] ?? ''
 /** Returns true if the text has several parts, or a labeled one. */
 export const isCompoundValue = (text: string) => text.includes(', ') || getLabel(text) !== ''
 
-/**
- * Formats each field that differs: `state: up -> down`, or `reason: Interface down` if it had no value
- * before.
- */
+/** Formats each changed field: `state: up -> down`, or `reason: Interface down` if it was empty. */
 export function formatFieldChanges(before: Row, after: Row, fields: readonly string[]): string[] {
   return fields
     .filter((field) => JSON.stringify(before[field]) !== JSON.stringify(after[field]))

@@ -8,11 +8,9 @@ import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { findTable, getTableTitle } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { buildAgentWarnings } from '../core/agent-warnings.ts'
 import {
-  buildExcludedRowWarnings,
+  buildCollectionWarnings,
   buildPrunedWarnings,
-  buildUnreadableWarnings,
   listUnreadableTables,
   MissingRowTracker,
 } from '../core/collection-warnings.ts'
@@ -88,25 +86,33 @@ export async function scanHistory<T>(
   // Deduplicate, because a host can have the same name as a server.
   const hosts = [...new Set([...range.hosts, ...servers])].filter(matchesHost).sort(naturalCompare)
   const names = [...tables.map(({ name }) => name), ...serverTables]
-  const { found, count, since } = await findNewestChanges(
-    range.file,
-    { hosts, tables: names, from: range.from, to: range.to },
-    {
-      limit: MAX_CHANGES_PER_RESULT,
-      timeoutMs: CHANGE_SCAN_TIMEOUT_MS,
-      countAll: params.args.count === true,
-    },
-    select,
-  )
-  if (since === range.to && range.from < range.to) throw new ApiError(apiErrors.create('many-changes'))
-  const isTruncated = since > range.from
-  const allWarnings = [
+  const scan = await scanRange(range, hosts, names, params, select)
+  if (scan.since === range.to && range.from < range.to) throw new ApiError(apiErrors.create('many-changes'))
+  const warnings = [
     ...rangeWarnings,
-    ...(isTruncated ? [queryWarnings.create('changes-cut', { time: new Date(since).toISOString() })] : []),
+    ...scan.warnings,
     ...(hosts.length > 0 ? [] : buildHostWarnings([], params.hostname, await range.store.health())),
     ...(await readAgentWarnings(range, tables, matchesHost)),
   ]
-  return { items: found, count, isTruncated, range, warnings: allWarnings }
+  return { ...scan, range, warnings }
+}
+
+/** Collects the newest selected items within the scan limits, and warns if those cut the range short. */
+export async function scanRange<T>(
+  { file, from, to }: AvailableRange,
+  hosts: readonly string[],
+  tables: readonly string[],
+  { args }: QueryParams,
+  select: (transition: Transition) => T | undefined,
+) {
+  const limits = { limit: MAX_CHANGES_PER_RESULT, timeoutMs: CHANGE_SCAN_TIMEOUT_MS }
+  const options = { ...limits, countAll: args.count === true }
+  const { found, count, since } = await findNewestChanges(file, { hosts, tables, from, to }, options, select)
+  const isTruncated = since > from
+  const warnings = isTruncated
+    ? [queryWarnings.create('changes-cut', { time: new Date(since).toISOString() })]
+    : []
+  return { items: found, count, isTruncated, since, warnings }
 }
 
 /** Defaults the time range to the last day, for data that changes rarely or hourly. */
@@ -130,14 +136,8 @@ export function resolveChangeRange(
   const heading = isDefaultRange
     ? queryWarnings.create('changes-lately', { server: available.server })
     : queryWarnings.create('changes', toRangeDetails(available))
-  return {
-    range: available,
-    warnings: [
-      heading,
-      ...available.warnings,
-      ...buildRetentionWarnings(available, tables, createHostFilter(params.hostname)),
-    ],
-  }
+  const pruned = buildRetentionWarnings(available, tables, createHostFilter(params.hostname))
+  return { range: available, warnings: [heading, ...available.warnings, ...pruned] }
 }
 
 /** Returns the message details that name a range and the server that it was read from. */
@@ -183,13 +183,7 @@ export async function readAgentWarnings(
 ): Promise<Warning[]> {
   const [agents, health] = await Promise.all([store.agents(matchesHost), store.health()])
   const names = new Set(tables.map(({ name }) => getTableTitle(name)))
-  const unreadable = listUnreadableTables(agents).filter(
-    ({ table, isPruned }) => names.has(table) && !isPruned,
-  )
-  return [
-    ...buildStalenessWarnings(health, to),
-    ...buildAgentWarnings(agents, health, to, ['Rotten', 'Waiting']),
-    ...buildUnreadableWarnings(unreadable, to),
-    ...[...names].flatMap((name) => buildExcludedRowWarnings(agents, name)),
-  ]
+  const unreadable = listUnreadableTables(agents).filter((entry) => names.has(entry.table) && !entry.isPruned)
+  const collectionWarnings = buildCollectionWarnings(agents, health, to, names, unreadable)
+  return [...buildStalenessWarnings(health, to), ...collectionWarnings]
 }

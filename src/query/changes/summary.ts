@@ -4,7 +4,7 @@ import type { Row, Table } from '../../tables/core/table.ts'
 import { getTableTitle, selectTables } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
-import { type QueryHandler, renderResultTable } from '../core/handler.ts'
+import { defineQuery, renderResultTable } from '../core/handler.ts'
 import { stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { formatFieldChanges } from './field-diff.ts'
 import { type ParsedChange, readChanges } from './range.ts'
@@ -18,20 +18,15 @@ export const changeSummaryFields = {
   ...changeJsonFields,
 }
 
+const CHANGES_SCHEMA = { name: 'changes', fields: { ...changeSummaryFields, lastChanged: timestampSchema } }
+
 /** Handles `show changes`: recent changes across all tables, such as those that preceded an incident. */
-export const changesHandler: QueryHandler = {
-  name: builtinQueries.changes.name,
-  command: {
-    line: builtinQueries.changes,
-    records: { name: 'changes', fields: { ...changeSummaryFields, lastChanged: timestampSchema } },
-  },
-  async execute(params, sources, now) {
-    const { items, count, isTruncated, warnings } = await readChanges(
-      selectTables(params.args),
-      params,
-      sources,
-      now,
-    )
+export const changesHandler = defineQuery(
+  builtinQueries.changes,
+  CHANGES_SCHEMA,
+  async (params, sources, now) => {
+    const tables = selectTables(params.args)
+    const { items, count, isTruncated, warnings } = await readChanges(tables, params, sources, now)
     const resultTable = {
       name: 'changes',
       count,
@@ -40,9 +35,9 @@ export const changesHandler: QueryHandler = {
       cells: () => formatChangeRows(items, now),
       records: () => items.map(toChangeSummaryJson),
     }
-    return renderResultTable(resultTable, params, warnings, { markerTime: now, writableSince: 0 }, now)
+    return renderResultTable(resultTable, params, warnings)
   },
-}
+)
 
 /** Limit on the text that describes an added or removed row. */
 const MAX_ROW_TEXT_LENGTH = 50

@@ -6,15 +6,12 @@ import { createEnumSchema, type ResultSchema } from '../core/json-schema.ts'
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 import { type ResultTable, renderCell } from '../core/result-table.ts'
 import { formatFieldChanges, formatValueChange, isCompoundValue } from './field-diff.ts'
-import { type ParsedChange, readChanges } from './range.ts'
+import { type HistoryScan, type ParsedChange, readChanges } from './range.ts'
 
 const DB_STATES = ['Add', 'Update', 'Del'] as const
 
 /** Classifies a change with NetQ's `DB State` terms. */
-export function toDbState({
-  before,
-  after,
-}: Pick<ParsedChange, 'before' | 'after'>): (typeof DB_STATES)[number] {
+export function toDbState({ before, after }: ParsedChange): (typeof DB_STATES)[number] {
   if (!before) return 'Add'
   return after ? 'Update' : 'Del'
 }
@@ -30,38 +27,21 @@ export async function queryTableChanges(
   sources: QuerySources,
   now: number,
 ): Promise<QueryResult> {
-  const { items, count, isTruncated, range, warnings } = await readChanges(
-    [table],
-    params,
-    sources,
-    now,
-    filter,
-  )
-  const readRows = async (target: Table) => (await range.store.rows([target.name], range.hosts)).flat()
+  const scan = await readChanges([table], params, sources, now, filter)
+  const { store, hosts } = scan.range
+  const readRows = async ({ name }: Table) => (await store.rows([name], hosts)).flat()
+  const readLinks = () => readRows(linkTable)
   const notFound =
-    count > 0 || range.hosts.length === 0
+    scan.count > 0 || hosts.length === 0
       ? []
-      : await buildNotFoundWarnings({ table, spec }, params.args, await readRows(table), () =>
-          readRows(linkTable),
-        )
-  const health = { markerTime: now, writableSince: 0 }
-  return renderResultTable(
-    buildChangesTable(table, spec, { items, count, isTruncated }, now),
-    params,
-    [...warnings, ...notFound],
-    health,
-    now,
-  )
+      : await buildNotFoundWarnings({ table, spec }, params.args, await readRows(table), readLinks)
+  return renderResultTable(buildChangesTable(table, spec, scan, now), params, [...scan.warnings, ...notFound])
 }
 
 function buildChangesTable(
   table: Table,
   spec: TableQuerySpec,
-  {
-    items,
-    count,
-    isTruncated,
-  }: Pick<Awaited<ReturnType<typeof readChanges>>, 'items' | 'count' | 'isTruncated'>,
+  { items, count, isTruncated }: HistoryScan<ParsedChange>,
   now: number,
 ): ResultTable {
   const columns = (spec.changeColumns ?? spec.columns).filter(
@@ -127,11 +107,11 @@ export function toChangeJson(change: ParsedChange): Record<string, unknown> {
   }
 }
 
-const row = { type: ['object', 'null'], description: 'the complete row; null if it did not exist' }
+const rowSchema = { type: ['object', 'null'], description: 'the complete row; null if it did not exist' }
 
 /** The schema of the JSON fields that a change has in addition to its key fields. */
 export const changeJsonFields: ResultSchema['fields'] = {
   dbState: createEnumSchema(...DB_STATES),
-  before: row,
-  after: row,
+  before: rowSchema,
+  after: rowSchema,
 }

@@ -94,10 +94,7 @@ export function toQuotaJson(agent: AgentRecord, now: number): Record<string, unk
   const limited = getActiveQuota(agent, now)
   if (!limited) return null
   const { limitation, since, last } = limited
-  return {
-    ...quotaReasons.toMessage(limitation),
-    ...{ since: since / 1000, last: last / 1000 },
-  }
+  return { ...quotaReasons.toMessage(limitation), ...{ since: since / 1000, last: last / 1000 } }
 }
 
 export const quotaJsonSchema: JsonSchema = {

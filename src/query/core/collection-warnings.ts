@@ -2,7 +2,7 @@ import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import type { AgentRecord, MissingRowsCallback, StoreHealth } from '../../model/queries/store-reader.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { correctClockSkew, evaluateLiveness } from './agent-liveness.ts'
-import { summarizeHosts } from './agent-warnings.ts'
+import { buildAgentWarnings, summarizeHosts } from './agent-warnings.ts'
 import { type JsonSchema, nullableTimestampSchema, stringSchema, timestampSchema } from './json-schema.ts'
 
 /** Further warnings are only counted, so that they do not push the table off the screen. */
@@ -45,6 +45,21 @@ export function isTableCurrent(agent: AgentRecord, table: string, health: StoreH
   )
 }
 
+/** Warns about everything that can make the agents' rows in the given tables stale or incomplete. */
+export function buildCollectionWarnings(
+  agents: readonly AgentRecord[],
+  health: StoreHealth,
+  now: number,
+  tables: ReadonlySet<string>,
+  unreadable: readonly UnreadableTable[],
+): Warning[] {
+  return [
+    ...buildAgentWarnings(agents, health, now, ['Rotten', 'Waiting']),
+    ...buildUnreadableWarnings(unreadable, now),
+    ...[...tables].flatMap((table) => buildExcludedRowWarnings(agents, table)),
+  ]
+}
+
 /** Builds one warning per table and failure reason, listing the hosts and durations. */
 export function buildUnreadableWarnings(tables: readonly UnreadableTable[], now: number): Warning[] {
   const unreadable = tables.filter(({ isPruned }) => !isPruned)
@@ -52,17 +67,16 @@ export function buildUnreadableWarnings(tables: readonly UnreadableTable[], now:
   const listed = groups.slice(0, MAX_LISTED_WARNINGS).map((group) => {
     const { table, reason } = group[0]!
     const toDetails = ({ hostname, since, lastRead }: UnreadableTable) => ({
-      ...{ hostname, seconds: (now - since) / 1000, read: lastRead !== undefined },
+      hostname,
+      seconds: (now - since) / 1000,
+      read: lastRead !== undefined,
     })
     return queryWarnings.create('unreadable', { table, why: reason, ...summarizeHosts(group, toDetails) })
   })
   const omittedCount = groups.slice(MAX_LISTED_WARNINGS).flat().length
   const overflow = omittedCount > 0 ? [queryWarnings.create('more-unreadable', { tables: omittedCount })] : []
-  return [
-    ...buildPrunedWarnings(tables.flatMap(({ isPruned, reason }) => (isPruned ? reason : []))),
-    ...listed,
-    ...overflow,
-  ]
+  const prunedReasons = tables.flatMap(({ isPruned, reason }) => (isPruned ? reason : []))
+  return [...buildPrunedWarnings(prunedReasons), ...listed, ...overflow]
 }
 
 /** Warns about tables or hosts whose history was pruned early. The reasons come from the history reader. */
@@ -84,14 +98,8 @@ export function buildExcludedRowWarnings(agents: readonly AgentRecord[], table?:
       .filter(([name]) => table === undefined || name === table)
       .map(([name, rows]) => ({ hostname, table: name, rows })),
   )
-  return excluded.length === 0
-    ? []
-    : [
-        queryWarnings.create(
-          'left-out',
-          summarizeHosts(excluded, (entry) => entry),
-        ),
-      ]
+  const details = summarizeHosts(excluded, (entry) => entry)
+  return excluded.length === 0 ? [] : [queryWarnings.create('left-out', details)]
 }
 
 /** Tracks the rows omitted from a result, by host: malformed rows, and rows over the size limit. */
@@ -120,18 +128,8 @@ export class MissingRowTracker {
 }
 
 /** Timestamps in the JSON are in seconds since the epoch. */
-export function toUnreadableJson({
-  table,
-  since,
-  lastRead,
-  reason,
-}: UnreadableTable): Record<string, unknown> {
-  return {
-    table,
-    since: since / 1000,
-    lastRead: lastRead === undefined ? null : lastRead / 1000,
-    reason: reason,
-  }
+export function toUnreadableJson({ table, since, lastRead, reason }: UnreadableTable): object {
+  return { table, since: since / 1000, lastRead: lastRead === undefined ? null : lastRead / 1000, reason }
 }
 
 export const unreadableTableSchema: JsonSchema = {

@@ -7,7 +7,7 @@ import type { CustomCheck } from '../../model/settings/custom-check.ts'
 import type { NamedSnapshot } from '../../model/settings/named-snapshot.ts'
 import type { Suppression } from '../../model/settings/suppression.ts'
 import type { StatsStore } from '../../stats/store.ts'
-import { isReplicaStale } from '../../store/read/staleness.ts'
+import { buildReplicaWarnings, isReplicaStale } from '../../store/read/staleness.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import { formatTable } from '../../text/format/table.ts'
 import type { ExpectedCable } from '../../text/net/cable.ts'
@@ -102,69 +102,65 @@ export interface QueryResponse extends ResultMetadata {
 export const createHostFilter = (pattern: string | undefined) =>
   pattern === undefined ? () => true : createHostMatcher(pattern)
 
-/** Distinguishes an unknown host from a host that has no matching rows. */
-export function buildUnknownHostWarnings(
-  agents: readonly AgentRecord[],
-  pattern: string | undefined,
-): Warning[] {
-  return pattern === undefined || agents.length > 0
-    ? []
-    : [queryWarnings.create('unknown-host', { hostname: pattern })]
-}
-
-/** Warns if the hostname matches no agent, or if no agent has ever reported. */
+/** Warns if the hostname matches no agent or, given `health`, if no agent has ever reported. */
 export function buildHostWarnings(
   agents: readonly AgentRecord[],
-  pattern: string | undefined,
-  { markerTime }: Pick<StoreHealth, 'markerTime'>,
+  hostname: string | undefined,
+  health?: Pick<StoreHealth, 'markerTime'>,
 ): Warning[] {
+  if (agents.length > 0) return []
+  if (hostname !== undefined) return [queryWarnings.create('unknown-host', { hostname })]
   // A server that has never synced gets a more specific warning.
-  if (pattern === undefined && agents.length === 0 && markerTime > 0)
-    return [queryWarnings.create('no-agents')]
-  return buildUnknownHostWarnings(agents, pattern)
+  return health && health.markerTime > 0 ? [queryWarnings.create('no-agents')] : []
 }
 
-/** Renders a result table as text or JSON, as the query requests. */
+/** Creates the handler for a query that has a command. */
+export function defineQuery(
+  line: QuerySpec,
+  records: ResultSchema,
+  execute: QueryHandler['execute'],
+): QueryHandler {
+  return { name: line.name, command: { line, records }, execute }
+}
+
+/** The state of the store that a result was read from. */
+interface Freshness {
+  readonly health: StoreHealth
+  readonly at: number
+  readonly unreadable?: readonly UnreadableTable[]
+}
+
+/** Reads the agents that the query selects, with the warnings about the replica and the host filter. */
+export async function readSelectedHosts(store: StoreReader, { hostname }: QueryParams, at: number) {
+  const [agents, health] = await Promise.all([store.agents(createHostFilter(hostname)), store.health()])
+  const hostWarnings = [...buildReplicaWarnings(health, at), ...buildHostWarnings(agents, hostname, health)]
+  return { agents, health, hostWarnings }
+}
+
+/** Renders a result table as text or JSON. Omit `freshness` if the result does not come from the store. */
 export function renderResultTable(
-  resultTable: ResultTable,
+  table: ResultTable,
   { args }: QueryParams,
   warnings: readonly Warning[],
-  health: StoreHealth,
-  at: number,
-  unreadable: readonly UnreadableTable[] = [],
+  freshness?: Freshness,
 ): QueryResult {
-  return args.json === true
-    ? { json: renderJson(resultTable, args, warnings, health, at, unreadable), warnings: warnings }
-    : { text: renderText(resultTable, args), warnings: warnings }
+  const { name, count, isTruncated = false } = table
+  if (args.json === true) {
+    const content = args.count === true ? { count } : { [name]: table.records() }
+    const json = { ...warningsToJson(warnings), ...content, truncatedResult: isTruncated }
+    return { json: freshness ? { ...json, ...toFreshnessJson(freshness) } : json, warnings }
+  }
+  if (args.count === true) return { text: `Count of matching ${name} records: ${count}\n`, warnings }
+  if (count === 0) return { text: `No matching ${name} records found\n`, warnings }
+  return { text: `Matching ${name} records:\n${formatTable(table.headers, table.cells())}`, warnings }
 }
 
-function renderText(resultTable: ResultTable, args: QueryParams['args']): string {
-  if (args.count === true) return `Count of matching ${resultTable.name} records: ${resultTable.count}\n`
-  if (resultTable.count === 0) return `No matching ${resultTable.name} records found\n`
-  return `Matching ${resultTable.name} records:\n${formatTable(resultTable.headers, resultTable.cells())}`
-}
-
-/**
- * `notes`, `staleSeconds` and `unreadable` appear only when they apply. `staleSeconds` is null if the replica
- * has never synced.
- */
-function renderJson(
-  resultTable: ResultTable,
-  args: QueryParams['args'],
-  warnings: readonly Warning[],
-  health: StoreHealth,
-  at: number,
-  unreadable: readonly UnreadableTable[],
-): object {
+/** Each key appears only when it applies. `staleSeconds` is null if the replica has never synced. */
+function toFreshnessJson({ health, at, unreadable = [] }: Freshness): object {
+  const staleSeconds = health.markerTime > 0 ? (at - health.markerTime) / 1000 : null
+  const tables = unreadable.map((table) => ({ hostname: table.hostname, ...toUnreadableJson(table) }))
   return {
-    ...warningsToJson(warnings),
-    ...(args.count === true ? { count: resultTable.count } : { [resultTable.name]: resultTable.records() }),
-    truncatedResult: resultTable.isTruncated === true,
-    ...(isReplicaStale(health, at)
-      ? { staleSeconds: health.markerTime > 0 ? (at - health.markerTime) / 1000 : null }
-      : {}),
-    ...(unreadable.length > 0
-      ? { unreadable: unreadable.map((entry) => ({ hostname: entry.hostname, ...toUnreadableJson(entry) })) }
-      : {}),
+    ...(isReplicaStale(health, at) ? { staleSeconds } : {}),
+    ...(tables.length > 0 ? { unreadable: tables } : {}),
   }
 }

@@ -23,8 +23,7 @@ export async function readInterfaceUsage(
   filter: { hostname?: string; interface?: string } = {},
 ): Promise<{ usages: readonly InterfaceUsage[]; storedUntil: number }> {
   try {
-    // Run the single-statement query first: with several statements, a missing database is reported only as
-    // "not executed".
+    // Query the checkpoint first: a multi-statement query reports a missing database only as "not executed".
     const checkpoint = await database.readCheckpoint()
     const usages = await database.readUsage(range, filter)
     return { usages, storedUntil: parseEntryTime(checkpoint?.id ?? '0-0') }

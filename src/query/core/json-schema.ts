@@ -23,10 +23,9 @@ export const nullableTimestampSchema: JsonSchema = {
   type: ['number', 'null'],
   description: `${EPOCH_SECONDS_DESCRIPTION}; null if unknown`,
 }
-export const createEnumSchema = (...values: readonly string[]): JsonSchema => ({
-  type: 'string',
-  enum: values,
-})
+export const createEnumSchema = (...values: string[]): JsonSchema => ({ type: 'string', enum: values })
+export const createObjectSchema = (properties: object): JsonSchema => ({ type: 'object', properties })
+export const createArraySchema = (items: JsonSchema): JsonSchema => ({ type: 'array', items })
 /** The value of a table field, as collected by an agent. */
 export const fieldValueSchema: JsonSchema = {
   type: ['string', 'number', 'boolean', 'array', 'null'],

@@ -43,17 +43,13 @@ export async function buildNotFoundWarnings(
 }
 
 /** Warns that a value does not exist, and suggests the known values unless there are too many. */
-export function buildUnknownValueWarning(
-  label: string,
-  value: string,
-  knownValues: ReadonlySet<string>,
-): Warning {
-  const sorted = knownValues.size > 10 * MAX_SUGGESTIONS ? [] : [...knownValues].sort(naturalCompare)
-  const omittedCount = Math.max(0, sorted.length - MAX_SUGGESTIONS)
+export function buildUnknownValueWarning(label: string, value: string, known: ReadonlySet<string>): Warning {
+  const sorted = known.size > 10 * MAX_SUGGESTIONS ? [] : [...known].sort(naturalCompare)
+  const instead = sorted.slice(0, MAX_SUGGESTIONS)
   return queryWarnings.create('unknown-value', {
     what: label,
     value,
-    instead: sorted.slice(0, MAX_SUGGESTIONS),
-    more: omittedCount,
+    instead,
+    more: sorted.length - instead.length,
   })
 }

@@ -114,10 +114,7 @@ export function buildResultSchema(table: Table, spec: TableQuerySpec): ResultSch
   }
 }
 
-/**
- * Returns `?` if the row does not match its table's schema. Any host can push such a row, and it must not
- * hide the others.
- */
+/** Returns `?` for a malformed row. Any host can push one, and it must not hide the others. */
 export function renderCell(column: Column, stored: StoredRow, now: number): string {
   try {
     return column.cell(stored, now)
@@ -126,10 +123,7 @@ export function renderCell(column: Column, stored: StoredRow, now: number): stri
   }
 }
 
-/**
- * Lists the columns computed from several fields, such as `Details`. JSON includes them, so that it has
- * everything that text output shows.
- */
+/** Lists computed columns such as `Details`, which JSON includes so that it has all that text shows. */
 function listDerivedColumns(table: Table, spec: ColumnSpec): (readonly [string, Column])[] {
   const fields = [...table.fields, ...listJoinedFields(spec)].map((field) => field.toLowerCase())
   return spec.columns

@@ -19,9 +19,7 @@ export function parseAroundTime({ args }: QueryParams, now: number): number | un
   return requireTime(args['text-time'], now)
 }
 
-/**
- * Parses `against <text-endtime>` to ms since the epoch. Throws an API error unless it is earlier than `at`.
- */
+/** Parses `against <text-endtime>` to epoch ms. Throws an API error unless it is before `at`. */
 export function parseAgainstTime({ args }: QueryParams, at: number): number {
   const earlier = requireTime(args['text-endtime'], at)
   if (earlier < at) return earlier
@@ -41,10 +39,7 @@ function requireTime(input: unknown, now: number): number {
  * if no range is given, as with `around`. Throws an API error if the range is invalid, empty or entirely in
  * the future.
  */
-export function parseTimeRange(
-  { args }: Pick<QueryParams, 'args'>,
-  now: number,
-): { from: number; to: number } | undefined {
+export function parseTimeRange({ args }: QueryParams, now: number): HistoryRange | undefined {
   const inputs = [args['text-time'], args['text-endtime']]
   if (args.around === true || inputs.every((input) => input === undefined)) return undefined
   const times = inputs.map((input) => requireTime(input, now))
@@ -76,11 +71,11 @@ export class LocalHistory implements HistoryAccess {
   readUsage(now: number): HistoryUsage {
     const begin = this.requireCovered(now, now)
     const file = this.openFile()
-    const days = resolveLimits(file.metadata.readLimits())['past-days']
+    const retentionDays = resolveLimits(file.metadata.readLimits())['past-days']
     return {
       file,
       begin,
-      retentionDays: days,
+      retentionDays,
       bytes: readUsedBytes(file),
       maxBytes: readSizeLimit(file, this.path),
     }
@@ -100,11 +95,11 @@ export class LocalHistory implements HistoryAccess {
       hosts: file.agents.listHostsBetween(since, to),
       warnings: [
         ...(from < begin ? [queryWarnings.create('past-begins', { time: toIsoString(begin) })] : []),
-        ...gaps.map((gap) =>
+        ...gaps.map(({ from, until, why }) =>
           queryWarnings.create('changes-unknown', {
-            from: toIsoString(gap.from),
-            until: toIsoString(gap.until),
-            why: gap.why,
+            from: toIsoString(from),
+            until: toIsoString(until),
+            why,
           }),
         ),
       ],
@@ -120,10 +115,7 @@ export class LocalHistory implements HistoryAccess {
     throw new ApiError(apiErrors.create('before-the-past', { time: toIsoString(at), ...since }))
   }
 
-  /**
-   * Returns a string that changes when the list of corrupt ranges does. The list is empty until the file is
-   * opened.
-   */
+  /** Returns a string that changes with the list of corrupt ranges, which is empty until the first query. */
   getCorruptionSignature(): string {
     return JSON.stringify(this.file?.metadata.readCorruptRanges() ?? [])
   }

@@ -37,9 +37,7 @@ export function readUpstreamServers(
 }
 
 const CONNECT_TIMEOUT_MS = 1000
-/**
- * Time for any server to start its response or send `102 Processing`, and the minimum that each server gets.
- */
+/** Total time for the servers to respond or send `102 Processing`, and the minimum for each. */
 const FIRST_RESPONSE_TIMEOUT_MS = 4500
 const MIN_SERVER_TIMEOUT_MS = 2000
 /** Time allowed after `102 Processing`. Slightly below the CLI's own timeout. */
@@ -81,10 +79,8 @@ export class QueryRelay {
   }
 
   async show(request: ShowRequest): Promise<HttpReply> {
-    const [body, deadline] = [
-      JSON.stringify(addLegacyFields(request)),
-      performance.now() + FIRST_RESPONSE_TIMEOUT_MS,
-    ]
+    const body = JSON.stringify(addLegacyFields(request))
+    const sharedDeadline = performance.now() + FIRST_RESPONSE_TIMEOUT_MS
     const failures: string[] = []
     let internalErrorCount = 0
     const servers = this.listServers()
@@ -93,17 +89,13 @@ export class QueryRelay {
     )
     for (const server of orderedServers) {
       try {
-        const reply = await this.queryServer(server, {
-          body,
-          deadline: Math.max(deadline, performance.now() + MIN_SERVER_TIMEOUT_MS),
-        })
+        const deadline = Math.max(sharedDeadline, performance.now() + MIN_SERVER_TIMEOUT_MS)
+        const reply = await this.queryServer(server, { body, deadline })
         this.preferredServer = server
         if (failures.length === 0) return reply
         const upstreamWarnings = reply.warningText === undefined ? [] : [reply.warningText]
-        return {
-          ...reply,
-          warningText: [...failures, `Showing the result from ${server}.`, ...upstreamWarnings].join('\n'),
-        }
+        const lines = [...failures, `Showing the result from ${server}.`, ...upstreamWarnings]
+        return { ...reply, warningText: lines.join('\n') }
       } catch (error) {
         if (isUnexpectedError(error)) reportUnexpectedError(error, this.log)
         if (isUnexpectedError(error) || error instanceof UpstreamInternalError) internalErrorCount++
@@ -112,9 +104,7 @@ export class QueryRelay {
         failures.push(`Query to ${server} failed: ${reason}.`)
       }
     }
-    const reason = ['No telemetry server could run the query:', ...failures.map((line) => `  ${line}`)].join(
-      '\n',
-    )
+    const reason = ['No telemetry server could run the query:', ...failures].join('\n  ')
     // Retrying can help only if at least one server failed for another reason than a bug.
     if (internalErrorCount === servers.length)
       return toProblemReply(createProblem(500, 'internal-error', reason))
@@ -151,12 +141,10 @@ export class QueryRelay {
       port: SHOW_PORT,
       path: '/v1/show',
       body,
-      verifyCertificate: (fingerprint, socket) =>
-        this.knownServers.verifyOrPin(
-          server,
-          getPeerIssuerFingerprint(socket, HTTPS_CERT_SUBJECT) ?? fingerprint,
-          fingerprint,
-        ),
+      verifyCertificate: (fingerprint, socket) => {
+        const issuer = getPeerIssuerFingerprint(socket, HTTPS_CERT_SUBJECT)
+        this.knownServers.verifyOrPin(server, issuer ?? fingerprint, fingerprint)
+      },
       onConnected: () =>
         setDeadline(Math.max(0, deadline - performance.now()), 'timed out waiting for a response'),
       onProcessing: () => setDeadline(PROCESSING_TIMEOUT_MS, 'timed out waiting for the query to finish'),

@@ -19,22 +19,17 @@ import type { WatchManager } from './watch.ts'
 const TOKEN_BURST = 100
 const TOKEN_REQUESTS_PER_SECOND = 20
 const MAX_PENDING_PER_TOKEN = 32
+const OPENAPI_PATH = `${REST_PATH_PREFIX}openapi.json`
 const AUTH_FAILURE_LOG_INTERVAL_MS = 60_000
 
 export interface RestDeps extends QueryListenerDeps {
-  /**
-   * Returns the token's owner, or undefined if the token is unknown. Rejects if it cannot be checked right
-   * now.
-   */
+  /** Returns the token's owner, or undefined for an unknown token. Rejects if it cannot be checked. */
   token(text: string, socket: Socket): Promise<Pick<ApiToken, 'name'> | undefined>
   /** Omit to disable the stream endpoint. */
   readonly watches?: WatchManager
 }
 
-/**
- * Serves the REST API: `GET /api/v1/<query>?<parameter>=...` returns the `json` output of the matching
- * command (see docs/rest.md).
- */
+/** Serves `GET /api/v1/<query>`, which returns the `json` output of the command (see docs/rest.md). */
 export function createRestListener(deps: RestDeps): RequestListener {
   const handler = new RestHandler(deps)
   return (incoming, response) => {
@@ -89,24 +84,19 @@ class RestHandler {
       throw new RestError(405, 'only-get', 'The REST API is read-only and accepts only GET.', {
         allow: 'GET',
       })
-    if (
-      incoming.headers['transfer-encoding'] !== undefined ||
-      Number(incoming.headers['content-length'] ?? 0) > 0
-    )
+    const { headers } = incoming
+    if (headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0)
       throw new RestError(413, 'no-body', 'REST API requests must not have a body.', { connection: 'close' })
-    const url = URL.canParse(incoming.url ?? '', BASE_URL) ? new URL(incoming.url ?? '', BASE_URL) : undefined
-    if (url?.pathname === `${REST_PATH_PREFIX}openapi.json`) {
+    const url = URL.parse(incoming.url ?? '', 'https://netq') ?? undefined
+    if (url?.pathname === OPENAPI_PATH) {
       this.openApiReply ??= toJsonReply(buildOpenApiDocument())
       return this.deps.responseBudget.send(response, this.openApiReply)
     }
     const { name, token } = await this.authenticate(incoming)
-    if (!this.tokenRate.tryTake(name, performance.now()))
-      throw new RestError(
-        429,
-        'too-many',
-        `Rate limit exceeded: at most ${TOKEN_REQUESTS_PER_SECOND} requests per second per token.`,
-        { 'retry-after': '1' },
-      )
+    if (!this.tokenRate.tryTake(name, performance.now())) {
+      const detail = `Rate limit exceeded: at most ${TOKEN_REQUESTS_PER_SECOND} requests per second per token.`
+      throw new RestError(429, 'too-many', detail, { 'retry-after': '1' })
+    }
     const watches = url?.pathname === `${REST_PATH_PREFIX}${STREAM_ROUTE}` ? this.deps.watches : undefined
     const request = parseRequest(url, watches !== undefined)
     const queryClass = classifyQuery(request)
@@ -148,21 +138,12 @@ class RestHandler {
   }
 }
 
-const BASE_URL = 'https://netq'
-
-/**
- * Parses the query, which the path names, or the `question` parameter for a stream. Throws if it is invalid.
- */
+/** Parses the query named by the path, or by `question=` for a stream. Throws if it is invalid. */
 function parseRequest(url: URL | undefined, isWatch: boolean): ShowRequest {
   const query = new URLSearchParams(url?.searchParams)
   const path = url?.pathname.startsWith(REST_PATH_PREFIX) ? url.pathname.slice(REST_PATH_PREFIX.length) : ''
   const route = getRestRoutes().get(isWatch ? (query.get('question') ?? '') : path)
-  if (!route)
-    throw new RestError(
-      404,
-      'unknown-question',
-      `Unknown query. See ${REST_PATH_PREFIX}openapi.json for the available queries.`,
-    )
+  if (!route) throw new RestError(404, 'unknown-question', `Unknown query. See ${OPENAPI_PATH} for the list.`)
   if (isWatch) query.delete('question')
   return { question: route.line.name, ...parseRestParams(route, query) }
 }

@@ -106,7 +106,7 @@ function buildOperation({ line, records, parameters }: RestRoute): object {
 
 function buildParameter(parameter: UsageParameter): object {
   const { name, required, description } = parameter
-  return { name, in: 'query', required, description: description, schema: buildParameterSchema(parameter) }
+  return { name, in: 'query', required, description, schema: buildParameterSchema(parameter) }
 }
 
 function buildParameterSchema({ values, choices }: UsageParameter): JsonSchema {

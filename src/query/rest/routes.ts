@@ -15,22 +15,13 @@ export interface RestRoute {
 
 let cachedRoutes: ReadonlyMap<string, RestRoute> | undefined
 
-/**
- * Returns a route for every query that has a command, by name. Built lazily, because nodes do not need them.
- */
+/** Returns the routes by query name. They are built lazily, because nodes do not need them. */
 export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
-  cachedRoutes ??= new Map(
-    [...queryHandlers.values()].flatMap(({ name, command }) =>
-      command
-        ? [
-            [
-              name,
-              { ...command, parameters: deriveParameters(`[<hostname>] ${command.line.usage}`, ['json']) },
-            ],
-          ]
-        : [],
-    ),
-  )
+  if (cachedRoutes) return cachedRoutes
+  const commands = [...queryHandlers.values()].flatMap(({ command }) => command ?? [])
+  const toParameters = ({ usage }: QuerySpec) => deriveParameters(`[<hostname>] ${usage}`, ['json'])
+  const routes = commands.map((command) => ({ ...command, parameters: toParameters(command.line) }))
+  cachedRoutes = new Map(routes.map((route) => [route.line.name, route]))
   return cachedRoutes
 }
 

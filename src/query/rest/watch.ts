@@ -47,10 +47,7 @@ const MAX_WATCHES = { total: 16, perClient: 4 }
 const RETRY_AFTER_SECONDS = 60
 /** The latest result of each watch stays in memory, so its size is limited. */
 const MAX_RESULT_CHARS = 4 * 2 ** 20
-/**
- * The pause between polls is at least four times as long as the last poll, so that all watches together use
- * at most a fifth of the time.
- */
+/** Each pause lasts at least four times the last poll, so watches use at most a fifth of the time. */
 const [MIN_POLL_INTERVAL_MS, IDLE_TO_WORK_RATIO] = [1000, 4]
 /** Keepalives are needed because an idle connection is closed after 60 s. */
 const KEEPALIVE_INTERVAL_MS = 15_000
@@ -89,16 +86,13 @@ export class WatchManager {
     if (typeof body !== 'string' || body.length > MAX_RESULT_CHARS)
       throw new ApiError(apiErrors.create('long-to-follow'))
     const clientWatchCount = [...this.watches].filter((watch) => watch.clientId === clientId).length
-    if (clientWatchCount >= MAX_WATCHES.perClient)
-      throw new OverloadedError(
-        `This token already has the maximum of ${clientWatchCount} open streams.`,
+    const createLimitError = (owner: string, limit: number) =>
+      new OverloadedError(
+        `This ${owner} already has the maximum of ${limit} open streams.`,
         RETRY_AFTER_SECONDS,
       )
-    if (this.watches.size >= MAX_WATCHES.total)
-      throw new OverloadedError(
-        `This server already has the maximum of ${MAX_WATCHES.total} open streams.`,
-        RETRY_AFTER_SECONDS,
-      )
+    if (clientWatchCount >= MAX_WATCHES.perClient) throw createLimitError('token', MAX_WATCHES.perClient)
+    if (this.watches.size >= MAX_WATCHES.total) throw createLimitError('server', MAX_WATCHES.total)
     const watch: ActiveWatch = { ...request, body, lastSentAt: 0 }
     this.watches.add(watch)
     response.on('close', () => this.watches.delete(watch))
@@ -114,11 +108,8 @@ export class WatchManager {
       // A failing watch is closed without affecting the others.
       for (const watch of this.watches)
         await pollWatch(watch).catch((error) => abortResponse(watch.response, error, watch.log))
-      await pause(
-        Math.max(MIN_POLL_INTERVAL_MS, IDLE_TO_WORK_RATIO * (performance.now() - startedAt)),
-        undefined,
-        { ref: false },
-      )
+      const pauseMs = Math.max(MIN_POLL_INTERVAL_MS, IDLE_TO_WORK_RATIO * (performance.now() - startedAt))
+      await pause(pauseMs, undefined, { ref: false })
     }
     this.isPolling = false
   }

@@ -35,10 +35,7 @@ export class QueryDispatcher {
     }
   }
 
-  /**
-   * Rejects while the store is unavailable. The caller must hold an execution slot for the class (see
-   * scheduler.ts).
-   */
+  /** Rejects while the store is unavailable. The caller must hold an execution slot for the class. */
   async show(params: ShowRequest, queryClass: QueryClass): Promise<HttpReply> {
     const now = Date.now()
     try {

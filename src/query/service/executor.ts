@@ -46,10 +46,7 @@ export interface TimedQuery {
   readonly isHistorical: boolean
 }
 
-/**
- * Runs queries against a server's local Redis, history and statistics. All methods reject while Redis is
- * unavailable.
- */
+/** Runs queries against a server's Redis, history and statistics. Rejects while Redis is unavailable. */
 export class QueryExecutor {
   private readonly redis: LocalRedisConnection
   private readonly history: LocalHistory
@@ -79,8 +76,7 @@ export class QueryExecutor {
         // Retry if a corrupt chunk was dropped meanwhile: the result would lack its data without a warning.
         if (this.history.getCorruptionSignature() === signature) return response
       } catch (error) {
-        // Ask netq-history to drop the corrupt chunk, so that it does not hide the history of all other
-        // hosts.
+        // Have netq-history drop the corrupt chunk, so that it does not hide the history of other hosts.
         if (!(error instanceof CorruptChunkError) || error.id === undefined || reportedChunkIds.has(error.id))
           throw error
         reportedChunkIds.add(error.id)

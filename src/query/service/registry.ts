@@ -24,9 +24,7 @@ import { sqlFieldsHandler, sqlTablesHandler } from '../sql/catalog.ts'
 import { sqlHandler } from '../sql/handler.ts'
 import { traceHandler } from '../trace/handler.ts'
 
-/**
- * Handlers for the queries that are not tied to one table. The type ensures that every spec has a handler.
- */
+/** Handlers for queries that are not tied to one table. The type requires one for every spec. */
 const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
   agents: agentsHandler,
   notifications: notificationsHandler,

@@ -28,7 +28,7 @@ export class QueryScheduler {
     queried: new ExecutionSlots(1),
   }
 
-  /** @param maxPerClient limit on the pending live queries of a client, and separately on its checks and traces */
+  /** @param maxPerClient limit on a client's pending live queries, and separately on its checks */
   createQueues(maxPerClient: number): QueryQueues {
     const limits = { maxWaiting: MAX_WAITING, maxPerClient, deadlineMs: QUEUE_DEADLINE_MS }
     return {

@@ -1,7 +1,6 @@
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { PENDING_AGENT_TTL_MS, type PendingAgent } from '../../model/settings/enrollment.ts'
-import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { correctClockSkew, evaluateLiveness } from '../core/agent-liveness.ts'
@@ -21,7 +20,7 @@ import {
   toUnreadableJson,
   unreadableTableSchema,
 } from '../core/collection-warnings.ts'
-import { buildHostWarnings, createHostFilter, type QueryHandler, renderResultTable } from '../core/handler.ts'
+import { createHostFilter, defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
 import {
   createEnumSchema,
   nullableNumberSchema,
@@ -29,7 +28,6 @@ import {
   numberSchema,
   stringSchema,
 } from '../core/json-schema.ts'
-import type { ResultTable } from '../core/result-table.ts'
 
 const HEADERS = [
   'Hostname',
@@ -42,77 +40,59 @@ const HEADERS = [
   'Last Changed',
 ]
 
-export const agentsHandler: QueryHandler = {
-  name: builtinQueries.agents.name,
-  command: {
-    line: builtinQueries.agents,
-    records: {
-      name: 'agents',
-      fields: {
-        hostname: stringSchema,
-        status: createEnumSchema('Fresh', 'Waiting', 'Rotten'),
-        reason: stringSchema,
-        ntpSync: createEnumSchema('yes', 'no', 'unknown'),
-        version: stringSchema,
-        protocol: nullableNumberSchema,
-        sysUptime: nullableTimestampSchema,
-        agentUptime: nullableTimestampSchema,
-        reinitializeTime: nullableTimestampSchema,
-        skewSeconds: numberSchema,
-        skew: { ...numberSchema, description: 'alias of skewSeconds' },
-        spooledBatches: numberSchema,
-        spooledBytes: numberSchema,
-        unreadable: { type: ['array', 'null'], items: unreadableTableSchema },
-        asking: pendingAgentJsonSchema,
-        limit: quotaJsonSchema,
-        lastChanged: nullableTimestampSchema,
-      },
-    },
+const AGENTS_SCHEMA = {
+  name: 'agents',
+  fields: {
+    hostname: stringSchema,
+    status: createEnumSchema('Fresh', 'Waiting', 'Rotten'),
+    reason: stringSchema,
+    ntpSync: createEnumSchema('yes', 'no', 'unknown'),
+    version: stringSchema,
+    protocol: nullableNumberSchema,
+    sysUptime: nullableTimestampSchema,
+    agentUptime: nullableTimestampSchema,
+    reinitializeTime: nullableTimestampSchema,
+    skewSeconds: numberSchema,
+    skew: { ...numberSchema, description: 'alias of skewSeconds' },
+    spooledBatches: numberSchema,
+    spooledBytes: numberSchema,
+    unreadable: { type: ['array', 'null'], items: unreadableTableSchema },
+    asking: pendingAgentJsonSchema,
+    limit: quotaJsonSchema,
+    lastChanged: nullableTimestampSchema,
   },
-  async execute(params, { store }, at) {
-    const matchesHost = createHostFilter(params.hostname)
-    const results = await Promise.all([store.agents(matchesHost), store.asking(matchesHost), store.health()])
-    const [unsorted, pendingAgents, health] = results
-    const agents = unsorted.sort((a, b) => naturalCompare(a.hostname, b.hostname))
+}
+
+/**
+ * Handles `show agents`. `Last Changed` is the last heartbeat. The uptimes of an unresponsive agent are
+ * frozen at that heartbeat, because the node may be down. In JSON, all are timestamps in epoch seconds.
+ */
+export const agentsHandler = defineQuery(
+  builtinQueries.agents,
+  AGENTS_SCHEMA,
+  async (params, { store }, at) => {
+    const { agents, health, hostWarnings } = await readSelectedHosts(store, params, at)
+    const pendingAgents = await store.asking(createHostFilter(params.hostname))
+    agents.sort((a, b) => naturalCompare(a.hostname, b.hostname))
     const warnings = [
-      ...buildReplicaWarnings(health, at),
-      ...buildHostWarnings(agents, params.hostname, health),
+      ...hostWarnings,
       ...buildAgentWarnings(agents, health, at, ['Waiting']),
       ...buildUnreadableWarnings(listUnreadableTables(agents), at),
       ...buildExcludedRowWarnings(agents),
       ...buildEnrollmentWarnings(pendingAgents, agents, at),
       ...buildQuotaWarnings(agents, health, at),
     ]
-    return renderResultTable(
-      buildAgentsTable(agents, pendingAgents, health, at),
-      params,
-      warnings,
-      health,
-      at,
-    )
+    const pendingByHost = new Map(pendingAgents.map((pending) => [pending.hostname, pending]))
+    const resultTable = {
+      name: 'agents',
+      count: agents.length,
+      headers: HEADERS,
+      cells: () => agents.map((agent) => formatAgentRow(agent, health, at)),
+      records: () => agents.map((agent) => toAgentJson(agent, pendingByHost.get(agent.hostname), health, at)),
+    }
+    return renderResultTable(resultTable, params, warnings, { health, at })
   },
-}
-
-/**
- * Builds the `show agents` table from the store's agent records. `Last Changed` is the last heartbeat. The
- * uptimes of an unresponsive agent are frozen at that heartbeat, because the node may be down. In JSON, all
- * of these are timestamps in seconds since the epoch.
- */
-function buildAgentsTable(
-  agents: readonly AgentRecord[],
-  pendingAgents: readonly PendingAgent[],
-  health: StoreHealth,
-  now: number,
-): ResultTable {
-  const pendingByHost = new Map(pendingAgents.map((pending) => [pending.hostname, pending]))
-  return {
-    name: 'agents',
-    count: agents.length,
-    headers: HEADERS,
-    cells: () => agents.map((agent) => formatAgentRow(agent, health, now)),
-    records: () => agents.map((agent) => toAgentJson(agent, pendingByHost.get(agent.hostname), health, now)),
-  }
-}
+)
 
 function formatAgentRow(agent: AgentRecord, health: StoreHealth, now: number): string[] {
   const { status } = evaluateLiveness(agent, health, now)

@@ -1,10 +1,7 @@
 import { queryWarnings, type Warning, warningsToJson } from '../../model/messages/warnings.ts'
-
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
-
 import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../stats/rates.ts'
-
 import type { InterfaceUsage } from '../../stats/store.ts'
 import { buildReplicaWarnings, isReplicaStale } from '../../store/read/staleness.ts'
 import { createNameFilter } from '../../tables/core/filters.ts'
@@ -13,13 +10,12 @@ import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
-import { createHostMatcher } from '../../text/net/hostname.ts'
 import { isGlobPattern } from '../../text/parse/glob.ts'
 import {
-  buildUnknownHostWarnings,
-  type QueryHandler,
+  buildHostWarnings,
+  createHostFilter,
+  defineQuery,
   type QueryParams,
-  type QueryResult,
   type QuerySources,
 } from '../core/handler.ts'
 import { parseStatsRange, readInterfaceUsage } from '../core/interface-usage.ts'
@@ -29,7 +25,7 @@ import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 /** Warn when InfluxDB lags behind the statistics stream by this much. */
 const LAG_WARNING_THRESHOLD_MS = 30_000
 
-type UsageColumn = readonly [head: string, cell: (usage: InterfaceUsage) => string]
+type UsageColumn = readonly [header: string, cell: (usage: InterfaceUsage) => string]
 
 const totalCell = (counter: InterfaceCounter) => (usage: InterfaceUsage) => String(usage.totals[counter])
 const rateCell = (counter: InterfaceCounter) => (usage: InterfaceUsage) => {
@@ -64,50 +60,37 @@ const ERROR_COLUMNS: readonly UsageColumn[] = [
   DURATION_COLUMN,
 ]
 
-/**
- * Handles `show interface-stats`: counter totals and mean rates over a time range, from the local InfluxDB.
- * Rejects if Redis or InfluxDB is unavailable.
- */
-export const interfaceStatsHandler: QueryHandler = {
-  name: builtinQueries['interface-stats'].name,
-  command: {
-    line: builtinQueries['interface-stats'],
-    records: {
-      name: 'interface-stats',
-      fields: {
-        hostname: stringSchema,
-        interface: stringSchema,
-        rxBitsPerSecond: nullableNumberSchema,
-        txBitsPerSecond: nullableNumberSchema,
-        ...Object.fromEntries(INTERFACE_COUNTERS.map((counter) => [counter, numberSchema])),
-        samples: numberSchema,
-        firstSample: timestampSchema,
-        lastSample: timestampSchema,
-      },
-      extraFields: { from: timestampSchema, to: timestampSchema },
-    },
+const INTERFACE_STATS_SCHEMA = {
+  name: 'interface-stats',
+  fields: {
+    hostname: stringSchema,
+    interface: stringSchema,
+    rxBitsPerSecond: nullableNumberSchema,
+    txBitsPerSecond: nullableNumberSchema,
+    ...Object.fromEntries(INTERFACE_COUNTERS.map((counter) => [counter, numberSchema])),
+    samples: numberSchema,
+    firstSample: timestampSchema,
+    lastSample: timestampSchema,
   },
-  execute: showInterfaceStats,
+  extraFields: { from: timestampSchema, to: timestampSchema },
 }
 
-async function showInterfaceStats(
-  { hostname, args }: QueryParams,
-  { store: reader, statistics }: QuerySources,
-  now: number,
-): Promise<QueryResult> {
+/** Handles `show interface-stats`: counter totals and mean rates over a time range, from InfluxDB. */
+export const interfaceStatsHandler = defineQuery(
+  builtinQueries['interface-stats'],
+  INTERFACE_STATS_SCHEMA,
+  showInterfaceStats,
+)
+
+async function showInterfaceStats({ hostname, args }: QueryParams, sources: QuerySources, now: number) {
+  const { store, statistics } = sources
   const range = parseStatsRange(args, now)
-  const matchesHost = createHostMatcher(hostname ?? '*')
-  const [agents, health, streamEnd] = await Promise.all([
-    reader.agents(matchesHost),
-    reader.health(),
-    reader.statsEnd(),
-  ])
-  const interfaceName = args.interface
+  const [agents, health] = await Promise.all([store.agents(createHostFilter(hostname)), store.health()])
+  const streamEnd = await store.statsEnd()
+  const name = args.interface
   const filter = {
     ...(agents.length === 1 ? { hostname: agents[0]!.hostname } : {}),
-    ...(typeof interfaceName === 'string' && !isGlobPattern(interfaceName)
-      ? { interface: interfaceName }
-      : {}),
+    ...(typeof name === 'string' && !isGlobPattern(name) ? { interface: name } : {}),
   }
   const { usages: allUsages, storedUntil } = await readInterfaceUsage(statistics, range, filter)
   const matchesInterface = createNameFilter(args, 'interface')
@@ -116,23 +99,21 @@ async function showInterfaceStats(
     .filter((usage) => hostnames.has(usage.hostname) && matchesInterface(usage.interface))
     .sort((a, b) => naturalCompare(a.hostname, b.hostname) || naturalCompare(a.interface, b.interface))
   // An interface without samples still exists if the link table has it.
-  const readLinks = async () => (await reader.rows([linkTable.name], [...hostnames])).flat()
-  const notFound =
-    usages.length > 0
-      ? []
-      : await buildNotFoundWarnings({ table: linkTable, spec: linkTable.shows[0]! }, args, [], readLinks)
+  const readLinks = async () => (await store.rows([linkTable.name], [...hostnames])).flat()
+  const links = { table: linkTable, spec: linkTable.shows[0]! }
+  const notFound = usages.length > 0 ? [] : await buildNotFoundWarnings(links, args, [], readLinks)
   const warnings = [
     ...buildReplicaWarnings(health, now),
     ...(isReplicaStale(health, now) ? [] : buildLagWarnings(streamEnd, storedUntil)),
     ...notFound,
     ...buildStatsAgentWarnings(agents, hostname),
   ]
-  if (args.json === true) return { json: toStatsJson(usages, range, warnings), warnings: warnings }
-  if (usages.length === 0) return { text: 'No matching interface-stats records found\n', warnings: warnings }
+  if (args.json === true) return { json: toStatsJson(usages, range, warnings), warnings }
+  if (usages.length === 0) return { text: 'No matching interface-stats records found\n', warnings }
   const columns = args.errors === true ? ERROR_COLUMNS : TRAFFIC_COLUMNS
   const headers = columns.map(([header]) => header)
   const cells = usages.map((usage) => columns.map(([, cell]) => cell(usage)))
-  return { text: `Matching interface-stats records:\n${formatTable(headers, cells)}`, warnings: warnings }
+  return { text: `Matching interface-stats records:\n${formatTable(headers, cells)}`, warnings }
 }
 
 /** @param streamEnd time of the newest stream entry, or undefined if the stream is empty */
@@ -142,7 +123,7 @@ function buildLagWarnings(streamEnd: number | undefined, storedUntil: number): W
 }
 
 function buildStatsAgentWarnings(agents: readonly AgentRecord[], pattern: string | undefined): Warning[] {
-  const notFound = buildUnknownHostWarnings(agents, pattern)
+  const notFound = buildHostWarnings(agents, pattern)
   if (notFound.length > 0 || agents.some(({ info }) => info.stats === true)) return notFound
   return [queryWarnings.create('statistics-off', pattern === undefined ? {} : { hostname: pattern })]
 }

@@ -1,6 +1,5 @@
 import type { Warning } from '../../model/messages/warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
-import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { createNameFilter, parseVlanArgument, stringArgument } from '../../tables/core/filters.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -10,48 +9,41 @@ import { normalizeIp } from '../../text/net/ip.ts'
 import { isInRanges } from '../../text/parse/ranges.ts'
 import { buildAgentWarnings } from '../core/agent-warnings.ts'
 import { MissingRowTracker } from '../core/collection-warnings.ts'
-import { buildHostWarnings, createHostFilter, type QueryHandler, renderResultTable } from '../core/handler.ts'
+import { defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'
 import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
 
 const OWNER_FIELDS = ['address', 'hostname', 'interface', 'vrf'] as const
 
+const RESOLVE_SCHEMA = {
+  name: 'owners',
+  fields: Object.fromEntries(OWNER_FIELDS.map((field) => [field, stringSchema])),
+}
+
 /**
  * Handles `netq resolve`: finds the owners of addresses. A gateway address can be on several nodes, and a MAC
  * address on several interfaces.
  */
-export const resolveHandler: QueryHandler = {
-  name: builtinQueries.resolve.name,
-  command: {
-    line: builtinQueries.resolve,
-    records: {
-      name: 'owners',
-      fields: Object.fromEntries(OWNER_FIELDS.map((field) => [field, stringSchema])),
-    },
-  },
-  async execute(params, { store }, at) {
-    const [agents, health] = await Promise.all([
-      store.agents(createHostFilter(params.hostname)),
-      store.health(),
-    ])
+export const resolveHandler = defineQuery(
+  builtinQueries.resolve,
+  RESOLVE_SCHEMA,
+  async (params, { store }, at) => {
+    const { agents, health, hostWarnings } = await readSelectedHosts(store, params, at)
     const hostnames = agents.map(({ hostname }) => hostname).sort(naturalCompare)
     const matchesVrf = createNameFilter(params.args, 'vrf')
     const missing = new MissingRowTracker()
-    const [addresses = [], links = []] = await store.rows(
-      [addressTable.name, linkTable.name],
-      hostnames,
-      missing.record,
-    )
+    const tables = [addressTable.name, linkTable.name]
+    const [addresses = [], links = []] = await store.rows(tables, hostnames, missing.record)
     const rows = [...addresses, ...links]
     const vrfRows = rows.filter(({ row }) => matchesVrf(row.vrf))
     const vlan = parseVlanArgument(params.args)
     const candidateRows = vlan === undefined ? vrfRows : vrfRows.filter(createVlanFilter(vlan, links))
     const rowsByAddress = Map.groupBy(candidateRows, getRowAddress)
-    const owners = [...new Set((stringArgument(params.args, 'addresses') ?? '').split(','))].flatMap(
-      (input) =>
-        (rowsByAddress.get(normalizeIp(input.toLowerCase())) ?? []).map(({ hostname, row }) => ({
-          ...{ address: input, hostname, interface: String(row.interface), vrf: String(row.vrf) },
-        })),
+    const inputs = new Set((stringArgument(params.args, 'addresses') ?? '').split(','))
+    const owners = [...inputs].flatMap((address) =>
+      (rowsByAddress.get(normalizeIp(address.toLowerCase())) ?? []).map(({ hostname, row }) => {
+        return { address, hostname, interface: String(row.interface), vrf: String(row.vrf) }
+      }),
     )
     const resultTable = {
       name: 'owners',
@@ -62,15 +54,14 @@ export const resolveHandler: QueryHandler = {
       records: () => owners,
     }
     const warnings = [
-      ...buildReplicaWarnings(health, at),
-      ...buildHostWarnings(agents, params.hostname, health),
+      ...hostWarnings,
       ...buildAgentWarnings(agents, health, at, ['Rotten', 'Waiting']),
       ...missing.warnings,
       ...(rowsByAddress.size > 0 ? [] : buildUnknownVrfWarnings(stringArgument(params.args, 'vrf'), rows)),
     ]
-    return renderResultTable(resultTable, params, warnings, health, at)
+    return renderResultTable(resultTable, params, warnings, { health, at })
   },
-}
+)
 
 /** Matches the rows of interfaces that carry the VLAN, and of macvlan gateways on top of those. */
 function createVlanFilter(vlan: number, links: readonly StoredRow[]): (stored: StoredRow) => boolean {

@@ -7,39 +7,31 @@ import { getTableTitle, visibleTableTitles } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatBytes } from '../../text/format/units.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import {
-  buildUnknownHostWarnings,
-  createHostFilter,
-  type QueryHandler,
-  renderResultTable,
-} from '../core/handler.ts'
+import { buildHostWarnings, createHostFilter, defineQuery, renderResultTable } from '../core/handler.ts'
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 
 const DAY_MS = 86_400_000
-const EMPTY_HEALTH = { markerTime: 0, writableSince: 0 }
+
 /** A shorter history is too little to extrapolate daily growth from. */
 const MIN_GROWTH_SAMPLE_MS = 3_600_000
 
-/** Handles `show retention`: the history kept for each table on this server, and its limits. */
-export const retentionHandler: QueryHandler = {
-  name: builtinQueries.retention.name,
-  command: {
-    line: builtinQueries.retention,
-    records: {
-      name: 'retention',
-      fields: {
-        ...{
-          table: stringSchema,
-          days: numberSchema,
-          gigabytes: nullableNumberSchema,
-          since: timestampSchema,
-          bytes: numberSchema,
-        },
-        bytesPerDay: nullableNumberSchema,
-      },
-    },
+const RETENTION_SCHEMA = {
+  name: 'retention',
+  fields: {
+    table: stringSchema,
+    days: numberSchema,
+    gigabytes: nullableNumberSchema,
+    since: timestampSchema,
+    bytes: numberSchema,
+    bytesPerDay: nullableNumberSchema,
   },
-  async execute(params, { history }, now) {
+}
+
+/** Handles `show retention`: the history kept for each table on this server, and its limits. */
+export const retentionHandler = defineQuery(
+  builtinQueries.retention,
+  RETENTION_SCHEMA,
+  async (params, { history }, now) => {
     const { begin, file } = history.readUsage(now)
     const limits = file.metadata.readLimits()
     const sinceByTable = new Map(file.metadata.readTableCutoffs().map(({ table, since }) => [table, since]))
@@ -67,27 +59,21 @@ export const retentionHandler: QueryHandler = {
         ]),
       records: () => tables,
     }
-    return renderResultTable(
-      resultTable,
-      params,
-      buildStalenessWarnings(await history.openAt(now, now).health(), now),
-      { ...EMPTY_HEALTH, markerTime: now },
-      now,
-    )
+    const health = await history.openAt(now, now).health()
+    return renderResultTable(resultTable, params, buildStalenessWarnings(health, now))
   },
+)
+
+const STORAGE_SCHEMA = {
+  name: 'past',
+  fields: { hostname: stringSchema, since: timestampSchema, bytes: numberSchema },
 }
 
 /** Handles `show storage`: the extent of this server's history, and its disk usage by host. */
-export const storageHandler: QueryHandler = {
-  name: builtinQueries.past.name,
-  command: {
-    line: builtinQueries.past,
-    records: {
-      name: 'past',
-      fields: { hostname: stringSchema, since: timestampSchema, bytes: numberSchema },
-    },
-  },
-  async execute(params, { history }, now) {
+export const storageHandler = defineQuery(
+  builtinQueries.past,
+  STORAGE_SCHEMA,
+  async (params, { history }, now) => {
     const { begin, retentionDays, bytes, maxBytes, file } = history.readUsage(now)
     const since = new Map(file.metadata.readHostCutoffs().map((entry) => [entry.host, entry.since]))
     const matchesHost = createHostFilter(params.hostname)
@@ -115,7 +101,7 @@ export const storageHandler: QueryHandler = {
         }),
       ),
       ...buildStalenessWarnings(await history.openAt(now, now).health(), now),
-      ...(hosts.length > 0 ? [] : buildUnknownHostWarnings([], params.hostname)),
+      ...(hosts.length > 0 ? [] : buildHostWarnings([], params.hostname)),
     ]
     const resultTable = {
       name: 'past',
@@ -125,6 +111,6 @@ export const storageHandler: QueryHandler = {
         hosts.map((entry) => [entry.hostname, formatIsoSeconds(entry.since), formatBytes(entry.bytes)]),
       records: () => hosts.map((entry) => ({ ...entry, since: entry.since / 1000 })),
     }
-    return renderResultTable(resultTable, params, warnings, { ...EMPTY_HEALTH, markerTime: now }, now)
+    return renderResultTable(resultTable, params, warnings)
   },
-}
+)

@@ -2,7 +2,6 @@ import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import type { Warning } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreReader } from '../../model/queries/store-reader.ts'
 import { errorMessage } from '../../platform/log.ts'
-import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import {
   formatRowKey,
   type StoredRow,
@@ -15,18 +14,16 @@ import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { type ChangeFilter, changeJsonFields, queryTableChanges } from '../changes/table-changes.ts'
-import { buildAgentWarnings } from '../core/agent-warnings.ts'
 import {
-  buildExcludedRowWarnings,
-  buildUnreadableWarnings,
+  buildCollectionWarnings,
   listUnreadableTables,
   MissingRowTracker,
 } from '../core/collection-warnings.ts'
 import {
-  buildHostWarnings,
-  createHostFilter,
+  defineQuery,
   type QueryHandler,
   type QueryParams,
+  readSelectedHosts,
   renderResultTable,
 } from '../core/handler.ts'
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
@@ -35,54 +32,32 @@ import { buildResultSchema, buildResultTable } from '../core/result-table.ts'
 /** Creates the handler for one `show` query of a table. */
 export function createTableHandler(table: Table, spec: TableQuerySpec): QueryHandler {
   const { name, fields } = buildResultSchema(table, spec)
-  const changeFields = Object.entries(changeJsonFields).map(([field, schema]) => [
-    field,
-    {
-      ...schema,
-      description: `Only with \`changes\`${schema.description ? `: ${schema.description}` : ''}`,
-    },
-  ])
-  return {
-    name: spec.name,
-    command: { line: spec, records: { name, fields: { ...fields, ...Object.fromEntries(changeFields) } } },
-    async execute(params, sources, at) {
-      const matches = createRowFilter(spec, params)
-      const view = selectView(spec, params.args)
-      if (params.args.changes === true) {
-        // Fields joined from other tables are not available for historical changes.
-        const target = { table, spec: view.joins === spec.joins ? view : spec }
-        return queryTableChanges(target, createChangeFilter(spec, matches, params), params, sources, at)
-      }
-      const { store } = sources
-      const [unsorted, health] = await Promise.all([
-        store.agents(createHostFilter(params.hostname)),
-        store.health(),
-      ])
-      const agents = unsorted.sort((a, b) => naturalCompare(a.hostname, b.hostname))
-      const unreadable = listUnreadableTables(agents, getTableTitle(table.name))
-      const { rows, notFound, missing } = await readMatchingRows(
-        { table, spec: view },
-        matches,
-        params,
-        agents,
-        store,
-      )
-      const warnings = [
-        ...buildReplicaWarnings(health, at),
-        ...buildHostWarnings(agents, params.hostname, health),
-        ...notFound,
-        ...buildAgentWarnings(agents, health, at, ['Rotten', 'Waiting']),
-        ...buildUnreadableWarnings(unreadable, at),
-        ...buildExcludedRowWarnings(agents, getTableTitle(table.name)),
-        ...missing.warnings,
-      ]
-      const resultTable = {
-        ...buildResultTable(table, view, agents, rows, health, at),
-        isTruncated: missing.isTruncated,
-      }
-      return renderResultTable(resultTable, params, warnings, health, at, unreadable)
-    },
-  }
+  const changeFields = Object.entries(changeJsonFields).map(([field, schema]) => {
+    const description = `Only with \`changes\`${schema.description ? `: ${schema.description}` : ''}`
+    return [field, { ...schema, description }]
+  })
+  const records = { name, fields: { ...fields, ...Object.fromEntries(changeFields) } }
+  return defineQuery(spec, records, async (params, sources, at) => {
+    const matches = createRowFilter(spec, params)
+    const view = selectView(spec, params.args)
+    if (params.args.changes === true) {
+      // Fields joined from other tables are not available for historical changes.
+      const target = { table, spec: view.joins === spec.joins ? view : spec }
+      return queryTableChanges(target, createChangeFilter(spec, matches, params), params, sources, at)
+    }
+    const { store } = sources
+    const { agents, health, hostWarnings } = await readSelectedHosts(store, params, at)
+    agents.sort((a, b) => naturalCompare(a.hostname, b.hostname))
+    const title = getTableTitle(table.name)
+    const unreadable = listUnreadableTables(agents, title)
+    const target = { table, spec: view }
+    const { rows, notFound, missing } = await readMatchingRows(target, matches, params, agents, store)
+    const collectionWarnings = buildCollectionWarnings(agents, health, at, new Set([title]), unreadable)
+    const warnings = [...hostWarnings, ...notFound, ...collectionWarnings, ...missing.warnings]
+    const { isTruncated } = missing
+    const resultTable = { ...buildResultTable(table, view, agents, rows, health, at), isTruncated }
+    return renderResultTable(resultTable, params, warnings, { health, at, unreadable })
+  })
 }
 
 type RowFilter = ReturnType<NonNullable<TableQuerySpec['filter']>>
@@ -95,9 +70,7 @@ function createRowFilter(spec: TableQuerySpec, { args }: QueryParams): RowFilter
   }
 }
 
-/**
- * For a query that shows only part of a row, entering or leaving the selection counts as an add or a delete.
- */
+/** If a query shows only part of a row, entering or leaving the selection is an add or a delete. */
 function createChangeFilter(spec: TableQuerySpec, matches: RowFilter, { args }: QueryParams): ChangeFilter {
   const narrowRow = spec.project?.(args)
   const isMatch = (stored: StoredRow | undefined) => {
@@ -131,8 +104,7 @@ async function readMatchingRows(
   const { table, spec } = target
   const missing = new MissingRowTracker()
   const names = [table, ...(spec.joins ?? [])].map(({ name }) => name)
-  // Derived fields depend on the rows of all hosts. Read those once, so that missing rows cause a single
-  // warning.
+  // Derived fields need the rows of all hosts. Read them once, so that missing rows cause one warning.
   const hostsToRead = spec.derived ? (await store.agents()).map(({ hostname }) => hostname) : hostnames
   const [allRows = [], ...joinedRows] = await store.rows(names, hostsToRead, missing.record)
   const selectedHosts = new Set(hostnames)

@@ -1,4 +1,4 @@
-import { findNewestChanges, type Transition } from '../../history/read/change-scan.ts'
+import type { Transition } from '../../history/read/change-scan.ts'
 import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
 import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
@@ -8,15 +8,9 @@ import { createNameFilter, stringArgument } from '../../tables/core/filters.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { compileGlob } from '../../text/parse/glob.ts'
-import {
-  buildRetentionWarnings,
-  CHANGE_SCAN_TIMEOUT_MS,
-  defaultToLastDay,
-  MAX_CHANGES_PER_RESULT,
-  toRangeDetails,
-} from '../changes/range.ts'
+import { buildRetentionWarnings, defaultToLastDay, scanRange, toRangeDetails } from '../changes/range.ts'
 import { CHECK_VERDICTS } from '../checks/handler.ts'
-import { type QueryHandler, renderResultTable } from '../core/handler.ts'
+import { defineQuery, renderResultTable } from '../core/handler.ts'
 import {
   createEnumSchema,
   nullableStringSchema,
@@ -32,28 +26,26 @@ const CLUSTER_TABLE = 'cluster'
 
 const HEADERS = ['Name', 'Type', 'Verdict', 'When', 'Judged', 'Failed', 'Unknown', 'Failing For', 'First']
 
-const RESULT_FIELDS = {
-  ...{
-    name: stringSchema,
-    check: stringSchema,
-    every: { ...numberSchema, description: 'interval between runs, in seconds' },
-  },
+const fields = {
+  name: stringSchema,
+  check: stringSchema,
+  every: { ...numberSchema, description: 'interval between runs, in seconds' },
   verdict: createEnumSchema(...CHECK_VERDICTS),
   time: nullableTimestampSchema,
-  ...{
-    judged: numberSchema,
-    failed: numberSchema,
-    unknown: numberSchema,
-    failingSince: nullableTimestampSchema,
-    first: nullableStringSchema,
-  },
+  judged: numberSchema,
+  failed: numberSchema,
+  unknown: numberSchema,
+  failingSince: nullableTimestampSchema,
+  first: nullableStringSchema,
 }
 
+const VALIDATION_SCHEMA = { name: 'validation', fields }
+
 /** Handles `show validation`: the latest result of each scheduled check, now or at an earlier time. */
-export const validationHandler: QueryHandler = {
-  name: builtinQueries.validation.name,
-  command: { line: builtinQueries.validation, records: { name: 'validation', fields: RESULT_FIELDS } },
-  async execute(params, { store }, at) {
+export const validationHandler = defineQuery(
+  builtinQueries.validation,
+  VALIDATION_SCHEMA,
+  async (params, { store }, at) => {
     const [validations, health] = await Promise.all([store.validations(), store.health()])
     const name = stringArgument(params.args, 'name')
     const matchesName = createNameFilter(params.args, 'name')
@@ -61,24 +53,18 @@ export const validationHandler: QueryHandler = {
     const sorted = [...matching].sort((a, b) => naturalCompare(a.name, b.name))
     const notFound = matching.length > 0 ? [] : buildUnknownNameWarnings(name, validations)
     const resultTable = { name: 'validation', count: matching.length, ...buildValidationRows(sorted, at) }
-    return renderResultTable(
-      resultTable,
-      params,
-      [...buildReplicaWarnings(health, at), ...notFound],
-      health,
-      at,
-    )
+    const warnings = [...buildReplicaWarnings(health, at), ...notFound]
+    return renderResultTable(resultTable, params, warnings, { health, at })
   },
-}
+)
+
+const VALIDATION_HISTORY_SCHEMA = { name: 'validation-history', fields }
 
 /** Handles `show validation-history`: every run of the scheduled checks in a time range. */
-export const validationHistoryHandler: QueryHandler = {
-  name: builtinQueries['validation-history'].name,
-  command: {
-    line: builtinQueries['validation-history'],
-    records: { name: 'validation-history', fields: RESULT_FIELDS },
-  },
-  async execute(params, { store, history }, now) {
+export const validationHistoryHandler = defineQuery(
+  builtinQueries['validation-history'],
+  VALIDATION_HISTORY_SCHEMA,
+  async (params, { store, history }, now) => {
     const { from, to } = parseTimeRange(defaultToLastDay(params), now)!
     const range = history.openRange({ from, to: Math.min(to, now) }, now)
     const name = stringArgument(params.args, 'name')
@@ -88,26 +74,20 @@ export const validationHistoryHandler: QueryHandler = {
       const validation = parseValidationRow(key, after)
       return matchesName(validation.name) ? validation : undefined
     }
-    const scope = { hosts: [CLUSTER_TABLE], tables: [CLUSTER_TABLE], from: range.from, to: range.to }
-    const limits = {
-      limit: MAX_CHANGES_PER_RESULT,
-      timeoutMs: CHANGE_SCAN_TIMEOUT_MS,
-      countAll: params.args.count === true,
-    }
-    const { found, count, since } = await findNewestChanges(range.file, scope, limits, select)
-    const isTruncated = since > range.from
+    const scan = await scanRange(range, [CLUSTER_TABLE], [CLUSTER_TABLE], params, select)
+    const { items, count, isTruncated } = scan
     const warnings = [
       queryWarnings.create('changes', toRangeDetails(range)),
       ...range.warnings,
       ...buildRetentionWarnings(range, [], (host) => host === CLUSTER_TABLE),
       ...buildStalenessWarnings(await range.store.health(), range.to),
-      ...(isTruncated ? [queryWarnings.create('changes-cut', { time: new Date(since).toISOString() })] : []),
-      ...(found.length > 0 ? [] : buildUnknownNameWarnings(name, await store.validations())),
+      ...scan.warnings,
+      ...(items.length > 0 ? [] : buildUnknownNameWarnings(name, await store.validations())),
     ]
-    const resultTable = { name: 'validation-history', count, isTruncated, ...buildValidationRows(found, now) }
-    return renderResultTable(resultTable, params, warnings, { markerTime: now, writableSince: 0 }, now)
+    const resultTable = { name: 'validation-history', count, isTruncated, ...buildValidationRows(items, now) }
+    return renderResultTable(resultTable, params, warnings)
   },
-}
+)
 
 /** Warns if no scheduled check matches the name. */
 function buildUnknownNameWarnings(

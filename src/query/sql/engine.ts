@@ -9,15 +9,9 @@ export interface SqlRequest {
   readonly views: Readonly<Record<string, SqlViewFields>>
 }
 
-/**
- * One line of output from netq-query. Messages follow the order of these fields, and a `problem` can replace
- * any of them.
- */
+/** One line from netq-query. Messages come in the order of these fields; `problem` can replace any. */
 export interface SqlEngineMessage {
-  /**
-   * The fields that the query reads, by view. The client then sends one SqlRowBatch per line, and an empty
-   * line.
-   */
+  /** The fields to load, by view. The client then sends one SqlRowBatch per line, and an empty line. */
   readonly reads?: Readonly<Record<string, readonly string[]>>
   /** Sent with `reads`. True if the query scans rows more than once, as joins, subqueries and windows do. */
   readonly compares?: boolean
@@ -123,7 +117,7 @@ class SqlEngine {
   }
 
   /**
-   * Inserts a serialized SqlRowBatch. SQLite parses it fastest: 0.8 µs per row with jsonb_each, versus 1.7 µs
+   * Inserts a serialized SqlRowBatch. SQLite parses it fastest: 0.8 µs per row with jsonb_each, and 1.7 µs
    * with json_each, which serializes each row again.
    */
   load(line: string): void {

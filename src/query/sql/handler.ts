@@ -1,12 +1,12 @@
 import { ApiError } from '../../model/messages/errors.ts'
-import { queryWarnings as allNotes, type Warning } from '../../model/messages/warnings.ts'
+import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { SqlColumn } from '../../model/queries/sql-column.ts'
 import { formatCell } from '../../tables/core/columns.ts'
 import { stringArgument } from '../../tables/core/filters.ts'
 import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
-import { type QueryHandler, renderResultTable } from '../core/handler.ts'
-import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
+import { defineQuery, renderResultTable } from '../core/handler.ts'
+import { createArraySchema, createEnumSchema, createObjectSchema, stringSchema } from '../core/json-schema.ts'
 import type { ResultTable } from '../core/result-table.ts'
 import { runSqlInSandbox, type SqlResult } from './engine-client.ts'
 import { SqlLoader, type SqlLoadSummary } from './loader.ts'
@@ -14,62 +14,36 @@ import { translateNetql } from './netql.ts'
 import { inferColumnType, SQLITE_COLUMN_TYPES, sqlValueToJson } from './types.ts'
 import { sqlFieldsByView } from './views.ts'
 
+const columnFields = { name: stringSchema, type: createEnumSchema(...Object.keys(SQLITE_COLUMN_TYPES)) }
+const extraFields = { columns: createArraySchema(createObjectSchema(columnFields)) }
+const SQL_SCHEMA = { name: 'query', fields: {}, extraFields }
+
 /** Handles `netq query`: SQL over current state, past state and changes (see docs/decisions/32-sql.md). */
-export const sqlHandler: QueryHandler = {
-  name: builtinQueries.query.name,
-  command: {
-    line: builtinQueries.query,
-    records: {
-      name: 'query',
-      fields: {},
-      extraFields: {
-        columns: {
-          type: 'array',
-          items: {
-            type: 'object',
-            properties: { name: stringSchema, type: createEnumSchema(...Object.keys(SQLITE_COLUMN_TYPES)) },
-          },
-        },
-      },
-    },
-  },
-  async execute(params, sources, at) {
-    let loadSummary: SqlLoadSummary | undefined
-    const runSql = (sql: string) =>
-      runSqlInSandbox({ sql, views: sqlFieldsByView }, async (reads, sendRows) => {
-        loadSummary = await new SqlLoader(params, sources, at).load(reads, sendRows)
-      })
-    const input = stringArgument(params.args, 'sql') ?? ''
-    const netqlWarnings: Warning[] = []
-    // Try the input as SQL first, and fall back to NetQL.
-    const result = await runSql(input).catch((error: unknown) => {
-      const sql = translateNetql(input)
-      if (!isUnknownNameError(error) || sql === input) throw error
-      netqlWarnings.push(
-        allNotes.create('read-as-netql', {
-          sql: truncatePrintable(toPrintable(sql.replace(/\s+/g, ' ')), 500),
-        }),
-      )
-      return runSql(sql)
+export const sqlHandler = defineQuery(builtinQueries.query, SQL_SCHEMA, async (params, sources, at) => {
+  let loadSummary: SqlLoadSummary | undefined
+  const runSql = (sql: string) =>
+    runSqlInSandbox({ sql, views: sqlFieldsByView }, async (reads, sendRows) => {
+      loadSummary = await new SqlLoader(params, sources, at).load(reads, sendRows)
     })
-    const { health, unreadable, isTruncated } = loadSummary!
-    const truncationWarnings = result.isTruncated
-      ? [allNotes.create('query-cut', { rows: result.rows.length })]
-      : []
-    const allWarnings = [...netqlWarnings, ...loadSummary!.warnings, ...truncationWarnings]
-    if (params.args.csv === true) return { text: formatCsv(result), warnings: allWarnings }
-    const columns = describeColumns(result)
-    const rendered = renderResultTable(
-      buildSqlTable(result, columns, isTruncated),
-      params,
-      allWarnings,
-      health,
-      at,
-      unreadable,
-    )
-    return 'json' in rendered ? { ...rendered, json: { columns, ...rendered.json } } : rendered
-  },
-}
+  const input = stringArgument(params.args, 'sql') ?? ''
+  const warnings: Warning[] = []
+  // Try the input as SQL first, and fall back to NetQL.
+  const result = await runSql(input).catch((error: unknown) => {
+    const sql = translateNetql(input)
+    if (!isUnknownNameError(error) || sql === input) throw error
+    const excerpt = truncatePrintable(sql.replace(/\s+/g, ' '), 500)
+    warnings.push(queryWarnings.create('read-as-netql', { sql: excerpt }))
+    return runSql(sql)
+  })
+  const { health, unreadable, isTruncated } = loadSummary!
+  warnings.push(...loadSummary!.warnings)
+  if (result.isTruncated) warnings.push(queryWarnings.create('query-cut', { rows: result.rows.length }))
+  if (params.args.csv === true) return { text: formatCsv(result), warnings }
+  const columns = describeColumns(result)
+  const resultTable = buildSqlTable(result, columns, isTruncated)
+  const rendered = renderResultTable(resultTable, params, warnings, { health, at, unreadable })
+  return 'json' in rendered ? { ...rendered, json: { columns, ...rendered.json } } : rendered
+})
 
 /** Detects an unknown table or column. NetQL's double-quoted strings also cause this error. */
 const isUnknownNameError = (error: unknown) =>
@@ -78,13 +52,10 @@ const isUnknownNameError = (error: unknown) =>
   /^no such /.test(error.reason.facts.problem)
 
 function describeColumns({ columns, declaredTypes, rows }: SqlResult): SqlColumn[] {
-  return dedupeColumnNames(columns).map((name, i) => ({
-    name,
-    type: inferColumnType(
-      declaredTypes[i] ?? null,
-      rows.map((row) => row[i] ?? null),
-    ),
-  }))
+  return dedupeColumnNames(columns).map((name, i) => {
+    const values = rows.map((row) => row[i] ?? null)
+    return { name, type: inferColumnType(declaredTypes[i] ?? null, values) }
+  })
 }
 
 function buildSqlTable(
@@ -96,7 +67,7 @@ function buildSqlTable(
     name: 'query',
     count: rows.length,
     isTruncated: isTruncated || hasMissingRows,
-    headers: headers,
+    headers,
     cells: () => rows.map((row) => row.map(formatCell)),
     records: () =>
       rows.map((row) =>

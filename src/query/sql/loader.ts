@@ -1,7 +1,7 @@
 import { forEachTransition } from '../../history/read/change-scan.ts'
 import type { Warning } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/staleness.ts'
+import { buildStalenessWarnings } from '../../store/read/staleness.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
@@ -9,15 +9,13 @@ import { formatIsoMillis } from '../../text/parse/time.ts'
 import { parseTransition, resolveChangeRange } from '../changes/range.ts'
 import { toDbState } from '../changes/table-changes.ts'
 import { evaluateLiveness } from '../core/agent-liveness.ts'
-import { buildAgentWarnings } from '../core/agent-warnings.ts'
 import {
-  buildExcludedRowWarnings,
-  buildUnreadableWarnings,
+  buildCollectionWarnings,
   listUnreadableTables,
   MissingRowTracker,
   type UnreadableTable,
 } from '../core/collection-warnings.ts'
-import { buildHostWarnings, createHostFilter, type QueryParams, type QuerySources } from '../core/handler.ts'
+import { createHostFilter, type QueryParams, type QuerySources, readSelectedHosts } from '../core/handler.ts'
 import { parseStatsRange, readInterfaceUsage } from '../core/interface-usage.ts'
 import type { SendRows } from './engine-client.ts'
 import {
@@ -62,10 +60,7 @@ export class SqlLoader {
     sendRows: SendRows,
   ): Promise<SqlLoadSummary> {
     const { store } = this.sources
-    const [agents, health] = await Promise.all([
-      store.agents(createHostFilter(this.params.hostname)),
-      store.health(),
-    ])
+    const { agents, health, hostWarnings } = await readSelectedHosts(store, this.params, this.at)
     const needed = sqlViews.filter(({ name }) => Object.hasOwn(reads, name))
     const stateViews = needed.filter(({ table, isChangeLog }) => table && !isChangeLog)
     const hostnames = agents.map(({ hostname }) => hostname)
@@ -75,40 +70,18 @@ export class SqlLoader {
       await sendRows(name, rows[i]!.map(createRowProjector(reads[name]!)))
     const changeViews = needed.filter((view) => view.isChangeLog)
     if (changeViews.length > 0) await this.loadChanges(changeViews, reads, sendRows)
-    for (const view of needed) {
-      const fields = reads[view.name]!
-      if (view === AGENTS_VIEW)
-        await sendRows(
-          view.name,
-          projectRecords(
-            agents.map((agent) => toAgentRow(agent, health, this.at)),
-            fields,
-          ),
-        )
-      else if (view === INTERFACE_STATS_VIEW)
-        await sendRows(view.name, projectRecords(await this.readStatistics(hostnames), fields))
-    }
-    return this.summarize(agents, health, needed)
-  }
-
-  private summarize(
-    agents: readonly AgentRecord[],
-    health: StoreHealth,
-    needed: readonly SqlView[],
-  ): SqlLoadSummary {
+    const sendRecords = ({ name }: SqlView, records: readonly Record<string, unknown>[]) =>
+      sendRows(name, projectRecords(records, reads[name]!))
+    const toRow = (agent: AgentRecord) => toAgentRow(agent, health, this.at)
+    if (needed.includes(AGENTS_VIEW)) await sendRecords(AGENTS_VIEW, agents.map(toRow))
+    if (needed.includes(INTERFACE_STATS_VIEW))
+      await sendRecords(INTERFACE_STATS_VIEW, await this.readStatistics(hostnames))
     const tables = new Set(needed.flatMap(({ table }) => (table ? [getTableTitle(table.name)] : [])))
     const unreadable = listUnreadableTables(agents).filter(({ table }) => tables.has(table))
-    const allWarnings = [
-      ...buildReplicaWarnings(health, this.at),
-      ...buildHostWarnings(agents, this.params.hostname, health),
-      ...buildAgentWarnings(agents, health, this.at, ['Rotten', 'Waiting']),
-      ...buildUnreadableWarnings(unreadable, this.at),
-      ...[...tables].flatMap((table) => buildExcludedRowWarnings(agents, table)),
-      ...this.rangeWarnings,
-      ...this.missing.warnings,
-    ]
-    const hosts = [...agents.map(({ hostname }) => hostname), ...this.changeHosts]
-    return { warnings: allWarnings, health, unreadable, isTruncated: this.missing.isTruncated, hosts }
+    const collectionWarnings = buildCollectionWarnings(agents, health, this.at, tables, unreadable)
+    const warnings = [...hostWarnings, ...collectionWarnings, ...this.rangeWarnings, ...this.missing.warnings]
+    const hosts = [...hostnames, ...this.changeHosts]
+    return { warnings, health, unreadable, isTruncated: this.missing.isTruncated, hosts }
   }
 
   /** Streams changes one host and table at a time, because there can be very many. */
@@ -121,10 +94,8 @@ export class SqlLoader {
     const { range, warnings } = resolveChangeRange(this.params, tables, this.sources.history, this.at)
     // The history can lag even when the live rows are fresh.
     const health = await range.store.health()
-    this.rangeWarnings.push(
-      ...warnings,
-      ...(this.params.args.around === true ? [] : buildStalenessWarnings(health, range.to)),
-    )
+    this.rangeWarnings.push(...warnings)
+    if (this.params.args.around !== true) this.rangeWarnings.push(...buildStalenessWarnings(health, range.to))
     this.changeHosts = range.hosts.filter(createHostFilter(this.params.hostname))
     for (const { name, table } of views) {
       const values = createChangeProjector(reads[name]!)
@@ -143,14 +114,13 @@ export class SqlLoader {
 
   private async readStatistics(hostnames: readonly string[]): Promise<Record<string, unknown>[]> {
     const hosts = new Set(hostnames)
-    const { usages } = await readInterfaceUsage(
-      this.sources.statistics,
-      parseStatsRange(this.params.args, this.at),
-    )
+    const range = parseStatsRange(this.params.args, this.at)
+    const { usages } = await readInterfaceUsage(this.sources.statistics, range)
     return usages
       .filter(({ hostname }) => hosts.has(hostname))
       .map(({ totals, from, to, ...usage }) => ({
-        ...{ ...usage, ...totals },
+        ...usage,
+        ...totals,
         firstSample: toSqlTime(from),
         lastSample: toSqlTime(to),
       }))
@@ -193,10 +163,8 @@ function createChangeProjector(fields: readonly string[]): (change: Change) => u
     if (field === 'hostname') return ({ hostname }) => hostname
     if (field === 'lastChanged') return ({ changed }) => toSqlTime(changed)
     if (field === 'dbState') return toDbState
-    const [beforeField, afterField] = [
-      field.slice(0, -BEFORE_SUFFIX.length),
-      field.slice(0, -AFTER_SUFFIX.length),
-    ]
+    const beforeField = field.slice(0, -BEFORE_SUFFIX.length)
+    const afterField = field.slice(0, -AFTER_SUFFIX.length)
     if (field.endsWith(BEFORE_SUFFIX)) return ({ before }) => before?.row[beforeField] ?? null
     if (field.endsWith(AFTER_SUFFIX)) return ({ after }) => after?.row[afterField] ?? null
     return ({ before, after }) => (after ?? before)!.row[field] ?? null

@@ -1,9 +1,6 @@
 const [RED, YELLOW, BOLD, RESET] = ['\x1b[31m', '\x1b[33m', '\x1b[1m', '\x1b[0m']
 
-/**
- * Matches one of the words as a whole cell, or before a reason: `failed (Interface down)`, `unreachable: no
- * route`.
- */
+/** Matches one of the words as a whole cell, or before a reason, as in `failed (Interface down)`. */
 const buildCellPattern = (words: readonly string[]) =>
   new RegExp(`(?<=^|  )(?:${words.join('|')})(?=$|  | \\(|: )`, 'gm')
 

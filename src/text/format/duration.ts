@@ -10,11 +10,9 @@ export const formatDuration = (ms: number) =>
  */
 export function formatAge(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000))
-  const [minutes, hours, days] = [
-    Math.floor(seconds / 60),
-    Math.floor(seconds / 3600),
-    Math.floor(seconds / 86_400),
-  ]
+  const minutes = Math.floor(seconds / 60)
+  const hours = Math.floor(minutes / 60)
+  const days = Math.floor(hours / 24)
   const daysAndHours = `${days > 0 ? `${days}d:` : ''}${hours > 0 ? `${hours % 24}h:` : ''}`
   return `${daysAndHours}${minutes > 0 ? `${minutes % 60}m:` : ''}${seconds % 60}s`
 }

@@ -26,9 +26,7 @@ export function toSafeJson(value: unknown, indent?: number): string {
   return escapeUnprintable(text)
 }
 
-/**
- * Escapes unprintable characters in serialized JSON, or a fragment of it. Newlines are indentation and stay.
- */
+/** Escapes unprintable characters in serialized JSON or a fragment of it, except newlines. */
 export function escapeUnprintable(text: string): string {
   return /^[\n -~]*$/.test(text)
     ? text

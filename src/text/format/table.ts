@@ -30,10 +30,8 @@ const MAX_TABLE_CHARS = 32 * 2 ** 20
  * newline and no trailing space. Cells that exceed the size budget are truncated with `...`.
  */
 export function formatTable(headers: readonly string[], rows: readonly (readonly string[])[]): string {
-  const maxLength = Math.max(
-    DEFAULT_MAX_LENGTH,
-    Math.floor(MAX_TABLE_CHARS / (headers.length * (rows.length + 1))),
-  )
+  const cellCount = headers.length * (rows.length + 1)
+  const maxLength = Math.max(DEFAULT_MAX_LENGTH, Math.floor(MAX_TABLE_CHARS / cellCount))
   const rawLines = [headers, ...rows]
   // Fast path for ASCII tables: checking each cell separately took a third of the time for a large table.
   const isAscii = rawLines.every((cells) => /^[ -~]*$/.test(cells.join('')))
@@ -44,11 +42,8 @@ export function formatTable(headers: readonly string[], rows: readonly (readonly
   const widths = headers.map((header, column) =>
     lines.reduce((max, cells) => Math.max(max, measure(cells[column]!)), measure(header) + 2),
   )
-  lines.splice(
-    1,
-    0,
-    widths.map((dashes) => '-'.repeat(dashes)),
-  )
+  const dashes = widths.map((width) => '-'.repeat(width))
+  lines.splice(1, 0, dashes)
   const padCell = (cell: string, column: number) => cell + ' '.repeat(widths[column]! - measure(cell))
   return lines.map((cells) => `${cells.map(padCell).join('  ').trimEnd()}\n`).join('')
 }

@@ -6,10 +6,7 @@ const MIN_WRAP_WIDTH = 40
 const COLUMN_GAP = 2
 /** Words up to this length, such as addresses and names, are broken only as a last resort. */
 const MAX_SHORT_WORD_LENGTH = 17
-/**
- * Matches a command inside a sentence. Commands are never wrapped, because half of one might be copied and
- * run.
- */
+/** Matches a command in a sentence. Commands are not wrapped, or half of one might be copied and run. */
 const COMMAND_PATTERN = /(?<=\S )(?:sudo )?(?:netq|systemctl|npm run) [a-z]/
 
 /**
@@ -105,13 +102,9 @@ function splitRow(line: string, dashes: string): string[] | undefined {
   const cells: string[] = []
   let position = 0
   for (const dash of dashes.split('  ')) {
-    cells.push(
-      characters
-        .slice(position, position + dash.length)
-        .join('')
-        .trimEnd(),
-    )
-    const gap = characters.slice(position + dash.length, position + dash.length + COLUMN_GAP)
+    const end = position + dash.length
+    cells.push(characters.slice(position, end).join('').trimEnd())
+    const gap = characters.slice(end, end + COLUMN_GAP)
     if (gap.some((character) => character !== ' ')) return undefined
     position += dash.length + COLUMN_GAP
   }
@@ -147,13 +140,10 @@ function maxWidth(cells: readonly string[]): number {
 function allotColumnWidths(naturalWidths: readonly number[], columns: readonly string[][], width: number) {
   const words = columns.map((cells) => cells.map((cell) => cell.split(' ')))
   const isNumber = (word: string) => /^\d+$/.test(word)
+  const isShort = (word: string) => countCharacters(word) <= MAX_SHORT_WORD_LENGTH
   const stages: { keepsWhole: (word: string, row: number) => boolean; gaps: number[] }[] = [
     { keepsWhole: () => true, gaps: [COLUMN_GAP, 1] },
-    {
-      keepsWhole: (word, row) =>
-        row === 0 || countCharacters(word) <= MAX_SHORT_WORD_LENGTH || isNumber(word),
-      gaps: [COLUMN_GAP, 1],
-    },
+    { keepsWhole: (word, row) => row === 0 || isShort(word) || isNumber(word), gaps: [COLUMN_GAP, 1] },
     { keepsWhole: isNumber, gaps: [1] },
     { keepsWhole: () => false, gaps: [1] },
   ]
@@ -201,14 +191,8 @@ function redistributeSlack(
   )
   const deficits = naturalWidths.map((width, index) => width - widths[index]!)
   const neediest = deficits.indexOf(Math.max(...deficits))
-  const wider = used.with(
-    neediest,
-    Math.min(naturalWidths[neediest]!, used[neediest]! + availableWidth - sum(used)),
-  )
-  return wider.with(
-    neediest,
-    maxWidth(columns[neediest]!.flatMap((cell) => wrapCell(cell, wider[neediest]!))),
-  )
+  const width = Math.min(naturalWidths[neediest]!, used[neediest]! + availableWidth - sum(used))
+  return used.with(neediest, maxWidth(columns[neediest]!.flatMap((cell) => wrapCell(cell, width))))
 }
 
 function formatRow(cells: readonly string[], widths: readonly number[], gap: number): string {
@@ -300,10 +284,7 @@ function wrapWords(text: string, firstWidth: number, otherWidth: number): string
   return segments
 }
 
-/**
- * Splits a fingerprint into groups of 8 bytes, the unit that operators compare, and a list of alternatives at
- * `|`.
- */
+/** Splits a fingerprint into the 8-byte groups that operators compare, and alternatives at each bar. */
 function splitLongWord(word: string): string[] {
   if (/(?:[0-9A-F]{2}:){31}/.test(word)) return word.match(/\W*(?:[0-9A-F]{2}:){8}|.+/g)!
   return /^[([].*\|.*[)\]]$/.test(word) ? word.split(/(?<=\|)/) : [word]

@@ -6,10 +6,7 @@ export interface WriteGap {
   readonly gap: number
   /** True if measured between two agent writes; otherwise an upper bound derived from master heartbeats. */
   readonly exact: boolean
-  /**
-   * True if writes had already stopped, for example because all servers were down. The gap is then not the
-   * cost of the failover.
-   */
+  /** True if writes had stopped earlier, as in a full shutdown, so the gap is not the failover's cost. */
   readonly stopped: boolean
 }
 

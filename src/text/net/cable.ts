@@ -1,4 +1,2 @@
-/**
- * One cable of the expected topology. Each end is a node and its interface, or the interface's MAC address.
- */
+/** One cable of the expected topology. Each end is a node and an interface name or MAC address. */
 export type ExpectedCable = readonly [node: string, port: string, peer: string, peerPort: string]

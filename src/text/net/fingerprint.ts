@@ -9,9 +9,7 @@ export function formatAgentFingerprint(digest: string): string {
     .replace(/.{4}(?=.)/g, '$&-')
 }
 
-/**
- * Converts a typed agent fingerprint to the form that the store compares. Returns undefined if it is invalid.
- */
+/** Converts a typed agent fingerprint to its stored form. Returns undefined if it is invalid. */
 export function parseAgentFingerprint(text: string): string | undefined {
   const digits = text.replaceAll('-', '').toLowerCase()
   return new RegExp(`^[0-9a-f]{${FINGERPRINT_DIGITS}}$`).test(digits) ? digits : undefined
@@ -27,9 +25,7 @@ const MIN_PREFIX_BYTES = 8
 export const shortenFingerprint = (fingerprint: string): string =>
   fingerprint.slice(0, 3 * MIN_PREFIX_BYTES - 1)
 
-/**
- * Normalizes a typed certificate fingerprint or prefix. Returns undefined if it is malformed or too short.
- */
+/** Normalizes a typed certificate fingerprint or prefix. Returns undefined if invalid or too short. */
 export function parseFingerprintPrefix(text: string): string | undefined {
   const prefix = text.toUpperCase()
   const pairs = prefix.split(':')

@@ -18,11 +18,8 @@ export function parsePrefix(text: string): IpPrefix | undefined {
   const maxLength = version === 4 ? 32 : 128
   const prefixLength = length === undefined ? maxLength : Number(length)
   if (prefixLength > maxLength) return undefined
-  return {
-    version,
-    bits: version === 4 ? parseIpv4Bits(address) : parseIpv6Bits(address),
-    length: prefixLength,
-  }
+  const bits = version === 4 ? parseIpv4Bits(address) : parseIpv6Bits(address)
+  return { version, bits, length: prefixLength }
 }
 
 /**
@@ -47,11 +44,8 @@ export function isRoutable(address: IpPrefix): boolean {
 
 /** Returns true if every address of `inner` is in `outer`. */
 export function containsPrefix(outer: IpPrefix, inner: IpPrefix): boolean {
-  return (
-    outer.version === inner.version &&
-    outer.length <= inner.length &&
-    toNetworkBits(outer) === truncateToPrefix(inner, outer)
-  )
+  if (outer.version !== inner.version || outer.length > inner.length) return false
+  return toNetworkBits(outer) === inner.bits >> countHostBits(outer)
 }
 
 /** Returns true if bits are set beyond the prefix length, as in the interface address `10.0.0.1/24`. */
@@ -70,10 +64,6 @@ function countHostBits({ version, length }: IpPrefix): bigint {
 
 function toNetworkBits(prefix: IpPrefix): bigint {
   return prefix.bits >> countHostBits(prefix)
-}
-
-function truncateToPrefix(inner: IpPrefix, outer: IpPrefix): bigint {
-  return inner.bits >> countHostBits(outer)
 }
 
 function parseIpv4Bits(address: string): bigint {

@@ -24,10 +24,8 @@ export function compileCondition(condition: string): (value: unknown) => boolean
   const matches = compileGlob(isNegated ? condition.slice(4).trim() : condition)
   return (value) => {
     if (value === null || value === undefined) return undefined
-    return (
-      (Array.isArray(value) ? value : [value]).some((item) => matches(formatConditionValue(item))) !==
-      isNegated
-    )
+    const items = Array.isArray(value) ? value : [value]
+    return items.some((item) => matches(formatConditionValue(item))) !== isNegated
   }
 }
 

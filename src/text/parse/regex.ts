@@ -9,9 +9,7 @@ const MAX_PROGRAM_INSTRUCTIONS = 2000
 
 const compiledPatterns = new Map<string, RE2JS>()
 
-/**
- * Returns a phrase to follow the config key's name in an error message, or undefined if the pattern is valid.
- */
+/** Returns an error phrase to follow the config key's name, or undefined if the pattern is valid. */
 export function validateRegex(source: string): string | undefined {
   try {
     if (compile(source).programSize() <= MAX_PROGRAM_INSTRUCTIONS) return undefined
@@ -22,10 +20,7 @@ export function validateRegex(source: string): string | undefined {
   }
 }
 
-/**
- * Returns true if the pattern matches the entire text. RE2 runs in linear time, so no pattern can hang the
- * caller.
- */
+/** Tests the entire text against the pattern. RE2 runs in linear time, so no pattern can hang it. */
 export function isFullMatch(source: string, text: string): boolean {
   let pattern = compiledPatterns.get(source)
   if (!pattern) {
@@ -37,7 +32,5 @@ export function isFullMatch(source: string, text: string): boolean {
   return pattern.matches(text)
 }
 
-/**
- * With DOTALL, `.` also matches newlines. The library prepends `(?s)`, which appears in its error messages.
- */
+/** With DOTALL, `.` also matches newlines. The library prepends `(?s)`, which shows in its errors. */
 const compile = (source: string) => RE2JS.compile(source, RE2JS.DOTALL)

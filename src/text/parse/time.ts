@@ -22,10 +22,7 @@ export const isSnapshotName = (text: string) => /^[A-Za-z][\w.-]{0,63}$/.test(te
 /** 100 years, which keeps every relative time within the range of a Date. */
 const MAX_DURATION_MS = 100 * 365.25 * UNIT_MS.d!
 
-/**
- * Parses a duration such as `90s`, `2h` or `1d12h` to ms. Returns undefined if it is invalid, zero or too
- * long.
- */
+/** Parses a duration such as `90s` or `1d12h` to ms. Returns undefined if invalid, zero or too long. */
 export function parseDuration(text: string): number | undefined {
   if (!/^(\d{1,9}[smhdw])+$/.test(text)) return undefined
   const terms = text.match(/\d+[smhdw]/g) ?? []
@@ -90,10 +87,6 @@ export function formatIsoMillis(ms: number): string {
     Object.assign(cachedDay, { begin: ms - msIntoDay, text: new Date(ms).toISOString().split('T')[0] })
   fragments ??= buildTimeFragments()
   const [minute, second] = [Math.floor(msIntoDay / 60_000), Math.floor(msIntoDay / 1000) % 60]
-  return (
-    cachedDay.text +
-    fragments.minutes[minute] +
-    fragments.seconds[second] +
-    fragments.ms[Math.floor(msIntoDay) % 1000]
-  )
+  const { minutes, seconds } = fragments
+  return cachedDay.text + minutes[minute] + seconds[second] + fragments.ms[Math.floor(msIntoDay) % 1000]
 }
