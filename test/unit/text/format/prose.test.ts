@@ -3,14 +3,14 @@ import { controllerReasons } from '../../../../src/model/messages/controller-rea
 import { ensurePeriod, stripPeriod } from '../../../../src/text/format/prose.ts'
 
 it.each([
-  ['The end of that silence is past. Nothing was changed', '.'],
+  ['The end time is in the past. Nothing was changed', '.'],
   ['Nothing was changed.', ''],
   ['Is it?', ''],
-  ['There are: ops, noc', '.'],
-  ['10.0.0.5 cannot be asked (port 6379)', '.'],
+  ['Valid names: ops, noc', '.'],
+  ['Cannot reach 10.0.0.5 (port 6379)', '.'],
   ['To see them all: netq config ts show server', ''],
-  ['Type: sudo netq config ts add server 10.0.0.5 10.0.0.6 10.0.0.7', ''],
-  ['Look with: netq config ts show server; nothing was changed', '.'],
+  ['Run: sudo netq config ts add server 10.0.0.5 10.0.0.6 10.0.0.7', ''],
+  ['To check, run: netq config ts show server; nothing was changed', '.'],
 ])('ensurePeriod ends "%s" with "%s"', (text, end) => {
   expect(ensurePeriod(text)).toBe(text + end)
 })

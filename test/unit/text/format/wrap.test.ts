@@ -83,11 +83,11 @@ describe('wrapText', () => {
         'Last Changed',
       ],
       [['leaf01', 'Fresh', 'yes', '0.1.0', '3d:2h:42m:27s', '2h:15m:36s', '2h:15m:36s', '23s']],
-    )}netq-agent said this an hour ago, and nothing since: it may hang\n`
+    )}netq-agent last reported its status an hour ago; it may be hung\n`
     const wrapped = wrapText(text, 80)
     expect(maxLineWidth(wrapped)).toBeLessThanOrEqual(80)
     expect(wrapped).toMatch(/^Matching agents records:\n/)
-    expect(wrapped).toContain('\nnetq-agent said this an hour ago, and nothing since: it may hang\n')
+    expect(wrapped).toContain('\nnetq-agent last reported its status an hour ago; it may be hung\n')
     expect(wrapped).toMatch(/Reinitialize\s/)
   })
 
@@ -105,11 +105,11 @@ describe('wrapText', () => {
 
   it('wraps prose at word boundaries with a hanging indent', () => {
     const sentence =
-      'ROTTEN: not heard from leaf1 (14m:10s), leaf2 (14m:10s); what is shown of them is from before.'
+      'ROTTEN: no heartbeat from leaf1 (14m:10s), leaf2 (14m:10s); previous data is shown for them.'
     expect(wrapText(`${sentence}\n`, 60)).toBe(
       lines(
-        'ROTTEN: not heard from leaf1 (14m:10s), leaf2 (14m:10s);',
-        'what is shown of them is from before.',
+        'ROTTEN: no heartbeat from leaf1 (14m:10s), leaf2 (14m:10s);',
+        'previous data is shown for them.',
       ),
     )
     expect(wrapText('Status      unreachable: cts-auth on 10.0.0.6 is not running\n', 40)).toBe(
@@ -122,7 +122,7 @@ describe('wrapText', () => {
     expect(wrapText(`Now run the same command on 10.0.0.8: ${command}\n`, 80)).toBe(
       lines('Now run the same command on 10.0.0.8:', command),
     )
-    expect(wrapText(`that needs root, and nothing was changed. Type: sudo ${command}\n`, 60)).toContain(
+    expect(wrapText(`This requires root. Nothing was changed. Run: sudo ${command}\n`, 60)).toContain(
       `\nsudo ${command}\n`,
     )
   })
