@@ -20,7 +20,7 @@ import { VERSION } from '../version.ts'
 const RETENTION_INTERVAL_MS = 60_000
 /** Shorter than the retention interval, because one host can send about 10 MB per second. */
 const SIZE_CHECK_INTERVAL_MS = 10_000
-/** How often the history directory is checked for a backup to import. */
+/** Interval for checking the history directory for a backup to import. */
 const IMPORT_POLL_MS = 1000
 
 /** netq-history: records the change log of the local store in the history database. */
