@@ -121,7 +121,8 @@ export function readPrunedAt(db: HistoryDb, at: number): PrunedHistory {
     if (since > at) tables.set(title, describe(`table ${title}`, since, 'table retention limit'))
   }
   for (const { host, since } of db.metadata.readHostCutoffs())
-    if (since > at) hosts.set(host, describe(host, since, 'size limit reached; largest hosts pruned first'))
+    if (since > at)
+      hosts.set(host, describe(host, since, 'size limit reached; the host was among the largest'))
   return { tables, hosts }
 }
 

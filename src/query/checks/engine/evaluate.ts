@@ -1,7 +1,7 @@
 import { toUnknownOutcome } from './row-tests.ts'
 import type { TestSelector } from './scope.ts'
 import type { CheckSnapshot } from './snapshot.ts'
-import type { SuppressionLookup } from './suppression.ts'
+
 import type { CheckDefinition, CheckVerdict, SummaryCounter, TestFinding } from './types.ts'
 
 const NO_AGENT_REASON = 'no agent with this hostname'
@@ -39,6 +39,9 @@ export interface CheckResult {
   readonly unknownByTest: readonly CheckFinding[]
   readonly tests: readonly TestResult[]
 }
+
+/** Returns the name of the suppression that covers a failure, if any. */
+export type SuppressionLookup = (failure: CheckFinding, test: number) => string | undefined
 
 /** Evaluates the selected tests of a check on the given hosts. */
 export function evaluateCheck(

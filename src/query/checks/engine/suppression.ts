@@ -2,11 +2,8 @@ import { queryWarnings, type Warning } from '../../../model/messages/warnings.ts
 import { compileFailureMatcher, type Suppression } from '../../../model/settings/suppression.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { isInRanges } from '../../../text/parse/ranges.ts'
-import type { CheckFinding, CheckResult } from './evaluate.ts'
+import type { CheckFinding, CheckResult, SuppressionLookup } from './evaluate.ts'
 import { toLegacyReason } from './legacy-reasons.ts'
-
-/** Returns the name of the suppression that covers a failure, if any. */
-export type SuppressionLookup = (failure: CheckFinding, test: number) => string | undefined
 
 /** Applies the active suppressions to the failures of one check, and reports what they matched. */
 export class SuppressionFilter {
