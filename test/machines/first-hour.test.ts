@@ -142,7 +142,7 @@ function defineTests() {
     const [, file = ''] =
       /(appendonly\.aof_\S+\.gz)/.exec(await operator('ts03', 'netq config ts show backups')) ?? []
     expect(await operator('ts03', `netq config ts restore ${file} yes`)).toMatch(
-      new RegExp(`${file} is restored: 10.0.0.5, 10.0.0.6, 10.0.0.7 have it`),
+      new RegExp(`Restored ${file} on 10.0.0.5, 10.0.0.6`),
     )
     for (const { name } of SERVERS) await expectTable(on(name))
     await until('the agents are Fresh', async () => {
@@ -159,8 +159,8 @@ function defineTests() {
     const texts = await root('ts03', `tar -xzOf ${archive}`)
     expect(texts).toContain('notifier-integrations')
     for (const secret of [SECRET, receiver.url]) expect(texts).not.toContain(secret)
-    const missing = texts.split('\n').filter((line) => line.startsWith('It could not be had'))
-    expect(missing.filter((line) => !/there is no ss here/.test(line))).toEqual([])
+    const missing = texts.split('\n').filter((line) => line.startsWith('Could not be collected'))
+    expect(missing.filter((line) => !/ss is not installed/.test(line))).toEqual([])
   })
 
   it('runs services unprivileged, with access to their own files only', async () => {
@@ -168,7 +168,7 @@ function defineTests() {
     expect((await netqd('id -Gn')).out).toBe('netqd\n')
     const refused = await netqd('netq config ts del server yes')
     expect(refused).toMatchObject({ status: 1, out: '' })
-    expect(refused.err).toContain('netq config ts del server needs root or the group netq')
+    expect(refused.err).toContain('netq config ts del server requires root or membership in the netq group')
     const readable = async (who: string) => {
       const files =
         '/etc/cts/*.json /etc/cts/identity.key /etc/cts/door/* /etc/cts/run/*.json /etc/netq/netq.yml'

@@ -103,7 +103,7 @@ function defineTests() {
       'parquet',
       '/tmp/agents.parquet',
     )
-    expect(written).toMatchObject({ status: 0, out: '/tmp/agents.parquet has 1 row.\n' })
+    expect(written).toMatchObject({ status: 0, out: 'Wrote 1 row to /tmp/agents.parquet.\n' })
   })
 
   it('run a custom SQL check', async () => {
@@ -216,7 +216,7 @@ function defineTests() {
     })
     expect(await machine.system('netq', 'config', 'ts', 'backup')).toMatchObject({
       status: 0,
-      out: expect.stringMatching(/\.gz is made: /),
+      out: expect.stringMatching(/Created backup \S+\.gz /),
     })
     expect((await made()).match(/\.gz$/gm)).toHaveLength(3)
     expect((await machine.system('netq', 'config', 'ts', 'show', 'backups')).out).toMatch(
@@ -258,13 +258,13 @@ function defineTests() {
     await machine.system('sh', '-c', 'echo "netq-backup: {keep: none}" >> /etc/netq/netq.yml')
     expect((await machine.system('systemctl', 'start', 'cts-backup.service')).status).not.toBe(0)
     const ours =
-      /^\S+Z cts-backup\[\d+\]: ERROR: no backup was made: \/etc\/netq\/netq\.yml, line \d+: `keep` must .*\n/
+      /^\S+Z cts-backup\[\d+\]: ERROR: backup failed: \/etc\/netq\/netq\.yml, line \d+: `keep` must .*\n/
     await until('the failure is in the journal', async () =>
       (await readLoggedErrors(machine)).includes('Failed'),
     )
     const [complaint = ''] = ours.exec(await readLoggedErrors(machine)) ?? []
     expect(await readLoggedErrors(machine)).toBe(
-      `${complaint}Failed to start cts-backup.service - netq: a backup of the store.\n`,
+      `${complaint}Failed to start cts-backup.service - netq backup.\n`,
     )
     await until('its log has the same line', async () => {
       return (await machine.system('tail', '--lines=1', '/var/log/cts/cts-backup.log')).out === complaint

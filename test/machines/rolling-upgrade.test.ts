@@ -64,7 +64,7 @@ function defineTests(): void {
       const output = await cluster.set
         .getMachine(name)
         .install([packageFile('netq-agent'), packageFile('netq-ts')])
-      if (name === master) expect(output).toMatch(/hands over to/)
+      if (name === master) expect(output).toMatch(/hands over to|Switching over from/)
       upgraded.push(name)
       await cluster.waitUntilHealthy()
       for (const peer of SERVERS) {

@@ -81,7 +81,7 @@ function defineTests() {
       const from = Date.now()
       const output = await on(name).install(packagesOf(name))
       if (name === master) {
-        expect(output).toMatch(/hands over to/)
+        expect(output).toMatch(/hands over to|Switching over from/)
         await expectHandedOver(from)
       }
       await until(`the programs of ${name} are new, and its Redis`, async () => {
@@ -122,19 +122,19 @@ function defineTests() {
       expect(out).toContain(`"${on(name).address}"`)
       expect((await on(name).system('grep', '-c', 'tcp-keepalive 31', CONF)).out).toBe('1\n')
       expect((await on(name).system('cat', '/etc/app-release')).out).toContain(NEW)
-      await cluster.waitForOutput(name, 'netq switch show past', /^switch +20\d\d-/m)
+      await cluster.waitForOutput(name, 'netq switch show storage', /^switch +20\d\d-/m)
       const before = await on(name).type('cumulus', 'netq show agents around 1h')
-      expect(before.out + before.err).toMatch(/The past is kept since .* so nothing is known of /)
+      expect(before.out + before.err).toMatch(/No history for .*: history on this server starts at /)
     }
     await cluster.waitUntilHealthy()
   }, 600_000)
 
   it('holds new hosts for approval, and admits them when enrollment is open', async () => {
-    await cluster.run('ts01', 'netq config ts set enrolment approve')
+    await cluster.run('ts01', 'netq config ts set enrollment approve')
     expect(await on('switch').system('hostname', 'leaf07')).toMatchObject({ status: 0 })
     for (const name of SERVERS)
-      await cluster.waitForOutput(name, 'netq config ts show enrolment', /^leaf07 /m)
-    await cluster.run('ts02', 'netq config ts set enrolment open')
+      await cluster.waitForOutput(name, 'netq config ts show enrollment', /^leaf07 /m)
+    await cluster.run('ts02', 'netq config ts set enrollment open')
     for (const name of SERVERS)
       await cluster.waitForOutput(name, 'netq leaf07 show agents', /^leaf07 +Fresh /m)
     expect(await on('switch').system('hostname', 'switch')).toMatchObject({ status: 0 })

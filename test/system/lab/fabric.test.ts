@@ -23,19 +23,25 @@ const faultNamed = (name: string) => fabricFaults.find((fault) => fault.name ===
 
 /** Fault, node, target, the check that must detect it, and the expected line. */
 const CHECKS = [
-  ['bgp-shutdown', 'exit01', '10.1.1.3', 'bgp', /^exit01 .* shut down by configuration/m],
+  ['bgp-shutdown', 'exit01', '10.1.1.3', 'bgp', /^exit01 .* administratively down/m],
   ['bgp-asn', 'exit01', '10.1.1.5', 'bgp', /^exit01 .* 10\.1\.1\.5 .* not established/m],
   ['mtu', 'leaf02', 'swp51', 'mtu', /^leaf02 +swp51 +spine01 +swp2 +MTU Mismatch \(1400, 1500\)/m],
-  ['address', 'server02', '172.16.10.101', 'addresses', /^server02 .* server01 has it too, on eth1/m],
-  ['vlan', 'leaf01', 'swp1', 'vlan', /^leaf01 +swp1 +server01 +eth1 +no IP network in common/m],
+  [
+    'address',
+    'server02',
+    '172.16.10.101',
+    'addresses',
+    /^server02 .* duplicate address: also on server01 eth1/m,
+  ],
+  ['vlan', 'leaf01', 'swp1', 'vlan', /^leaf01 +swp1 +server01 +eth1 +IP subnet mismatch/m],
   [
     'mac-misplaced',
     'leaf02',
     'vni20',
     'evpn mac-consistency',
-    /^leaf02 +20 +\S+ is behind 10\.0\.0\.3, not 192/m,
+    /^leaf02 +20 +\S+ points to VTEP 192\.0\.2\.1 instead of 10\.0\.0\.3/m,
   ],
-  ['flooding-off', 'leaf02', 'node', 'vxlan', /^leaf01 +10 .*its replication list lacks 10\.0\.0\.4/m],
+  ['flooding-off', 'leaf02', 'node', 'vxlan', /^leaf01 +10 .*replication list is missing VTEP 10\.0\.0\.4/m],
   ['ntp-stopped', 'server01', 'node', 'ntp', /^server01 .* the clock is not in sync/m],
   ['agent-killed', 'spine02', 'node', 'agents', /^spine02 +Rotten /m],
 ] as const
@@ -113,7 +119,7 @@ function defineTests() {
       writeFileSync(file, `graph {\n${edges.join('\n')}\n}\n`)
       expect(await netq('config', 'ts', 'add', 'blueprint', file)).toMatchObject({ status: 0 })
       const { out, status } = await netq('check', 'topology')
-      return { status, failed: out.match(/ it leads to /g)?.length ?? 0, out }
+      return { status, failed: out.match(/ miscabled: connected to /g)?.length ?? 0, out }
     }
     const { cables } = fabric.topology
     expect(await against(cables)).toMatchObject({ status: 0, failed: 0 })
@@ -250,7 +256,7 @@ function defineTests() {
     const { begin, heal } = faultNamed('vni-map')
     const check = () => netq('check', 'vxlan')
     await fabric.getNode('leaf01').script(begin('node'))
-    const found = /^leaf01 +10 .*its bridge has 172\.16\.20\.2\/24, elsewhere 172\.16\.10\.3\/24/m
+    const found = /^leaf01 +10 .*bridge subnet 172\.16\.20\.2\/24 \(other nodes: 172\.16\.10\.3\/24\)/m
     await expect.poll(check).toMatchObject({ status: 1, out: expect.stringMatching(found) })
     await fabric.getNode('leaf01').script(heal('node'))
     await expect.poll(check, { timeout: FOUND_MS }).toMatchObject({ status: 0 })

@@ -20,7 +20,7 @@ const FOUND = [
     'swp49',
     /^leaf01 +swp49 +leaf02 +swp49 +Area mismatch \(0\.0\.0\.1, 0\.0\.0\.0\)/m,
   ],
-  ['ospf-router-id', 'leaf02', '10.0.0.2', /^leaf02 .* 10\.0\.0\.2 is that of leaf01, too/m],
+  ['ospf-router-id', 'leaf02', '10.0.0.2', /^leaf02 .* 10\.0\.0\.2 is also used by leaf01/m],
 ] as const
 
 /** A cleared adjacency takes 40 s to return, and may need a second attempt under load. */

@@ -80,11 +80,11 @@ test.each<[AttackName, typeof ALL]>([
 
 test('logs a client that exceeded its connection limit', () => {
   const logs = cluster.servers.map(({ paths }) => readFileSync(paths.logs['cts-auth'], 'utf8')).join('')
-  expect(logs).toContain(`WARNING: ${rogue} has more connections or questions than its share of port 9003`)
+  expect(logs).toContain(`WARNING: ${rogue} exceeded its connection or request limit on port 9003`)
 })
 
 test('sends an event for a throttled client', async () => {
-  await until('it is told', async () => {
+  await until('the event is listed', async () => {
     const { out } = await cluster.netq('ts02', 'show', 'notifications')
     expect(out).toMatch(new RegExp(`holds back what sends too much: .*${rogue}`))
     return true

@@ -42,7 +42,7 @@ test('fake hosts are rate-limited and reported', async () => {
   const { hosts } = await attacked('made-up-hosts')
   expect(hosts).toBeLessThan(300)
   const { err } = await cluster.netq('ts02', 'show', 'agents')
-  expect(err).toMatch(/^LIMITED: \d+ hellos of new hosts had to come later, the last \d+s ago/m)
+  expect(err).toMatch(/^LIMITED: \d+ connection attempts by new hosts were deferred, most recently \d+s ago/m)
 })
 
 test('every server has each acknowledged change', async () => {
