@@ -9,6 +9,7 @@ import {
 } from './yml-file.ts'
 
 const NAME = String.raw`(?:"([^"]+)"|([\w.-]+))`
+const EXAMPLE = '"leaf01":"swp51" -- "spine01":"swp1"'
 const ENDPOINT = String.raw`${NAME}\s*:\s*${NAME}`
 const EDGE = new RegExp(`^${ENDPOINT}\\s*--\\s*${ENDPOINT}$`)
 /** DOT statements that are ignored: the graph header, nodes and attributes. */
@@ -24,12 +25,7 @@ export async function parseBlueprint(path: string, text: string): Promise<Expect
   const issues = [...parsed.issues, ...findDuplicateEndpoints(parsed.cables)]
   if (issues.length > 0) throw new ConfigError(issues)
   if (parsed.cables.length === 0)
-    throw new ConfigError([
-      {
-        path,
-        message: 'the file defines no links; expected edges such as "leaf01":"swp51" -- "spine01":"swp1"',
-      },
-    ])
+    throw new ConfigError([{ path, message: `the file defines no links; expected edges such as ${EXAMPLE}` }])
   return parsed.cables.map(({ cable }) => cable)
 }
 
@@ -48,22 +44,18 @@ function parseDot(path: string, text: string): ParsedLinks {
   const cables: LocatedLink[] = []
   const issues: ConfigIssue[] = []
   // Blank out attributes and comments, but keep their newlines so that line numbers stay correct.
-  const stripped = text.replace(/\/\*[\s\S]*?\*\/|(\/\/|^\s*#).*|\[[^\]]*\]/gm, (text) =>
-    text.replace(/[^\n]/g, ' '),
+  const stripped = text.replace(/\/\*[\s\S]*?\*\/|(\/\/|^\s*#).*|\[[^\]]*\]/gm, (match) =>
+    match.replace(/[^\n]/g, ' '),
   )
   for (const [i, line] of stripped.split('\n').entries()) {
     const toIssue = (message: string): ConfigIssue => ({ path, line: i + 1, message })
-    for (const statement of line.split(/[;{}]/).map((text) => text.trim())) {
+    for (const statement of line.split(/[;{}]/).map((part) => part.trim())) {
       const names = EDGE.exec(statement)
         ?.slice(1)
-        .filter((text) => text !== undefined)
+        .filter((name) => name !== undefined)
       if (names) cables.push({ cable: names as unknown as ExpectedCable, toIssue })
       else if (statement !== '' && !NON_EDGE_STATEMENT.test(statement))
-        issues.push(
-          toIssue(
-            `\`${statement}\` is not a valid link; expected an edge such as "leaf01":"swp51" -- "spine01":"swp1"`,
-          ),
-        )
+        issues.push(toIssue(`\`${statement}\` is not a valid link; expected an edge such as ${EXAMPLE}`))
     }
   }
   return { cables, issues }
@@ -73,15 +65,10 @@ async function parseJson(path: string, text: string): Promise<ParsedLinks> {
   const { z } = await import('zod')
   const file = await parseYamlFile(path, text)
   const name = (key: string) => z.string(`\`${key}\` must be a name`).min(1, `\`${key}\` must be a name`)
-  const endpoint = sectionSchema(
-    z,
-    { node: name('node'), interface: name('interface') },
-    'a link endpoint must be {node, interface}',
-  )
-  const links = z.array(
-    z.tuple([endpoint, endpoint], 'a link must be a pair of endpoints'),
-    '`links` must be a list of pairs',
-  )
+  const endpointKeys = { node: name('node'), interface: name('interface') }
+  const endpoint = sectionSchema(z, endpointKeys, 'a link endpoint must be {node, interface}')
+  const link = z.tuple([endpoint, endpoint], 'a link must be a pair of endpoints')
+  const links = z.array(link, '`links` must be a list of pairs')
   const content = z.object({ links }, '`content` must contain `links`')
   const isWrapped = 'content' in file.value
   const result = isWrapped ? z.object({ content }).safeParse(file.value) : content.safeParse(file.value)
@@ -102,11 +89,7 @@ async function parseJson(path: string, text: string): Promise<ParsedLinks> {
 function findDuplicateEndpoints(cables: readonly LocatedLink[]): ConfigIssue[] {
   const seen = new Set<string>()
   return cables.flatMap(({ cable: [node, port, peer, peerPort], toIssue }) =>
-    [
-      [node, port],
-      [peer, peerPort],
-    ].flatMap(([host, ifname]) => {
-      const endpoint = `${host} ${ifname}`
+    [`${node} ${port}`, `${peer} ${peerPort}`].flatMap((endpoint) => {
       if (seen.has(endpoint)) return [toIssue(`${endpoint} is used by more than one link`)]
       seen.add(endpoint)
       return []

@@ -68,9 +68,9 @@ export async function readNetqConfig(paths: Paths): Promise<NetqConfig> {
   const { z } = await import('zod')
   const schema = createSchema(z)
   const issues: ConfigIssue[] = []
-  const merged: Record<string, unknown> = {}
-  const stats: Record<string, unknown> = {}
-  const backup: Record<string, unknown> = {}
+  const agent: Section<'netq-agent'> = {}
+  const stats: Section<'netq-stats'> = {}
+  const backup: Section<'netq-backup'> = {}
   let userCommands: readonly UserCommand[] = []
   for (const path of listConfigFiles(paths)) {
     const text = readFileIfExists(path)
@@ -82,7 +82,7 @@ export async function readNetqConfig(paths: Paths): Promise<NetqConfig> {
     if (!parsed) continue
     const result = schema.safeParse(parsed.value)
     if (result.success) {
-      Object.assign(merged, result.data['netq-agent'])
+      Object.assign(agent, result.data['netq-agent'])
       Object.assign(stats, result.data['netq-stats'])
       Object.assign(backup, result.data['netq-backup'])
       const commands = result.data['user-commands']
@@ -91,7 +91,7 @@ export async function readNetqConfig(paths: Paths): Promise<NetqConfig> {
     if (path !== paths.netqConfig) issues.push(...findMisplacedSections(parsed, paths.netqConfig))
   }
   if (issues.length > 0) throw new ConfigError(issues)
-  const agent = merged as AgentSection
+  const { interval = '5m', on = 'all', keep = 48, max_age = '7d' } = backup
   return {
     agent: {
       servers: agent.servers ?? ['127.0.0.1'],
@@ -103,18 +103,16 @@ export async function readNetqConfig(paths: Paths): Promise<NetqConfig> {
       stats: agent.stats ?? false,
       rowsPerTable: agent.rows_per_table ?? 100_000,
     },
-    stats: { retentionDays: parseDays((stats as StatsSection).retention ?? '30d') },
-    backup: toBackupSettings(backup as BackupSection),
+    stats: { retentionDays: parseDays(stats.retention ?? '30d') },
+    backup: { intervalMs: parseDuration(interval)!, on, keep, maxAgeMs: parseDuration(max_age)! },
     userCommands,
   }
 }
 
 /** Lists the config files in order of increasing precedence. */
 export function listConfigFiles(paths: Paths): string[] {
-  return [
-    paths.netqConfig,
-    ...listYamlFiles(paths.netqConfigDir).map((name) => join(paths.netqConfigDir, name)),
-  ]
+  const { netqConfig, netqConfigDir } = paths
+  return [netqConfig, ...listYamlFiles(netqConfigDir).map((name) => join(netqConfigDir, name))]
 }
 
 function listYamlFiles(directory: string): string[] {
@@ -140,90 +138,58 @@ const DAY_MS = 86_400_000
 /** Returns 0 for an invalid duration. */
 const parseDays = (text: string) => (parseDuration(text) ?? 0) / DAY_MS
 
-function toBackupSettings({
-  interval = '5m',
-  on = 'all',
-  keep = 48,
-  max_age = '7d',
-}: BackupSection): BackupSettings {
-  return { intervalMs: parseDuration(interval)!, on, keep, maxAgeMs: parseDuration(max_age)! }
-}
-
-type BackupSection = NonNullable<z.infer<ReturnType<typeof createSchema>>['netq-backup']>
-type StatsSection = NonNullable<z.infer<ReturnType<typeof createSchema>>['netq-stats']>
-type AgentSection = NonNullable<z.infer<ReturnType<typeof createSchema>>['netq-agent']>
+type ConfigFile = z.infer<ReturnType<typeof createSchema>>
+type Section<Name extends keyof ConfigFile> = NonNullable<ConfigFile[Name]>
 
 function createSchema(zod: typeof z) {
   const { string, array, number, literal, boolean } = zod
+  const section = <Shape extends z.core.$ZodLooseShape>(name: string, shape: Shape) =>
+    sectionSchema(zod, shape, `\`${name}\` must be a mapping of keys to values`).partial().nullish()
+  const integer = (key: string, min: number, max: number) => {
+    const message = `\`${key}\` must be an integer from ${min} to ${max}`
+    return number(message).int(message).min(min, message).max(max, message)
+  }
+  const text = (message: string, isValid: (value: string) => boolean) =>
+    string(message).refine(isValid, message)
+  const isAtLeast = (minMs: number) => (value: string) => (parseDuration(value) ?? 0) >= minMs
+  const isValidRetention = (days: number) => Number.isInteger(days) && days >= 1 && days <= 9999
   const levels = ['debug', 'info', 'warning', 'error'] as const satisfies LogLevel[]
-  const agent = sectionSchema(
-    zod,
-    {
-      servers: array(string(), '`servers` must be a list of IPv4 addresses').superRefine(
-        (servers, context) => {
-          const problem = findServerListProblem(servers, 'agent')
-          if (problem) context.addIssue({ code: 'custom', message: `\`servers\`: ${problem}` })
-        },
-      ),
-      port: integerSchema(number, 'port', 1025, 65535),
-      vrf: string('`vrf` must be the name of a VRF').regex(
-        VRF_NAME_PATTERN,
-        '`vrf` must be the name of a VRF',
-      ),
-      heartbeat_seconds: integerSchema(number, 'heartbeat_seconds', 1, 300),
+  const addresses = array(string(), '`servers` must be a list of IPv4 addresses')
+  return configFileSchema(zod, {
+    'netq-agent': section('netq-agent', {
+      servers: addresses.superRefine((servers, context) => {
+        const problem = findServerListProblem(servers, 'agent')
+        if (problem) context.addIssue({ code: 'custom', message: `\`servers\`: ${problem}` })
+      }),
+      port: integer('port', 1025, 65535),
+      vrf: text('`vrf` must be the name of a VRF', (name) => VRF_NAME_PATTERN.test(name)),
+      heartbeat_seconds: integer('heartbeat_seconds', 1, 300),
       log_level: literal(levels, `\`log_level\` must be one of ${levels.join(', ')}`),
       hostname: string('`hostname` must be a string').regex(
         /^[a-z\d][\w.-]{0,252}$/i,
         '`hostname` may contain only letters, digits, dots, dashes and underscores',
       ),
       stats: boolean('`stats` must be true or false'),
-      rows_per_table: integerSchema(number, 'rows_per_table', 1000, 10_000_000),
-    },
-    '`netq-agent` must be a mapping of keys to values',
-  ).partial()
-  const retentionMessage = '`retention` must be a whole number of days from 1d to 9999d, such as 30d or 26w'
-  const isValidRetention = (days: number) => Number.isInteger(days) && days >= 1 && days <= 9999
-  const stats = sectionSchema(
-    zod,
-    {
-      retention: string(retentionMessage).refine(
-        (text) => isValidRetention(parseDays(text)),
-        retentionMessage,
+      rows_per_table: integer('rows_per_table', 1000, 10_000_000),
+    }),
+    'netq-stats': section('netq-stats', {
+      retention: text(
+        '`retention` must be a whole number of days from 1d to 9999d, such as 30d or 26w',
+        (value) => isValidRetention(parseDays(value)),
       ),
-    },
-    '`netq-stats` must be a mapping of keys to values',
-  ).partial()
-  return configFileSchema(zod, {
-    'netq-agent': agent.nullish(),
-    'netq-stats': stats.nullish(),
-    'netq-backup': backupSchema(zod).nullish(),
+    }),
+    'netq-backup': section('netq-backup', {
+      interval: text(
+        '`interval` must be a duration of at least 5m, such as 1h: each backup copies the whole store, and cts-backup runs every 5 minutes',
+        isAtLeast(MIN_BACKUP_INTERVAL_MS),
+      ),
+      on: literal(['all', 'master'], '`on` must be all or master'),
+      keep: integer('keep', 1, 10_000),
+      max_age: text('`max_age` must be a duration such as 12h, 7d or 4w', isAtLeast(1)),
+    }),
     'user-commands': userCommandsSchema(zod).nullish(),
   })
 }
 
-function backupSchema(zod: typeof z) {
-  const { string, number, literal } = zod
-  const intervalMessage =
-    '`interval` must be a duration of at least 5m, such as 1h: each backup copies the whole store, and cts-backup runs every 5 minutes'
-  const maxAgeMessage = '`max_age` must be a duration such as 12h, 7d or 4w'
-  const durationSchema = (message: string, minMs: number) =>
-    string(message).refine((text) => (parseDuration(text) ?? 0) >= minMs, message)
-  return sectionSchema(
-    zod,
-    {
-      interval: durationSchema(intervalMessage, MIN_BACKUP_INTERVAL_MS),
-      on: literal(['all', 'master'], '`on` must be all or master'),
-      keep: integerSchema(number, 'keep', 1, 10_000),
-      max_age: durationSchema(maxAgeMessage, 1),
-    },
-    '`netq-backup` must be a mapping of keys to values',
-  ).partial()
-}
-
 /** The kernel's rule for interface names, which also applies to VRFs. */
 export const VRF_NAME_PATTERN = /^[^\s/:]{1,15}$/
-
-function integerSchema(number: typeof z.number, key: string, min: number, max: number) {
-  const message = `\`${key}\` must be an integer from ${min} to ${max}`
-  return number(message).int(message).min(min, message).max(max, message)
-}

@@ -24,9 +24,7 @@ export interface ClusterSecrets {
   readonly legacyAdmin: string
 }
 
-/**
- * The secrets that unprivileged services need. They cannot be used to join, replicate, monitor or administer.
- */
+/** The secrets for unprivileged services. They cannot be used to join, replicate, monitor or administer. */
 export type ServiceSecrets = Pick<ClusterSecrets, 'prefix' | 'reader' | 'notifier'>
 
 /** Reports that a corrupt file is being rewritten. */
@@ -79,10 +77,7 @@ const KEY_PATTERN = /^[0-9a-f]{64}$/
 const PASSWORD_PATTERN = /^[0-9a-f]{40}$/
 const PREFIX_PATTERN = /^nq:[0-9a-f]{24}:$/
 
-/**
- * Returns a JSON field if it matches the pattern. Other fields are ignored, because a later release may add
- * some.
- */
+/** Returns a JSON field if it matches the pattern. Ignores other fields, which a later release may add. */
 function parseField(text: string | undefined, name: string, pattern: RegExp): string | undefined {
   const value = parseJsonObject(text)?.[name]
   return typeof value === 'string' && pattern.test(value) ? value : undefined

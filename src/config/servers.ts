@@ -1,10 +1,7 @@
 import { isIPv4, isIPv6 } from 'node:net'
 import { toPrintable } from '../text/format/table.ts'
 
-/**
- * `ts`: the members of a cluster (exactly three). `agent`: the servers that an agent reports to (one or
- * three).
- */
+/** `ts`: a cluster's members (exactly three). `agent`: the servers an agent reports to (one or three). */
 export type ServerListKind = 'ts' | 'agent'
 
 const USAGE: Readonly<Record<ServerListKind, string>> = {
@@ -12,10 +9,7 @@ const USAGE: Readonly<Record<ServerListKind, string>> = {
   agent: 'netq config add server <ip>, or for a cluster: netq config add server <ip> <ip> <ip>',
 }
 
-/**
- * Validates server addresses from the command line: IPv4 only, distinct, and the right number. `problem` is a
- * complete message for the operator, including the usage.
- */
+/** Requires the right number of distinct IPv4 addresses. `problem` is a full message, with the usage. */
 export function validateServers(
   addresses: readonly string[],
   kind: ServerListKind = 'ts',

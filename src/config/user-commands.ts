@@ -46,23 +46,17 @@ export function userCommandsSchema(zod: typeof z) {
     { service: nameSchema('service'), commands: array(commandSchema, commands) },
     'expected a list of services with their commands',
   )
-  return array(service, '`user-commands` must be a list of services with their commands').superRefine(
-    (services, context) => {
-      const seen = new Set<string>()
-      services.forEach(({ service: serviceName, commands: serviceCommands }, i) => {
-        serviceCommands.forEach(({ key }, j) => {
-          const path = [i, 'commands', j, 'key']
-          if (seen.has(`${serviceName} ${key}`))
-            context.addIssue({
-              code: 'custom',
-              path,
-              message: `service ${serviceName} has more than one command with the key ${key}`,
-            })
-          seen.add(`${serviceName} ${key}`)
-        })
-      })
-    },
-  )
+  const list = array(service, '`user-commands` must be a list of services with their commands')
+  return list.superRefine((entries, context) => {
+    const seen = new Set<string>()
+    for (const [i, entry] of entries.entries())
+      for (const [j, { key }] of entry.commands.entries()) {
+        const id = `${entry.service} ${key}`
+        const message = `service ${entry.service} has more than one command with the key ${key}`
+        if (seen.has(id)) context.addIssue({ code: 'custom', path: [i, 'commands', j, 'key'], message })
+        seen.add(id)
+      }
+  })
 }
 
 /** Flattens a validated `user-commands` section. */

@@ -104,9 +104,7 @@ export function toConfigIssues(issue: z.core.$ZodIssue, file: ParsedYamlFile): C
   )
 }
 
-/**
- * Schema of a mapping that allows only these keys. `typeMessage` is the error for any other type of value.
- */
+/** Schema of a mapping that allows only these keys. `typeMessage` is the error for a non-mapping. */
 export function sectionSchema<Shape extends z.core.$ZodLooseShape>(
   { strictObject }: typeof z,
   shape: Shape,

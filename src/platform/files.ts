@@ -86,10 +86,7 @@ export function listDirectory(directory: string): string[] {
   }
 }
 
-/**
- * Durably renames a complete temp file to `path`. If the file cannot be synced or renamed, both paths are
- * left unchanged.
- */
+/** Durably renames a complete temp file. If it cannot be synced or renamed, both paths are unchanged. */
 export function publishFile(tempPath: string, path: string): void {
   fsyncPath(tempPath)
   renameSync(tempPath, path)
@@ -110,9 +107,7 @@ function fsyncPath(path: string): void {
   }
 }
 
-/**
- * ENOTDIR: e.g. `/sys/class/net/bonding_masters/...`. ESRCH: a /proc file of a process that has just exited.
- */
+/** ENOTDIR: e.g. `/sys/class/net/bonding_masters/...`. ESRCH: a /proc file of an exited process. */
 const NOT_FOUND_CODES: readonly unknown[] = ['ENOENT', 'ENOTDIR', 'ESRCH']
 
 /** A file has invalid content or the wrong type. */
@@ -147,9 +142,7 @@ function ignoreNotFound(error: unknown): undefined {
   if (!NOT_FOUND_CODES.includes((error as NodeJS.ErrnoException).code)) throw error
 }
 
-/**
- * Like readFileIfExists, but also returns undefined for a non-regular file. For files that get regenerated.
- */
+/** Like readFileIfExists, but treats a non-regular file as missing. For files that get regenerated. */
 export function readIfRegularFile(path: string): string | undefined {
   try {
     return readFileIfExists(path)
@@ -165,10 +158,7 @@ export function quarantineIfDirectory(path: string, warn: (message: string) => v
   warn(`${path} was a directory; recreating the file. The directory was moved to ${quarantineFile(path)}`)
 }
 
-/**
- * Writes the copy from which a corrupt file can be repaired. On failure, removes the copy so that it is never
- * outdated.
- */
+/** Writes the copy used to repair a corrupt file. On failure, removes it so that it is never outdated. */
 export function writeRecoveryCopy(path: string, text: string): void {
   try {
     quarantineIfDirectory(path, () => {})

@@ -1,8 +1,8 @@
 import { linkSync, readFileSync, renameSync, rmSync, unlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { readFileIfExists } from './files.ts'
-import type { Log } from './log.ts'
-import { errorMessage } from './log.ts'
+import { errorMessage, type Log } from './log.ts'
+import { parseProcStat } from './process.ts'
 
 /** Wording for lock errors. */
 export interface LockDescription {
@@ -91,9 +91,8 @@ function throwIfHeld(directory: string, text: string | undefined, description: L
 /** Returns the start time in clock ticks since boot, or '' if the process does not exist. */
 function readStartTime(pid: number): string {
   try {
-    // The command name (field 2, in parentheses) may contain any character, so count from its end.
-    const fields = readFileSync(`/proc/${pid}/stat`, 'latin1').split(') ').at(-1)!.split(' ')
-    return fields[0] === 'Z' || fields[0] === 'X' ? '' : (fields[19] ?? '')
+    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1')
+    return /\) [ZX] [^)]*$/.test(stat) ? '' : (parseProcStat(stat)?.started ?? '')
   } catch {
     return ''
   }

@@ -1,6 +1,4 @@
-/**
- * Declares a long-running service. Units, packages, paths, the support archive and the lab derive from it.
- */
+/** A long-running service. Units, packages, paths, the support archive and the lab derive from this. */
 interface ServiceDeclaration {
   readonly package: 'netq-agent' | 'netq-ts'
   readonly unit: string
@@ -102,18 +100,12 @@ export function listServicesInStopOrder(): ServiceName[] {
 export interface ServiceSupervisor {
   /** Does nothing if the service is running. Rejects if it cannot be started. */
   start(name: ServiceName): Promise<void>
-  /**
-   * Sends SIGTERM, then SIGKILL after `graceMs`, and waits for the exit. Does nothing if the service is
-   * stopped.
-   */
+  /** Sends SIGTERM, then SIGKILL after `graceMs`, and waits for the exit. A no-op if already stopped. */
   stop(name: ServiceName, graceMs?: number): Promise<void>
   restart(name: ServiceName): Promise<void>
   running(name: ServiceName): Promise<{ pid: number } | undefined>
   /** Sends SIGKILL, which simulates a crash. */
   kill(name: ServiceName): Promise<void>
-  /**
-   * Returns the configured limit in bytes, or undefined if unlimited. Absent if the supervisor sets no
-   * limits.
-   */
+  /** The configured limit in bytes, or undefined if unlimited. Absent if the supervisor sets no limits. */
   memoryLimit?(name: ServiceName): Promise<number | undefined>
 }

@@ -3,20 +3,10 @@ import { batchLines } from '../../model/protocol/batch.ts'
 
 export const COUNTER_SAMPLE_INTERVAL_MS = 15_000
 
-/** Column of each counter in /proc/net/dev, counted after the interface name. */
-const COUNTER_COLUMNS: readonly (readonly [counter: string, column: number])[] = [
-  ['rx_bytes', 0],
-  ['rx_packets', 1],
-  ['rx_errs', 2],
-  ['rx_drop', 3],
-  ['rx_frame', 5],
-  ['rx_multicast', 7],
-  ['tx_bytes', 8],
-  ['tx_packets', 9],
-  ['tx_errs', 10],
-  ['tx_drop', 11],
-  ['tx_colls', 13],
-  ['tx_carrier', 14],
+/** The columns of /proc/net/dev after the interface name; '' is a counter that is not collected. */
+const COLUMNS = [
+  ...['rx_bytes', 'rx_packets', 'rx_errs', 'rx_drop', '', 'rx_frame', '', 'rx_multicast'],
+  ...['tx_bytes', 'tx_packets', 'tx_errs', 'tx_drop', '', 'tx_colls', 'tx_carrier', ''],
 ]
 
 /** A switch port, a breakout port, or a container's interface. */
@@ -42,10 +32,11 @@ export function toCounterSampleLines(procNetDev: string, shouldSample: (name: st
     const [, name, rest] = /^\s*([^\s:]+):\s*(.*)$/.exec(line) ?? []
     if (name === undefined || rest === undefined || !shouldSample(name)) return []
     const fields = rest.trim().split(/\s+/)
-    if (fields.length < 16 || !fields.every((field) => /^\d+$/.test(field))) return []
-    const counters = COUNTER_COLUMNS.filter(([, column]) => fields[column] !== '0')
-    const json = counters.map(([counter, column]) => `"${counter}":${fields[column]}`).join(',')
-    return [batchLines.sample(name, `{${json}}`)]
+    if (fields.length < COLUMNS.length || !fields.every((field) => /^\d+$/.test(field))) return []
+    const json = COLUMNS.flatMap((counter, i) =>
+      counter && fields[i] !== '0' ? `"${counter}":${fields[i]}` : [],
+    )
+    return [batchLines.sample(name, `{${json.join()}}`)]
   })
 }
 

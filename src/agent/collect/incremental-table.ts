@@ -35,10 +35,7 @@ export class IncrementalTable {
     return [...this.droppedByKind.values()].reduce((sum, n) => sum + n, 0)
   }
 
-  /**
-   * Replaces the objects of a source with a new dump. They are left unchanged if the dump fails.
-   * @param run executes the source's command
-   */
+  /** Replaces a source's objects with the dump that `run` streams. A failed dump changes nothing. */
   async dump(source: NetlinkSource, run: (sink: OutputSink) => Promise<SourceResult>): Promise<SourceResult> {
     const kind = source.objectKind
     const stream = new JsonArrayStream(source)
@@ -94,10 +91,7 @@ export class IncrementalTable {
     this.toRows = toRows
   }
 
-  /**
-   * Applies netlink events in order and emits the affected rows.
-   * @returns the kinds that need a new dump because the events do not determine their state
-   */
+  /** Applies events in order and emits the affected rows. Returns the kinds that need a new dump. */
   applyEvents(events: readonly KernelEvent[]): ReadonlySet<KernelObjectKind> {
     const needsDump = new Set<KernelObjectKind>()
     const { toRows } = this

@@ -2,9 +2,7 @@ import type { TableSource } from '../../tables/core/source.ts'
 import type { SourceResult } from '../sources/exec.ts'
 import type { ThrottledLog } from '../throttled-log.ts'
 
-/**
- * A burst of triggers causes one poll, this long after the last trigger, or MAX_DEBOUNCE_MS after the first.
- */
+/** A burst of triggers causes one poll, this long after the last one or MAX_DEBOUNCE_MS after the first. */
 const DEBOUNCE_MS = 50
 const MAX_DEBOUNCE_MS = 250
 /** Sources covered by netlink events are polled every 5 minutes. */
@@ -51,10 +49,7 @@ export class SourceState {
       : Number.POSITIVE_INFINITY
   }
 
-  /**
-   * Returns N, where the source runs in every Nth periodic cycle.
-   * @param netlinkMode how netlink events update the table; false without a netlink subscription
-   */
+  /** Returns N, where the source runs every Nth cycle. `netlinkMode` is false without a subscription. */
   cyclesPerPoll(netlinkMode: 'incremental' | 'triggers' | false): number {
     const { pollEvery = 1, isEventDriven } = this.source
     if (this.status === 'absent') return ABSENT_POLL_CYCLES

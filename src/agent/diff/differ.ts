@@ -1,6 +1,5 @@
 import { batchLines, MAX_KEY_BYTES, PayloadBuilder } from '../../model/protocol/batch.ts'
-import type { Row, Table } from '../../tables/core/table.ts'
-import { formatRowKey } from '../../tables/core/table.ts'
+import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 
 /**
  * Turns table snapshots into batch payloads (model/protocol/batch.ts). Stores only the JSON text of each
@@ -24,9 +23,7 @@ export class RowDiffer {
     return snapshot.full()
   }
 
-  /**
-   * Returns the payloads of the changes since the previous snapshot. A table's first snapshot is a full sync.
-   */
+  /** Returns the changes since the previous snapshot. A table's first snapshot is a full sync. */
   changes(table: Table, rows: readonly Row[]): string[] {
     const snapshot = this.beginSnapshot(table)
     snapshot.add(rows)
@@ -73,10 +70,7 @@ export class RowDiffer {
     }
   }
 
-  /**
-   * Returns the payloads for a partial update. Other rows of the table are unaffected.
-   * @param before previous rows; only their keys are used
-   */
+  /** Returns the payloads that replace the rows with the keys in `before` by the rows `after`. */
   diffRows(table: Table, before: readonly Row[], after: readonly Row[]): string[] {
     const storedRows = this.rowsByTable.get(table.name)
     if (!storedRows) return []

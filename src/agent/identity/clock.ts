@@ -119,13 +119,8 @@ export class BatchClock {
     if (this.steps.length === 0) return batches
     return batches.map((batch) => {
       const laterSteps = this.steps.filter((step) => batch.seq <= lastSeqBefore(step))
-      return {
-        ...batch,
-        time: Math.max(
-          0,
-          laterSteps.reduce((time, { stepMs }) => time + stepMs, batch.time),
-        ),
-      }
+      const time = laterSteps.reduce((sum, { stepMs }) => sum + stepMs, batch.time)
+      return { ...batch, time: Math.max(0, time) }
     })
   }
 }

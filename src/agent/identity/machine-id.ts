@@ -2,9 +2,7 @@ import { createHash, randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { listDirectory, readFileIfExists } from '../../platform/files.ts'
 
-/**
- * Serial numbers from the hardware or hypervisor. Each may be missing, or shared by a whole product series.
- */
+/** Hardware or hypervisor serial numbers. Each may be missing, or shared by a whole product series. */
 const SERIAL_NUMBER_FILES = [
   'sys/class/dmi/id/product_uuid',
   'sys/class/dmi/id/product_serial',

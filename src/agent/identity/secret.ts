@@ -28,10 +28,7 @@ export class AgentSecret {
     this.isDiscarded = true
   }
 
-  /**
-   * Returns no secret while none can be persisted: the hostname would be bound to a secret that is lost when
-   * this process exits.
-   */
+  /** Returns no secret unless it is persisted, or a restart would lose the ownership of the hostname. */
   credentials(): AgentCredentials {
     try {
       if (!this.isDiscarded) this.secret ??= this.load()
@@ -43,9 +40,7 @@ export class AgentSecret {
     }
   }
 
-  /**
-   * Identifies the agent to operators, on the node and on the servers. Undefined while there is no secret.
-   */
+  /** Identifies the agent to operators, on the node and on the servers. Undefined without a secret. */
   get fingerprint(): string | undefined {
     const { secret } = this
     return secret && formatAgentFingerprint(createHash('sha1').update(secret).digest('hex'))

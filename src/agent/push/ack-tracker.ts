@@ -17,19 +17,13 @@ export class AckTracker {
     this.spool = spool
   }
 
-  /**
-   * Adopts the store's position on a new connection. It may have moved back (after a restore), so later
-   * checkpoints are dropped: their batches must be sent again.
-   */
+  /** Adopts the store's position. A restore may have moved it back, so later checkpoints are dropped. */
   resetTo(seq: number): void {
     this.checkpoints = this.checkpoints.filter((checkpoint) => checkpoint.acknowledgedSeq <= seq)
     this.acknowledgedSeq = seq
   }
 
-  /**
-   * Removes batches that both replicas have, or that one has had long enough. Returns true if any were
-   * removed.
-   */
+  /** Removes batches that both replicas have, or that one has had long enough. Returns true if any. */
   async trim(session: IngestSession): Promise<boolean> {
     const { spool } = this
     const countBefore = spool.count

@@ -26,10 +26,7 @@ export interface OutputSink {
   end(): void
 }
 
-/**
- * Sets the C locale for the parsers, and appends the system directories because a service's PATH may lack
- * sbin.
- */
+/** Sets the C locale for the parsers, and appends system directories: a service's PATH may lack sbin. */
 export function commandEnvironment(): NodeJS.ProcessEnv {
   return { ...process.env, LC_ALL: 'C', PATH: `${process.env.PATH ?? ''}:/usr/sbin:/usr/bin:/sbin:/bin` }
 }

@@ -42,9 +42,7 @@ export async function readVtySource(
   }
 }
 
-/**
- * A wrapper such as `docker exec` starts several processes per call, so its result is reused for three polls.
- */
+/** A wrapper such as `docker exec` starts several processes per call, so a result serves three polls. */
 const VTYSH_CACHE_MS = 40_000
 const vtyshCache = new Map<string, { readonly at: number; readonly result: SourceResult }>()
 
@@ -68,9 +66,7 @@ async function readViaVtyshScript(
   return response
 }
 
-/**
- * Returns the path of a program only if it is a script. FRR's own vtysh binary would find no further daemons.
- */
+/** Ignores binaries, because FRR's own vtysh would find no further daemons. */
 async function findScript(name: string): Promise<string | undefined> {
   const path = findExecutable(name, commandEnvironment())
   const file = path === undefined ? undefined : await open(path).catch(() => undefined)

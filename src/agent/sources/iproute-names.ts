@@ -5,33 +5,20 @@ import { listDirectory, readFileIfExists } from '../../platform/files.ts'
 const IPROUTE_CONFIG_DIRS = ['usr/lib/iproute2', 'usr/share/iproute2', 'etc/iproute2']
 
 /** Names that are compiled into `ip`. */
-const BUILTIN_PROTOCOLS: readonly (readonly [number, string])[] = [
-  [1, 'redirect'],
-  [2, 'kernel'],
-  [3, 'boot'],
-  [4, 'static'],
-  [9, 'ra'],
-  [11, 'zebra'],
-  [12, 'bird'],
-  [16, 'dhcp'],
-  [186, 'bgp'],
-  [187, 'isis'],
-  [188, 'ospf'],
-  [189, 'rip'],
-  [192, 'eigrp'],
-]
-const BUILTIN_TABLES: readonly (readonly [number, string])[] = [
-  [253, 'default'],
-  [254, 'main'],
-  [255, 'local'],
-]
+const BUILTIN_PROTOCOLS = {
+  ...{ redirect: 1, kernel: 2, boot: 3, static: 4, ra: 9, zebra: 11, bird: 12, dhcp: 16 },
+  ...{ bgp: 186, isis: 187, ospf: 188, rip: 189, eigrp: 192 },
+}
+const BUILTIN_TABLES = { default: 253, main: 254, local: 255 }
 
 /** Reads the names of routing protocols and tables, as `ip` prints them on this machine. */
 export function readIprouteNames(root = '/'): Record<'protocols' | 'tables', ReadonlyMap<number, string>> {
-  return {
-    protocols: new Map([...BUILTIN_PROTOCOLS, ...readNameFiles(root, 'rt_protos')]),
-    tables: new Map([...BUILTIN_TABLES, ...readNameFiles(root, 'rt_tables')]),
-  }
+  const read = (builtin: Readonly<Record<string, number>>, file: string) =>
+    new Map([
+      ...Object.entries(builtin).map(([name, id]) => [id, name] as const),
+      ...readNameFiles(root, file),
+    ])
+  return { protocols: read(BUILTIN_PROTOCOLS, 'rt_protos'), tables: read(BUILTIN_TABLES, 'rt_tables') }
 }
 
 function readNameFiles(root: string, name: string): [number, string][] {

@@ -1,9 +1,6 @@
 import type { JsonObject, KernelEvent, KernelObjectKind } from '../../tables/core/source.ts'
 
-/**
- * A decoded rtnetlink message: a bare trigger, an event with the object's new state, or `needsDump` if the
- * change cannot be decoded here.
- */
+/** A bare trigger, an event with the object's new state, or `needsDump` if the change cannot be decoded. */
 export type NetlinkMessage =
   | { readonly changed: string }
   | KernelEvent
@@ -24,8 +21,8 @@ const TRIGGER_BY_MESSAGE_TYPE: Readonly<Record<number, string>> = {
   32: 'rule',
   104: 'nexthop',
 }
-const RTM_NEWROUTE = 24
-const RTM_NEWNEIGH = 28
+/** RTM_NEWROUTE and RTM_NEWNEIGH. */
+const OBJECT_DECODERS: Readonly<Record<number, typeof decodeRoute>> = { 24: decodeRoute, 28: decodeNeighbor }
 const AF_BRIDGE = 7
 const AF_INET = 2
 const AF_INET6 = 10
@@ -40,14 +37,8 @@ export function* decodeNetlinkMessages(bytes: Buffer, names: NetlinkNameResolver
     const op = isDelete ? 'gone' : bytes.readUInt16LE(offset + 6) & NLM_F_REPLACE ? 'replaced' : 'added'
     const body = bytes.subarray(offset + 16, offset + length)
     const changed = TRIGGER_BY_MESSAGE_TYPE[type & ~1]
-    const message =
-      changed !== undefined
-        ? { changed }
-        : (type & ~1) === RTM_NEWROUTE
-          ? decodeRoute(body, op, names)
-          : (type & ~1) === RTM_NEWNEIGH
-            ? decodeNeighbor(body, op, names)
-            : undefined
+    const decodeObject = OBJECT_DECODERS[type & ~1]
+    const message = changed === undefined ? decodeObject?.(body, op, names) : { changed }
     if (message) yield message
     // The kernel sends no events for the IPv4 routes that are removed with a next hop.
     if (changed === 'nexthop' && isDelete) yield { needsDump: 'ipv4-route' }
@@ -66,37 +57,23 @@ const ROUTE_SCOPES: Readonly<Record<number, string>> = {
   254: 'host',
   255: 'nowhere',
 }
-/** Route attributes that are decoded or that do not affect forwarding. */
-const RTA_DST = 1
-const RTA_SRC = 2
-const RTA_OIF = 4
-const RTA_GATEWAY = 5
-const RTA_PRIORITY = 6
-const RTA_PREFSRC = 7
-const RTA_MULTIPATH = 9
-const RTA_TABLE = 15
-const RTA_VIA = 18
-const RTA_NH_ID = 30
-const RTA_METRICS = 8
-const RTA_CACHEINFO = 12
-const RTA_PREF = 20
-const RTA_EXPIRES = 23
-const RTA_PAD = 29
-const SUPPORTED_ROUTE_ATTRIBUTES = new Set([
-  ...[
-    RTA_DST,
-    RTA_SRC,
-    RTA_OIF,
-    RTA_GATEWAY,
-    RTA_PRIORITY,
-    RTA_PREFSRC,
-    RTA_MULTIPATH,
-    RTA_TABLE,
-    RTA_VIA,
-    RTA_NH_ID,
-  ],
-  ...[RTA_METRICS, RTA_CACHEINFO, RTA_PREF, RTA_EXPIRES, RTA_PAD],
-])
+const RTA = {
+  DST: 1,
+  SRC: 2,
+  OIF: 4,
+  GATEWAY: 5,
+  PRIORITY: 6,
+  PREFSRC: 7,
+  MULTIPATH: 9,
+  TABLE: 15,
+  VIA: 18,
+  NH_ID: 30,
+}
+/** Route attributes that do not affect forwarding. */
+const IGNORED_RTA = { METRICS: 8, CACHEINFO: 12, PREF: 20, EXPIRES: 23, PAD: 29 }
+/** A route or next hop with any other attribute needs a dump. */
+const ROUTE_ATTRIBUTES = new Set(Object.values({ ...RTA, ...IGNORED_RTA }))
+const NEXTHOP_ATTRIBUTES = new Set([RTA.OIF, RTA.GATEWAY, RTA.VIA])
 
 function decodeRoute(
   body: Buffer,
@@ -109,26 +86,26 @@ function decodeRoute(
   const kind: KernelObjectKind = family === AF_INET ? 'ipv4-route' : 'ipv6-route'
   const attributes = decodeAttributes(body, 12)
   const protocolName = names.protocol(protocol)
-  const hops = attributes.get(RTA_MULTIPATH)
+  const hops = attributes.get(RTA.MULTIPATH)
   const nexthops = hops === undefined ? [] : decodeMultipath(hops, names)
   const nexthop = decodeNexthop(attributes, body.readUInt32LE(8), names)
-  const isSupported = [...attributes.keys()].every((attribute) => SUPPORTED_ROUTE_ATTRIBUTES.has(attribute))
+  const isSupported = [...attributes.keys()].every((type) => ROUTE_ATTRIBUTES.has(type))
   // TOS names are in another iproute2 file, which is not read.
   if (!isSupported || tos !== 0 || protocolName === undefined || !nexthops || !nexthop)
     return { needsDump: kind }
-  const src = attributes.get(RTA_SRC)
-  const prefsrc = attributes.get(RTA_PREFSRC)
+  const src = attributes.get(RTA.SRC)
+  const prefsrc = attributes.get(RTA.PREFSRC)
   const item: JsonObject = {
     type: ROUTE_TYPES[type] ?? String(type),
-    dst: formatPrefix(attributes.get(RTA_DST), dstLength, family),
+    dst: formatPrefix(attributes.get(RTA.DST), dstLength, family),
     ...(src === undefined ? {} : { from: formatPrefix(src, srcLength, family) }),
-    ...(attributes.has(RTA_NH_ID) ? { nhid: attributes.get(RTA_NH_ID)!.readUInt32LE() } : {}),
+    ...(attributes.has(RTA.NH_ID) ? { nhid: attributes.get(RTA.NH_ID)!.readUInt32LE() } : {}),
     ...nexthop,
-    table: names.table(attributes.get(RTA_TABLE)?.readUInt32LE() ?? table),
+    table: names.table(attributes.get(RTA.TABLE)?.readUInt32LE() ?? table),
     protocol: protocolName,
     scope: ROUTE_SCOPES[scope] ?? String(scope),
     ...(prefsrc === undefined ? {} : { prefsrc: formatIpAddress(prefsrc) }),
-    ...(attributes.has(RTA_PRIORITY) ? { metric: attributes.get(RTA_PRIORITY)!.readUInt32LE() } : {}),
+    ...(attributes.has(RTA.PRIORITY) ? { metric: attributes.get(RTA.PRIORITY)!.readUInt32LE() } : {}),
     ...(nexthops.length === 0 ? {} : { nexthops }),
   }
   return { kind, op, item }
@@ -147,27 +124,20 @@ function decodeMultipath(bytes: Buffer, names: NetlinkNameResolver): JsonObject[
     const length = bytes.readUInt16LE(offset)
     if (length < 8) break
     const attributes = decodeAttributes(bytes.subarray(offset, offset + length), 8)
-    attributes.set(RTA_OIF, bytes.subarray(offset + 4, offset + 8))
+    attributes.set(RTA.OIF, bytes.subarray(offset + 4, offset + 8))
     const nexthop = decodeNexthop(attributes, bytes[offset + 2]!, names)
-    if (
-      !nexthop ||
-      ![...attributes.keys()].every((attribute) => [RTA_OIF, RTA_GATEWAY, RTA_VIA].includes(attribute))
-    )
-      return undefined
+    if (!nexthop || ![...attributes.keys()].every((type) => NEXTHOP_ATTRIBUTES.has(type))) return undefined
     hops.push({ ...nexthop, weight: bytes[offset + 3]! + 1 })
     offset += (length + 3) & ~3
   }
   return hops
 }
 
-const NEXTHOP_FLAGS: readonly (readonly [number, string])[] = [
-  [1, 'dead'],
-  [2, 'pervasive'],
-  [4, 'onlink'],
-  [8, 'offload'],
-  [16, 'linkdown'],
-  [32, 'unresolved'],
-]
+const NEXTHOP_FLAGS = { dead: 1, pervasive: 2, onlink: 4, offload: 8, linkdown: 16, unresolved: 32 }
+
+/** Returns the names of the flags that are set in `bits`. */
+const decodeFlags = (bits: number, masks: Readonly<Record<string, number>>) =>
+  Object.keys(masks).filter((name) => bits & masks[name]!)
 
 /** Returns undefined if the next hop's interface no longer exists. */
 function decodeNexthop(
@@ -175,45 +145,34 @@ function decodeNexthop(
   flags: number,
   names: NetlinkNameResolver,
 ): JsonObject | undefined {
-  const gateway = attributes.get(RTA_GATEWAY)
-  const via = attributes.get(RTA_VIA)
-  const index = attributes.get(RTA_OIF)?.readInt32LE()
+  const gateway = attributes.get(RTA.GATEWAY)
+  const via = attributes.get(RTA.VIA)
+  const index = attributes.get(RTA.OIF)?.readInt32LE()
   const dev = index === undefined ? undefined : names.interface(index)
   if (index !== undefined && dev === undefined) return undefined
   return {
     ...(gateway === undefined ? {} : { gateway: formatIpAddress(gateway) }),
     ...(via === undefined ? {} : { via: { host: formatIpAddress(via.subarray(2)) } }),
     ...(dev === undefined ? {} : { dev }),
-    flags: NEXTHOP_FLAGS.filter(([bit]) => flags & bit).map(([, name]) => name),
+    flags: decodeFlags(flags, NEXTHOP_FLAGS),
   }
 }
 
 /** Attributes of neighbors and FDB entries. */
-const NDA_DST = 1
-const NDA_LLADDR = 2
-const NDA_VLAN = 5
-const NDA_MASTER = 9
-const NDA_SRC_VNI = 11
-const NDA_NH_ID = 13
+const NDA = { DST: 1, LLADDR: 2, VLAN: 5, MASTER: 9, SRC_VNI: 11, NH_ID: 13 }
 const NTF_PROXY = 0x08
-const NEIGHBOR_STATES: readonly (readonly [number, string])[] = [
-  [0x01, 'INCOMPLETE'],
-  [0x02, 'REACHABLE'],
-  [0x04, 'STALE'],
-  [0x08, 'DELAY'],
-  [0x10, 'PROBE'],
-  [0x20, 'FAILED'],
-  [0x40, 'NOARP'],
-  [0x80, 'PERMANENT'],
-]
-const FDB_FLAGS: readonly (readonly [number, string])[] = [
-  [0x02, 'self'],
-  [0x10, 'extern_learn'],
-  [0x20, 'offload'],
-  [0x40, 'sticky'],
-]
+const NEIGHBOR_STATES = {
+  INCOMPLETE: 0x01,
+  REACHABLE: 0x02,
+  STALE: 0x04,
+  DELAY: 0x08,
+  PROBE: 0x10,
+  FAILED: 0x20,
+  NOARP: 0x40,
+  PERMANENT: 0x80,
+}
+const FDB_FLAGS = { self: 0x02, extern_learn: 0x10, offload: 0x20, sticky: 0x40 }
 const FDB_STATES: Readonly<Record<number, string>> = { 4: 'stale', 64: 'static', 128: 'permanent' }
-const NTF_EXT_LEARNED = 0x10
 
 function decodeNeighbor(
   body: Buffer,
@@ -229,34 +188,31 @@ function decodeNeighbor(
   const attributes = decodeAttributes(body, 12)
   const dev = names.interface(body.readInt32LE(4))
   if (dev === undefined) return { needsDump: kind }
-  const dst = attributes.get(NDA_DST)
-  const address = attributes.get(NDA_LLADDR)
+  const dst = attributes.get(NDA.DST)
+  const address = attributes.get(NDA.LLADDR)
   if (kind === 'neighbor') {
     if (dst === undefined) return undefined
     const item: JsonObject = {
       dst: formatIpAddress(dst),
       dev,
       ...(address === undefined ? {} : { lladdr: formatLinkAddress(address) }),
-      ...(flags & NTF_EXT_LEARNED ? { extern_learn: null } : {}),
-      state: NEIGHBOR_STATES.filter(([bit]) => state & bit).map(([, name]) => name),
+      ...(flags & FDB_FLAGS.extern_learn ? { extern_learn: null } : {}),
+      state: decodeFlags(state, NEIGHBOR_STATES),
     }
     return { kind, op, item }
   }
   if (address === undefined) return undefined
-  const master = attributes.get(NDA_MASTER)?.readInt32LE()
+  const master = attributes.get(NDA.MASTER)?.readInt32LE()
   const bridge = master === undefined ? undefined : names.interface(master)
   if (master !== undefined && bridge === undefined) return { needsDump: kind }
-  const numbers = {
-    vlan: attributes.get(NDA_VLAN)?.readUInt16LE(),
-    src_vni: attributes.get(NDA_SRC_VNI)?.readUInt32LE(),
-  }
   const item: JsonObject = {
     mac: formatLinkAddress(address),
     ifname: dev,
     ...(dst === undefined ? {} : { dst: formatIpAddress(dst) }),
-    ...Object.fromEntries(Object.entries(numbers).filter(([, number]) => number !== undefined)),
-    ...(attributes.has(NDA_NH_ID) ? { nhid: attributes.get(NDA_NH_ID)!.readUInt32LE() } : {}),
-    flags: FDB_FLAGS.filter(([bit]) => flags & bit).map(([, name]) => name),
+    ...(attributes.has(NDA.VLAN) ? { vlan: attributes.get(NDA.VLAN)!.readUInt16LE() } : {}),
+    ...(attributes.has(NDA.SRC_VNI) ? { src_vni: attributes.get(NDA.SRC_VNI)!.readUInt32LE() } : {}),
+    ...(attributes.has(NDA.NH_ID) ? { nhid: attributes.get(NDA.NH_ID)!.readUInt32LE() } : {}),
+    flags: decodeFlags(flags, FDB_FLAGS),
     ...(bridge === undefined ? {} : { master: bridge }),
     state: FDB_STATES[state] ?? '',
   }

@@ -10,9 +10,7 @@ import type { KernelEvent, KernelObjectKind, TableSource } from '../../tables/co
 import { readIprouteNames } from './iproute-names.ts'
 import { decodeNetlinkMessages } from './netlink-decode.ts'
 
-/**
- * rtnetlink groups by trigger name. Each entry gets its own socket, so a route flood cannot drop link events.
- */
+/** rtnetlink groups by trigger. Each entry gets its own socket, so a route flood cannot drop link events. */
 const SOCKET_GROUPS: readonly Readonly<Record<string, readonly number[]>>[] = [
   { link: [1], address: [5, 9], rule: [8, 19], nexthop: [32] },
   { route: [7, 11] },

@@ -1,9 +1,8 @@
 import { readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Log } from '../../platform/log.ts'
-import { LostRanges } from './lost-ranges.ts'
-import type { SegmentHeader } from './record.ts'
-import { SEGMENT_HEADER_BYTES } from './record.ts'
+import type { LostRanges } from './lost-ranges.ts'
+import { SEGMENT_HEADER_BYTES, type SegmentHeader } from './record.ts'
 import { Segment } from './segment.ts'
 
 const SEGMENT_FILE_NAME = /^(\d{10})\.seg$/
@@ -11,20 +10,16 @@ const SEGMENT_FILE_NAME = /^(\d{10})\.seg$/
 /** The segment files of a spool directory, oldest first. The last one may be open for writing (`active`). */
 export class SegmentSet {
   private readonly directory: string
-  private segments: Segment[]
+  private segments: Segment[] = []
   private nextFileNumber: number
   active: Segment | undefined
 
-  private constructor(directory: string, segments: Segment[], nextFileNumber: number) {
+  /**
+   * Loads all segments, truncates corrupt tails, and adds the recorded losses to `losses`. Throws
+   * NewerFormatError or a file system error.
+   */
+  constructor(directory: string, losses: LostRanges, log: Log) {
     this.directory = directory
-    this.segments = segments
-    this.nextFileNumber = nextFileNumber
-  }
-
-  /** Loads all segments and truncates corrupt tails. Throws NewerFormatError or a file system error. */
-  static load(directory: string, log: Log): { segments: SegmentSet; losses: LostRanges } {
-    const segments: Segment[] = []
-    const losses = new LostRanges()
     const names = readdirSync(directory)
       .filter((name) => SEGMENT_FILE_NAME.test(name))
       .sort()
@@ -45,8 +40,8 @@ export class SegmentSet {
         log.warning(
           `${path} was truncated by ${truncatedBytes} bytes: incomplete or corrupt data after batch ${segment.last}`,
         )
-      inheritFinalization(segments.at(-1), segment)
-      segments.push(segment)
+      inheritFinalization(this.segments.at(-1), segment)
+      this.segments.push(segment)
       const { base, shift } = segment.header
       for (const range of lost) {
         if (shift === 0) losses.add(range)
@@ -54,8 +49,7 @@ export class SegmentSet {
           losses.add({ ...range, from: Math.max(range.from, base + 1) + shift, to: range.to + shift })
       }
     }
-    const nextFileNumber = 1 + Number(SEGMENT_FILE_NAME.exec(names.at(-1) ?? '')?.[1] ?? 0)
-    return { segments: new SegmentSet(directory, segments, nextFileNumber), losses }
+    this.nextFileNumber = 1 + Number(SEGMENT_FILE_NAME.exec(names.at(-1) ?? '')?.[1] ?? 0)
   }
 
   get all(): readonly Segment[] {

@@ -29,9 +29,7 @@ import {
 export class Segment {
   readonly path: string
   header: SegmentHeader
-  /**
-   * False if the file's own header is not finalized, even if `header` inherited that from an older segment.
-   */
+  /** Describes the file's own header, whereas `header` may inherit `finalized` from an older segment. */
   isFinalizedOnDisk: boolean
   private readonly offsets: number[]
   private end: number
@@ -118,10 +116,7 @@ export class Segment {
     return start === undefined ? 0 : this.end - start
   }
 
-  /**
-   * Appends a record. On a file system error, throws and keeps the end position, so the next record
-   * overwrites any partial write.
-   */
+  /** If the write fails, throws and keeps the end position, so the next record overwrites the torn one. */
   append(record: SpoolRecord): void {
     if (this.fd === undefined) throw new Error(`${this.path} is not open for writing`)
     const frame = encodeRecord(record)
@@ -139,9 +134,7 @@ export class Segment {
     this.end += frame.length
   }
 
-  /**
-   * Reads batches from `seq` on, within both limits but at least one. Throws if batch `seq` cannot be read.
-   */
+  /** Reads batches from `seq` on, within both limits but at least one. Throws if `seq` is unreadable. */
   read(seq: number, maxBatches: number, maxBytes: number): Batch[] {
     const from = seq - this.first
     const start = this.offsets[from] ?? this.end

@@ -74,7 +74,7 @@ const MAX_CACHE_BYTES = 4 << 20
  */
 export class Spool {
   private readonly segments: SegmentSet
-  private readonly losses: LostRanges
+  private readonly losses = new LostRanges()
   private readonly options: Required<SpoolOptions>
   private readonly log: Log
   private readonly unlock: () => void
@@ -91,18 +91,13 @@ export class Spool {
   private trimmedSeq = 0
   private isDiskFailing = false
 
-  private constructor(
-    segments: SegmentSet,
-    losses: LostRanges,
-    options: Required<SpoolOptions>,
-    log: Log,
-    unlock: () => void,
-  ) {
+  private constructor(directory: string, options: SpoolOptions, log: Log, unlock: () => void) {
+    const { capBytes, segmentBytes = DEFAULT_SEGMENT_BYTES, onLoss = () => {} } = options
+    this.options = { capBytes, segmentBytes: Math.min(segmentBytes, Math.floor(capBytes / 4)), onLoss }
+    this.segments = new SegmentSet(directory, this.losses, log)
+    const { segments, losses } = this
     const newest = segments.all.at(-1)
     const last = Math.max(0, ...segments.all.map((segment) => segment.last), losses.all.at(-1)?.to ?? 0)
-    this.segments = segments
-    this.losses = losses
-    this.options = options
     this.log = log
     this.unlock = unlock
     this.lastSeq = last
@@ -112,19 +107,11 @@ export class Spool {
     this.base = continuesGeneration ? newest.header.base : last
   }
 
-  /**
-   * Opens the spool, creating its directory if needed, and locks it until close(). Throws if another agent
-   * holds the lock or the directory is unusable.
-   */
+  /** Creates the directory if needed and locks it until close(). Throws if it is locked or unusable. */
   static open(directory: string, options: SpoolOptions, log: Log): Spool {
     const unlock = lockSpoolDirectory(directory, log)
     try {
-      const { segments, losses } = SegmentSet.load(directory, log)
-      const segmentBytes = Math.min(
-        options.segmentBytes ?? DEFAULT_SEGMENT_BYTES,
-        Math.floor(options.capBytes / 4),
-      )
-      return new Spool(segments, losses, { onLoss: () => {}, ...options, segmentBytes }, log, unlock)
+      return new Spool(directory, options, log, unlock)
     } catch (error) {
       unlock()
       throw error
@@ -167,10 +154,6 @@ export class Spool {
       this.cache.bytesAfter(Math.max(this.writtenSeq, this.trimmedSeq))
     )
   }
-  /** Timestamp of the oldest retained batch, if any. */
-  get oldestTime(): number | undefined {
-    return this.readBatches(this.first, 1, 0)[0]?.time
-  }
 
   get capBytes(): number {
     return this.options.capBytes
@@ -198,9 +181,7 @@ export class Spool {
     return batch
   }
 
-  /**
-   * Aligns the spool with the last batch that the store applied. Call it on each connection before sending.
-   */
+  /** Aligns the spool with the store's last applied batch. Call it on each connection before sending. */
   reconcile(appliedSeq: number): ReconcileResult {
     if (!Number.isSafeInteger(appliedSeq) || appliedSeq < 0)
       return {

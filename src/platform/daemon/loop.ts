@@ -1,6 +1,9 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import { describeError, type Log } from '../log.ts'
 
 const RETRY_DELAY_MS = 1000
+
+type Step = (signal: AbortSignal) => Promise<number>
 
 /**
  * Repeats a step until stopped. The step resolves to the delay in milliseconds before the next one.
@@ -11,12 +14,7 @@ export class BackgroundLoop {
   private readonly abortController = new AbortController()
   private readonly running: Promise<void>
 
-  constructor(
-    name: string,
-    log: Log,
-    step: (signal: AbortSignal) => Promise<number>,
-    afterStep: () => void = () => {},
-  ) {
+  constructor(name: string, log: Log, step: Step, afterStep: () => void = () => {}) {
     this.running = this.run(name, log, step, afterStep)
   }
 
@@ -26,12 +24,7 @@ export class BackgroundLoop {
     await this.running
   }
 
-  private async run(
-    name: string,
-    log: Log,
-    step: (signal: AbortSignal) => Promise<number>,
-    afterStep: () => void,
-  ): Promise<void> {
+  private async run(name: string, log: Log, step: Step, afterStep: () => void): Promise<void> {
     const { signal } = this.abortController
     let lastFailure: string | undefined
     while (!signal.aborted) {
@@ -46,20 +39,7 @@ export class BackgroundLoop {
         lastFailure = message
       }
       afterStep()
-      await sleep(delayMs, signal)
+      await delay(delayMs, undefined, { signal }).catch(() => {})
     }
   }
-}
-
-function sleep(ms: number, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve()
-  return new Promise((resolve) => {
-    const done = () => {
-      clearTimeout(timer)
-      signal.removeEventListener('abort', done)
-      resolve()
-    }
-    const timer = setTimeout(done, ms)
-    signal.addEventListener('abort', done)
-  })
 }

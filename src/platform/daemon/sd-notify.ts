@@ -16,10 +16,7 @@ export interface SystemdNotifier {
 
 const NOOP_NOTIFIER: SystemdNotifier = { ready: async () => {}, alive: () => {}, stopping: () => {} }
 
-/**
- * Uses NOTIFY_SOCKET, and WATCHDOG_USEC and WATCHDOG_PID if the unit sets `WatchdogSec=`.
- * @param loadNotify loads the sd_notify binding; replaced in tests
- */
+/** Uses NOTIFY_SOCKET, and WATCHDOG_USEC and WATCHDOG_PID if the unit sets `WatchdogSec=`. */
 export function createSystemdNotifier(
   env: NodeJS.ProcessEnv = process.env,
   loadNotify: () => Promise<(state: string) => void> = loadSdNotify,

@@ -1,9 +1,7 @@
-import type { Log } from '../log.ts'
-import { describeError } from '../log.ts'
+import { describeError, type Log } from '../log.ts'
 
 /**
- * Cleanup callbacks, run in reverse order of registration under one deadline. A hook that fails or hangs is
- * logged and does not block the others.
+ * Cleanup callbacks, run in reverse order under one deadline. A failed or hung hook is logged and skipped.
  */
 export class ShutdownHooks {
   private readonly hooks: { name: string; release: () => unknown }[] = []
@@ -33,9 +31,7 @@ function withTimeout<T>(ms: number, promise: Promise<T>): Promise<T> {
   return Promise.race([promise, timeout]).finally(() => clearTimeout(timer))
 }
 
-/**
- * Runs `stop` on the first SIGTERM or SIGINT, then exits with status 0. A second signal exits immediately.
- */
+/** Runs `stop` on the first SIGTERM or SIGINT, then exits with 0. A second signal exits immediately. */
 export function onStopSignal(stop: () => Promise<void>): void {
   let stopping = false
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {

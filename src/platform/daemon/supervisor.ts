@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, mkdirSync, openSync, readdirSync } from 'node:fs'
+import { closeSync, mkdirSync, openSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { readFileIfExists } from '../files.ts'
+import { listDirectory, readFileIfExists } from '../files.ts'
 import { BUNDLE_DIR } from '../installation.ts'
 import type { Paths } from '../paths.ts'
 import { type ProcessIdentity, parseProcStat, readLiveProcess } from '../process.ts'
@@ -28,10 +28,7 @@ if read -r known 2> /dev/null < "$0" && read -r current 2> /dev/null < "/proc/\$
 fi
 echo "$stat" > "$0" && exec 9<&- && exec "$@"`
 
-/**
- * Removes the pid file $0 under the same lock, unless it now names a process other than $1: the service may
- * have been restarted as soon as it died.
- */
+/** Removes the pid file $0 under the same lock, unless a restart has replaced the pid $1 in it. */
 const REMOVE_PID_FILE_SCRIPT = `exec 9< "\${0%/*}" && flock 9 && read -r known < "$0" && [ "\${known%% *}" != "$1" ] || rm -f "$0"`
 
 /** Node's compile cache cuts a daemon's startup from 0.32 s to 0.18 s of CPU time. */
@@ -53,14 +50,11 @@ export function createChildProcessSupervisor(
   }
   const toPidFile = (name: ServiceName) => join(paths.pids, name)
   /** Third-party programs do not create the directory of their socket. */
-  const toSocketPath = (name: ServiceName) =>
-    name === 'redis'
-      ? paths.redisSocket
-      : name === 'sentinel'
-        ? paths.sentinelSocket
-        : name === 'netq-influxdb'
-          ? paths.influxSocket
-          : undefined
+  const socketPaths: Partial<Record<ServiceName, string>> = {
+    redis: paths.redisSocket,
+    sentinel: paths.sentinelSocket,
+    'netq-influxdb': paths.influxSocket,
+  }
 
   async function findRunning(name: ServiceName): Promise<ProcessIdentity | undefined> {
     const target = parseProcStat(readFileIfExists(toPidFile(name)))
@@ -92,19 +86,12 @@ export function createChildProcessSupervisor(
     try {
       // The child writes its own pid file before exec, so a crash cannot leave an untracked process.
       mkdirSync(paths.pids, { recursive: true })
-      const socket = toSocketPath(name)
+      const socket = socketPaths[name]
       if (socket !== undefined) mkdirSync(dirname(socket), { recursive: true, mode: 0o700 })
       // Redis and Sentinel rewrite their config files, which contain the cluster secrets.
       const umask = name === 'redis' || name === 'sentinel' ? '077' : '022'
-      const [command = '', ...args] = [
-        ...commandPrefix,
-        'sh',
-        '-c',
-        LAUNCH_SCRIPT,
-        toPidFile(name),
-        umask,
-        ...argv,
-      ]
+      const launcher = ['sh', '-c', LAUNCH_SCRIPT, toPidFile(name), umask]
+      const [command = '', ...args] = [...commandPrefix, ...launcher, ...argv]
       const child = spawn(command, args, {
         detached: true,
         stdio: ['ignore', logFd, logFd],
@@ -150,11 +137,7 @@ export function createSupervisor(paths: Paths): ServiceSupervisor {
 
 /** Lists the services that were started under this root and not stopped since, including crashed ones. */
 export function listStartedServices(paths: Paths): ServiceName[] {
-  try {
-    return readdirSync(paths.pids) as ServiceName[]
-  } catch {
-    return []
-  }
+  return listDirectory(paths.pids) as ServiceName[]
 }
 
 async function removePidFile(pidFile: string, { pid }: ProcessIdentity): Promise<void> {

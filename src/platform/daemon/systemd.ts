@@ -14,10 +14,7 @@ export function hasSystemd(): boolean {
 /** Time allowed for the main process to appear. Loading its data may take longer. */
 const START_TIMEOUT_MS = 10_000
 
-/**
- * Runs services as systemd units, which define their users, directories and limits. `stop` ignores `graceMs`:
- * the unit's TimeoutStopSec applies.
- */
+/** Runs services as systemd units. `stop` ignores `graceMs`: the unit's TimeoutStopSec applies. */
 export function createSystemdSupervisor(): ServiceSupervisor {
   const processCache = new Map<ServiceName, ProcessIdentity>()
 

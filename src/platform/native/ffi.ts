@@ -1,9 +1,6 @@
 import type { Socket } from 'node:net'
 
-/**
- * koffi provides the libc, systemd and PAM calls that Node lacks. It is loaded lazily because it costs 17-47
- * ms and 2 MB.
- */
+/** koffi binds the libc, systemd and PAM calls that Node lacks. Loaded lazily: it costs 17-47 ms and 2 MB. */
 type Koffi = typeof import('koffi').default
 type Library = ReturnType<Koffi['load']>
 
@@ -22,7 +19,7 @@ export async function loadLibrary(name: string): Promise<Library> {
   return library
 }
 
-const loadLibc = () => loadLibrary('libc.so.6')
+export const loadLibc = () => loadLibrary('libc.so.6')
 
 /** Credentials of a unix socket peer, recorded by the kernel at connect time. */
 export interface PeerCredentials {
@@ -33,6 +30,20 @@ export interface PeerCredentials {
 /** From asm-generic/socket.h; identical on x86-64 and arm64. */
 const SOL_SOCKET = 1
 const SO_PEERCRED = 17
+const SOCK_NONBLOCK_CLOEXEC = 0o4000 | 0o2000000
+
+/** Loads socket(2), for nonblocking sockets, and setsockopt(2), for SOL_SOCKET options. */
+export async function loadSocketCalls() {
+  const [ffi, libc] = await Promise.all([loadKoffi(), loadLibc()])
+  const socket = libc.func('int socket(int domain, int type, int protocol)')
+  const setsockopt = libc.func(
+    'int setsockopt(int fd, int level, int name, const void *value, uint32_t size)',
+  )
+  const open = (domain: number, type: number): number => socket(domain, type | SOCK_NONBLOCK_CLOEXEC, 0)
+  const setOption = (fd: number, name: number, value: ArrayBufferView): boolean =>
+    setsockopt(fd, SOL_SOCKET, name, value, value.byteLength) === 0
+  return { ffi, libc, open, setOption }
+}
 
 /**
  * Loads a function that reads the peer credentials of an open connection (undefined on failure). The function
@@ -60,10 +71,7 @@ export interface UnixAccount {
   readonly groups: readonly number[]
 }
 
-/**
- * Looks up a user through NSS; undefined if there is none. The call blocks, so use it only in helper
- * processes.
- */
+/** Looks up a user through NSS. The call blocks, so use it only in helper processes. */
 export async function lookUpUnixAccount(user: string): Promise<UnixAccount | undefined> {
   const c = await loadLibc()
   const ffi = await loadKoffi()

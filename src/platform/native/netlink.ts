@@ -1,11 +1,8 @@
-import { loadKoffi, loadLibrary } from './ffi.ts'
+import { loadLibc, loadSocketCalls } from './ffi.ts'
 
 /** From the Linux headers; identical on x86-64 and arm64. */
 const AF_NETLINK = 16
 const SOCK_RAW = 3
-const SOCK_NONBLOCK = 0o4000
-const SOCK_CLOEXEC = 0o2000000
-const SOL_SOCKET = 1
 const SO_RCVBUF = 8
 const SO_RCVBUFFORCE = 33
 const MSG_TRUNC = 0x20
@@ -49,25 +46,19 @@ export async function openNetlinkSocket(
   listener: NetlinkListener,
   receiveBufferBytes = DEFAULT_RECEIVE_BUFFER_BYTES,
 ): Promise<NetlinkSocket> {
-  const [ffi, libc] = await Promise.all([loadKoffi(), loadLibrary('libc.so.6')])
-  const open = libc.func('int socket(int domain, int type, int protocol)')
+  const { ffi, libc, open, setOption } = await loadSocketCalls()
   const bind = libc.func('int bind(int fd, const void *address, uint32_t length)')
   const receive = libc.func('long recv(int fd, void *buffer, size_t length, int flags)')
   const close = libc.func('int close(int fd)')
-  const setOption = libc.func(
-    'int setsockopt(int fd, int level, int option, const void *value, uint32_t length)',
-  )
-  const fd = open(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) as number
+  const fd = open(AF_NETLINK, SOCK_RAW)
   if (fd < 0) throw new Error(`cannot open a netlink socket (errno ${ffi.errno()})`)
   const size = new Int32Array([receiveBufferBytes])
   // SO_RCVBUFFORCE needs CAP_NET_ADMIN; otherwise the system-wide maximum applies.
-  if (setOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, size, 4) !== 0) setOption(fd, SOL_SOCKET, SO_RCVBUF, size, 4)
+  if (!setOption(fd, SO_RCVBUFFORCE, size)) setOption(fd, SO_RCVBUF, size)
   const address = Buffer.alloc(12)
   address.writeUInt16LE(AF_NETLINK, 0)
-  address.writeUInt32LE(
-    groups.reduce((mask, group) => (mask | (1 << (group - 1))) >>> 0, 0),
-    8,
-  )
+  const groupMask = groups.reduce((mask, group) => (mask | (1 << (group - 1))) >>> 0, 0)
+  address.writeUInt32LE(groupMask, 8)
   if (bind(fd, address, address.length) !== 0) {
     const errno = ffi.errno()
     close(fd)
@@ -122,9 +113,7 @@ export interface InterfaceNameCache {
 
 /** Rejects if libc cannot be loaded. */
 export async function createInterfaceNameCache(): Promise<InterfaceNameCache> {
-  const indexToName = (await loadLibrary('libc.so.6')).func(
-    'void *if_indextoname(uint32_t index, void *name)',
-  )
+  const indexToName = (await loadLibc()).func('void *if_indextoname(uint32_t index, void *name)')
   const cache = new Map<number, string>()
   const buffer = Buffer.alloc(16)
   return {

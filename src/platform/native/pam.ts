@@ -18,10 +18,7 @@ const PAM_DISALLOW_NULL_AUTHTOK = 1
 const PAM_PROMPT_ECHO_OFF = 1
 const PAM_PROMPT_ECHO_ON = 2
 
-/**
- * One message for an unknown user and a wrong password, so that user names cannot be enumerated. PAM reports
- * a locked account the same way.
- */
+/** Shared by unknown users, wrong passwords and locked accounts, so user names cannot be enumerated. */
 export const INVALID_CREDENTIALS_MESSAGE = 'incorrect user name or password, or the account is locked'
 
 /**

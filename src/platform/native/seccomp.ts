@@ -1,13 +1,10 @@
 import { readFileSync } from 'node:fs'
-import { loadKoffi, loadLibrary } from './ffi.ts'
+import { loadKoffi, loadLibc } from './ffi.ts'
 
 /** From asm-generic/resource.h; identical on x86-64 and arm64. */
 const RLIMITS = { cpu: 0, memory: 2, core: 4 }
 
-/**
- * Per architecture: AUDIT_ARCH, and the numbers (asm/unistd.h) of the syscalls needed to compute and to use
- * descriptors that are already open.
- */
+/** AUDIT_ARCH, and the syscalls (asm/unistd.h) needed to compute and to use open descriptors. */
 const SYSCALL_TABLES = {
   x64: {
     architecture: 0xc000003e,
@@ -27,10 +24,8 @@ const SYSCALL_TABLES = {
     fcntl: 25,
     // The x64 list without epoll_wait, which arm64 lacks.
     allowed: [
-      ...[
-        63, 64, 57, 80, 222, 226, 215, 214, 134, 135, 139, 65, 66, 124, 216, 233, 101, 172, 93, 165, 132, 178,
-      ],
-      ...[98, 128, 113, 115, 94, 21, 22, 278],
+      ...[63, 64, 57, 80, 222, 226, 215, 214, 134, 135, 139, 65, 66, 124, 216, 233, 101, 172, 93, 165],
+      ...[132, 178, 98, 128, 113, 115, 94, 21, 22, 278],
     ],
   },
 }
@@ -40,9 +35,7 @@ const [LOAD, IF_EQUAL, IF_ABOVE, RETURN] = [0x20, 0x15, 0x25, 0x06]
 const [ALLOW, DENY] = [0x7fff0000, 0x00050001]
 /** Offsets in struct seccomp_data. */
 const [SYSCALL_OFFSET, ARCH_OFFSET, ARG1_OFFSET] = [0, 4, 24]
-/**
- * fcntl commands up to this one get and set flags. Higher ones can make the kernel signal other processes.
- */
+/** fcntl commands up to this one get and set flags. Higher ones can signal other processes. */
 const F_SETFL = 4
 const [PR_SET_NO_NEW_PRIVS, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC] = [38, 1, 1]
 
@@ -59,15 +52,12 @@ export async function applySeccompSandbox(
   cpuSeconds: number,
   extraMemoryBytes: number,
 ): Promise<() => never> {
-  const [libc, ffi] = [await loadLibrary('libc.so.6'), await loadKoffi()]
+  const [libc, ffi] = [await loadLibc(), await loadKoffi()]
   const setrlimit = libc.func('int setrlimit(int resource, void *limit)')
   // Node has reserved 570 MB after startup, of which it uses 40.
   const currentBytes = 1024 * Number(/^VmData:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))![1])
-  for (const [resource, limit] of Object.entries({
-    cpu: cpuSeconds,
-    memory: currentBytes + extraMemoryBytes,
-    core: 0,
-  })) {
+  const limits = { cpu: cpuSeconds, memory: currentBytes + extraMemoryBytes, core: 0 }
+  for (const [resource, limit] of Object.entries(limits)) {
     const softAndHard = new BigUint64Array(2).fill(BigInt(limit))
     if (setrlimit(RLIMITS[resource as keyof typeof RLIMITS], softAndHard) !== 0)
       throw new Error(`cannot set the ${resource} resource limit (setrlimit failed)`)
@@ -80,12 +70,10 @@ export async function applySeccompSandbox(
   )
   const seccomp = libc.func('syscall', 'long', ['long', 'uint32_t', 'uint32_t', ffi.pointer(program)])
   const exit = libc.func('void _exit(int status)')
+  const bpf = { length: filter.length / 8, filter }
   const isSandboxed =
     prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) === 0 &&
-    seccomp(syscalls.seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC, {
-      length: filter.length / 8,
-      filter,
-    }) === 0
+    seccomp(syscalls.seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC, bpf) === 0
   if (!isSandboxed) throw new Error('cannot install the seccomp filter')
   return () => exit(0) as never
 }

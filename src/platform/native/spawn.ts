@@ -4,7 +4,7 @@ import { Socket } from 'node:net'
 import { constants as system } from 'node:os'
 import { join } from 'node:path'
 import { getSystemErrorMessage } from 'node:util'
-import { loadKoffi, loadLibrary } from './ffi.ts'
+import { loadKoffi, loadLibc } from './ffi.ts'
 
 /** From the libc headers; identical on x86-64 and arm64. */
 const POSIX_SPAWN_SETSIGDEF = 0x04
@@ -66,7 +66,7 @@ type Spawner = (path: string, argv: readonly string[], env: NodeJS.ProcessEnv) =
 let spawnerPromise: Promise<Spawner> | undefined
 
 async function loadSpawner(): Promise<Spawner> {
-  const [ffi, libc] = await Promise.all([loadKoffi(), loadLibrary('libc.so.6')])
+  const [ffi, libc] = await Promise.all([loadKoffi(), loadLibc()])
   const pipe = libc.func('int pipe2(void *ends, int flags)')
   const close = libc.func('int close(int fd)')
   const spawn = libc.func(

@@ -1,14 +1,11 @@
 import { Socket, type TcpSocketConnectOpts } from 'node:net'
-import { loadKoffi, loadLibrary } from './ffi.ts'
+import { loadSocketCalls } from './ffi.ts'
 
 const DEFAULT_VRF = 'default'
 
 /** From the Linux headers; identical on x86-64 and arm64. */
 const AF_INET = 2
 const SOCK_STREAM = 1
-const SOCK_NONBLOCK = 0o4000
-const SOCK_CLOEXEC = 0o2000000
-const SOL_SOCKET = 1
 const SO_BINDTODEVICE = 25
 const ENODEV = 19
 
@@ -18,24 +15,16 @@ const ENODEV = 19
  * 5.7. Rejects if the VRF does not exist.
  */
 export async function connectInVrf(vrf: string, target: TcpSocketConnectOpts): Promise<Socket> {
-  const libc = await loadLibrary('libc.so.6')
-  const open = libc.func('int socket(int domain, int type, int protocol)')
-  const setOption = libc.func(
-    'int setsockopt(int fd, int level, int option, const void *value, uint32_t length)',
-  )
-  const fd = open(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) as number
-  if (fd < 0) throw new Error(`cannot open a socket (errno ${(await loadKoffi()).errno()})`)
+  const { ffi, open, setOption } = await loadSocketCalls()
+  const fd = open(AF_INET, SOCK_STREAM)
+  if (fd < 0) throw new Error(`cannot open a socket (errno ${ffi.errno()})`)
   // `manualStart` (missing from the type definitions) prevents reads before the socket is connected.
   const socket = new Socket({ fd, manualStart: true } as { fd: number })
-  const device = Buffer.from(`${vrf}\0`)
-  if (setOption(fd, SOL_SOCKET, SO_BINDTODEVICE, device, device.length) !== 0) {
-    const errno = (await loadKoffi()).errno()
+  if (!setOption(fd, SO_BINDTODEVICE, Buffer.from(`${vrf}\0`))) {
+    const errno = ffi.errno()
     socket.destroy()
-    throw new Error(
-      errno === ENODEV
-        ? `cannot be reached: VRF ${vrf} does not exist on this node`
-        : `cannot be reached: binding to VRF ${vrf} failed (errno ${errno})`,
-    )
+    const reason = errno === ENODEV ? `VRF ${vrf} does not exist on this node` : undefined
+    throw new Error(`cannot be reached: ${reason ?? `binding to VRF ${vrf} failed (errno ${errno})`}`)
   }
   return socket.connect(target)
 }

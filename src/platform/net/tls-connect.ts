@@ -42,10 +42,7 @@ export async function connectTls(
 const contexts = new WeakMap<object, SecureContext>()
 const NO_IDENTITY = {}
 
-/**
- * Cached, because creating a context is most of the cost of a refused connection, which is retried 15 times a
- * second.
- */
+/** Cached: creating a context dominates the cost of a refused connection, retried 15 times a second. */
 function getSecureContext(identity: TlsConnectOptions['identity']): SecureContext {
   const credentials = identity && { key: identity.key, cert: identity.certificate }
   const context = contexts.get(identity ?? NO_IDENTITY) ?? createSecureContext(credentials)
@@ -55,10 +52,7 @@ function getSecureContext(identity: TlsConnectOptions['identity']): SecureContex
 
 const fingerprints = new WeakMap<Socket, string | undefined>()
 
-/**
- * Returns the SHA-256 fingerprint of the peer certificate, if there is one. Cached per socket, because
- * reading it for each request costs 3% of the CPU time of cts-auth.
- */
+/** Returns the peer certificate's SHA-256. Cached: reading it per request costs cts-auth 3% of its CPU. */
 export function getPeerFingerprint(socket: Socket): string | undefined {
   const fingerprint = fingerprints.get(socket) ?? (socket as TLSSocket).getPeerCertificate().fingerprint256
   fingerprints.set(socket, fingerprint)
@@ -82,9 +76,7 @@ export function getPeerIssuerFingerprint(socket: Socket, subject: string): strin
   }
 }
 
-/**
- * Destroys the socket if the event has not fired by `deadline`. `timeoutMs` is only for the error message.
- */
+/** Destroys the socket if the event has not fired by `deadline`. `timeoutMs` is only for the message. */
 function waitForEvent<S extends Socket>(
   socket: S,
   event: 'connect' | 'secureConnect',

@@ -6,10 +6,7 @@ import { dirname } from 'node:path'
 /** A listening socket from systemd socket activation, whose unit sets the permissions. */
 type ActivationSocket = { readonly fd: number } | undefined
 
-/**
- * Listens on a unix socket that every user may connect to. Uses the socket from systemd if there is one;
- * otherwise creates it, replacing any existing file.
- */
+/** Listens on a unix socket open to all users: systemd's, or else a new one that replaces any old file. */
 export function listenOnPublicSocket(
   server: Server,
   path: string,

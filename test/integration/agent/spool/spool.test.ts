@@ -27,13 +27,7 @@ const files = (directory: string) =>
 it('numbers batches from 1, returns them in order, and continues the numbering after a restart when empty', () => {
   const directory = createTempDir()
   const spool = openSpool(directory)
-  expect([spool.last, spool.first, spool.count, spool.bytes, spool.oldestTime]).toEqual([
-    0,
-    1,
-    0,
-    0,
-    undefined,
-  ])
+  expect([spool.last, spool.first, spool.count, spool.bytes]).toEqual([0, 1, 0, 0])
   expect(spool.append(1000, 'a')).toEqual({ prev: 0, seq: 1, time: 1000, payload: 'a' })
   expect(spool.append(2000, 'b')).toEqual({ prev: 1, seq: 2, time: 2000, payload: 'b' })
   spool.reconcile(0)
@@ -41,7 +35,7 @@ it('numbers batches from 1, returns them in order, and continues the numbering a
     [1, 'a'],
     [2, 'b'],
   ])
-  expect([spool.first, spool.count, spool.oldestTime]).toEqual([1, 2, 1000])
+  expect([spool.first, spool.count, spool.after(0, 1, 0)[0]?.time]).toEqual([1, 2, 1000])
   spool.trim(2)
   expect([spool.last, spool.first, spool.count, spool.bytes]).toEqual([2, 3, 0, 0])
   spool.close()
