@@ -202,7 +202,7 @@ export class Spool {
         this.reportLoss(
           appliedSeq + 1,
           appliedSeq + 1,
-          `${pluralize(droppedCount, 'batch', 'batches')} that the store may not have ${droppedCount === 1 ? 'was' : 'were'} dropped: ${message}`,
+          `dropped ${pluralize(droppedCount, 'batch', 'batches')} that may not have been delivered: ${message}`,
         )
       }
       return { ready: true, needsFullSync: true, message }

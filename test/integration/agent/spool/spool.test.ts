@@ -156,9 +156,9 @@ it('drops unsent batches, reports a gap and requests a full sync if the store ge
   expect(log.lines.join()).toContain('the store has batch 80 from this host, but the spool ends at 1')
   spool.append(2, 'b')
   expect(
-    spool.after(80, 10, 1000).map(({ prev, seq, payload }) => [prev, seq, payload.slice(0, 38)]),
+    spool.after(80, 10, 1000).map(({ prev, seq, payload }) => [prev, seq, payload.slice(0, 41)]),
   ).toEqual([
-    [80, 81, 'G\t81\t81\t1 batch that the store may not'],
+    [80, 81, 'G\t81\t81\tdropped 1 batch that may not have'],
     [81, 82, 'b'],
   ])
   expect(lost).toHaveLength(1)
