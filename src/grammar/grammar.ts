@@ -14,9 +14,9 @@ import { findValueType } from './values.ts'
 export type GrammarNode =
   | { readonly kind: 'word'; readonly word: string; readonly setsFlag: boolean }
   | { readonly kind: 'value'; readonly name: string; readonly variadic: boolean }
-  | { readonly kind: 'all'; readonly nodes: readonly GrammarNode[] }
-  | { readonly kind: 'one'; readonly nodes: readonly GrammarNode[] }
-  | { readonly kind: 'any'; readonly nodes: readonly GrammarNode[] }
+  | { readonly kind: 'sequence'; readonly nodes: readonly GrammarNode[] }
+  | { readonly kind: 'choice'; readonly nodes: readonly GrammarNode[] }
+  | { readonly kind: 'optional'; readonly nodes: readonly GrammarNode[] }
 
 export interface UsageGrammar {
   /** The usage line without `netq`. */
@@ -36,7 +36,7 @@ export interface UsageGrammar {
 /** Throws if the usage line is malformed, which is a programming error. */
 export function compileUsage(usage: string): UsageGrammar {
   const root = parseUsage(usage)
-  const nodes = root.kind === 'all' ? root.nodes : [root]
+  const nodes = root.kind === 'sequence' ? root.nodes : [root]
   const takesHostname = isHostname(nodes[0])
   const fixed = takesHostname ? nodes.slice(1) : nodes
   const start = fixed.findIndex((node) => node.kind !== 'word')
@@ -53,7 +53,7 @@ export function compileUsage(usage: string): UsageGrammar {
 }
 
 function isHostname(node: GrammarNode | undefined): boolean {
-  const inner = node?.kind === 'any' ? node.nodes[0] : undefined
+  const inner = node?.kind === 'optional' ? node.nodes[0] : undefined
   return inner?.kind === 'value' && inner.name === 'hostname'
 }
 
@@ -68,7 +68,7 @@ function parseUsage(usage: string): GrammarNode {
     if (token === '(' || token === '[') {
       const inner = parseAlternatives()
       if (tokens[position++] !== (token === '(' ? ')' : ']')) throw malformed()
-      return token === '(' ? inner : { kind: 'any', nodes: [inner] }
+      return token === '(' ? inner : { kind: 'optional', nodes: [inner] }
     }
     if (!token.startsWith('<')) return { kind: 'word', word: token, setsFlag }
     const name = token.slice(1, token.indexOf('>'))
@@ -84,7 +84,7 @@ function parseUsage(usage: string): GrammarNode {
       if (nodes.length === 0) throw malformed()
       found.push(toSequence(nodes))
     } while (tokens[position] === '|' && position++ >= 0)
-    return found.length === 1 ? found[0]! : { kind: 'one', nodes: found }
+    return found.length === 1 ? found[0]! : { kind: 'choice', nodes: found }
   }
 
   const nodes: GrammarNode[] = []
@@ -94,7 +94,7 @@ function parseUsage(usage: string): GrammarNode {
       position++
       choices.push(parseItem(true))
     }
-    nodes.push(choices.length === 1 ? choices[0]! : { kind: 'one', nodes: choices })
+    nodes.push(choices.length === 1 ? choices[0]! : { kind: 'choice', nodes: choices })
   }
   if (nodes.length === 0) throw malformed()
   return toSequence(nodes)
@@ -106,11 +106,11 @@ function toSequence(nodes: readonly GrammarNode[]): GrammarNode {
   nodes.forEach((node, index) => {
     const previous = joined.at(-1)
     // The leading hostname is not merged, because it must come first.
-    if (node.kind === 'any' && previous?.kind === 'any' && !(index === 1 && isHostname(previous)))
-      joined[joined.length - 1] = { kind: 'any', nodes: [...previous.nodes, ...node.nodes] }
+    if (node.kind === 'optional' && previous?.kind === 'optional' && !(index === 1 && isHostname(previous)))
+      joined[joined.length - 1] = { kind: 'optional', nodes: [...previous.nodes, ...node.nodes] }
     else joined.push(node)
   })
-  return joined.length === 1 ? joined[0]! : { kind: 'all', nodes: joined }
+  return joined.length === 1 ? joined[0]! : { kind: 'sequence', nodes: joined }
 }
 
 function collectKeywords(node: GrammarNode): string[] {
@@ -127,7 +127,7 @@ function collectPrefixes(nodes: readonly GrammarNode[]): string[] {
   const found: string[] = []
   let paths = ['']
   for (const node of nodes) {
-    const choices = node.kind === 'one' ? node.nodes : [node]
+    const choices = node.kind === 'choice' ? node.nodes : [node]
     if (!choices.every((choice) => choice.kind === 'word')) break
     paths = paths.flatMap((path) => choices.map((choice) => `${path} ${choice.word}`.trim()))
     found.push(...paths)

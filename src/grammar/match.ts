@@ -60,13 +60,13 @@ export function matchUsage(
 
   function walk(node: GrammarNode, state: MatchState, next: Continuation): void {
     switch (node.kind) {
-      case 'all':
-        walkAll(node.nodes, state, next)
+      case 'sequence':
+        walkSequence(node.nodes, state, next)
         break
-      case 'any':
-        walkAny(node.nodes, state, next)
+      case 'optional':
+        walkOptional(node.nodes, state, next)
         break
-      case 'one':
+      case 'choice':
         for (const choice of node.nodes) walk(choice, state, next)
         break
       case 'word':
@@ -77,16 +77,16 @@ export function matchUsage(
     }
   }
 
-  function walkAll(nodes: readonly GrammarNode[], state: MatchState, next: Continuation): void {
+  function walkSequence(nodes: readonly GrammarNode[], state: MatchState, next: Continuation): void {
     const [first, ...rest] = nodes
-    if (first) walk(first, state, (after) => walkAll(rest, after, next))
+    if (first) walk(first, state, (after) => walkSequence(rest, after, next))
     else next(state)
   }
 
-  function walkAny(nodes: readonly GrammarNode[], state: MatchState, next: Continuation): void {
+  function walkOptional(nodes: readonly GrammarNode[], state: MatchState, next: Continuation): void {
     for (const node of nodes) {
       const others = nodes.filter((other) => other !== node)
-      walk(node, state, (after) => walkAny(others, after, next))
+      walk(node, state, (after) => walkOptional(others, after, next))
     }
     next(state)
   }

@@ -67,7 +67,7 @@ export function deriveParameters(usage: string, fixedWords: readonly string[] = 
 function withFixedWords(node: GrammarNode, fixedWords: readonly string[]): GrammarNode {
   if (!('nodes' in node)) return node
   const isFixed = (item: GrammarNode) => item.kind === 'word' && fixedWords.includes(item.word)
-  const word = node.kind === 'one' ? node.nodes.find(isFixed) : undefined
+  const word = node.kind === 'choice' ? node.nodes.find(isFixed) : undefined
   return word ?? { ...node, nodes: node.nodes.map((item) => withFixedWords(item, fixedWords)) }
 }
 
@@ -75,7 +75,7 @@ function collectSlots(node: GrammarNode, required: boolean): Slot[] {
   if (node.kind === 'word') return [{ ...toFlag(node), required: false }]
   if (node.kind === 'value')
     return [{ parameter: toParameterName(node.name), required, words: [], value: node.name }]
-  if (node.kind !== 'all') return node.nodes.flatMap((inner) => collectSlots(inner, false))
+  if (node.kind !== 'sequence') return node.nodes.flatMap((inner) => collectSlots(inner, false))
   const slots: Slot[] = []
   let words = 0
   for (let i = 0; i < node.nodes.length; i++) {
@@ -105,14 +105,14 @@ function collectSlots(node: GrammarNode, required: boolean): Slot[] {
  * they have no other name.
  */
 const isCommandPrefix = (nodes: readonly GrammarNode[], last: number) =>
-  nodes.slice(0, last + 1).every(({ kind }, n) => kind === 'word' || (n === 0 && kind === 'any'))
+  nodes.slice(0, last + 1).every(({ kind }, n) => kind === 'word' || (n === 0 && kind === 'optional'))
 
 const toFlag = (node: Extract<GrammarNode, { kind: 'word' }>) => ({ parameter: node.word, words: [node] })
 const toParameterName = (value: string) => value.replace(/\/.*/, '')
 
 /** Recognizes a choice among keywords and at most one value. */
 function toChoice(node: GrammarNode | undefined): Pick<Slot, 'choices' | 'value'> | undefined {
-  if (node?.kind !== 'one') return undefined
+  if (node?.kind !== 'choice') return undefined
   const choices = node.nodes.flatMap((choice) => (choice.kind === 'word' ? [choice.word] : []))
   const [value, ...others] = node.nodes.flatMap((choice) => (choice.kind === 'value' ? [choice.name] : []))
   const count = choices.length + (value === undefined ? 0 : 1)

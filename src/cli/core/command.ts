@@ -61,7 +61,7 @@ export type CliCommand = CommandHelp &
 
 type DaemonCommand = Extract<CliCommand, { request: unknown }>
 
-export interface AdminCommandSpec
+interface AdminCommandSpec
   extends Omit<DaemonCommand, 'usage' | 'handledBy' | 'queryName' | 'needsConfirmation' | 'request'> {
   readonly path: string
   /** Builds the request body. Undefined properties are not sent, and `yes` and `json` are added. */

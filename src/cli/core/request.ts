@@ -19,7 +19,7 @@ import { type CliTarget, formatTarget, getTargetByName } from './targets.ts'
  * Avoids printing a plan twice. After confirmation the daemon is called again and repeats its plan; only
  * lines that are new or have changed are printed.
  */
-export class OutputDeduper {
+class OutputDeduper {
   private readonly io: CommandIo
   private readonly decoder = new TextDecoder()
   private readonly lines: string[] = []

@@ -34,7 +34,7 @@ export function listCommandFacts(): string[] {
 
 /** One fact for each shortest form of a command, and one for each option. */
 function describeCommand(root: GrammarNode): string[] {
-  const nodes = root.kind === 'all' ? root.nodes : [root]
+  const nodes = root.kind === 'sequence' ? root.nodes : [root]
   const keywords = nodes.flatMap((node) => (node.kind === 'word' ? [node.word] : [])).join(' ')
   return [
     ...expandRequired(root).map((form) => `command ${form}`),
@@ -49,11 +49,11 @@ export function expandRequired(node: GrammarNode): string[] {
       return [node.word]
     case 'value':
       return [`<${node.name}>${node.variadic ? '...' : ''}`]
-    case 'one':
+    case 'choice':
       return node.nodes.flatMap(expandRequired)
-    case 'any':
+    case 'optional':
       return ['']
-    case 'all':
+    case 'sequence':
       return node.nodes
         .map(expandRequired)
         .reduce(
@@ -65,6 +65,6 @@ export function expandRequired(node: GrammarNode): string[] {
 
 function expandOptions(node: GrammarNode): string[] {
   if (node.kind === 'word' || node.kind === 'value') return []
-  const options = node.kind === 'any' ? node.nodes.flatMap(expandRequired) : []
+  const options = node.kind === 'optional' ? node.nodes.flatMap(expandRequired) : []
   return [...options, ...node.nodes.flatMap(expandOptions)]
 }

@@ -36,11 +36,11 @@ function toShortestWords(node: GrammarNode): string[] {
       return [node.word]
     case 'value':
       return [samples[node.name] ?? String(parseRangeName(node.name)?.low ?? 'a1')]
-    case 'all':
+    case 'sequence':
       return node.nodes.flatMap(toShortestWords)
-    case 'one':
+    case 'choice':
       return toShortestWords(node.nodes[0]!)
-    case 'any':
+    case 'optional':
       return []
   }
 }
