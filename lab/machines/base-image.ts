@@ -40,7 +40,7 @@ export function ensureLabCache(): string {
  * @param kernel include the packages for User-mode Linux
  * @param timeoutS timeout of debootstrap; a slow mirror needs minutes
  */
-export function ensureBaseImage({ kernel = false, withinS: timeoutS = 600 } = {}): string {
+export function ensureBaseImage({ kernel = false, timeoutS = 600 } = {}): string {
   const packages = [...PACKAGES, ...(kernel ? KERNEL_PACKAGES : [])]
   const name = createHash('sha256').update(`2 ${SUITE} ${packages.join()}`).digest('hex').slice(0, 12)
   const image = join(ensureLabCache(), `debian-${SUITE}-${name}`)

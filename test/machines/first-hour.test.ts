@@ -73,7 +73,7 @@ function defineTests() {
 
   it('replicates notifier settings to all servers with restricted file permissions', async () => {
     const webhook = `netq config ts add notifier webhook hook url ${receiver.url} secret '${SECRET}'`
-    expect(await operator('ts02', webhook)).toContain('All 3 servers use it from now on')
+    expect(await operator('ts02', webhook)).toContain('The change applies to all 3 servers')
     await operator('ts02', "netq config ts add notifier filter 'no fans' rule type Fan output None")
     for (const { name } of SERVERS) {
       await until(`${name} shows both`, async () => {
@@ -82,7 +82,7 @@ function defineTests() {
         if (!file.includes(receiver.url) || !file.includes('no fans')) throw new Error(`netq.yml:\n${file}`)
         if (!/^hook +webhook /m.test(shown) || !/^no fans +type: Fan +None/m.test(shown))
           throw new Error(shown)
-        expect(shown).not.toMatch(/could not|stay as they were/)
+        expect(shown).not.toMatch(/could not|remain in effect/)
         return true
       })
       expect(await root(name, "stat --format='%U:%G %a' /etc/netq/netq.yml")).toBe('root:netqd 640\n')
