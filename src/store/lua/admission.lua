@@ -23,7 +23,7 @@ end
 -- a SHA-1 preimage of a random 256-bit secret is equally infeasible.
 local function parse_identity(id, secret, address, token)
   if secret and (#secret < 32 or #secret > 128 or not match(secret, '^[%w_%-]+$')) then
-    return nil, 'the secret is not one'
+    return nil, 'invalid agent secret'
   end
   local digest = secret and redis.sha1hex(secret)
   if not address or #address > 45 or not match(address, '^[%x%.:]+$') then address = '-' end
@@ -83,10 +83,9 @@ local function check_enrollment(host, token)
   if not mode or mode == 'open' then return nil end
   if mode == 'token' then
     if token and token ~= '' and call('HGET', CONTROL .. 'enrolment-tokens', redis.sha1hex(token)) then return nil end
-    return 'the servers do not know ' .. host .. ', and take new hosts with a token only: netq config add server '
-      .. '<servers> token <token>'
+    return host .. ' is a new host and needs a valid enrollment token: netq config add server <servers> token <token>'
   end
-  return 'the servers do not know ' .. host .. ', and new hosts wait until an operator lets them in'
+  return host .. ' is a new host and needs approval by an operator'
 end
 
 -- Returns the reason why an agent may not use a hostname, or nil if it may.
@@ -101,7 +100,7 @@ local function check_ownership(host, identity, previous, owner, now)
   elseif identity.digest ~= '-' then
     return host .. ' belongs to another agent'
   elseif previous.seen and now - previous.seen < silence_threshold(previous.heartbeat) then
-    return 'another agent calls itself ' .. host .. ' and was heard of '
+    return 'another agent uses the hostname ' .. host .. ' and was last seen '
       .. floor((now - previous.seen) / 1000) .. ' s ago'
   end
 end
@@ -116,8 +115,8 @@ local function admit(host, identity, previous, now)
   if reason then
     record_pending(host, identity, now)
     local code = identity.digest == '-' and 'NAMEINUSE ' or 'NOTADMITTED '
-    return redis.error_reply(code .. reason .. '. If it is to be this one, on a telemetry server: netq config ts accept agent '
-      .. host)
+    local hint = '. To accept this agent, run on a telemetry server: netq config ts accept agent ' .. host
+    return redis.error_reply(code .. reason .. hint)
   end
   if identity.digest ~= '-' and owner ~= identity.digest then call('HSET', OWNERS, host, identity.digest) end
   local entry = read_pending(host)

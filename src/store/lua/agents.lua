@@ -29,7 +29,7 @@ end
 -- the safety copy nor the restored data.
 local function check_fence(cluster)
   return cluster[3]
-    and redis.error_reply('RESTORING a backup is being restored; what changes is kept, and sent after')
+    and redis.error_reply('RESTORING a backup is being restored; changes are spooled and sent afterward')
 end
 
 -- The last element tells protocol 2 agents that this master has netq_push.
@@ -57,12 +57,12 @@ end
 -- if a new host must retry later.
 local function hello(_, args)
   local host, id, session, agent_time = canonical_host(args[1]), args[2], args[3], parse_uint(args[4])
-  if not host then return refused_error('the host name is not one') end
-  if not id or #id > 100 or not match(id, '^[%x%-]+$') then return refused_error('the agent id is not one') end
+  if not host then return refused_error('invalid hostname') end
+  if not id or #id > 100 or not match(id, '^[%x%-]+$') then return refused_error('invalid agent ID') end
   if not session or #session > 100 or not match(session, '^[%x%-]+$') then
-    return refused_error('the session is not one')
+    return refused_error('invalid session ID')
   end
-  if not agent_time then return refused_error('the agent time is not a number of milliseconds') end
+  if not agent_time then return refused_error('invalid agent time: expected milliseconds') end
   local identity, problem = parse_identity(id, args[5], args[6], args[7])
   if not identity then return refused_error(problem) end
   local cluster = read_cluster()
@@ -83,7 +83,7 @@ local function hello(_, args)
 end
 
 local function foreign_error(host)
-  return redis.error_reply('FOREIGN another agent or connection writes for ' .. host .. ' now')
+  return redis.error_reply('FOREIGN another agent or connection is now writing for ' .. host)
 end
 
 -- Validates the map of unreadable tables: {<table>: {"since": ms, "read": ms or absent, "why": text}}.
@@ -122,15 +122,15 @@ end
 local function agent_heartbeat(_, args)
   local host, session, agent_time, info = canonical_host(args[1]), args[2], parse_uint(args[3]),
     parse_agent_info(args[4])
-  if not host then return refused_error('the host name is not one') end
-  if not agent_time or not info then return refused_error('the heartbeat is not well formed') end
+  if not host then return refused_error('invalid hostname') end
+  if not agent_time or not info then return refused_error('malformed heartbeat') end
   local key = agent_key(host)
   local fields = call('HMGET', key, 'session', 'mark', 'shift')
   if fields[1] ~= session then return foreign_error(host) end
   local now, cluster = now_ms(), read_cluster()
   call('HSET', key, 'seen', int(now), 'heard', cluster[7] or '', 'skew', int(now - agent_time),
-    'shift', int(clock_correction(fields[3], now - agent_time)), 'info', args[4], 'heartbeat',
-      int(heartbeat_interval(info)))
+    'shift', int(clock_correction(fields[3], now - agent_time)), 'info', args[4],
+    'heartbeat', int(heartbeat_interval(info)))
   return build_full_reply(tonumber(fields[2] or 0), cluster)
 end
 

@@ -17,18 +17,18 @@ local function parse_other_line(payload, at, stop)
   if op == 'G' and match(line, '^G\t%d+\t%d+\t[^\t]+$') then return op, '', nil, line end
   if op == 'D' then
     local tbl, key = match(line, '^D\t([a-z][a-z0-9%-]*)\t([^\t]+)$')
-    if not tbl or #tbl > MAX_TABLE_NAME_BYTES or #key > MAX_KEY_BYTES then return nil, 'names no key' end
+    if not tbl or #tbl > MAX_TABLE_NAME_BYTES or #key > MAX_KEY_BYTES then return nil, 'has an invalid table name or key' end
     return op, tbl, key
   elseif op == 'A' then
     -- Allow only characters that need no escaping in InfluxDB's line protocol.
     local key, row = match(line, '^A\tinterface%-stats\t([%w%._%-@+]+)\t({["%w_:,]*})$')
-    if not key or #key > 64 or #row > MAX_SAMPLE_BYTES or not is_json(row) then return nil, 'is no sample' end
+    if not key or #key > 64 or #row > MAX_SAMPLE_BYTES or not is_json(row) then return nil, 'is not a valid sample' end
     return op, 'interface-stats', key, row
   elseif op == 'B' or op == 'E' then
     local tbl = match(line, '^%u\t([a-z][a-z0-9%-]*)$')
     if tbl and #tbl <= MAX_TABLE_NAME_BYTES then return op, tbl end
   end
-  return nil, 'is no change'
+  return nil, 'is not a valid change'
 end
 
 -- Parses a payload without writing anything. Returns a flat list of op, table, key and row for each line
@@ -45,7 +45,7 @@ local function parse_batch(payload)
   local lines = 0
   while at <= length do
     lines = lines + 1
-    if lines > MAX_LINES then return nil, 'it has more than 1000 lines' end
+    if lines > MAX_LINES then return nil, 'the batch has more than 1000 lines' end
     local stop = (find(payload, '\n', at, true) or length + 1) - 1
     if stop < at then
       changes.verbatim = false
@@ -58,12 +58,12 @@ local function parse_batch(payload)
         if not second_tab or second_tab + 1 >= stop or second_tab == first_tab + 1
           or second_tab - first_tab - 1 > MAX_KEY_BYTES
           or byte(payload, second_tab + 1) ~= 123 or byte(payload, stop) ~= 125 then
-          return nil, 'line ' .. n + 1 .. ' is not a key and a row'
+          return nil, 'line ' .. n + 1 .. ' has an invalid key or row'
         end
         name = sub(payload, at + 2, first_tab - 1)
         if name ~= tbl then
           if #name > MAX_TABLE_NAME_BYTES or not match(name, '^[a-z][a-z0-9%-]*$') then
-            return nil, 'line ' .. n + 1 .. ' is no change'
+            return nil, 'line ' .. n + 1 .. ' has an invalid table name'
           end
           changes.tables[name] = true
         end
@@ -81,7 +81,7 @@ local function parse_batch(payload)
         -- Ending a full sync scans the whole table, so allow only one per batch.
         if op == 'E' then sync_ends, changes.ends_sync = sync_ends + 1, true end
         if op == 'B' then changes.tables[name], changes.begins_sync = true, true end
-        if sync_ends > 1 then return nil, 'it ends more than one full reading' end
+        if sync_ends > 1 then return nil, 'the batch ends more than one full sync' end
         if op ~= 'D' and op ~= 'G' then changes.verbatim = false end
       end
       local i = 4 * n
@@ -90,7 +90,7 @@ local function parse_batch(payload)
     end
     at = stop + 2
   end
-  if n == 0 then return nil, 'it is empty' end
+  if n == 0 then return nil, 'the batch is empty' end
   return changes, n
 end
 

@@ -13,8 +13,7 @@ local function apply_changes(host, payload, changes, stamp)
   local syncs_key = DATA .. 'reading:' .. host
   local tables = {}
   local t, current_name
-  -- Records the previous row of the next logged line, and the line itself unless the payload is logged
-  -- verbatim.
+  -- Records a line's previous row, and the line itself unless the payload is logged verbatim.
   local function log_line(old, op, tbl, key, row)
     local n = #previous_rows + 1
     local previous_row = strip_timestamps(old)
@@ -115,11 +114,10 @@ local function append_samples(host, samples, time, now)
   return #host + #text + ENTRY_OVERHEAD_BYTES
 end
 
--- Loads the state of a host's writer if `session` is its current session. Otherwise returns nil and the error
--- reply.
+-- Loads the state of a host's writer, or returns nil and the error reply if `session` may not write.
 local function open_writer(name, session)
   local host = canonical_host(name)
-  if not host then return nil, refused_error('the host name is not one') end
+  if not host then return nil, refused_error('invalid hostname') end
   local fields = call('HMGET', agent_key(host), 'session', 'mark', 'shift')
   if fields[1] ~= session then return nil, foreign_error(host) end
   local cluster = read_cluster()
@@ -139,7 +137,7 @@ end
 local function apply_batch(writer, prev_text, seq_text, time_text, payload, resent)
   local prev, seq, agent_time = parse_uint(prev_text), parse_uint(seq_text), parse_uint(time_text)
   if not prev or not seq or prev >= seq or not agent_time then
-    return nil, 'the numbers of the batch are not well formed'
+    return nil, 'invalid sequence numbers or timestamp'
   end
   if not payload or #payload > MAX_PAYLOAD_BYTES then return nil, 'the batch is larger than 1 MiB' end
   writer.work = writer.work + 1
@@ -148,7 +146,7 @@ local function apply_batch(writer, prev_text, seq_text, time_text, payload, rese
   local changes, lines = parse_batch(payload)
   if not changes then return nil, lines end
   if not is_next_batch(prev, seq, changes, lines) then
-    return nil, 'its number is not the next one, and it is no gap'
+    return nil, 'the batch skips sequence numbers without a valid gap record'
   end
   local code, limit, wait = find_exceeded_limit(writer, changes, #payload)
   if code then return 'LIMITED', code, limit, wait end

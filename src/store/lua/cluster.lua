@@ -17,8 +17,7 @@ local function master_heartbeat(_, args)
   local cluster = CONTROL .. 'cluster'
   local now = now_ms()
   local fields = call('HMGET', cluster, 'marker-time', 'marker-epoch', 'writable-since')
-  -- Five missed heartbeats are an outage. Agents may have been unable to write, so count their silence from
-  -- now.
+  -- Five missed heartbeats are an outage. Agents may have been unable to write, so their silence starts now.
   if not fields[1] or not fields[3] or now - fields[1] > 5000 then
     call('HSET', cluster, 'writable-since', int(now))
   end
@@ -81,7 +80,7 @@ end
 local function set_cluster(_, args)
   local fields = call('HMGET', CONTROL .. 'cluster', 'id', 'generation', 'former')
   if fields[1] == args[1] and fields[2] and tonumber(args[2]) < tonumber(fields[2]) then
-    return redis.error_reply('STALE the configuration has been changed meanwhile, to generation ' .. fields[2])
+    return redis.error_reply('STALE the cluster configuration was changed concurrently and is now at generation ' .. fields[2])
   end
   call('HSET', CONTROL .. 'cluster', 'id', args[1], 'generation', args[2], 'servers', args[3], 'alone', args[4] or '',
     'format', FORMAT_VERSION, 'former', previous_ids(fields, args[1]))

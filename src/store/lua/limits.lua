@@ -33,8 +33,7 @@ local LARGE_HOST_ROWS, SYNC_BUDGET_MS, MAX_SYNC_REST_MS, SCAN_US_PER_ROW, DELETE
 local TABLES = { @TABLES@ }
 local TOTALS = DATA .. 'totals'
 
--- Counters since the last netq_tend: bytes of log and statistics, and rejected new hosts with the latest
--- reason.
+-- Since the last netq_tend: bytes of log and statistics, and rejected new hosts with the latest reason.
 local counters = { logged = 0, sampled = 0, refused = 0 }
 -- Usage by host: rows, size, tables ("link route "), when its two buckets will be full again
 -- (changes_full_at, pace_full_at), and the set of tables that received a large row (large_row_tables).
@@ -53,8 +52,7 @@ local function parse_limits(cluster)
   return limits
 end
 
--- A token bucket is represented by the time at which it will be full again. Returns that time after a
--- withdrawal.
+-- A token bucket is stored as the time at which it will be full again. Returns that time after a withdrawal.
 local function spend(full_at, now, amount, rate)
   return max(full_at, now) + amount * 1000 / rate
 end
@@ -77,8 +75,7 @@ local function load_usage(host, now)
   if usage then return usage end
   local fields = call('HMGET', agent_key(host), 'rows', 'size', 'tables')
   usage = { rows = tonumber(fields[1] or 0), size = tonumber(fields[2] or 0), tables = fields[3] or '',
-    changes_full_at = 0, pace_full_at = 0 }
-  usage.large_row_tables = {}
+    changes_full_at = 0, pace_full_at = 0, large_row_tables = {} }
   usage_by_host[host], to_measure[host] = usage, true
   return usage
 end
@@ -180,7 +177,7 @@ local function limited_error(writer, code, limit, wait)
     if previous_code ~= code or writer.now - last > THROTTLE_PERIOD_MS then first = int(writer.now) end
     call('HSET', key, 'limited', code .. ' ' .. int(limit) .. ' ' .. first .. ' ' .. int(writer.now))
   end
-  return redis.error_reply(format('LIMITED %s %d %d this host has reached its limit', code, limit, max(1, wait)))
+  return redis.error_reply(format('LIMITED %s %d %d this host has reached a limit', code, limit, max(1, wait)))
 end
 
 -- Returns a LIMITED error if a new host must retry later, or nil. This stops a client from flooding the host
@@ -193,7 +190,7 @@ local function check_new_host_limits(cluster, now)
     or quotas.arrivals and spend(arrivals_full_at, now, 60, quotas.arrivals) - now > BURST_MS and 'arrivals'
   if not code then return end
   counters.refused, counters.last_rejection = counters.refused + 1, code .. ' ' .. int(now)
-  return redis.error_reply(format('LIMITED %s %d %d no new host is taken now', code, quotas[code], RETRY_MS))
+  return redis.error_reply(format('LIMITED %s %d %d new hosts are not being accepted now', code, quotas[code], RETRY_MS))
 end
 
 -- Counts a newly admitted host. Agents that are pending approval do not count.

@@ -54,8 +54,8 @@ local function record_outage_notifications(_, args)
   for i = 1, #args, 3 do
     local is_duplicate = false
     for _, entry in ipairs(call('XREVRANGE', CONTROL .. 'notifications', '+', '-', 'COUNT', 1000)) do
-      local entry = decode(entry[2][2])
-      is_duplicate = is_duplicate or entry.integration == args[i] and is_same_event(entry.event.id, args[i + 1])
+      local record = decode(entry[2][2])
+      is_duplicate = is_duplicate or record.integration == args[i] and is_same_event(record.event.id, args[i + 1])
     end
     if not is_duplicate then
       call('XADD', CONTROL .. 'notifications', 'MAXLEN', '~', '10000', '*', 'n', args[i + 2])
@@ -71,7 +71,7 @@ end
 local function save_settings(_, args)
   local version = call('HGET', CONTROL .. 'settings', 'version') or '0'
   if version ~= args[1] then
-    return redis.error_reply('STALE the settings of the notifier have been changed meanwhile, to version ' .. version)
+    return redis.error_reply('STALE the notifier settings were changed concurrently and are now at version ' .. version)
   end
   call('HSET', CONTROL .. 'settings', 'version', int(tonumber(version) + 1), 'text', args[2])
   local integrations, cursors = {}, CONTROL .. 'cursors'

@@ -66,14 +66,12 @@ local function lookup_globals()
     string.lower, table.concat, math.abs, math.floor, math.max, math.min, ipairs, pairs, pcall, tonumber, type, unpack
 end
 local call, decode, byte, char, find, format, match, sub, lower, concat, abs, floor, max, min, ipairs, pairs,
-  pcall, tonumber, type,
-  unpack
+  pcall, tonumber, type, unpack
 
 local function cache_globals()
   if call then return end
   call, decode, byte, char, find, format, match, sub, lower, concat, abs, floor, max, min, ipairs, pairs,
-    pcall, tonumber, type,
-    unpack = lookup_globals()
+    pcall, tonumber, type, unpack = lookup_globals()
 end
 
 local function now_ms()

@@ -34,8 +34,7 @@ local function swap(id, name)
     if key ~= DATA .. 'stats' then call('UNLINK', key) end
   end
   call('UNLINK', CONTROL .. 'observed')
-  -- Restoring a token that has since been deleted would grant access again. Pending agents retry on their
-  -- own.
+  -- Restoring a token that has since been deleted would grant access again. Pending agents will retry.
   for _, name in ipairs({ 'c:tokens', 'c:enrolment', 'c:enrolment-tokens', 'd:asking', 'd:asking-n' }) do
     call('UNLINK', STAGED .. name)
   end
@@ -68,14 +67,14 @@ local function restore(_, args)
   local cluster = CONTROL .. 'cluster'
   local staged = call('HGET', cluster, 'staged')
   if step ~= 'begin' and staged ~= id then
-    return redis.error_reply('STALE what was read of the backup is not in the store any more')
+    return redis.error_reply('STALE the staged backup is no longer in the store')
   end
   if step == 'begin' then
     unlink_all(STAGED .. '*')
     call('HDEL', cluster, 'fence', 'ready')
   end
   if step == 'swap' and call('HGET', cluster, 'ready') ~= id then
-    return redis.error_reply('STALE not all of the backup is in the store')
+    return redis.error_reply('STALE the backup is not fully staged')
   end
   if step == 'begin' or step == 'stage' or step == 'ready' then
     call('HSET', cluster, 'staged', id, 'staged-at', int(now_ms()))

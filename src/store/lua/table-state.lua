@@ -7,9 +7,10 @@ local function strip_timestamps(stored)
   return sub(stored, find(stored, ' ', first + 1, true) + 1)
 end
 
--- call_chunked runs a command with any number of arguments, although unpack handles at most 8000, and returns
--- the sum of the replies.
+-- Lua's unpack handles at most 8000 values.
 local MAX_UNPACK_ARGS = 4000
+
+-- Runs a command with any number of arguments, and returns the sum of the replies.
 local function call_chunked(command, key, values)
   local sum = 0
   for from = 1, #values, MAX_UNPACK_ARGS do
@@ -31,8 +32,8 @@ local function open_table(host, tbl, changes)
     deletes = {},
     synced_keys = {},
     added = 0,
+    is_syncing = changes.active_syncs[tbl],
   }
-  t.is_syncing = changes.active_syncs[tbl]
   if not t.has_events and not changes.has_sync_rows then return t end
   t.rows = {}
   local keys = {}
@@ -58,8 +59,7 @@ end
 local function flush_table(t)
   flush_puts(t)
   t.added = t.added - call_chunked('HDEL', t.state, t.deletes)
-  -- Remove deleted keys from the sync set, or rows that come and go during a sync would grow it without
-  -- bound.
+  -- Remove deleted keys from the sync set, or rows that come and go during a sync would grow it forever.
   if t.is_syncing then call_chunked('SREM', t.sync, t.deletes) end
   call_chunked('SADD', t.sync, t.synced_keys)
   t.deletes, t.synced_keys = {}, {}

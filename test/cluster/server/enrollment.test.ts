@@ -116,7 +116,7 @@ test('a reinstalled node is listed as pending, and continues the sequence once a
   const { sentence, asks, fingerprint } = second.status()!
   expect({ sentence, asks }).toEqual({
     sentence:
-      'leaf02 belongs to another agent. If it is to be this one, on a telemetry server: netq config ts accept agent leaf02',
+      'leaf02 belongs to another agent. To accept this agent, run on a telemetry server: netq config ts accept agent leaf02',
     asks: true,
   })
   expect(fingerprint).toMatch(/^([0-9A-F]{4}-){3}[0-9A-F]{4}$/)
@@ -223,9 +223,7 @@ test('the enrollment mode requires approval or a token for new hosts, and leaves
   await withToken.is('connected')
   const without = startNode('vm3', 'vm3', 'eth0')
   await without.is('refused')
-  expect(without.status()!.sentence).toMatch(
-    /^the servers do not know vm3, and take new hosts with a token only/,
-  )
+  expect(without.status()!.sentence).toMatch(/^vm3 is a new host and needs a valid enrollment token/)
   expect(await ts('ts02', 'del', 'enrolment-token', 'rack7')).toMatchObject({ status: 0 })
   expect(await ts('ts02', 'del', 'enrolment-token', 'rack7')).toMatchObject({
     status: 1,

@@ -97,7 +97,9 @@ test('76: two indistinguishable agents displace each other, and both log a warni
   const first = startAgent('', 'leaf02', 'swp1')
   await expect.poll(() => readPorts('leaf02'), FAST_POLL).toEqual(['swp1'])
   const second = startAgent('', 'leaf02', 'swp2', cloneState(first.paths))
-  const conflictWarning = expect.stringMatching(/^WARNING: another agent or connection writes for leaf02 now/)
+  const conflictWarning = expect.stringMatching(
+    /^WARNING: another agent or connection is now writing for leaf02/,
+  )
   await expect.poll(() => first.log.lines, FAST_POLL).toContainEqual(conflictWarning)
   await expect.poll(() => second.log.lines, FAST_POLL).toContainEqual(conflictWarning)
 })

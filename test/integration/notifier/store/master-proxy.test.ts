@@ -77,7 +77,9 @@ test('reads and publishes settings on the master, and reports a version conflict
   expect(await masterStore.settings()).toEqual({ version: 1, text: filters('a') })
   expect(await store.settings()).toEqual({ version: 1, text: filters('a') })
   await expect(store.publish(0, filters('b'))).rejects.toThrow(VersionConflictError)
-  await expect(store.publish(0, filters('b'))).rejects.toThrow('changed meanwhile, to version 1')
+  await expect(store.publish(0, filters('b'))).rejects.toThrow(
+    'changed concurrently and are now at version 1',
+  )
   expect((await masterStore.settings()).text).toBe(filters('a'))
 })
 

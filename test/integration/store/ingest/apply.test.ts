@@ -304,7 +304,7 @@ test("a heartbeat's list of unreadable tables is validated and size-limited", as
     { bgp: { ...entry, why: 7 } },
     { bgp: { ...entry, why: 'x'.repeat(501) } },
   ])
-    await expect(beat(bad), JSON.stringify(bad)).rejects.toThrow(/REFUSED the heartbeat is not well formed/)
+    await expect(beat(bad), JSON.stringify(bad)).rejects.toThrow(/REFUSED malformed heartbeat/)
 })
 
 test('the heartbeat interval is clamped, and defaults to 30 s', async () => {
@@ -336,7 +336,7 @@ describe('the writer of a host', () => {
   test('cannot be replaced by a second agent while it is alive', async () => {
     const { call } = await createAgent()
     await expect(call('netq_hello', 'cc', 'dd', 1000)).rejects.toThrow(
-      /NAMEINUSE another agent calls itself leaf\d+/,
+      /NAMEINUSE another agent uses the hostname leaf\d+/,
     )
   })
 

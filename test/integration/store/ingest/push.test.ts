@@ -61,7 +61,7 @@ describe('netq_push', () => {
     const { push, log } = await createAgent()
     const send = (seq: number, payload: string) => push([{ prev: 1, seq, time: 2000, payload }])
     expect(await push(buildBatches([put('a', 1)]))).toEqual(['OK', 1])
-    const reason = 'its number is not the next one, and it is no gap'
+    const reason = 'the batch skips sequence numbers without a valid gap record'
     const last = 2 ** 53 - 1
     for (const [seq, payload] of [
       [last, put('a', 2)],
@@ -110,12 +110,12 @@ describe('netq_push', () => {
     expect(await push([first!, third!])).toEqual(['GAP', 1])
     expect(
       await push([second!, { ...third!, payload: 'P\tlink\ta' }, { ...third!, prev: 3, seq: 4 }]),
-    ).toEqual(['REFUSED', 2, '3', 'line 1 is not a key and a row'])
+    ).toEqual(['REFUSED', 2, '3', 'line 1 has an invalid key or row'])
     expect(await push([{ ...third!, seq: 1.5 }])).toEqual([
       'REFUSED',
       2,
       '1.5',
-      'the numbers of the batch are not well formed',
+      'invalid sequence numbers or timestamp',
     ])
     expect(await push([third!])).toEqual(['OK', 3])
     expect((await log()).map(({ seq }) => seq)).toEqual([1, 2, 3])
@@ -247,7 +247,7 @@ describe('IngestSession', () => {
       expect(await lastEntries(3)).toEqual(payloads.map((text, i) => ({ seq: i + 1, text, resent: i < 2 })))
       const malformed = [put('a', 4), 'P\tlink\ta', put('a', 5)]
       const refused = session.push(buildBatches(malformed, 3), 0)
-      await expect(refused).rejects.toThrow('the store rejected batch 5: line 1 is not a key and a row')
+      await expect(refused).rejects.toThrow('the store rejected batch 5: line 1 has an invalid key or row')
       await expect(refused).rejects.toBeInstanceOf(BatchRejectedError)
       await expect(session.push(buildBatches([put('a', 6)], 8), 0)).rejects.toThrow(
         "batch 9 does not follow the store's last applied batch 4",
