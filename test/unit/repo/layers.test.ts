@@ -140,7 +140,7 @@ describe('single responsibility', () => {
   it('the cts-auth API polls its peers in one module', () => {
     const commands = files.filter((file) => file.startsWith('src/server/api/'))
     const asking = commands.filter((file) =>
-      /\.askPeers\(|setTimeout\(/.test(readFileSync(join(root, file), 'utf8')),
+      /\.pollPeers\(|setTimeout\(/.test(readFileSync(join(root, file), 'utf8')),
     )
     expect(asking).toEqual(['src/server/api/core/poll.ts'])
   })
