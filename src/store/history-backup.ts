@@ -40,7 +40,7 @@ export type HistoryManifest = z.infer<typeof manifestSchema>
 /** A directory with one full backup of a history database and the increments since. */
 export interface HistoryBackupChain {
   readonly directory: string
-  /** The digest of the store that the history belongs to (`digestStore`). */
+  /** The digest of the store that the history belongs to (`computeStoreDigest`). */
   readonly store: string
   readonly databaseId: string
   readonly startedMs: number
@@ -50,11 +50,8 @@ export interface HistoryBackup extends HistoryBackupChain {
   readonly manifest: HistoryManifest
 }
 
-export const formatChainName = ({
-  store,
-  databaseId,
-  startedMs,
-}: Omit<HistoryBackupChain, 'directory'>): string => `${store}_${databaseId}_${startedMs}`
+export const formatChainName = (chain: Omit<HistoryBackupChain, 'directory'>): string =>
+  `${chain.store}_${chain.databaseId}_${chain.startedMs}`
 
 /** Lists the chains below `root`, newest first. */
 export function listBackupChains(root: string): HistoryBackupChain[] {
@@ -148,9 +145,8 @@ function withFile<T>(path: string, read: (file: number) => T): T {
   try {
     file = openUntrustedFile(path, true)
   } catch (cause) {
-    throw new Error(`${path} cannot be opened (${(cause as NodeJS.ErrnoException).code ?? 'not a file'})`, {
-      cause,
-    })
+    const code = (cause as NodeJS.ErrnoException).code ?? 'not a file'
+    throw new Error(`${path} cannot be opened (${code})`, { cause })
   }
   try {
     return read(file)

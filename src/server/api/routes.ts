@@ -95,8 +95,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   server.setNotFoundHandler(async ({ method, url }, reply) =>
     replyWithError(reply, new ApiError(apiErrors.create('no-question', { method, path: url }))),
   )
-  // Polling peers can take seconds, so send 102 Processing to keep the client waiting
-  // (cli/core/http-client.ts).
+  // Polling peers can take seconds; 102 Processing keeps the client waiting (cli/core/http-client.ts).
   server.addHook('preHandler', async (_request, reply) => reply.raw.writeProcessing())
   /** Registers a streaming command. `prepare` runs first, so that its errors still get an HTTP status. */
   const postCommand = <Body extends JsonRequest>(
@@ -135,7 +134,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   postCommand<ConfirmRequest>('/v1/reset', (body) => (emit) => resetCluster(deps, body.yes === true, emit))
   postCommand('/v1/cancel', () => (emit) => cancelPendingChanges(deps, emit))
   postCommand('/v1/step-down', () => (emit) => stepDown(deps, emit))
-  postCommand('/v1/backup', () => (emit) => createBackupNow(deps, emit))
+  postCommand('/v1/backup', () => (emit) => createBackupNow(deps.paths, emit))
   postCommand<RestoreRequest>('/v1/restore', ({ file, yes }, { request }) => {
     if (typeof file !== 'string' || file === '') throw new ApiError(apiErrors.create('file-missing'))
     // This process is root, so console users may only restore listed backups, not arbitrary paths.
@@ -194,8 +193,8 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
     return peers.past(ip, query)
   })
   server.post<{ Body: ShowServersRequest }>('/v1/servers/show', async (request, reply) => {
-    const payload = await renderServerStatus(deps, request.body ?? {})
-    return 'json' in payload ? payload.json : reply.type('text/plain').send(payload.text)
+    const status = await renderServerStatus(deps, request.body ?? {})
+    return typeof status === 'string' ? reply.type('text/plain').send(status) : status
   })
   return server
 }
@@ -222,11 +221,8 @@ function streamSteps(log: Log, reply: FastifyReply, run: StreamingCommand, body:
         ? reportUnexpectedError(error, log).detail
         : errorMessage(error)
       const reason = explainWriteRejection(problem)
-      emit(
-        progressSteps.create('failed', {
-          problem: reason === undefined ? problem : `The master is rejecting writes: ${reason}`,
-        }),
-      )
+      const explained = reason === undefined ? problem : `The master is rejecting writes: ${reason}`
+      emit(progressSteps.create('failed', { problem: explained }))
       emit(progressSteps.create('not-known'))
       return EXIT.indeterminate
     })
@@ -244,18 +240,16 @@ function acceptServerList(
   request: AddServersRequest,
 ): ServerListChange {
   const addresses: unknown = request.addresses
-  if (!Array.isArray(addresses) || !addresses.every((entry) => typeof entry === 'string')) {
+  if (!Array.isArray(addresses) || !addresses.every((entry) => typeof entry === 'string'))
     throw new ApiError(apiErrors.create('addresses-missing'))
-  }
   const valid = validateServers(addresses)
   if ('problem' in valid) throw new ApiError(apiErrors.create('bad-addresses', valid))
   const order = valid.addresses
   const desired = state.desired
   const localAddresses = desired?.formed && address !== undefined ? [address] : ownAddresses()
   const localAddress = order.find((ip) => localAddresses.includes(ip))
-  if (localAddress === undefined) {
+  if (localAddress === undefined)
     throw new ApiError(apiErrors.create('not-this-server', { order, own: localAddresses }))
-  }
   if (!desired?.formed) {
     if (request.dryRun) return { kind: 'plan', order }
     state.setDesired({ order, clusterId: '', generation: 0, formed: false })
@@ -264,9 +258,7 @@ function acceptServerList(
   }
   if (desired.order.join(' ') === order.join(' ')) return { kind: 'same', order }
   const added = order.filter((ip) => !desired.order.includes(ip))
-  if (added.length > 1) {
-    throw new ApiError(apiErrors.create('several-new', { added, order: desired.order }))
-  }
+  if (added.length > 1) throw new ApiError(apiErrors.create('several-new', { added, order: desired.order }))
   if (added[0] !== undefined && order[0] === added[0])
     throw new ApiError(apiErrors.create('new-first', { server: added[0] }))
   if (request.dryRun) return { kind: 'plan', order }

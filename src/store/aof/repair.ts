@@ -26,8 +26,7 @@ const [ARRAY_PREFIX, ANNOTATION_PREFIX, BULK_PREFIX, NEWLINE] = [42, 35, 36, 10]
 const MAX_HEADER_LINE_BYTES = 64
 
 /**
- * Removes the holes from the incremental AOF files, replacing each file atomically. Redis must not be
- * running.
+ * Removes the holes from the incremental AOF files, replacing each atomically. Redis must not be running.
  * @param dataDirectory Redis' `dir` setting
  * @returns the number of zero bytes removed
  */
@@ -55,18 +54,16 @@ export async function* findAofHoles(
   dataDirectory: string,
 ): AsyncGenerator<{ path: string; holeBytes: number }> {
   const directory = join(dataDirectory, AOF_DIRECTORY)
-  const names = existsSync(directory)
-    ? readdirSync(directory).filter((name) => name.endsWith('.incr.aof'))
-    : []
-  for (const path of names.map((name) => join(directory, name))) {
+  for (const name of existsSync(directory) ? readdirSync(directory) : []) {
+    if (!name.endsWith('.incr.aof')) continue
+    const path = join(directory, name)
     const file = openIncrementFile(path)
     if (file === undefined) continue
     try {
       // Fast path: most files contain no zero byte at all and need no parsing.
-      const holeBytes = containsZeroByte(file)
-        ? fstatSync(file).size - (await measureRepairedLength(path, file))
-        : 0
-      if (holeBytes > 0) yield { path, holeBytes: holeBytes }
+      if (!containsZeroByte(file)) continue
+      const holeBytes = fstatSync(file).size - (await measureRepairedLength(path, file))
+      if (holeBytes > 0) yield { path, holeBytes }
     } finally {
       closeSync(file)
     }

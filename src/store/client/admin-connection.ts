@@ -6,7 +6,7 @@ import { connectRedis, type RedisConnectOptions } from './connection.ts'
 import { ADMIN_USER, LEGACY_ADMIN_USER, REDIS_PORT, SENTINEL_PORT } from './constants.ts'
 
 /** The paths, address and secrets needed to administer the local Redis and Sentinel. */
-export interface AdminConnectionContext {
+interface AdminConnectionContext {
   readonly paths: Paths
   readonly address: string | undefined
   readonly secrets: Pick<ClusterSecrets, 'legacyAdmin'> | undefined
@@ -18,32 +18,25 @@ export interface AdminConnectionContext {
  * address.
  */
 export async function connectAsAdmin(
-  context: AdminConnectionContext,
+  { paths, address, secrets }: AdminConnectionContext,
   service: 'redis' | 'sentinel',
   timeouts: Pick<RedisConnectOptions, 'connectMs' | 'commandMs'> = {},
 ): Promise<Redis> {
-  const redis = await connectRedis(buildAdminOptions(context, service, timeouts))
+  const isRedis = service === 'redis'
+  const target = hasAdminSocket(paths, service)
+    ? {
+        path: isRedis ? paths.redisSocket : paths.sentinelSocket,
+        login: { username: ADMIN_USER, password: readAdminPassword(paths) ?? '' },
+      }
+    : {
+        host: address ?? '127.0.0.1',
+        port: isRedis ? REDIS_PORT : SENTINEL_PORT,
+        login: { username: LEGACY_ADMIN_USER, password: secrets?.legacyAdmin ?? '' },
+      }
+  const redis = await connectRedis({ ...target, ...timeouts })
   // Exempt this connection from eviction when clients together use too much memory.
   await redis.call('CLIENT', 'NO-EVICT', 'ON').catch(() => {})
   return redis
-}
-
-function buildAdminOptions(
-  { paths, address, secrets }: AdminConnectionContext,
-  service: 'redis' | 'sentinel',
-  timeouts: Pick<RedisConnectOptions, 'connectMs' | 'commandMs'>,
-): RedisConnectOptions {
-  const isRedis = service === 'redis'
-  if (hasAdminSocket(paths, service)) {
-    const login = { username: ADMIN_USER, password: readAdminPassword(paths) ?? '' }
-    return { path: isRedis ? paths.redisSocket : paths.sentinelSocket, login, ...timeouts }
-  }
-  return {
-    host: address ?? '127.0.0.1',
-    port: isRedis ? REDIS_PORT : SENTINEL_PORT,
-    login: { username: LEGACY_ADMIN_USER, password: secrets?.legacyAdmin ?? '' },
-    ...timeouts,
-  }
 }
 
 /**

@@ -4,23 +4,16 @@ import { AbstractConnector, Redis } from 'ioredis'
 import { connectInVrf } from '../../platform/native/vrf.ts'
 import { connectTls } from '../../platform/net/tls-connect.ts'
 
-interface RedisLogin {
-  readonly username: string
-  readonly password: string
-}
-
 type RedisEndpoint = { readonly host: string; readonly port: number } | { readonly path: string }
 
 export type RedisConnectOptions = RedisEndpoint & ConnectionSettings
 
 interface ConnectionSettings {
   /** If omitted, the connection uses the unauthenticated `default` user. */
-  readonly login?: RedisLogin
+  readonly login?: { readonly username: string; readonly password: string }
   /** The VRF to connect in. If omitted, the default VRF. */
   readonly vrf?: string
-  /**
-   * Enables TLS. Must throw if the certificate is not the expected server's; nothing is sent in that case.
-   */
+  /** Enables TLS. Must throw if the certificate is not the expected server's; nothing is sent then. */
   readonly verifyCertificate?: (socket: TLSSocket) => void
   /** Timeout for establishing the connection. */
   readonly connectMs?: number
@@ -56,11 +49,7 @@ export async function connectRedis(options: RedisConnectOptions): Promise<Redis>
     keepAlive: 10_000,
     noDelay: true,
   })
-  translateCommandErrors(redis, {
-    closed: `${endpoint} closed the connection`,
-    timedOut: `${endpoint} did not respond within ${commandMs / 1000} s`,
-    notRedis: `${endpoint} sent a reply that is not in the Redis protocol: another program or a proxy is listening there`,
-  })
+  translateCommandErrors(redis, endpoint, commandMs)
   let lastError: Error | undefined
   redis.on('error', (error: Error) => {
     lastError = error
@@ -81,10 +70,10 @@ export async function connectRedis(options: RedisConnectOptions): Promise<Redis>
  * Replaces ioredis errors such as "Command timed out" and "Unknown RESP type 72" with messages that name the
  * endpoint and the problem.
  */
-function translateCommandErrors(
-  redis: Redis,
-  { closed, timedOut, notRedis }: Readonly<Record<'closed' | 'timedOut' | 'notRedis', string>>,
-): void {
+function translateCommandErrors(redis: Redis, endpoint: string, commandMs: number): void {
+  const closed = `${endpoint} closed the connection`
+  const timedOut = `${endpoint} did not respond within ${commandMs / 1000} s`
+  const notRedis = `${endpoint} sent a reply that is not in the Redis protocol: another program or a proxy is listening there`
   const send = redis.sendCommand.bind(redis)
   redis.sendCommand = (command, stream) => {
     const { reject } = command
@@ -104,10 +93,7 @@ function translateCommandErrors(
 const TLS_HANDSHAKE_TIMEOUT_MS = 800
 
 /** Selects a custom ioredis connector for TLS or a VRF. Other connections use the built-in one. */
-function selectConnector(
-  options: RedisConnectOptions,
-  connectMs: number,
-): { Connector?: ReturnType<typeof createConnectorClass> } {
+function selectConnector(options: RedisConnectOptions, connectMs: number) {
   if ('path' in options) return {}
   const { vrf, verifyCertificate, host, port } = options
   const open = async (): Promise<Socket> => {

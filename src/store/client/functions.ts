@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import type { Redis } from 'ioredis'
 import { PROTOCOL_VERSION } from '../../model/protocol/version.ts'
 import { tables } from '../../tables/index.ts'
@@ -45,7 +44,7 @@ export function buildLuaLibrary(prefix: string): string {
 export async function loadLuaLibrary(admin: Redis, prefix: string): Promise<boolean> {
   const source = buildLuaLibrary(prefix)
   const [loaded] = (await admin.call('FUNCTION', 'LIST', 'LIBRARYNAME', 'netq', 'WITHCODE')) as unknown[][]
-  if (loaded && sha256(String(loaded[loaded.indexOf('library_code') + 1])) === sha256(source)) return false
+  if (loaded && String(loaded[loaded.indexOf('library_code') + 1]) === source) return false
   // A full store rejects FUNCTION LOAD, and only the library can free memory, so lift maxmemory briefly. All
   // three requests are sent together, so the limit is restored even if this process dies.
   const [, maxMemory = '0'] = (await admin.config('GET', 'maxmemory')) as string[]
@@ -56,8 +55,4 @@ export async function loadLuaLibrary(admin: Redis, prefix: string): Promise<bool
   ])
   for (const [error] of replies ?? []) if (error) throw error
   return true
-}
-
-function sha256(text: string): string {
-  return createHash('sha256').update(text).digest('hex')
 }

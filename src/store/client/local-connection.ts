@@ -22,8 +22,7 @@ export class LocalRedisConnection<S extends { readonly prefix: string } = Servic
   private closed = false
 
   /**
-   * @param secrets returns the current secrets, or throws if there are none. The prefix identifies the
-   *   cluster.
+   * @param secrets returns the current secrets, whose prefix identifies the cluster; throws if there are none
    * @param open connects and authenticates with the given secrets
    */
   constructor(secrets: () => S, open: (secrets: S) => Promise<Redis>) {
@@ -45,9 +44,7 @@ export class LocalRedisConnection<S extends { readonly prefix: string } = Servic
     return retryOnDisconnect(() => this.get().then(run))
   }
 
-  /**
-   * Discards the current connection or attempt, for example when it hangs. The next caller gets a new one.
-   */
+  /** Discards the current connection or attempt, such as one that hangs. The next caller gets a new one. */
   drop(): void {
     this.attempt?.abandon()
     this.attempt = undefined

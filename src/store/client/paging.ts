@@ -50,12 +50,9 @@ export async function* scanHash(redis: Redis, key: string): AsyncGenerator<reado
   const seen = new Set<string>()
   let cursor = '0'
   const read = async (count: number) => {
-    const [next, fieldsAndValues] = await redis.hscan(key, cursor, 'COUNT', count)
+    const [next, flat] = await redis.hscan(key, cursor, 'COUNT', count)
     cursor = next
-    return Array.from(
-      { length: fieldsAndValues.length / 2 },
-      (_, i) => [fieldsAndValues[2 * i]!, fieldsAndValues[2 * i + 1]!] as const,
-    )
+    return Array.from({ length: flat.length / 2 }, (_, i) => [flat[2 * i]!, flat[2 * i + 1]!] as const)
   }
   do {
     const { entries } = await pageSize.read(read, ([, value]) => value.length)

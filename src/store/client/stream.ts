@@ -4,9 +4,7 @@ import type { StoreHandle } from './local-connection.ts'
 
 /** A page of one of the store's streams, read from the local Redis. */
 export interface RedisStreamPage {
-  /**
-   * The replication ID. It changes with every promotion, and entry IDs are only continuous within one value.
-   */
+  /** The replication ID. It changes with every promotion; entry IDs are only continuous within one value. */
   readonly replid: string
   readonly entries: readonly RawStreamEntry[]
   /**
@@ -40,7 +38,7 @@ export async function readStreamPage(
   return {
     replid: new RedisInfo(info).text('master_replid') ?? '',
     entries: entries as RawStreamEntry[],
-    ...(oldestRetainedId === undefined ? {} : { oldestRetainedId: oldestRetainedId }),
+    ...(oldestRetainedId === undefined ? {} : { oldestRetainedId }),
   }
 }
 

@@ -19,6 +19,9 @@ export interface ClusterInfo {
   readonly previousClusterIds?: readonly string[]
 }
 
+export const validateFunctionReply = (reply: unknown): FunctionReply =>
+  validateWithSchema(functionReplySchema, reply, 'unexpected reply: not a netq telemetry server')
+
 export const parseClusterInfo = ([, lastAppliedSeq, servers, clusterId]: FunctionReply): ClusterInfo => ({
   lastAppliedSeq,
   servers,
@@ -35,10 +38,7 @@ export function parseClusterInfoWithPins(reply: FunctionReply, secure: boolean):
 /** Fetches cluster info from a master or a replica, without a hello. Build f0105f5 does not support this. */
 export async function fetchClusterInfo({ redis, secure }: DialedConnection): Promise<ClusterInfo> {
   const raw = await redis.call('FCALL', 'netq_vouched', '0')
-  return parseClusterInfoWithPins(
-    validateWithSchema(functionReplySchema, raw, 'unexpected reply: not a netq telemetry server'),
-    secure,
-  )
+  return parseClusterInfoWithPins(validateFunctionReply(raw), secure)
 }
 
 /** Parses `<address> <fingerprint> <address> <fingerprint> ...`, skipping invalid pairs. */

@@ -9,9 +9,7 @@ import { toTlsPort } from '../client/constants.ts'
 /** The server certificates that an agent has pinned. */
 export interface ServerPinStore {
   isPinned(address: string): boolean
-  /**
-   * Throws if the fingerprint differs from the server's pin. A server without a pin is pinned on first use.
-   */
+  /** Throws if the fingerprint differs from the server's pin. An unpinned server is pinned on first use. */
   verifyOrPin(address: string, fingerprint: string | undefined): void
 }
 
@@ -59,10 +57,7 @@ export function createAgentDialer(
   const tlsTimeoutCounts = new Map<string, number>()
   const connectTls = async (host: string, port: number): Promise<DialedConnection> => {
     const verifyCertificate = (socket: TLSSocket) => pins.verifyOrPin(host, getSignerFingerprint(socket))
-    return {
-      redis: await connectRedis({ host, port, verifyCertificate: verifyCertificate, ...options }),
-      secure: true,
-    }
+    return { redis: await connectRedis({ host, port, verifyCertificate, ...options }), secure: true }
   }
   const connectPlaintext = async (host: string, port: number): Promise<DialedConnection> => {
     const redis = await connectRedis({ host, port, ...options })
@@ -73,9 +68,8 @@ export function createAgentDialer(
       // An error reply also proves that the server speaks clear text.
       if ((error as Error).name !== 'ReplyError') {
         redis.disconnect()
-        throw new Error(`${host}:${port} closes clear-text connections (${errorMessage(error)})`, {
-          cause: error,
-        })
+        const message = `${host}:${port} closes clear-text connections (${errorMessage(error)})`
+        throw new Error(message, { cause: error })
       }
     }
     return { redis, secure: false }

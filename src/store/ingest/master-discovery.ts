@@ -13,11 +13,8 @@ export type DiscoveryAttempts = Readonly<Record<string, { readonly why: string; 
 export class MasterNotFoundError extends Error {
   readonly tried: DiscoveryAttempts
   constructor(tried: DiscoveryAttempts) {
-    super(
-      Object.entries(tried)
-        .map(([ip, { why: reason }]) => `${ip}: ${reason}`)
-        .join('; '),
-    )
+    const reasons = Object.entries(tried).map(([ip, { why }]) => `${ip}: ${why}`)
+    super(reasons.join('; '))
     this.tried = tried
   }
 }
@@ -54,6 +51,7 @@ interface RoleResult {
  * take 1.1 to 3.9 s instead of 0.35 s (measured).
  */
 const ROLE_REPLY_WAIT_MS = 100
+const INVALID_ROLE = 'sent an invalid ROLE reply'
 
 /**
  * Finds the master as an unauthenticated client: queries all Sentinels in parallel, connects to the server
@@ -135,8 +133,7 @@ export class MasterFinder {
   }
 
   /**
-   * Queries the role of the presumed master. A slow server is not queried twice: a later search uses its
-   * reply.
+   * Queries the presumed master's role. A slow server is not queried twice: a later search uses its reply.
    * @param waitForReply true if there is no other server to query
    */
   private async queryRole(
@@ -160,22 +157,15 @@ export class MasterFinder {
   private async fetchRole(ip: string, minReplicas = 0): Promise<RoleResult> {
     try {
       const { redis, secure, reply } = await this.sendCommand(ip, this.port, 'ROLE')
-      const { role, follows, ...rest } = validateWithSchema(
-        roleReplySchema,
-        reply,
-        'sent an invalid ROLE reply',
-      )
-      if (role === 'master' && rest.replicas < minReplicas) return { why: 'has no replica' }
+      const { role, follows, replicas } = validateWithSchema(roleReplySchema, reply, INVALID_ROLE)
+      if (role === 'master' && replicas < minReplicas) return { why: 'has no replica' }
       if (role === 'master') {
         // The caller now owns this connection.
         this.connections.delete(`${ip}:${this.port}`)
         return { master: { ip, redis, secure } }
       }
-      const reason = `is a ${role === 'slave' ? 'replica' : role}, not the master`
-      return {
-        why: reason,
-        follows: role === 'slave' && this.servers.includes(follows ?? '') ? follows : undefined,
-      }
+      const why = `is a ${role === 'slave' ? 'replica' : role}, not the master`
+      return { why, follows: role === 'slave' && this.servers.includes(follows ?? '') ? follows : undefined }
     } catch (error) {
       return { why: errorMessage(error) }
     }
@@ -221,18 +211,12 @@ export class MasterFinder {
     const command = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', SENTINEL_MASTER_NAME] as const
     try {
       const { reply } = await this.sendCommand(server, SENTINEL_PORT, ...command)
-      if (!reply) throw new Error(`${server}:${SENTINEL_PORT} is not monitoring a master`)
-      const [ip] = validateWithSchema(
-        masterAddressReplySchema,
-        reply,
-        `${server}:${SENTINEL_PORT} returned an invalid master address`,
-      )
-      log.record(
-        server,
-        ip === server
-          ? 'its Sentinel reports it as the master'
-          : `not the master; its Sentinel reports ${ip} as the master`,
-      )
+      const sentinel = `${server}:${SENTINEL_PORT}`
+      if (!reply) throw new Error(`${sentinel} is not monitoring a master`)
+      const invalid = `${sentinel} returned an invalid master address`
+      const [ip] = validateWithSchema(masterAddressReplySchema, reply, invalid)
+      if (ip === server) log.record(server, 'its Sentinel reports it as the master')
+      else log.record(server, `not the master; its Sentinel reports ${ip} as the master`)
       return ip
     } catch (error) {
       log.record(server, `Sentinel at ${errorMessage(error)}`)

@@ -3,11 +3,15 @@ import type { Redis } from 'ioredis'
 import { parseQuotaReason, quotaReasons } from '../../model/messages/quota-reasons.ts'
 import { explainWriteRejection } from '../../model/messages/write-errors.ts'
 import type { Batch } from '../../model/protocol/batch.ts'
-import { type FunctionReply, functionReplySchema, parseStoreProtocol } from '../../model/protocol/store.ts'
+import { type FunctionReply, parseStoreProtocol } from '../../model/protocol/store.ts'
 import { PROTOCOL } from '../../model/protocol/version.ts'
 import type { AgentInfo } from '../../model/queries/store-reader.ts'
-import { validateWithSchema } from '../../model/schemas.ts'
-import { type ClusterInfo, parseClusterInfo, parseClusterInfoWithPins } from './cluster-info.ts'
+import {
+  type ClusterInfo,
+  parseClusterInfo,
+  parseClusterInfoWithPins,
+  validateFunctionReply,
+} from './cluster-info.ts'
 
 /** The store permanently rejected a batch. No part of it was applied. */
 export class BatchRejectedError extends Error {
@@ -23,10 +27,7 @@ export class BatchRejectedError extends Error {
 /** The store is restoring a backup. That takes a while, so an immediate retry is pointless. */
 export class RestoreInProgressError extends Error {}
 
-/**
- * The store is throttling this agent: retry on the same connection after `waitMs`. Nothing in the request was
- * applied.
- */
+/** The store is throttling this agent and applied nothing. Retry on the same connection after `waitMs`. */
 export class RetryLaterError extends Error {
   readonly waitMs: number
   constructor(message: string, waitMs: number) {
@@ -96,8 +97,7 @@ export class IngestSession {
     const cluster = parseClusterInfoWithPins(parsed, this.secure)
     this.protocol = parseStoreProtocol(parsed)
     this.highAvailability = cluster.servers.length > 1
-    if (this.highAvailability)
-      this.requireReplicaAck(Number(await this.redis.call('WAIT', 1, REPLICA_ACK_TIMEOUT_MS)))
+    if (this.highAvailability) await this.waitForReplica()
     return cluster
   }
 
@@ -122,23 +122,21 @@ export class IngestSession {
       cluster = parseClusterInfo(parsed)
       if (parsed[0] === 'GAP') {
         const { lastAppliedSeq } = cluster
-        throw new Error(
-          `batch ${batches.find(({ seq }) => seq > lastAppliedSeq)?.seq} does not follow the store's last applied batch ${lastAppliedSeq}`,
-        )
+        const next = batches.find(({ seq }) => seq > lastAppliedSeq)?.seq
+        throw new Error(`batch ${next} does not follow the store's last applied batch ${lastAppliedSeq}`)
       }
     }
     if (!this.highAvailability && cluster!.servers.length > 1) {
       // The cluster has formed since the hello, so this and all later writes need a replica's acknowledgment.
       this.highAvailability = true
-      this.requireReplicaAck(Number(await this.redis.call('WAIT', 1, REPLICA_ACK_TIMEOUT_MS)))
+      await this.waitForReplica()
     } else this.requireReplicaAck(replicas)
     return cluster!
   }
 
   async sendHeartbeat(now: number, info: AgentInfo): Promise<ClusterInfo> {
-    const [reply] = await this.runPipeline([
-      ['netq_beat', this.host, this.id, String(now), JSON.stringify(info)],
-    ])
+    const heartbeat = ['netq_beat', this.host, this.id, String(now), JSON.stringify(info)]
+    const [reply] = await this.runPipeline([heartbeat])
     const cluster = parseClusterInfoWithPins(parseFunctionReply(reply), this.secure)
     // If the cluster has formed since the hello, later writes need a replica's acknowledgment.
     this.highAvailability ||= cluster.servers.length > 1
@@ -189,6 +187,10 @@ export class IngestSession {
     return results.map(([error, value]) => error ?? value)
   }
 
+  private async waitForReplica(): Promise<void> {
+    this.requireReplicaAck(Number(await this.redis.call('WAIT', 1, REPLICA_ACK_TIMEOUT_MS)))
+  }
+
   private requireReplicaAck(replicas: number): void {
     if (this.highAvailability && !(replicas >= 1))
       throw new Error(`no replica of ${this.ip} acknowledged the write within ${REPLICA_ACK_TIMEOUT_MS} ms`)
@@ -200,8 +202,7 @@ export class IngestSession {
  * @param batch the batch in the call, if it had exactly one
  */
 function parseFunctionReply(reply: unknown, batch?: Batch): FunctionReply {
-  if (!(reply instanceof Error))
-    return validateWithSchema(functionReplySchema, reply, 'unexpected reply: not a netq telemetry server')
+  if (!(reply instanceof Error)) return validateFunctionReply(reply)
   const { message } = reply
   if (batch && /REFUSED/.test(message))
     throw new BatchRejectedError(batch.seq, message.replace(/^.*REFUSED /, ''))
@@ -210,21 +211,16 @@ function parseFunctionReply(reply: unknown, batch?: Batch): FunctionReply {
   if (/^NOTADMITTED /.test(message)) throw new ApprovalRequiredError(message.replace('NOTADMITTED ', ''))
   if (/^RESTORING /.test(message)) throw new RestoreInProgressError(message.replace('RESTORING ', ''))
   const [, code, limit, waitMs] = /^LIMITED (\w+) (\d+) (\d+)/.exec(message) ?? []
-  if (code !== undefined)
-    throw new RetryLaterError(
-      describeQuota(code, Number(limit)),
-      Math.min(Number(waitMs), MAX_RETRY_DELAY_MS),
-    )
+  const delayMs = Math.min(Number(waitMs), MAX_RETRY_DELAY_MS)
+  if (code !== undefined) throw new RetryLaterError(describeQuota(code, Number(limit)), delayMs)
   if (message.startsWith('OOM'))
     throw new RetryLaterError('the master is rejecting updates: its memory is full', OUT_OF_MEMORY_RETRY_MS)
   throw new Error(describeRedisError(message), { cause: reply })
 }
 
 /** Converts the REFUSED reply of netq_push, which names one of the submitted batches, to an error. */
-function toRejectionError(
-  [, , , , , rejectedSeq, reason = '']: FunctionReply,
-  batches: readonly Batch[],
-): Error {
+function toRejectionError(reply: FunctionReply, batches: readonly Batch[]): Error {
+  const [, , , , , rejectedSeq, reason = ''] = reply
   const rejected = batches.find(({ seq }) => seq === Number(rejectedSeq))
   return rejected
     ? new BatchRejectedError(rejected.seq, reason)

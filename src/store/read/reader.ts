@@ -25,10 +25,7 @@ import { parseUntrustedObject } from './stored-row.ts'
 
 /** Bounds memory use without adding significant round trips. */
 const MAX_PIPELINE_COMMANDS = 100
-/**
- * The total size of the tables read in one pipeline. This is about 5,000 typical rows, which block Redis for
- * about 3 ms.
- */
+/** The table bytes read in one pipeline: about 5,000 typical rows, which block Redis for about 3 ms. */
 const MAX_PIPELINE_BYTES = 1_500_000
 /** Rows that MEMORY USAGE samples per table. Most tables have fewer, and are measured exactly. */
 const MEMORY_USAGE_SAMPLES = 500
@@ -76,9 +73,8 @@ export class LocalStoreReader implements StoreReader {
       pipeline.memory('USAGE', key, 'SAMPLES', MEMORY_USAGE_SAMPLES),
     )
     const buffer = new RowBuffer(tables.length, onMissing)
-    for (const batch of groupIntoBatches(
-      locations.map((location, i) => ({ ...location, bytes: sizes[i] ?? 0 })),
-    )) {
+    const sized = locations.map((location, i) => ({ ...location, bytes: sizes[i] ?? 0 }))
+    for (const batch of groupIntoBatches(sized)) {
       const [first] = batch as [SizedTable]
       // Hosts are sorted by size, so these are larger than the one that was already dropped.
       if (buffer.isFull) for (const { host } of batch) buffer.skipHost(host)
@@ -269,13 +265,11 @@ function parseQuotaState(text: string | undefined): Pick<AgentRecord, 'limited'>
 function parseUnreadableTables(reported: unknown): Record<string, CollectionFailure> | undefined {
   if (typeof reported !== 'object' || reported === null) return undefined
   const entries = Object.entries(reported as Record<string, Partial<CollectionFailure> | null>)
-  const valid = entries.filter(
-    ([, entry]) => typeof entry?.since === 'number' && typeof entry.why === 'string',
-  )
-  return Object.fromEntries(
-    valid.map(([table, entry]) => {
-      const { since, read, why } = entry as CollectionFailure
-      return [table, { since, why, ...(typeof read === 'number' ? { read } : {}) }]
-    }),
-  )
+  const failures: [string, CollectionFailure][] = []
+  for (const [table, entry] of entries) {
+    const { since, read, why } = entry ?? {}
+    if (typeof since === 'number' && typeof why === 'string')
+      failures.push([table, { since, why, ...(typeof read === 'number' ? { read } : {}) }])
+  }
+  return Object.fromEntries(failures)
 }

@@ -12,10 +12,8 @@ export function isReplicaStale(replica: Pick<ReplicaState, 'markerTime'>, now: n
 
 /** Builds the warnings about the local replica and its clock that accompany a query result. */
 export function buildReplicaWarnings(replica: ReplicaState, now: number): Warning[] {
-  return [
-    ...(replica.past ? buildHistoryWarnings(replica.past) : []),
-    ...buildStalenessWarnings(replica, now),
-  ]
+  const historyWarnings = replica.past ? buildHistoryWarnings(replica.past) : []
+  return [...historyWarnings, ...buildStalenessWarnings(replica, now)]
 }
 
 function buildHistoryWarnings({ at, server, gap }: NonNullable<ReplicaState['past']>): Warning[] {

@@ -11,12 +11,7 @@ export function parseStoredRow(
 ): StoredRow | undefined {
   const row = parseUntrustedObject(json)
   if (!row || !Object.values(row).every(isValue)) return undefined
-  return {
-    hostname,
-    serverTime: taken,
-    agentTime: changed,
-    row: row as Row,
-  }
+  return { hostname, serverTime: taken, agentTime: changed, row: row as Row }
 }
 
 /** Returns undefined unless the text is a JSON object or array. */

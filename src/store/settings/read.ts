@@ -37,11 +37,8 @@ export const formatValidationResultField = (name: string) =>
 /** Reads all validations, including the built-in ones, each with its latest result. */
 export async function readValidationResults(store: StoreHandle): Promise<ValidationStatus[]> {
   const validations = withBuiltinValidations(await readNamedRecords(store, validationSetting))
-  const { redis, keys } = store
-  const texts = await redis.hmget(
-    keys.observed,
-    ...validations.map(({ name }) => formatValidationResultField(name)),
-  )
+  const fields = validations.map(({ name }) => formatValidationResultField(name))
+  const texts = await store.redis.hmget(store.keys.observed, ...fields)
   return validations.map(({ name, check, every }, i) => ({
     ...{ name, check, every },
     ...(texts[i] ? { result: JSON.parse(texts[i]) as ValidationResult } : {}),
@@ -49,15 +46,12 @@ export async function readValidationResults(store: StoreHandle): Promise<Validat
 }
 
 /** Reads the enrollment mode and the metadata of the enrollment tokens. */
-export async function readEnrollmentSettings({
-  redis,
-  keys,
-}: StoreHandle): Promise<{ choice: EnrollmentMode; tokens: NamedRecord[] }> {
+export async function readEnrollmentSettings({ redis, keys }: StoreHandle) {
   const [storedMode, tokens] = await Promise.all([
     redis.hget(keys.enrolment, 'choice'),
     redis.hvals(keys.enrolmentTokens),
   ])
-  const choice = ENROLLMENT_MODES.find((mode) => mode === storedMode) ?? 'open'
+  const choice: EnrollmentMode = ENROLLMENT_MODES.find((mode) => mode === storedMode) ?? 'open'
   return { choice, tokens: tokens.map((text) => JSON.parse(text) as NamedRecord) }
 }
 

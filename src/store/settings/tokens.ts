@@ -17,7 +17,6 @@ export const hashEnrollmentToken = (token: string) => createHash('sha1').update(
 /** Looks up a token in the local replica. Resolves to undefined if it is invalid or was deleted. */
 export async function readApiToken(store: StoreHandle, token: string): Promise<ApiToken | undefined> {
   // The lookup is by digest, so its timing reveals nothing about the token.
-  return API_TOKEN_PATTERN.test(token)
-    ? readNamedRecord(store, apiTokenSetting, hashApiToken(token))
-    : undefined
+  if (!API_TOKEN_PATTERN.test(token)) return undefined
+  return readNamedRecord(store, apiTokenSetting, hashApiToken(token))
 }

@@ -11,8 +11,8 @@ import {
   listAbsentServers,
 } from '../core/convergence.ts'
 import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
-import { type ClusterPoll, createDeadlineCheck, pollCluster, pollClusterWhile } from '../core/poll.ts'
-import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
+import { type ClusterPoll, createDeadlineCheck, pollCluster, pollClusterFor } from '../core/poll.ts'
+import { awaitChangeOutcome, finishCommand, ProgressReporter } from '../core/progress.ts'
 import { dryRunServerList, type ProposalRequest, proposeChange } from './propose.ts'
 
 /** Leaving includes stopping the local Redis and Sentinel. */
@@ -26,7 +26,7 @@ const LEAVE_TIMEOUT_MS = 10_000
 export async function waitForPendingLeave(deps: CommandDeps): Promise<void> {
   const { self, controller, state } = deps
   if (!state.desired?.formed) return
-  for await (const { peers } of pollClusterWhile(deps, createDeadlineCheck(LEAVE_TIMEOUT_MS))) {
+  for await (const { peers } of pollClusterFor(deps, LEAVE_TIMEOUT_MS)) {
     const isRemoved = [...peers.values()].some(
       ({ newer }) => newer !== undefined && (newer.order.length === 1 || !newer.order.includes(self)),
     )
@@ -36,8 +36,6 @@ export async function waitForPendingLeave(deps: CommandDeps): Promise<void> {
   throw new ApiError(apiErrors.create('still-leaving'))
 }
 
-/** The command returns after this long without a new step. The servers continue in the background. */
-const IDLE_TIMEOUT_MS = 60_000
 /** How long to wait for an unreachable server. */
 const ABSENT_GRACE_MS = 5000
 /**
@@ -56,7 +54,6 @@ export type ServerListChange =
 
 /**
  * Runs `netq config ts add server`, and reports each step once until nothing is left to do on this server.
- * @returns the exit status of the command
  */
 export async function applyServerList(
   deps: CommandDeps,
@@ -82,10 +79,8 @@ export async function applyServerList(
     return canStart ? EXIT.success : EXIT.negative
   }
   const proposed = await proposeChange(deps, change.request, isClientConnected)
-  if ('blocker' in proposed) {
-    emit(progressSteps.create('refused', { why: proposed.blocker }))
-    return EXIT.negative
-  }
+  if ('blocker' in proposed)
+    return finishCommand(emit, EXIT.negative, progressSteps.create('refused', { why: proposed.blocker }))
   for (const step of buildPlan(change.from, change.request.order, proposed.reports)) emit(step)
   return trackChange(deps, proposed.proposal, progress)
 }
@@ -125,55 +120,39 @@ async function trackChange(
   proposal: Proposal,
   progress: ProgressReporter,
 ): Promise<number> {
-  const { controller, state } = deps
+  const { self, controller, state } = deps
   const { order } = proposal
   const { emit } = progress
-  const joiningServer = order.find((ip) => !state.desired?.order.includes(ip))
+  const joining = order.find((ip) => !state.desired?.order.includes(ip))
   let absentSince = new Map<string, number>()
   let gap: ControllerReason | undefined
   let unconfiguredSince: number | undefined
-  const exitStatus = await awaitChangeOutcome({
-    controller,
-    proposalId: proposal.id,
-    progress: progress,
-    shouldContinue: () => progress.msSinceLastStep < IDLE_TIMEOUT_MS,
-    onPoll(poll, isApplied) {
-      const { reports } = poll
-      const now = performance.now()
-      if (!state.desired?.formed) {
-        emit(progressSteps.create('change-lost'))
-        return EXIT.negative
-      }
-      if (isApplied) {
-        const absent = listAbsentServers(order, reports)
-        // Absence is timed per server, so a single late report never marks a server as absent.
-        absentSince = new Map(absent.map((ip) => [ip, absentSince.get(ip) ?? now]))
-        gap = findConvergenceGap(reports, order, absent)
-        if ([...absentSince.values()].every((since) => now - since > ABSENT_GRACE_MS) && !gap) {
-          emit(buildConvergedStep(reports, order, absent))
-          return EXIT.success
-        }
-      }
-      const reason = gap
-      if (reason)
-        progress.remindIfQuiet((elapsed) =>
-          progressSteps.create('doing', { server: deps.self, reason: reason, ...elapsed }),
-        )
-      const isWaitingForList =
-        !isApplied && joiningServer !== undefined && isAwaitingServerList(joiningServer, order, poll)
-      unconfiguredSince = isWaitingForList ? (unconfiguredSince ?? now) : undefined
-      if (
-        unconfiguredSince !== undefined &&
-        joiningServer !== undefined &&
-        now - unconfiguredSince > UNCONFIGURED_GRACE_MS
-      ) {
-        emit(progressSteps.create('run-there', { server: joiningServer, order }))
-        emit(progressSteps.create('made-later'))
+  const exitStatus = await awaitChangeOutcome(controller, proposal.id, progress, (poll, isApplied) => {
+    const { reports } = poll
+    const now = performance.now()
+    if (!state.desired?.formed) return finishCommand(emit, EXIT.negative, progressSteps.create('change-lost'))
+    if (isApplied) {
+      const absent = listAbsentServers(order, reports)
+      // Absence is timed per server, so a single late report never marks a server as absent.
+      absentSince = new Map(absent.map((ip) => [ip, absentSince.get(ip) ?? now]))
+      gap = findConvergenceGap(reports, order, absent)
+      if ([...absentSince.values()].every((since) => now - since > ABSENT_GRACE_MS) && !gap) {
+        emit(buildConvergedStep(reports, order, absent))
         return EXIT.success
       }
-      if (!isApplied && !isWaitingForList) progress.reportMasterActivity(reports)
-      return undefined
-    },
+    }
+    const reason = gap
+    if (reason)
+      progress.remindIfQuiet((elapsed) => progressSteps.create('doing', { server: self, reason, ...elapsed }))
+    const isWaitingForList = !isApplied && joining !== undefined && isAwaitingServerList(joining, order, poll)
+    unconfiguredSince = isWaitingForList ? (unconfiguredSince ?? now) : undefined
+    if (isWaitingForList && now - unconfiguredSince! > UNCONFIGURED_GRACE_MS) {
+      emit(progressSteps.create('run-there', { server: joining, order }))
+      emit(progressSteps.create('made-later'))
+      return EXIT.success
+    }
+    if (!isApplied && !isWaitingForList) progress.reportMasterActivity(reports)
+    return undefined
   })
   if (exitStatus !== undefined) return exitStatus
   emit(progressSteps.create('incomplete', { reason: gap ?? controller.activity }))
@@ -189,20 +168,15 @@ async function trackFormation(
   const { self, controller } = deps
   const { emit } = progress
   const isInGracePeriod = createDeadlineCheck(ABSENT_GRACE_MS)
-  const exitStatus = await awaitChangeOutcome({
-    controller,
-    progress: progress,
-    shouldContinue: () => progress.msSinceLastStep < IDLE_TIMEOUT_MS,
-    onPoll(poll) {
-      // A slow server may already have the list, so do not send the operator there yet.
-      const finalStatus =
-        isInGracePeriod() && hasSlowPeer(poll) ? undefined : reportFormation(deps, order, poll, emit)
-      if (finalStatus === undefined)
-        progress.remindIfQuiet((elapsed) =>
-          progressSteps.create('doing', { server: self, reason: controller.activity, ...elapsed }),
-        )
-      return finalStatus
-    },
+  const exitStatus = await awaitChangeOutcome(controller, undefined, progress, (poll) => {
+    // A slow server may already have the list, so do not send the operator there yet.
+    const finalStatus =
+      isInGracePeriod() && hasSlowPeer(poll) ? undefined : reportFormation(deps, order, poll, emit)
+    if (finalStatus === undefined)
+      progress.remindIfQuiet((elapsed) =>
+        progressSteps.create('doing', { server: self, reason: controller.activity, ...elapsed }),
+      )
+    return finalStatus
   })
   if (exitStatus !== undefined) return exitStatus
   const { reports } = await pollCluster(deps)
@@ -215,14 +189,14 @@ async function trackFormation(
 const hasSlowPeer = ({ peers }: ClusterPoll) =>
   [...peers.values()].some((probe) => 'unreachable' in probe && probe.unreachable.code === 'no-answer')
 
-/** @returns the exit status if the command is finished */
+/** Reports the state of a forming cluster. Returns the exit status if the command is finished. */
 function reportFormation(
   { self, state }: CommandDeps,
   order: readonly string[],
   poll: ClusterPoll,
   emit: EmitProgress,
 ): number | undefined {
-  const { mine: localReport, reports } = poll
+  const { reports } = poll
   const missing = order.filter(
     (ip) =>
       ip !== self &&
@@ -232,16 +206,14 @@ function reportFormation(
   if (replacing && !state.desired?.formed) emit(progressSteps.create('cluster-told'))
   else if (missing.length > 0 && !state.desired?.formed)
     return reportUnconfiguredServers(order, missing, poll, emit)
-  if (!findConvergenceGap(reports, order) && localReport.desired?.formed) {
+  if (!findConvergenceGap(reports, order) && poll.mine.desired?.formed) {
     const master = findMasterReport(reports)?.ip ?? ''
     emit(progressSteps.create('ha-on', { master, replicas: order.filter((ip) => ip !== master) }))
     return EXIT.success
   }
   const first = reports.find((r) => r.ip === order[0])?.doing
-  if (first?.code === 'data-elsewhere') {
-    emit(progressSteps.create('unformable', { reason: first }))
-    return EXIT.negative
-  }
+  if (first?.code === 'data-elsewhere')
+    return finishCommand(emit, EXIT.negative, progressSteps.create('unformable', { reason: first }))
   if (!replacing) emit(progressSteps.create('forming', { servers: order.length }))
   for (const { ip, redis, desired } of reports) {
     if (desired?.formed && redis?.linkUp && redis.follows !== undefined)
@@ -251,10 +223,7 @@ function reportFormation(
   return undefined
 }
 
-/**
- * Tells the operator which servers still need the list.
- * @returns the exit status of the command
- */
+/** Tells the operator which servers still need the list, and returns the exit status. */
 function reportUnconfiguredServers(
   order: readonly string[],
   missing: readonly string[],
@@ -274,10 +243,7 @@ function reportUnconfiguredServers(
   return EXIT.success
 }
 
-/**
- * Reports the peers with a certificate mismatch, in either direction.
- * @returns true if there are any
- */
+/** Reports the peers with a certificate mismatch in either direction. Returns true if there are any. */
 function reportUntrustedPeers(peers: ClusterPoll['peers'], emit: EmitProgress): boolean {
   let found = false
   for (const [server, probe] of peers) {

@@ -4,33 +4,23 @@ import type { Paths } from '../../../platform/paths.ts'
 import { findNewestHistoryBackup, sumFileSizes } from '../../../store/history-backup.ts'
 import { listBackups } from '../../backup/files.ts'
 import { triggerBackup } from '../../backup/service.ts'
-import { ProgressReporter } from '../core/progress.ts'
+import { finishCommand, ProgressReporter } from '../core/progress.ts'
 
 /** How often to check whether a progress reminder is due. */
 const PROGRESS_INTERVAL_MS = 1000
 
-/**
- * Runs an on-demand backup of this server's store and history.
- * @returns the exit status of the command
- */
-export async function createBackupNow(
-  { paths }: { readonly paths: Paths },
-  emit: EmitProgress,
-): Promise<number> {
+/** Runs an on-demand backup of this server's store and history, and returns the exit status. */
+export async function createBackupNow(paths: Paths, emit: EmitProgress): Promise<number> {
   const previousName = listBackups(paths)[0]?.name
   const startedMs = Date.now()
   const progress = new ProgressReporter(emit)
-  progress.reportWaiting((elapsed) => progressSteps.create('backing-up', elapsed))
-  const timer = setInterval(
-    () => progress.remindIfQuiet((elapsed) => progressSteps.create('backing-up', elapsed)),
-    PROGRESS_INTERVAL_MS,
-  )
+  const buildStep = (elapsed: { seconds?: number }) => progressSteps.create('backing-up', elapsed)
+  progress.reportWaiting(buildStep)
+  const timer = setInterval(() => progress.remindIfQuiet(buildStep), PROGRESS_INTERVAL_MS)
   const succeeded = await triggerBackup(paths).finally(() => clearInterval(timer))
   const [newest] = listBackups(paths)
-  if (!newest || newest.name === previousName) {
-    emit(progressSteps.create('no-backup', { log: paths.backupLog }))
-    return EXIT.negative
-  }
+  if (!newest || newest.name === previousName)
+    return finishCommand(emit, EXIT.negative, progressSteps.create('no-backup', { log: paths.backupLog }))
   const history = findNewestHistoryBackup(paths.historyBackups)
   if (history && history.manifest.createdMs >= startedMs) {
     const bytes = sumFileSizes(history.manifest.files)

@@ -6,8 +6,8 @@ import { findMasterReport } from '../../control/decide/cluster-facts.ts'
 import { isRestored } from '../../control/decide/restore.ts'
 import type { CommandDeps } from '../core/deps.ts'
 import { formatProposalCommand, listPendingChanges, type PendingChange } from '../core/pending.ts'
-import { createDeadlineCheck, pollCluster, pollClusterWhile } from '../core/poll.ts'
-import { ProgressReporter } from '../core/progress.ts'
+import { pollCluster, pollClusterFor } from '../core/poll.ts'
+import { finishCommand, ProgressReporter } from '../core/progress.ts'
 
 /** How long to wait for the master to confirm. The cancellation continues in the background. */
 const CONFIRM_TIMEOUT_MS = 20_000
@@ -16,25 +16,22 @@ const CONFIRM_TIMEOUT_MS = 20_000
  * Runs `netq config ts cancel`: cancels every pending change, on whichever server it was requested. Only the
  * master applies changes, so it resolves the race: it rejects a canceled change unless it has already
  * committed it.
- * @returns the exit status of the command
  */
 export async function cancelPendingChanges(deps: CommandDeps, output: EmitProgress): Promise<number> {
   const progress = new ProgressReporter(output)
   const { emit } = progress
   const { mine: localReport, peers, reports } = await pollCluster(deps)
   // A removed server may still be probed briefly, but it cannot hold a pending change.
-  const unreachableServers = (localReport.desired?.order ?? []).filter((ip) => {
+  const unreachable = (localReport.desired?.order ?? []).filter((ip) => {
     const probe = peers.get(ip)
     return probe && 'unreachable' in probe
   })
   const pending = listPendingChanges(reports)
   if (pending.length === 0) {
     const { desired } = localReport
-    if (desired && !desired.formed) emit(progressSteps.create('waiting-for-others'))
-    else emit(progressSteps.create('nothing-waits'))
-    if (unreachableServers.length > 0)
-      emit(progressSteps.create('asked-there-unknown', { servers: unreachableServers }))
-    return unreachableServers.length > 0 ? EXIT.indeterminate : EXIT.success
+    emit(progressSteps.create(desired && !desired.formed ? 'waiting-for-others' : 'nothing-waits'))
+    if (unreachable.length > 0) emit(progressSteps.create('asked-there-unknown', { servers: unreachable }))
+    return unreachable.length > 0 ? EXIT.indeterminate : EXIT.success
   }
   const results: number[] = []
   for (const change of pending) results.push(await cancelChange(deps, change, progress))
@@ -48,23 +45,19 @@ async function cancelChange(
 ): Promise<number> {
   const { self, controller, peers } = deps
   const { emit } = progress
+  const change = formatProposalCommand(proposal)
   try {
     if (origin === self) controller.cancel(proposal.id, self)
     else await peers!.cancel(origin, proposal.id)
   } catch (error) {
     const problem = errorMessage(error)
-    if (origin === self) {
-      emit(progressSteps.create('not-taken-back', { problem }))
-      return EXIT.negative
-    }
+    if (origin === self)
+      return finishCommand(emit, EXIT.negative, progressSteps.create('not-taken-back', { problem }))
     // A lost or late response does not mean that the cancellation failed.
     emit(progressSteps.create('taking-back-unconfirmed', { server: origin, problem }))
     return EXIT.indeterminate
   }
-  for await (const { mine: localReport, reports } of pollClusterWhile(
-    deps,
-    createDeadlineCheck(CONFIRM_TIMEOUT_MS),
-  )) {
+  for await (const { mine: localReport, reports } of pollClusterFor(deps, CONFIRM_TIMEOUT_MS)) {
     const originReport = reports.find((r) => r.ip === origin)
     const currentList = (findMasterReport(reports) ?? localReport).desired?.order.join()
     if (originReport && originReport.proposal?.id !== proposal.id) {
@@ -72,11 +65,9 @@ async function cancelChange(
         ? isRestored(proposal.id, reports, originReport.desired?.formed === true)
         : currentList === proposal.order.join() ||
           (proposal.order.length === 1 && !originReport.desired?.formed)
-      if (isApplied) {
-        emit(progressSteps.create('made-already', { change: formatProposalCommand(proposal) }))
-        return EXIT.negative
-      }
-      emit(progressSteps.create('taken-back', { change: formatProposalCommand(proposal) }))
+      if (isApplied)
+        return finishCommand(emit, EXIT.negative, progressSteps.create('made-already', { change }))
+      emit(progressSteps.create('taken-back', { change }))
       const master = findMasterReport(reports)
       if (master && hasSwitchedOver(master, proposal))
         emit(progressSteps.create('master-changed', { server: master.ip }))

@@ -5,11 +5,8 @@ import { findMasterReport } from '../../control/decide/cluster-facts.ts'
 import { listAbsentServers } from '../core/convergence.ts'
 import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
 import { pollCluster } from '../core/poll.ts'
-import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
+import { awaitChangeOutcome, finishCommand, ProgressReporter } from '../core/progress.ts'
 import { proposeChange } from './propose.ts'
-
-/** The command returns after this long without a new step. The servers continue in the background. */
-const IDLE_TIMEOUT_MS = 60_000
 
 /**
  * Runs `netq config ts del server`. The master becomes a standalone server with all the data, and the others
@@ -33,10 +30,7 @@ export async function disableHa(
   }
   const { reports } = await pollCluster(deps)
   const master = findMasterReport(reports)?.ip
-  if (master === undefined) {
-    emit(progressSteps.create('none-to-go-on'))
-    return EXIT.negative
-  }
+  if (master === undefined) return finishCommand(emit, EXIT.negative, progressSteps.create('none-to-go-on'))
   const plan = [
     progressSteps.create('goes-on-alone', { server: master }),
     progressSteps.create('become-single', { servers: desired.order.filter((ip) => ip !== master) }),
@@ -44,29 +38,15 @@ export async function disableHa(
       progressSteps.create('learns-later', { server }),
     ),
   ]
-  if (!confirmed) {
-    for (const step of plan) emit(step)
-    return EXIT_NEEDS_CONFIRMATION
-  }
+  if (!confirmed) return finishCommand(emit, EXIT_NEEDS_CONFIRMATION, ...plan)
   const proposed = await proposeChange(deps, { order: [master], base: desired.generation }, isClientConnected)
-  if ('blocker' in proposed) {
-    emit(progressSteps.create('refused', { why: proposed.blocker }))
-    return EXIT.negative
-  }
+  if ('blocker' in proposed)
+    return finishCommand(emit, EXIT.negative, progressSteps.create('refused', { why: proposed.blocker }))
   for (const step of plan) emit(step)
-  const exitStatus = await awaitChangeOutcome({
-    controller,
-    proposalId: proposed.proposal.id,
-    progress: progress,
-    shouldContinue: () => progress.msSinceLastStep < IDLE_TIMEOUT_MS,
-    onPoll(poll) {
-      if (!state.desired?.formed) {
-        emit(progressSteps.create('ha-off'))
-        return EXIT.success
-      }
-      progress.reportMasterActivity(poll.reports)
-      return undefined
-    },
+  const exitStatus = await awaitChangeOutcome(controller, proposed.proposal.id, progress, (poll) => {
+    if (!state.desired?.formed) return finishCommand(emit, EXIT.success, progressSteps.create('ha-off'))
+    progress.reportMasterActivity(poll.reports)
+    return undefined
   })
   if (exitStatus !== undefined) return exitStatus
   emit(progressSteps.create('not-done-yet', { reason: controller.activity }))

@@ -1,16 +1,13 @@
 import { randomUUID } from 'node:crypto'
-import type { PeerObservation, Proposal } from '../../../model/cluster/report.ts'
+import type { PeerObservation, Proposal, ServerReport } from '../../../model/cluster/report.ts'
 import { type ChangeBlocker, changeBlockers } from '../../../model/messages/blockers.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { findMasterReport, lacksQuorum } from '../../control/decide/cluster-facts.ts'
 import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
 import { formatProposalCommand, listPendingChanges } from '../core/pending.ts'
-import { type ClusterPoll, createDeadlineCheck, pollCluster, pollClusterWhile } from '../core/poll.ts'
+import { type ClusterPoll, pollCluster, pollClusterFor } from '../core/poll.ts'
 
-/**
- * Reports anything that would block a new server list.
- * @returns true if the change could start immediately
- */
+/** Reports anything that would block a new server list. Returns true if the change could start now. */
 export async function dryRunServerList(
   deps: CommandDeps,
   order: readonly string[],
@@ -27,33 +24,26 @@ export async function dryRunServerList(
   const probes = await Promise.all(
     others.map(async (ip) => (members.includes(ip) ? poll.peers.get(ip) : deps.peers?.probe(ip))),
   )
-  let notReadyCount = 0
-  for (const [i, ip] of others.entries()) {
-    const { step, ready } = checkServerReadiness(ip, probes[i], { order, member: members.includes(ip) })
-    emit(step)
-    if (!ready) notReadyCount++
-  }
-  return blocker === undefined && notReadyCount === 0
+  const results = others.map((ip, i) => checkServerReadiness(ip, probes[i], order, members.includes(ip)))
+  for (const { step } of results) emit(step)
+  return blocker === undefined && results.every(({ ready }) => ready)
 }
 
 /** Checks that a server is reachable and, if it is new, already configured with the list. */
 function checkServerReadiness(
   server: string,
   probe: PeerObservation | undefined,
-  { order, member }: { order: readonly string[]; member: boolean },
+  order: readonly string[],
+  member: boolean,
 ): { step: ProgressStep; ready: boolean } {
   if (!probe) return { step: progressSteps.create('not-askable', { server }), ready: false }
   if ('unreachable' in probe) {
-    const isUnconfigured = probe.stranger === true && !member
-    if (isUnconfigured)
+    if (probe.stranger === true && !member)
       return { step: progressSteps.create('reachable-stranger', { server, order }), ready: false }
     // Among current members, only the next master has to be reachable.
     const isRequired = !member || server === order[0]
-    const step = progressSteps.create(isRequired ? 'unreachable' : 'member-away', {
-      server,
-      why: probe.unreachable,
-    })
-    return { step, ready: !isRequired }
+    const code = isRequired ? 'unreachable' : 'member-away'
+    return { step: progressSteps.create(code, { server, why: probe.unreachable }), ready: !isRequired }
   }
   const { version, desired } = probe.report
   if (member) return { step: progressSteps.create('reachable', { server, version }), ready: true }
@@ -87,24 +77,23 @@ export async function proposeChange(
   const { self, controller, state } = deps
   let reports: ClusterPoll['reports'] = []
   let blocker: ChangeBlocker | undefined
-  for await (const poll of pollClusterWhile(deps, createDeadlineCheck(BLOCKER_TIMEOUT_MS))) {
+  for await (const poll of pollClusterFor(deps, BLOCKER_TIMEOUT_MS)) {
     reports = poll.reports
-    const before = findConflictingChange(request.order, reports)
-    if (before !== undefined) return { blocker: before }
+    const conflict = findConflictingChange(request.order, reports)
+    if (conflict !== undefined) return { blocker: conflict }
     blocker = findChangeBlocker(request.order, poll)
     if (blocker === undefined) break
   }
-  if (blocker !== undefined) return { blocker: blocker }
+  if (blocker !== undefined) return { blocker }
   if (!isClientConnected()) return { blocker: changeBlockers.create('asker-left') }
-  const { proposal: before } = state
+  const previous = state.proposal
   // The command was repeated: track the original proposal.
   if (
-    before &&
-    before.base === request.base &&
-    before.order.join() === request.order.join() &&
-    !before.cancelled
+    previous?.base === request.base &&
+    previous.order.join() === request.order.join() &&
+    !previous.cancelled
   )
-    return { proposal: before, reports }
+    return { proposal: previous, reports }
   const proposal = { id: `${self}-${randomUUID()}`, ...request, at: Date.now() }
   state.propose(proposal)
   controller.wakeUp()
@@ -114,22 +103,19 @@ export async function proposeChange(
 /** Finds a different pending change, which must complete first. */
 function findConflictingChange(
   order: readonly string[],
-  reports: ClusterPoll['reports'],
+  reports: readonly ServerReport[],
 ): ChangeBlocker | undefined {
   const other = listPendingChanges(reports).find(({ proposal }) => proposal.order.join() !== order.join())
   if (!other) return undefined
   const { proposal, origin, waitsFor } = other
-  return changeBlockers.create('change-before', {
-    change: formatProposalCommand(proposal),
-    server: origin,
-    waitsFor,
-  })
+  const change = formatProposalCommand(proposal)
+  return changeBlockers.create('change-before', { change, server: origin, waitsFor })
 }
 
 /** Finds what prevents a change from starting. A change in progress waits on the same conditions. */
 function findChangeBlocker(
   order: readonly string[],
-  { reports, peers }: Pick<ClusterPoll, 'reports' | 'peers'>,
+  { reports, peers }: ClusterPoll,
 ): ChangeBlocker | undefined {
   const master = findMasterReport(reports)
   const [first = ''] = order

@@ -83,13 +83,8 @@ export async function handleStageRequest(
 ): Promise<void> {
   const stage = new LocalStagingArea(await local.redisWithLongTimeout(), prefix, true)
   if ('step' in body) return stage.step(body.step, body.id)
-  await stage.write(
-    body.writes.map(([name, key, ...args]) => [
-      name,
-      key,
-      ...args.map((text) => Buffer.from(text, 'latin1')),
-    ]),
-  )
+  const toBuffer = (text: string) => Buffer.from(text, 'latin1')
+  await stage.write(body.writes.map(([name, key, ...args]) => [name, key, ...args.map(toBuffer)]))
 }
 
 function toLatin1(part: string | Buffer): string {

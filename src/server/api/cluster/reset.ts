@@ -9,7 +9,8 @@ import {
   listMasters,
 } from '../../control/decide/cluster-facts.ts'
 import type { CommandDeps } from '../core/deps.ts'
-import { createDeadlineCheck, pollCluster, pollClusterWhile } from '../core/poll.ts'
+import { pollCluster, pollClusterFor } from '../core/poll.ts'
+import { finishCommand } from '../core/progress.ts'
 
 interface ResetDeps extends CommandDeps {
   renewSentinel(master: string, epoch: number): Promise<void>
@@ -23,23 +24,14 @@ const SENTINEL_DISCOVERY_TIMEOUT_MS = 15_000
  * Data is never touched. The servers fix other problems (a second master, a stale list) on their own; this
  * command only reports them.
  * @param confirmed if false, only prints the plan
- * @returns the exit status of the command
  */
 export async function resetCluster(deps: ResetDeps, confirmed: boolean, emit: EmitProgress): Promise<number> {
   const { desired } = deps.state
-  if (!desired?.formed) {
-    emit(progressSteps.create('no-cluster'))
-    return EXIT.negative
-  }
+  if (!desired?.formed) return finishCommand(emit, EXIT.negative, progressSteps.create('no-cluster'))
   const members = collectMemberReports(await pollCluster(deps))
   const masters = listMasters(members)
   const sentinelMaster = findSentinelMaster(members)?.ip
-  const master =
-    sentinelMaster !== undefined && masters.includes(sentinelMaster)
-      ? sentinelMaster
-      : masters.length === 1
-        ? masters[0]
-        : undefined
+  const master = masters.length === 1 ? masters[0] : masters.find((ip) => ip === sentinelMaster)
   for (const ip of desired.order)
     for (const finding of diagnoseServer(ip, members.get(ip), desired.order, master)) emit(finding)
   if (master === undefined) {
@@ -56,7 +48,7 @@ export async function resetCluster(deps: ResetDeps, confirmed: boolean, emit: Em
     if (ip === deps.self) await deps.renewSentinel(master, epoch)
     else await deps.peers!.restartSentinel(ip, master, epoch)
     let hasDiscoveredPeers = false
-    for await (const poll of pollClusterWhile(deps, createDeadlineCheck(SENTINEL_DISCOVERY_TIMEOUT_MS))) {
+    for await (const poll of pollClusterFor(deps, SENTINEL_DISCOVERY_TIMEOUT_MS)) {
       const sentinel = collectMemberReports(poll).get(ip)?.sentinel
       hasDiscoveredPeers = sentinel?.master === master && sentinel.others === desired.order.length - 1
       if (hasDiscoveredPeers) break

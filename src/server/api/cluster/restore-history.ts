@@ -52,14 +52,12 @@ export class HistoryRestore {
     unstageHistory(this.paths, this.restoreId)
   }
 
-  /** Waits for a small history, so that `around` works when the command returns. @returns the exit status */
+  /** Waits for a small history, so that `around` works when the command ends. Returns the exit status. */
   async awaitImport(server: string): Promise<number> {
     const [newest] = this.backups
     if (!newest) return EXIT.success
-    for (
-      const deadlineMs = performance.now() + IMPORT_WAIT_MS;
-      isImportPending(dirname(this.paths.history), this.restoreId);
-    ) {
+    const deadlineMs = performance.now() + IMPORT_WAIT_MS
+    while (isImportPending(dirname(this.paths.history), this.restoreId)) {
       if (performance.now() > deadlineMs) {
         this.emit(progressSteps.create('history-importing', { server }))
         return EXIT.success

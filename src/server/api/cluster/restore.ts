@@ -20,7 +20,13 @@ import { LocalStagingArea, stageBackup } from '../../backup/stage.ts'
 import { TempRedis } from '../../backup/temp-redis.ts'
 import { getHeartbeatClock } from '../../control/decide/cluster-facts.ts'
 import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
-import { createDeadlineCheck, findWritableServer, pollCluster, pollClusterWhile } from '../core/poll.ts'
+import {
+  type ClusterPoll,
+  createDeadlineCheck,
+  findWritableServer,
+  pollCluster,
+  pollClusterFor,
+} from '../core/poll.ts'
 import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
 import { RemoteRestoreStage } from './remote-staging.ts'
 import { HistoryRestore } from './restore-history.ts'
@@ -43,7 +49,6 @@ interface RestoreDeps extends CommandDeps {
 /**
  * Runs `netq config ts restore <file> [yes]`: verifies the backup, prints the plan, stages the data on the
  * master, and proposes the swap like any other cluster change. If it throws ApiError, nothing was changed.
- * @returns the exit status of the command
  */
 export async function restoreBackup(
   deps: RestoreDeps,
@@ -77,16 +82,12 @@ export async function restoreBackup(
   return trackRestore(deps, id, name, history, emit)
 }
 
-/**
- * Returns the master's report. Throws ApiError if there is no master, or a change or restore is in progress.
- */
+/** Returns the master's report. Throws ApiError if there is none, or a change or restore is in progress. */
 async function requireIdleMaster(deps: RestoreDeps): Promise<ServerReport> {
   const poll = await pollCluster(deps)
   if (deps.state.proposal) throw new ApiError(apiErrors.create('change-under-way'))
   const master = findWritableServer(poll)
-  if (master?.redis?.role !== 'master') {
-    throw new ApiError(apiErrors.create('no-master'))
-  }
+  if (master?.redis?.role !== 'master') throw new ApiError(apiErrors.create('no-master'))
   const { staged } = master.redis
   const isProposed = poll.reports.some(({ proposal }) => proposal !== undefined && proposal.id === staged?.id)
   if (staged && (isProposed || getHeartbeatClock(master, master, Date.now()) - staged.at < STAGING_ACTIVE_MS))
@@ -138,22 +139,16 @@ interface StagingJob {
 
 async function stageAndPropose(
   deps: RestoreDeps,
-  job: StagingJob,
+  { backup, contents, master, id, name }: StagingJob,
   emit: EmitProgress,
   isClientConnected: ClientConnectedCheck,
 ): Promise<void> {
-  const { backup, contents, master, id, name } = job
   const { controller, state } = deps
-  requireMemory(await fetchMemoryUsed(backup), master)
-  const keys = await stageBackup({
-    from: backup,
-    prefix: contents.prefix,
-    to: await openStage(deps, master),
-    id,
-  })
+  requireMemory(new RedisInfo(await backup.info('memory')).requireNumber('used_memory'), master)
+  const stage = await openStage(deps, master)
+  const keys = await stageBackup({ from: backup, prefix: contents.prefix, to: stage, id })
   emit(progressSteps.create('brought', { keys, server: master.ip }))
-  // Loading and staging can take 25 s on a busy machine. Do not replace the data if the operator has given
-  // up.
+  // Loading and staging can take 25 s on a busy machine, and the operator may have given up meanwhile.
   if (!isClientConnected()) throw new Error(changeBlockers.format(changeBlockers.create('asker-left')))
   const { order, generation } = state.desired?.formed ? state.desired : { order: [master.ip], generation: 0 }
   state.propose({ id, order, base: generation, at: Date.now(), restore: name })
@@ -172,11 +167,6 @@ async function openStage(
   if (protocol < PROTOCOL.localAdministration)
     throw new Error(`${ip} runs an older version of netq: upgrade it first`)
   return new RemoteRestoreStage(peers!, ip)
-}
-
-/** Returns a Redis instance's memory use in bytes. */
-async function fetchMemoryUsed(redis: Redis): Promise<number> {
-  return new RedisInfo(await redis.info('memory')).requireNumber('used_memory')
 }
 
 /** The old and the restored data are briefly in memory together, so that the store is never empty. */
@@ -198,19 +188,15 @@ async function trackRestore(
 ): Promise<number> {
   const { controller } = deps
   const progress = new ProgressReporter(emit)
-  const exitStatus = await awaitChangeOutcome({
-    controller,
-    proposalId: id,
-    progress: progress,
-    shouldContinue: createDeadlineCheck(RESTORE_TIMEOUT_MS),
-    onPoll({ reports }, isApplied) {
-      if (isApplied) return EXIT.success
-      const master = reports.find(({ redis }) => redis?.role === 'master')
-      if (master && RESTORE_REASON_CODES.has(master.doing.code))
-        progress.emit(progressSteps.create('doing', { server: master.ip, reason: master.doing }))
-      return undefined
-    },
-  })
+  const onPoll = ({ reports }: ClusterPoll, isApplied: boolean) => {
+    if (isApplied) return EXIT.success
+    const master = reports.find(({ redis }) => redis?.role === 'master')
+    if (master && RESTORE_REASON_CODES.has(master.doing.code))
+      progress.emit(progressSteps.create('doing', { server: master.ip, reason: master.doing }))
+    return undefined
+  }
+  const isInTime = createDeadlineCheck(RESTORE_TIMEOUT_MS)
+  const exitStatus = await awaitChangeOutcome(controller, id, progress, onPoll, isInTime)
   if (exitStatus === EXIT.success) {
     const importExit = await history.awaitImport(deps.self)
     await awaitReplication(deps, id, name, emit)
@@ -232,7 +218,7 @@ async function awaitReplication(
 ): Promise<void> {
   const order = deps.state.desired?.formed ? deps.state.desired.order : [deps.self]
   let missing: readonly string[] = order
-  for await (const { reports } of pollClusterWhile(deps, createDeadlineCheck(REPLICATION_TIMEOUT_MS))) {
+  for await (const { reports } of pollClusterFor(deps, REPLICATION_TIMEOUT_MS)) {
     missing = order.filter((ip) => reports.find((r) => r.ip === ip)?.redis?.restored?.id !== id)
     if (missing.length === 0) break
   }

@@ -6,6 +6,7 @@ import { MAX_SWITCHOVER_LAG_SECONDS } from '../../control/decide/reconfigure.ts'
 import { findConvergenceGap, listAbsentServers } from '../core/convergence.ts'
 import type { CommandDeps } from '../core/deps.ts'
 import { pollCluster, pollClusterWhile } from '../core/poll.ts'
+import { finishCommand } from '../core/progress.ts'
 
 /**
  * The Sentinels need 1.5-3 s of this, and systemd waits 20 s for the server to stop. 8 s proved too short on
@@ -22,28 +23,19 @@ const AVOID_AS_MASTER_MS = 30_000
  */
 export async function stepDown(deps: CommandDeps, emit: EmitProgress): Promise<number> {
   const { self, controller, state, peers } = deps
-  if (!state.desired?.formed) {
-    emit(progressSteps.create('nobody-to-hand-over-to'))
-    return EXIT.negative
-  }
+  if (!state.desired?.formed)
+    return finishCommand(emit, EXIT.negative, progressSteps.create('nobody-to-hand-over-to'))
   const { order } = state.desired
   controller.stepsDown = { until: performance.now() + AVOID_AS_MASTER_MS }
   const { mine: localReport, reports } = await pollCluster(deps)
-  if (localReport.redis?.role !== 'master') {
-    emit(progressSteps.create('not-the-master', { server: self }))
-    return EXIT.success
-  }
+  if (localReport.redis?.role !== 'master')
+    return finishCommand(emit, EXIT.success, progressSteps.create('not-the-master', { server: self }))
   const candidates = order.filter((ip) => ip !== self && isInSync(ip, localReport, reports))
   // If several servers are stopping at once, prefer one that is not, but accept any.
   const to = candidates.find((ip) => !reports.some((r) => r.ip === ip && r.stepsDown)) ?? candidates[0]
-  if (to === undefined) {
-    emit(progressSteps.create('none-in-step'))
-    return EXIT.negative
-  }
-  if (!localReport.sentinel || lacksQuorum(localReport.sentinel)) {
-    emit(progressSteps.create('no-quorum'))
-    return EXIT.negative
-  }
+  if (to === undefined) return finishCommand(emit, EXIT.negative, progressSteps.create('none-in-step'))
+  if (!localReport.sentinel || lacksQuorum(localReport.sentinel))
+    return finishCommand(emit, EXIT.negative, progressSteps.create('no-quorum'))
   emit(progressSteps.create('hands-over', { server: self, to }))
   const deadlineMs = performance.now() + SWITCHOVER_TIMEOUT_MS
   controller.stepsDown = { to, until: deadlineMs }
@@ -64,24 +56,20 @@ async function trackSwitchover(
 ): Promise<number> {
   const { self, controller, state } = deps
   let isDemoted = false
-  for await (const { mine: localReport, reports } of pollClusterWhile(
-    deps,
-    () => performance.now() <= deadlineMs,
-  )) {
+  for await (const poll of pollClusterWhile(deps, () => performance.now() <= deadlineMs)) {
+    const { reports } = poll
     const order = state.desired?.order ?? []
     const isPromoted = reports.find((r) => r.ip === to)?.redis?.role === 'master'
-    isDemoted = isPromoted && localReport.redis?.role !== 'master'
+    isDemoted = isPromoted && poll.mine.redis?.role !== 'master'
     const absent = listAbsentServers(order, reports)
-    if (isDemoted && !findConvergenceGap(reports, order, absent)) {
-      emit(progressSteps.create('handed-over', { server: self, to }))
-      return EXIT.success
-    }
+    if (isDemoted && !findConvergenceGap(reports, order, absent))
+      return finishCommand(emit, EXIT.success, progressSteps.create('handed-over', { server: self, to }))
     controller.wakeUp()
   }
   const timeout = { to, seconds: SWITCHOVER_TIMEOUT_MS / 1000 }
-  if (isDemoted) emit(progressSteps.create('not-all-agree', timeout))
-  else emit(progressSteps.create('not-taken-over', { ...timeout, reason: controller.activity }))
-  return isDemoted ? EXIT.success : EXIT.indeterminate
+  if (isDemoted) return finishCommand(emit, EXIT.success, progressSteps.create('not-all-agree', timeout))
+  emit(progressSteps.create('not-taken-over', { ...timeout, reason: controller.activity }))
+  return EXIT.indeterminate
 }
 
 /** Checks whether a replica could be promoted immediately. */

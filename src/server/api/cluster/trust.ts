@@ -19,9 +19,8 @@ interface TrustTarget {
 /** Validates a `trust server` request. Throws ApiError if it is invalid. */
 export function parseTrustRequest(
   { self, controller, state, peers }: CommandDeps,
-  request: TrustRequest,
+  { server, fingerprint }: TrustRequest,
 ): TrustTarget {
-  const { server, fingerprint } = request
   const knownServers = [...(state.desired?.order ?? []), ...controller.candidates()]
   if (!peers || server === self || !knownServers.includes(server))
     throw new ApiError(apiErrors.create('not-to-be-trusted', { server: String(server) }))
@@ -34,15 +33,12 @@ export function parseTrustRequest(
 /**
  * Runs `netq config ts trust server`: pins the certificate that a server presents if it matches the
  * operator's fingerprint, and distributes the pin to the other members.
- * @returns the exit status of the command
  */
 export async function trustServer(
-  deps: CommandDeps,
-  target: TrustTarget,
+  { self, controller, state }: CommandDeps,
+  { server, fingerprintPrefix, peers }: TrustTarget,
   emit: EmitProgress,
 ): Promise<number> {
-  const { self, controller, state } = deps
-  const { server, fingerprintPrefix, peers } = target
   let presented: string
   try {
     presented = await peers.fingerprint(server)

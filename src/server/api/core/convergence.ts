@@ -42,18 +42,9 @@ function findServerGap(
   if (!sentinel) return controllerReasons.create('no-sentinel', { server })
   const { master: watches, others: sentinels, replicas } = sentinel
   if (watches !== master) return controllerReasons.create('sentinel-elsewhere', { server, watches })
-  const unknownPeers = sentinel.knows.filter((ip) => !order.includes(ip))
-  if (
-    unknownPeers.length > 0 ||
-    sentinels !== order.length - 1 ||
-    replicas < order.length - 1 - absent.length
-  )
-    return controllerReasons.create('sentinel-knows', {
-      server,
-      sentinels,
-      replicas,
-      strangers: unknownPeers,
-    })
+  const strangers = sentinel.knows.filter((ip) => !order.includes(ip))
+  if (strangers.length > 0 || sentinels !== order.length - 1 || replicas < order.length - 1 - absent.length)
+    return controllerReasons.create('sentinel-knows', { server, sentinels, replicas, strangers })
   return sentinel.quorum ? undefined : controllerReasons.create('sentinel-quorum', { server })
 }
 

@@ -10,10 +10,7 @@ import { buildReplicaWarnings } from '../../../store/read/staleness.ts'
 import { applySettingEdit } from '../../../store/settings/write.ts'
 import type { CommandDeps } from './deps.ts'
 
-/**
- * Cluster-wide settings live in the store. Writes are forwarded to the master, and reads use the local
- * replica.
- */
+// Cluster-wide settings live in the store. Writes are forwarded to the master; reads use the local replica.
 
 /** The dependencies for reading or writing the local store. */
 export type LocalStoreDeps = Pick<CommandDeps, 'controller' | 'local'>
@@ -41,10 +38,8 @@ export function writeSettingOn<K extends SettingKind>(
   kind: K,
   edit: SettingEdit<K>,
 ): Promise<SettingWriteResult<K>> {
-  const { self, peers } = deps
-  return master === self || !peers
-    ? writeSettingLocally(deps, kind, edit)
-    : peers.writeSetting(master, kind, edit)
+  if (master === deps.self || !deps.peers) return writeSettingLocally(deps, kind, edit)
+  return deps.peers.writeSetting(master, kind, edit)
 }
 
 /** Changes a setting on this server, which must be the master. */
@@ -86,11 +81,10 @@ export async function replyFromLocalStore(
   view: { readonly json: () => object; readonly text: () => string },
 ): Promise<object> {
   const { redis } = await controller.report()
-  const replicaWarnings = redis
+  const warnings = redis
     ? buildReplicaWarnings({ ...redis, isMaster: redis.role === 'master' }, Date.now())
     : []
-  if (request?.json) return { ...view.json(), notes: replicaWarnings.map(queryWarnings.toMessage) }
-  if (replicaWarnings.length > 0)
-    reply.header(WARNING_HEADER, encodeURIComponent(formatWarnings(replicaWarnings)))
+  if (request?.json) return { ...view.json(), notes: warnings.map(queryWarnings.toMessage) }
+  if (warnings.length > 0) reply.header(WARNING_HEADER, encodeURIComponent(formatWarnings(warnings)))
   return reply.type('text/plain').send(view.text())
 }

@@ -18,22 +18,17 @@ export interface PendingChange {
 export function listPendingChanges(reports: readonly ServerReport[]): PendingChange[] {
   const rejectedIds = new Set(reports.flatMap((r) => (r.refusal ? [r.refusal.id] : [])))
   const changes = reports
-    .flatMap(({ ip, clock, proposal, desired }) =>
-      proposal &&
-      !rejectedIds.has(proposal.id) &&
-      (proposal.restore || !isCurrentList(desired?.order, proposal))
-        ? [{ proposal, origin: ip, clock }]
-        : [],
-    )
+    .flatMap(({ ip, clock, proposal, desired }) => {
+      if (!proposal || rejectedIds.has(proposal.id)) return []
+      const isApplied = !proposal.restore && desired?.order.join() === proposal.order.join()
+      return isApplied ? [] : [{ proposal, origin: ip, clock }]
+    })
     .sort((a, b) => a.proposal.at - b.proposal.at || (a.proposal.id < b.proposal.id ? -1 : 1))
   return changes.map((change, i) => ({
     ...change,
     waitsFor: i === 0 ? describeCurrentWait(reports) : waitReasons.create('change-before'),
   }))
 }
-
-const isCurrentList = (order: readonly string[] | undefined, proposal: Proposal) =>
-  order?.join() === proposal.order.join()
 
 function describeCurrentWait(reports: readonly ServerReport[]): WaitReason {
   const master =

@@ -2,29 +2,25 @@ import type { PeerObservation, ServerReport } from '../../../model/cluster/repor
 import type { ClusterController } from '../../control/controller.ts'
 import { collectReports, findMasterReport } from '../../control/decide/cluster-facts.ts'
 
-/**
- * One poll of the cluster: the local report, each peer's probe result, and all reports that were received.
- */
+/** One poll of the cluster: the local report, each peer's probe result, and all reports received. */
 export interface ClusterPoll {
   readonly mine: ServerReport
   readonly peers: Map<string, PeerObservation>
   readonly reports: ServerReport[]
 }
 
+type PollDeps = { readonly controller: ClusterController }
+
 const POLL_INTERVAL_MS = 150
 
-export async function pollCluster({
-  controller,
-}: {
-  readonly controller: ClusterController
-}): Promise<ClusterPoll> {
+export async function pollCluster({ controller }: PollDeps): Promise<ClusterPoll> {
   const [localReport, peers] = await Promise.all([controller.report(), controller.pollPeers()])
   return { mine: localReport, peers, reports: [...collectReports({ mine: localReport, peers }).values()] }
 }
 
 /** Polls the cluster at least once, and then for as long as `shouldContinue` returns true. */
 export async function* pollClusterWhile(
-  deps: { readonly controller: ClusterController },
+  deps: PollDeps,
   shouldContinue: () => boolean,
 ): AsyncGenerator<ClusterPoll, void> {
   do {
@@ -32,6 +28,9 @@ export async function* pollClusterWhile(
     await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS))
   } while (shouldContinue())
 }
+
+/** Polls the cluster at least once, and then until `ms` milliseconds have passed. */
+export const pollClusterFor = (deps: PollDeps, ms: number) => pollClusterWhile(deps, createDeadlineCheck(ms))
 
 /** Returns a function that is true until `ms` milliseconds have passed. */
 export function createDeadlineCheck(ms: number): () => boolean {

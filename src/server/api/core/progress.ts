@@ -5,30 +5,26 @@ import type { ClusterController } from '../../control/controller.ts'
 import { findMasterReport } from '../../control/decide/cluster-facts.ts'
 import { type ClusterPoll, pollClusterWhile } from './poll.ts'
 
-interface AwaitOutcomeOptions {
-  readonly controller: ClusterController
-  /** The proposal to wait for, if any. */
-  readonly proposalId?: string
-  readonly progress: ProgressReporter
-  shouldContinue(): boolean
-  /**
-   * Reports progress after each poll.
-   * @returns the exit status if the command is finished
-   */
-  onPoll(poll: ClusterPoll, isApplied: boolean): number | undefined
+/** A command stops waiting after this long without a new step. The servers continue in the background. */
+const IDLE_TIMEOUT_MS = 60_000
+
+/** Emits a command's last steps, and returns its exit status. */
+export function finishCommand(emit: EmitProgress, exitStatus: number, ...steps: ProgressStep[]): number {
+  for (const step of steps) emit(step)
+  return exitStatus
 }
 
 /**
  * Polls the cluster until `onPoll` returns an exit status, or the proposal fails, which is reported here.
  * @returns the exit status, or undefined if `shouldContinue` ended the wait
  */
-export async function awaitChangeOutcome({
-  controller,
-  proposalId,
-  progress,
-  shouldContinue,
-  onPoll,
-}: AwaitOutcomeOptions): Promise<number | undefined> {
+export async function awaitChangeOutcome(
+  controller: ClusterController,
+  proposalId: string | undefined,
+  progress: ProgressReporter,
+  onPoll: (poll: ClusterPoll, isApplied: boolean) => number | undefined,
+  shouldContinue = () => progress.msSinceLastStep < IDLE_TIMEOUT_MS,
+): Promise<number | undefined> {
   for await (const poll of pollClusterWhile({ controller }, shouldContinue)) {
     const outcome = proposalId === undefined ? undefined : controller.outcome(proposalId)
     if (outcome !== undefined && outcome !== 'made') {
@@ -46,9 +42,7 @@ const REMINDER_INTERVAL_MS = 10_000
 /** Builds a waiting step. `seconds` is the elapsed time, and is omitted the first time. */
 type WaitingStepBuilder = (elapsed: { readonly seconds?: number }) => ProgressStep
 
-/**
- * Prints the progress of a long-running command: each step once, and a reminder every 10 s while it waits.
- */
+/** Prints a long-running command's progress: each step once, and a reminder every 10 s while it waits. */
 export class ProgressReporter {
   private readonly output: EmitProgress
   private readonly emitted = new Set<string>()

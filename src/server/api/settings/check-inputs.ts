@@ -32,18 +32,15 @@ export function registerCheckInputRoutes(
   deps: MasterForwardDeps,
   publisher: CustomCheckPublisher,
 ): void {
-  server.post<{ Body: BlueprintRequest }>(
-    '/v1/blueprint/add',
-    { bodyLimit: 2 * MAX_CHECK_INPUT_CHARS },
-    async (request, reply) => {
-      const cables = await parseBlueprintRequest(request.body ?? {})
-      const text = JSON.stringify(cables)
-      if (text.length > MAX_CHECK_INPUT_CHARS) throw new ApiError(apiErrors.create('large-blueprint'))
-      await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text })
-      const result = commandResults.create('blueprint-added', { cables: cables.length })
-      return replyWithResults(reply, request.body, result)
-    },
-  )
+  const bodyLimit = 2 * MAX_CHECK_INPUT_CHARS
+  server.post<{ Body: BlueprintRequest }>('/v1/blueprint/add', { bodyLimit }, async (request, reply) => {
+    const cables = await parseBlueprintRequest(request.body ?? {})
+    const text = JSON.stringify(cables)
+    if (text.length > MAX_CHECK_INPUT_CHARS) throw new ApiError(apiErrors.create('large-blueprint'))
+    await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text })
+    const result = commandResults.create('blueprint-added', { cables: cables.length })
+    return replyWithResults(reply, request.body, result)
+  })
   server.post<{ Body: JsonRequest }>('/v1/blueprint/delete', async (request, reply) => {
     await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text: '' })
     return replyWithResults(reply, request.body, commandResults.create('blueprint-deleted'))
@@ -51,12 +48,7 @@ export function registerCheckInputRoutes(
   server.post<{ Body: JsonRequest }>('/v1/blueprint/show', async (request, reply) => {
     const cables = (await readBlueprint(await openLocalStore(deps))) ?? []
     return replyFromLocalStore(deps, reply, request.body, {
-      json: () => ({
-        links: cables.map(([node, port, peer, peerPort]) => [
-          toEndpoint(node, port),
-          toEndpoint(peer, peerPort),
-        ]),
-      }),
+      json: () => ({ links: cables.map(toLinkJson) }),
       text: () => formatBlueprint(cables),
     })
   })
@@ -123,26 +115,25 @@ async function parseBlueprintRequest({ file, text }: BlueprintRequest): Promise<
   }
 }
 
-const toEndpoint = (node: string, port: string) => ({ node, interface: port })
+const toLinkJson = ([node, port, peer, peerPort]: ExpectedCable) => [
+  { node, interface: port },
+  { node: peer, interface: peerPort },
+]
 
 function formatBlueprint(cables: readonly ExpectedCable[]): string {
   if (cables.length === 0)
     return 'No blueprint is configured. To add one, run: netq config ts add blueprint <file>\n'
-  return formatTable(
-    ['Hostname', 'Interface', 'Peer Hostname', 'Peer Interface'],
-    cables.map((cable) => [...cable]),
-  )
+  const rows = cables.map((cable) => [...cable])
+  return formatTable(['Hostname', 'Interface', 'Peer Hostname', 'Peer Interface'], rows)
 }
 
 function formatCustomChecks(checks: readonly CustomCheck[]): string {
   if (checks.length === 0)
     return 'No custom checks are defined. To add one, create a file in /etc/netq/checks.d.\n'
-  return formatTable(
-    ['Name', 'Table', 'Hosts', 'Message'],
-    checks.map((check) => [
-      check.name,
-      ...('query' in check ? ['(SQL)', '*'] : [check.table, check.hosts]),
-      check.message,
-    ]),
-  )
+  const rows = checks.map((check) => [
+    check.name,
+    ...('query' in check ? ['(SQL)', '*'] : [check.table, check.hosts]),
+    check.message,
+  ])
+  return formatTable(['Name', 'Table', 'Hosts', 'Message'], rows)
 }

@@ -1,4 +1,3 @@
-import type { Redis } from 'ioredis'
 import { EXIT } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { computeHeartbeatTimeoutMs } from '../../../model/protocol/heartbeat.ts'
@@ -9,15 +8,15 @@ import {
   MAX_HOSTS_PER_REQUEST,
 } from '../../../model/protocol/peer.ts'
 import type { AgentInfo, AgentRecord } from '../../../model/queries/store-reader.ts'
-import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { removeHosts } from '../../../store/settings/hosts.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { isGlobPattern } from '../../../text/parse/glob.ts'
 import type { CommandDeps } from '../core/deps.ts'
-import { fetchClusterSize, type LocalStoreDeps } from '../core/master-forward.ts'
+import { fetchClusterSize, type LocalStoreDeps, openLocalStore } from '../core/master-forward.ts'
 import { findWritableServer, pollCluster } from '../core/poll.ts'
+import { finishCommand } from '../core/progress.ts'
 
 const MAX_LISTED_HOSTS = 20
 
@@ -28,24 +27,18 @@ type KnownHost = Pick<AgentRecord, 'hostname' | 'seen'> & { readonly info: Pick<
  * live agent would reappear with its next batch. The exception is a full store: the host that filled it may
  * never go silent, so a host given by its exact name is removed anyway, and is held to its quota when it
  * returns.
- * @returns the exit status of the command
  */
 export async function decommissionHosts(
   deps: CommandDeps,
-  request: DecommissionRequest,
+  { hostname, yes }: DecommissionRequest,
   emit: EmitProgress,
 ): Promise<number> {
-  const { hostname, yes } = request
   const { ip: master, redis } = findWritableServer(await pollCluster(deps)) ?? {}
-  if (master === undefined) {
-    emit(progressSteps.create('none-to-remove-at'))
-    return EXIT.indeterminate
-  }
+  if (master === undefined)
+    return finishCommand(emit, EXIT.indeterminate, progressSteps.create('none-to-remove-at'))
   const known = await findKnownHosts(deps, hostname)
-  if (known.length === 0) {
-    emit(progressSteps.create('no-such-host', { hostname }))
-    return EXIT.negative
-  }
+  if (known.length === 0)
+    return finishCommand(emit, EXIT.negative, progressSteps.create('no-such-host', { hostname }))
   const now = Date.now()
   const isAlive = ({ seen, info }: KnownHost) => now - seen < computeHeartbeatTimeoutMs(info.heartbeatMs)
   const force = redis?.memoryFull === true && !isGlobPattern(hostname) && known.some(isAlive)
@@ -83,19 +76,13 @@ export async function removeHostsLocally(
   return removeHosts(redis, controller.secrets.prefix, clusterSize, hosts, { force })
 }
 
-/** Reads the records of the agents whose hostnames match. */
-export function readAgentRecords(redis: Redis, prefix: string, matches?: (hostname: string) => boolean) {
-  return new LocalStoreReader({ get: async () => ({ redis, keys: buildStoreKeys(prefix) }) }).agents(matches)
-}
-
 /** Finds matching hosts in the local replica, including approved ones that never connected. */
-async function findKnownHosts({ local, controller }: CommandDeps, hostname: string): Promise<KnownHost[]> {
-  const keys = buildStoreKeys(controller.secrets.prefix)
-  const redis = await local.redis()
+async function findKnownHosts(deps: LocalStoreDeps, hostname: string): Promise<KnownHost[]> {
+  const store = await openLocalStore(deps)
   const matches = createHostMatcher(hostname)
-  const agents = await readAgentRecords(redis, controller.secrets.prefix, matches)
+  const agents = await new LocalStoreReader({ get: async () => store }).agents(matches)
   const registered = new Set(agents.map((host) => host.hostname))
-  const owners = await redis.hkeys(keys.owners)
+  const owners = await store.redis.hkeys(store.keys.owners)
   const expected = owners
     .filter((host) => matches(host) && !registered.has(host))
     .map((host) => ({ hostname: host, seen: 0, info: { heartbeatMs: 0 } }))

@@ -3,8 +3,11 @@ import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { EXIT } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { commandResults } from '../../../model/messages/results.ts'
-import type { JsonRequest } from '../../../model/protocol/local-api.ts'
-import { type AcceptAgentRequest, EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
+import {
+  type AcceptAgentRequest,
+  EXIT_NEEDS_CONFIRMATION,
+  type JsonRequest,
+} from '../../../model/protocol/local-api.ts'
 import { MAX_HOSTS_PER_REQUEST } from '../../../model/protocol/peer.ts'
 import { apiTokenSetting } from '../../../model/settings/api-token.ts'
 import {
@@ -14,7 +17,6 @@ import {
   PENDING_AGENT_TTL_MS,
   type PendingAgent,
 } from '../../../model/settings/enrollment.ts'
-import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { parsePendingAgents } from '../../../store/read/reader.ts'
 import { readEnrollmentSettings } from '../../../store/settings/read.ts'
 import { generateEnrollmentToken, hashEnrollmentToken } from '../../../store/settings/tokens.ts'
@@ -34,6 +36,7 @@ import {
   writeSettingOn,
 } from '../core/master-forward.ts'
 import { findWritableServer, pollCluster } from '../core/poll.ts'
+import { finishCommand } from '../core/progress.ts'
 import { truncateHostList } from './decommission.ts'
 import {
   buildNamedRecord,
@@ -62,21 +65,15 @@ export function parseAcceptRequest({ hostname, fingerprint, yes }: AcceptAgentRe
   return { hostname: normalizeHostname(hostname), digest, yes: yes === true }
 }
 
-/**
- * Runs `netq config ts accept agent`: assigns hostnames to agents that are pending approval.
- * @returns the exit status of the command
- */
+/** Runs `netq config ts accept agent`: assigns hostnames to agents that are pending approval. */
 export async function acceptAgents(
   deps: CommandDeps,
-  command: ApprovalRequest,
+  { hostname, digest, yes }: ApprovalRequest,
   emit: EmitProgress,
 ): Promise<number> {
-  const { hostname, digest, yes } = command
   const master = findWritableServer(await pollCluster(deps))?.ip
-  if (master === undefined) {
-    emit(progressSteps.create('none-to-accept-at'))
-    return EXIT.indeterminate
-  }
+  if (master === undefined)
+    return finishCommand(emit, EXIT.indeterminate, progressSteps.create('none-to-accept-at'))
   const { pending } = await readEnrollmentStatus(deps, Date.now())
   const matches = createHostMatcher(hostname)
   const matching = pending.filter(
@@ -87,10 +84,8 @@ export async function acceptAgents(
   // may not have connected yet.
   const unlistedDigest = digest !== undefined && agents.length === 0 ? digest : undefined
   if (unlistedDigest !== undefined) agents.push({ host: hostname, digest: unlistedDigest })
-  if (agents.length === 0) {
-    emit(progressSteps.create('nobody-asks', { hostname }))
-    return EXIT.negative
-  }
+  if (agents.length === 0)
+    return finishCommand(emit, EXIT.negative, progressSteps.create('nobody-asks', { hostname }))
   if (!yes) {
     for (const agent of matching.filter(({ known }) => known).slice(0, MAX_PLAN_LINES))
       emit(
@@ -102,7 +97,8 @@ export async function acceptAgents(
       )
     if (unlistedDigest !== undefined) {
       const details = { hostname, fingerprint: formatAgentFingerprint(unlistedDigest) }
-      const code = (await isKnownHost(deps, hostname)) ? 'name-to-go' : 'host-to-come'
+      const { redis, keys } = await openLocalStore(deps)
+      const code = (await redis.sismember(keys.hosts, hostname)) === 1 ? 'name-to-go' : 'host-to-come'
       emit(progressSteps.create(code, details))
     }
     const newHosts = matching.filter(({ known }) => !known).map((agent) => agent.hostname)
@@ -123,15 +119,10 @@ export async function acceptAgents(
 /** The maximum number of hostname takeovers that the plan lists individually. */
 const MAX_PLAN_LINES = 20
 
-async function isKnownHost({ local, controller }: CommandDeps, hostname: string): Promise<boolean> {
-  const { hosts } = buildStoreKeys(controller.secrets.prefix)
-  return (await (await local.redis()).sismember(hosts, hostname)) === 1
-}
-
 const SHA1_HEX_LENGTH = 40
 
 /** The enrollment mode, its tokens, and the agents that are pending or pre-approved. */
-export interface EnrollmentStatus extends Awaited<ReturnType<typeof readEnrollmentSettings>> {
+interface EnrollmentStatus extends Awaited<ReturnType<typeof readEnrollmentSettings>> {
   readonly pending: readonly (PendingAgent & { readonly known: boolean })[]
   /** Agents that were approved by fingerprint and have not connected yet. */
   readonly expected: readonly { readonly hostname: string; readonly digest: string }[]
@@ -151,11 +142,8 @@ export function registerEnrollmentRoutes(server: FastifyInstance, deps: Settings
     const token = apiTokenSetting.parseRequest(buildNamedRecord(deps, request), request.body)
     const { name } = token
     const text = generateEnrollmentToken()
-    const { outcome } = await writeSetting(deps, 'enrollment', {
-      do: 'add',
-      digest: hashEnrollmentToken(text),
-      token,
-    })
+    const digest = hashEnrollmentToken(text)
+    const { outcome } = await writeSetting(deps, 'enrollment', { do: 'add', digest, token })
     if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('enrolment-token-taken', { name }))
     if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-enrolment-tokens'))
     const result = commandResults.create('enrolment-token-made', { name, token: text })
@@ -187,9 +175,7 @@ export async function readEnrollmentStatus(deps: LocalStoreDeps, now: number): P
     redis.smembers(keys.hosts),
   ])
   const known = new Set(agents)
-  const pending = parsePendingAgents(pendingHash).filter(
-    ({ asked: lastAttempt }) => now - lastAttempt < PENDING_AGENT_TTL_MS,
-  )
+  const pending = parsePendingAgents(pendingHash).filter(({ asked }) => now - asked < PENDING_AGENT_TTL_MS)
   const expected = Object.entries(owners)
     .filter(([hostname, digest]) => digest.length < SHA1_HEX_LENGTH || !known.has(hostname))
     .map(([hostname, digest]) => ({ hostname, digest }))

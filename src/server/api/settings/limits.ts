@@ -65,7 +65,9 @@ function toLimitsJson(overrides: LimitOverrides) {
   const globalLimits = limitNames.map((name) => ({ name, amount: limits[name], of: LIMITS[name].of }))
   const tableLimits = parseTableLimits(overrides).map(({ table, ...limit }) => ({ ...limit, of: table }))
   return [...globalLimits, ...tableLimits].map((item) => ({
-    ...{ ...item, unit: LIMITS[item.name].unit || null, default: LIMITS[item.name].amount },
+    ...item,
+    unit: LIMITS[item.name].unit || null,
+    default: LIMITS[item.name].amount,
   }))
 }
 

@@ -33,17 +33,13 @@ export function registerNamedSettingRoutes(server: FastifyInstance, deps: Settin
     server.post<NamedSettingRoute>(`/v1/${key}/add`, async (request, reply) => {
       const record = setting.parseRequest(buildNamedRecord(deps, request), request.body)
       const token = setting.hasToken && generateApiToken()
-      const { outcome } = await writeSetting(
-        deps,
-        'named',
-        buildAddEdit(setting, record, token && hashApiToken(token)),
-      )
+      const edit = buildAddEdit(setting, record, token && hashApiToken(token))
+      const { outcome } = await writeSetting(deps, 'named', edit)
       if (outcome === 'TAKEN') throw new ApiError(apiErrors.create(codes.taken, { name: record.name }))
       if (outcome === 'FULL') throw new ApiError({ code: codes.full, facts: {} } as ErrorValue)
       const result = setting.describeAdded(record, token ?? '')
-      return token
-        ? replyWithToken(reply, request.body, result, token)
-        : replyWithResults(reply, request.body, result)
+      if (token) return replyWithToken(reply, request.body, result, token)
+      return replyWithResults(reply, request.body, result)
     })
     server.post<NamedSettingRoute>(`/v1/${key}/delete`, async (request, reply) => {
       const name = requireSettingName(request.body)

@@ -15,6 +15,8 @@ import {
 import { pollCluster } from '../core/poll.ts'
 
 const MAX_LISTED_CLIENTS = 10
+/** Matches a line of CLIENT LIST that is a connection to the clear-text port. */
+const CLEAR_TEXT_CLIENT = new RegExp(` laddr=\\S+:${REDIS_PORT} `)
 
 /** Registers the routes of `netq config ts set|show clear-text`. */
 export function registerClearTextRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
@@ -28,11 +30,9 @@ export function registerClearTextRoutes(server: FastifyInstance, deps: MasterFor
     return replyWithResults(reply, request.body, result, commandResults.create('look-at-clear-text'))
   })
   server.post<{ Body: JsonRequest }>('/v1/clear-text/show', async (request, reply) => {
-    const tlsStatus = await fetchClearTextStatus(deps)
-    return replyFromLocalStore(deps, reply, request.body, {
-      json: () => tlsStatus,
-      text: () => formatClearTextStatus(tlsStatus),
-    })
+    const status = await fetchClearTextStatus(deps)
+    const view = { json: () => status, text: () => formatClearTextStatus(status) }
+    return replyFromLocalStore(deps, reply, request.body, view)
   })
 }
 
@@ -45,11 +45,10 @@ async function requireTlsReady(deps: MasterForwardDeps): Promise<void> {
       ({ ip, redis, certificate, outdated }) =>
         ip === server && redis?.tls === true && certificate !== undefined && !outdated?.length,
     )
-  const notReady = servers.filter(({ server, status }) => status.code !== 'ok' || !supportsTls(server))
-  if (notReady.length > 0)
-    throw new ApiError(
-      apiErrors.create('clear-text-needs', { servers: notReady.map(({ server }) => server) }),
-    )
+  const notReady = servers
+    .filter(({ server, status }) => status.code !== 'ok' || !supportsTls(server))
+    .map(({ server }) => server)
+  if (notReady.length > 0) throw new ApiError(apiErrors.create('clear-text-needs', { servers: notReady }))
 }
 
 interface ClearTextStatus {
@@ -65,9 +64,7 @@ async function fetchClearTextStatus(deps: MasterForwardDeps): Promise<ClearTextS
   const { mine: localReport, reports } = await pollCluster(deps)
   const order = localReport.desired?.order ?? [deps.self]
   const clientList = String(await (await deps.local.redis()).call('CLIENT', 'LIST'))
-  const clearTextClients = clientList
-    .split('\n')
-    .filter((line) => line.includes(`:${REDIS_PORT} `) && isOnClearTextPort(line))
+  const clearTextClients = clientList.split('\n').filter((line) => CLEAR_TEXT_CLIENT.test(line))
   const addresses = localReport.redis?.onlyTls
     ? []
     : parseAnonymousClients(clearTextClients.join('\n'))
@@ -88,18 +85,13 @@ async function fetchClearTextStatus(deps: MasterForwardDeps): Promise<ClearTextS
   }
 }
 
-/** Checks whether a CLIENT LIST line is a connection to the clear-text port. */
-const isOnClearTextPort = (line: string) => new RegExp(` laddr=\\S+:${REDIS_PORT} `).test(line)
-
 function formatClearTextStatus({ clearText, servers, speakers: addresses }: ClearTextStatus): string {
   const rows = servers.map((item) => [item.server, item.clearText ?? 'unknown'])
-  const more =
-    addresses.length > MAX_LISTED_CLIENTS ? ` and ${addresses.length - MAX_LISTED_CLIENTS} more` : ''
-  const clients =
-    clearText === 'refused'
-      ? ''
-      : addresses.length === 0
-        ? 'No clients are connected to this server in clear text (other servers are not counted).\n'
-        : `Clients connected to this server in clear text: ${addresses.slice(0, MAX_LISTED_CLIENTS).join(', ')}${more}\n`
-  return `Clear text is ${clearText}.\n\n${formatTable(['Server', 'Clear Text'], rows)}${clients}`
+  const table = `Clear text is ${clearText}.\n\n${formatTable(['Server', 'Clear Text'], rows)}`
+  if (clearText === 'refused') return table
+  if (addresses.length === 0)
+    return `${table}No clients are connected to this server in clear text (other servers are not counted).\n`
+  const { length } = addresses
+  const more = length > MAX_LISTED_CLIENTS ? ` and ${length - MAX_LISTED_CLIENTS} more` : ''
+  return `${table}Clients connected to this server in clear text: ${addresses.slice(0, MAX_LISTED_CLIENTS).join(', ')}${more}\n`
 }

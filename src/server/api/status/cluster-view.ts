@@ -7,16 +7,12 @@ import type { CommandDeps } from '../core/deps.ts'
 import { pollCluster } from '../core/poll.ts'
 
 /** Builds the cluster status that the other daemons on this server consume. */
-export async function fetchClusterView({
-  controller,
-  local,
-  self,
-}: Pick<CommandDeps, 'controller' | 'local' | 'self'>): Promise<ClusterView> {
+export async function fetchClusterView(deps: Omit<CommandDeps, 'state' | 'peers'>): Promise<ClusterView> {
+  const { controller, local, self } = deps
   const { mine: localReport, peers, reports } = await pollCluster({ controller })
   const rows = buildServerRows({ mine: localReport, peers, roles: new Map(), now: Date.now() })
-  const [lastChange] = await readMasterChanges(await local.redis(), controller.secrets.prefix, 1).catch(
-    () => [],
-  )
+  const { prefix } = controller.secrets
+  const [lastChange] = await readMasterChanges(await local.redis(), prefix, 1).catch(() => [])
   return {
     self,
     formed: localReport.desired?.formed === true,
@@ -31,7 +27,7 @@ export async function fetchClusterView({
         ...(dates ? { certificateEnd: dates.until } : {}),
         ...(backups ? { backups } : {}),
         ...(policed ? { held: policed.held } : {}),
-        ...(notifierSilentSeconds === undefined ? {} : { notifierSilentSeconds: notifierSilentSeconds }),
+        ...(notifierSilentSeconds === undefined ? {} : { notifierSilentSeconds }),
       }
     }),
     ...(lastChange ? { lastChange } : {}),

@@ -4,7 +4,7 @@ import { type UnreachableReason, unreachableReasons } from '../../../model/messa
 import { formatTable } from '../../../text/format/table.ts'
 
 /** One row of `netq config ts show server config`: a server's desired and actual state. */
-export interface ServerConfigRow {
+interface ServerConfigRow {
   readonly server: string
   readonly configured: readonly string[]
   readonly generation: number | null

@@ -30,20 +30,16 @@ export async function fetchConsoleOverview(
 
 /** Counts the Sentinels that agree on a master. An unreachable Sentinel counts as not agreeing. */
 function summarizeSentinels(reports: readonly ServerReport[], { length: all }: readonly string[]) {
-  const reportedMasters = reports.flatMap(({ sentinel }) => sentinel?.master ?? [])
-  const agree = Math.max(
-    0,
-    ...reportedMasters.map((master) => reportedMasters.filter((other) => other === master).length),
-  )
+  const masters = reports.flatMap(({ sentinel }) => sentinel?.master ?? [])
+  const agree = Math.max(0, ...masters.map((master) => masters.filter((other) => other === master).length))
   return { agree, all, needed: quorumSize(all) }
 }
 
 function toConsoleServer(
-  row: ServerRow,
+  { server, role, master, status, since }: ServerRow,
   reports: readonly ServerReport[],
   agents: AgentSummary | undefined,
 ): ConsoleServer {
-  const { server, role, master, status, since } = row
   const report = reports.find(({ ip }) => ip === server)
   const replica = reports.find(({ ip }) => ip === master)?.redis?.replicas.find(({ ip }) => ip === server)
   const load = report?.redis?.load

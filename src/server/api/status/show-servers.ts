@@ -2,8 +2,8 @@ import type { ServerReport } from '../../../model/cluster/report.ts'
 import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import type { ShowServersRequest } from '../../../model/protocol/local-api.ts'
-import type { AgentRecord } from '../../../model/queries/store-reader.ts'
-import { buildStoreKeys, parseStoredRole } from '../../../store/client/keys.ts'
+import { parseStoredRole } from '../../../store/client/keys.ts'
+import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { toPrintable } from '../../../text/format/table.ts'
 import { formatBytes } from '../../../text/format/units.ts'
 import { buildServerDetail, toServerDetailJson } from '../../control/observe/server-detail.ts'
@@ -14,11 +14,10 @@ import {
   type StoredRoles,
   toServersJson,
 } from '../../control/observe/server-status.ts'
-import type { AdminConnections } from '../../redis/admin-connections.ts'
 import type { CommandDeps } from '../core/deps.ts'
+import { type LocalStoreDeps, openLocalStore } from '../core/master-forward.ts'
 import { formatPendingChanges, listPendingChanges, toPendingChangesJson } from '../core/pending.ts'
 import { type ClusterPoll, pollCluster } from '../core/poll.ts'
-import { readAgentRecords } from '../settings/decommission.ts'
 
 /** Above this fraction of capacity the log is trimmed, and `show server` prints a memory breakdown. */
 const LOW_MEMORY_FRACTION = 0.75
@@ -38,37 +37,22 @@ interface StoreMemoryUsage {
   readonly most: readonly { readonly hostname: string; readonly bytes: number }[]
 }
 
-function isLowOnMemory(master: ServerReport | undefined): boolean {
-  const { filled, memoryFull } = master?.redis ?? {}
-  return memoryFull === true || (filled !== undefined && filled.taken >= LOW_MEMORY_FRACTION * filled.most)
-}
-
-/**
- * Returns undefined if the master does not report its memory use.
- * @param agents candidates for the list of the largest hosts
- */
-function computeMemoryUsage(
+/** Computes the master's memory breakdown, if it reports one. Host sizes come from the local replica. */
+async function readMemoryUsage(
+  deps: LocalStoreDeps,
   master: ServerReport | undefined,
-  agents: readonly AgentRecord[],
-): StoreMemoryUsage | undefined {
-  const filled = master?.redis?.filled
-  if (!master || !filled) return undefined
-  const { taken: usedBytes, most: capacityBytes, log, stats: statistics } = filled
+): Promise<StoreMemoryUsage | undefined> {
+  if (!master?.redis?.filled) return undefined
+  const { taken, most: room, log, stats: statistics } = master.redis.filled
+  const full = master.redis.memoryFull === true
+  const store = full || taken >= LOW_MEMORY_FRACTION * room ? await openLocalStore(deps) : undefined
+  const agents = store ? await new LocalStoreReader({ get: async () => store }).agents().catch(() => []) : []
   const largestHosts = agents
     .map(({ hostname, bytes = 0 }) => ({ hostname, bytes }))
     .sort((a, b) => b.bytes - a.bytes)
     .slice(0, MAX_LISTED_HOSTS)
-  return {
-    ...{
-      server: master.ip,
-      taken: usedBytes,
-      room: capacityBytes,
-      log,
-      statistics,
-      rows: Math.max(0, usedBytes - log - statistics),
-    },
-    ...{ full: master.redis?.memoryFull === true, most: largestHosts },
-  }
+  const rows = Math.max(0, taken - log - statistics)
+  return { server: master.ip, taken, room, log, statistics, rows, full, most: largestHosts }
 }
 
 /** Formats the memory breakdown and advice as a table footer. Returns '' unless memory is low. */
@@ -83,7 +67,7 @@ function formatMemoryUsage(usage: StoreMemoryUsage | undefined): string {
     `\nThe store on ${server} is ${percent}% full: change log ${formatBytes(log)}, ` +
       `statistics ${formatBytes(statistics)}, current state ${formatBytes(rows)}, capacity ${formatBytes(capacityBytes)}.`,
     'The oldest statistics are pruned automatically, then the oldest changes. Current state is never pruned.',
-    ...(hosts === '' ? [] : [`Hosts with the most data: ${hosts}.`]),
+    `Hosts with the most data: ${hosts}.`,
     'To free memory, run netq decommission <hostname> or netq config ts set limit mebibytes <n>, or add RAM.\n',
   ].join('\n')
 }
@@ -100,11 +84,11 @@ export interface AgentSummary {
   readonly reporting: number
 }
 
-/** Renders `netq config ts show server` for all servers or one. Throws ApiError for an unknown server. */
+/** Renders `netq config ts show server [<ip>]` as text or JSON. Throws ApiError for an unknown server. */
 export async function renderServerStatus(
   deps: ServerStatusDeps,
   request: ShowServersRequest,
-): Promise<{ text: string } | { json: object }> {
+): Promise<string | object> {
   const { controller, self } = deps
   const poll = await pollCluster(deps)
   const { mine: localReport, peers, reports } = poll
@@ -112,22 +96,15 @@ export async function renderServerStatus(
   const pending = listPendingChanges(reports)
   const rows = await readServerStatusRows(deps, poll, now)
   if (request.address === undefined) {
-    const waiting =
-      localReport.desired && !localReport.desired.formed
-        ? `\n${controllerReasons.format(controller.decision.reason)}\n`
-        : ''
-    const memory = await readMemoryUsage(deps, rows, reports)
+    const isForming = localReport.desired && !localReport.desired.formed
+    const waiting = isForming ? `\n${controllerReasons.format(controller.decision.reason)}\n` : ''
+    const masterIp = rows.find(({ role }) => role === 'master')?.server
+    const masterReport = reports.find(({ ip }) => ip === masterIp)
+    const memory = await readMemoryUsage(deps, masterReport)
     if (request.json)
-      return {
-        json: { ...toServersJson(rows), pending: toPendingChangesJson(pending), memory: memory ?? null },
-      }
-    return {
-      text:
-        formatServerTable(rows, now) +
-        waiting +
-        formatPendingChanges(pending, now) +
-        formatMemoryUsage(memory),
-    }
+      return { ...toServersJson(rows), pending: toPendingChangesJson(pending), memory: memory ?? null }
+    const footers = formatPendingChanges(pending, now) + formatMemoryUsage(memory)
+    return formatServerTable(rows, now) + waiting + footers
   }
   const row = rows.find(({ server }) => server === request.address)
   if (!row) {
@@ -137,46 +114,28 @@ export async function renderServerStatus(
   const probe = row.server === self ? { report: localReport } : peers.get(row.server)!
   const master = reports.find(({ ip }) => ip === row.master)
   const detail = buildServerDetail(row, probe, now, (await deps.agents())?.description, master)
-  if (request.json) return { json: toServerDetailJson(row, probe) }
+  if (request.json) return toServerDetailJson(row, probe)
   const width = Math.max(...detail.map(([name]) => name.length))
-  return { text: detail.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`).join('') }
+  return detail.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`).join('')
 }
 
-/**
- * Builds one status row per server, with the time of its last change.
- * @param now ms since the epoch
- */
+/** Builds one status row per server, with the time of its last change. `now` is in ms since the epoch. */
 export async function readServerStatusRows(
-  { controller, local }: ServerStatusDeps,
+  deps: ServerStatusDeps,
   { mine: localReport, peers }: ClusterPoll,
   now: number,
 ): Promise<ServerRow[]> {
-  const roles = await readRoles(local, controller.secrets.prefix)
-  return controller.statusAges.update(buildServerRows({ mine: localReport, peers, roles, now }), now)
-}
-
-/** Computes the master's memory breakdown. The largest hosts are read from the local replica. */
-async function readMemoryUsage(
-  { local, controller }: ServerStatusDeps,
-  rows: readonly ServerRow[],
-  reports: readonly ServerReport[],
-): Promise<StoreMemoryUsage | undefined> {
-  const master = rows.find(({ role }) => role === 'master')?.server
-  const report = reports.find(({ ip }) => ip === master)
-  const hosts = isLowOnMemory(report)
-    ? await readAgentRecords(await local.redis(), controller.secrets.prefix).catch(() => [])
-    : []
-  return computeMemoryUsage(report, hosts)
+  const roles = await readRoles(deps)
+  return deps.controller.statusAges.update(buildServerRows({ mine: localReport, peers, roles, now }), now)
 }
 
 /**
  * Reads each server's role, and the time of the last change of master or membership, from the local replica.
  * Returns an empty map if the replica cannot be read.
  */
-async function readRoles(local: AdminConnections, prefix: string): Promise<StoredRoles> {
-  const keys = buildStoreKeys(prefix)
+async function readRoles(deps: LocalStoreDeps): Promise<StoredRoles> {
   try {
-    const redis = await local.redis()
+    const { redis, keys } = await openLocalStore(deps)
     const [hash, changed] = await Promise.all([
       redis.hgetall(keys.roles),
       redis.hget(keys.cluster, 'changed'),
