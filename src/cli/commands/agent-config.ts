@@ -127,7 +127,8 @@ function describeStats(configured: boolean, collecting: boolean): string {
 export const showAgentServers = defineShowCommand('config show server', async (agent, json, paths) => {
   const state = await readAgentState(paths)
   const { port, vrf } = agent
-  const rows = agent.servers.map((server) => ({ server, port, vrf, ...getConnectionStatus(state, server) }))
+  const toRow = (server: string) => ({ server, port, vrf, ...getConnectionStatus(state, server, json) })
+  const rows = agent.servers.map(toRow)
   if (json) {
     const toSeconds = (ms: number | undefined) => (ms === undefined ? null : ms / 1000)
     const servers = rows.map(({ lastTried, ...row }) => ({ ...row, lastTried: toSeconds(lastTried) }))

@@ -34,34 +34,29 @@ export function readLocalAgentState(paths: Paths, pid: number | undefined): Loca
   }
 }
 
-/** The status of the agent's connection to one server. `lastTried` is in epoch milliseconds. */
-export interface AgentConnectionStatus {
-  readonly status: string
-  readonly lastTried?: number
-}
-
-/** Builds one row of `netq config show server`. */
+/**
+ * Builds one row of `netq config show server`. `lastTried` is in epoch milliseconds.
+ * @param json selects the JSON status values, which scripts compare and which must not be reworded
+ */
 export function getConnectionStatus(
   { pid, status, newerFormat }: LocalAgentState,
   server: string,
-): AgentConnectionStatus {
+  json = false,
+): { readonly status: string; readonly lastTried?: number } {
+  const unknown = (reason: string) => ({ status: `${json ? 'not known' : 'unknown'}: ${reason}` })
   if (pid === undefined) return { status: 'agent not running' }
   if (newerFormat !== undefined)
-    return {
-      status: `unknown: the agent's status file has a newer format (version ${newerFormat}); restart the agent`,
-    }
-  if (!status) return { status: 'unknown: the agent has not reported its status yet' }
-  if (!status.servers.includes(server)) return { status: 'not in use' }
+    return unknown(`the agent's status file has a newer format (version ${newerFormat}); restart the agent`)
+  if (!status) return unknown(`the agent has not ${json ? 'said anything' : 'reported its status'} yet`)
+  if (!status.servers.includes(server)) return { status: json ? 'not used now' : 'not in use' }
   const lastContact = status.heard === undefined ? {} : { lastTried: status.heard }
   if (status.state === 'connected' && status.master === server)
     return { status: 'connected (master)', ...lastContact }
   const attempt = status.tried[server]
-  if (attempt) {
-    const isRejected = status.state === 'refused'
-    return { status: isRejected ? `rejected: ${attempt.why}` : attempt.why, lastTried: attempt.at }
-  }
-  if (status.state === 'connected') return { status: 'not contacted yet' }
-  return { status: 'unknown: the agent is searching for the master' }
+  const prefix = status.state === 'refused' ? `${json ? 'refuses' : 'rejected'}: ` : ''
+  if (attempt) return { status: prefix + attempt.why, lastTried: attempt.at }
+  if (status.state === 'connected') return { status: json ? 'not asked yet' : 'not contacted yet' }
+  return unknown('the agent is searching for the master')
 }
 
 export function toAgentStateJson({ pid, status }: LocalAgentState): object {
