@@ -9,7 +9,7 @@ import { tables } from '../tables/index.ts'
 import { VERSION } from '../version.ts'
 import { buildEmbeddedCommands } from './commands/index.ts'
 import { getGrammar } from './core/command.ts'
-import { type CommandIo, NOT_CONFIRMED_ERROR, printThrownError } from './core/io.ts'
+import { type CommandIo, NOT_CONFIRMED_ERROR, printResult, printThrownError } from './core/io.ts'
 import { runRemoteCommand } from './core/request.ts'
 import type { CliTargets } from './core/targets.ts'
 import { completeCommandLine } from './parse/completion.ts'
@@ -38,10 +38,7 @@ export async function runEmbeddedCli(
   try {
     const { rest, on, help, version, watch } = parseGlobalOptions(words)
     if (help) return await printContextHelp(rest, { io, commands })
-    if (version && rest.length === 0) {
-      await io.out(`netq ${VERSION}\n`)
-      return EXIT.success
-    }
+    if (version && rest.length === 0) return await printResult(io, `netq ${VERSION}\n`)
     if (on !== undefined || watch !== undefined)
       throw new Error('`--on` and `--watch` are not available in the console.')
     const targets = toTargets(caller)

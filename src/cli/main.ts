@@ -4,7 +4,7 @@ import { VERSION } from '../version.ts'
 import { demoCommand, isDemoCommand } from './commands/demo.ts'
 import { buildCommands } from './commands/index.ts'
 import type { CliCommand, CommandContext } from './core/command.ts'
-import { type CommandIo, printThrownError } from './core/io.ts'
+import { type CommandIo, printResult, printThrownError } from './core/io.ts'
 import { runWithPager } from './core/pager.ts'
 import { RootRequiredError, rerunWithSudo } from './core/sudo.ts'
 import { getTargetByName, readCliTargets } from './core/targets.ts'
@@ -23,16 +23,12 @@ export async function runCommandLine(
   try {
     if (words[0] === COMPLETE_SUBCOMMAND) {
       const candidates = await completeCommandLine(commands, words.slice(1), readCliTargets(env))
-      await io.out(candidates.map((candidate) => `${candidate}\n`).join(''))
-      return EXIT.success
+      return await printResult(io, candidates.map((candidate) => `${candidate}\n`).join(''))
     }
     const { rest, on, help, version, watch: seconds } = parseGlobalOptions(words)
     if (help && !isDemoCommand(rest))
       return await runWithPager((output) => printContextHelp(rest, { io: output, commands }), io, env)
-    if (version) {
-      await io.out(`netq ${VERSION}\n`)
-      return EXIT.success
-    }
+    if (version) return await printResult(io, `netq ${VERSION}\n`)
     const parsed = isDemoCommand(rest)
       ? { command: demoCommand, args: {} }
       : await parseCommandOrReport(commands, rest, () => readCliTargets(env), io)

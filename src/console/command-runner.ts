@@ -14,29 +14,24 @@ const MAX_CONCURRENT = { total: 16, perUser: 4 }
 const loadCli = () => import('../cli/embedded.ts')
 
 export type ConsoleRequestKind = 'command' | 'action'
-type Executor = (
-  body: ConsoleActionRequest,
-  caller: ConsoleCaller,
-  send: (message: ConsoleOutput | ConsoleActionEvent) => Promise<void>,
-) => Promise<void>
+type Send = (message: ConsoleOutput | ConsoleActionEvent) => Promise<void>
 
-const EXECUTORS: Readonly<Record<ConsoleRequestKind, Executor>> = {
-  async command({ words }, caller, send) {
-    const decoder = new TextDecoder()
-    const cli = await loadCli()
-    const exit = await cli.runEmbeddedCli(words, caller, {
-      out: (text, isPartial = false) =>
-        send({ out: typeof text === 'string' ? text : decoder.decode(text, { stream: isPartial }) }),
-      err: (text) => send({ err: text }),
-      // The terminal page cannot prompt, so the user confirms by adding `yes`.
-      confirm: async () => undefined,
-    })
-    await send({ exit })
-  },
-  async action(body, caller, send) {
-    const cli = await loadCli()
-    await send({ result: await cli.runEmbeddedAction(body, caller, (step) => send({ step })) })
-  },
+async function streamCommand({ words }: ConsoleActionRequest, caller: ConsoleCaller, send: Send) {
+  const decoder = new TextDecoder()
+  const cli = await loadCli()
+  const exit = await cli.runEmbeddedCli(words, caller, {
+    out: (text, isPartial = false) =>
+      send({ out: typeof text === 'string' ? text : decoder.decode(text, { stream: isPartial }) }),
+    err: (text) => send({ err: text }),
+    // The terminal page cannot prompt, so the user confirms by adding `yes`.
+    confirm: async () => undefined,
+  })
+  await send({ exit })
+}
+
+async function streamAction(body: ConsoleActionRequest, caller: ConsoleCaller, send: Send) {
+  const cli = await loadCli()
+  await send({ result: await cli.runEmbeddedAction(body, caller, (step) => send({ step })) })
 }
 
 /** Runs `netq` commands in-process, without a shell and with the permissions of the user's session. */
@@ -65,7 +60,8 @@ export class ConsoleCommandRunner {
     this.runningUsers.push(user)
     try {
       response.writeHead(200, { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' })
-      await EXECUTORS[kind](body, caller, (message) => writeChunk(response, `${toSafeJson(message)}\n`))
+      const stream = kind === 'action' ? streamAction : streamCommand
+      await stream(body, caller, (message) => writeChunk(response, `${toSafeJson(message)}\n`))
       response.end()
       return undefined
     } finally {

@@ -67,20 +67,13 @@ export function createConsoleListener(deps: ConsoleHandlerDeps): RequestListener
 /** Status responses are cached this long, so that one cts-auth request serves all polling browsers. */
 const STATUS_CACHE_TTL_MS = 900
 
-type RouteHandler = (
-  request: IncomingMessage,
-  response: ServerResponse,
-  session: string | undefined,
-) => Promise<void>
+type RouteHandler = (request: IncomingMessage, response: ServerResponse) => Promise<void>
 
 const NO_SESSION = [401, 'no-session', 'You are not logged in.'] as const
 
 class ConsoleHandler {
   private readonly deps: ConsoleHandlerDeps
-  private readonly statusCache = new Map<
-    string,
-    { readonly fetchedAt: number; readonly result: Promise<object> }
-  >()
+  private readonly statusCache = new Map<string, { fetchedAt: number; result: Promise<object> }>()
   private readonly loginRate = new TokenBucket(LOGIN_RATE.burst, LOGIN_RATE.perSecond)
   private readonly commands = new ConsoleCommandRunner()
 
@@ -90,14 +83,13 @@ class ConsoleHandler {
 
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { paths, sessions, staticFiles } = this.deps
-    const session = getSessionCookie(request)
     const [path = '', query = ''] = (request.url ?? '').split('?')
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       const route = this.mutatingRoutes[`${request.method} ${path}`]
       if (!route) return sendError(response, 405, 'only-get', 'This resource is read-only.')
       if (!isSameOrigin(request))
         return sendError(response, 403, 'other-page', 'Cross-origin requests are not allowed.')
-      return route(request, response, session)
+      return route(request, response)
     }
     const isRest = path.startsWith('/api/')
     if (!isRest && !path.startsWith('/console/')) {
@@ -106,9 +98,9 @@ class ConsoleHandler {
       response.writeHead(file.status, file.headers).end(file.body)
       return
     }
-    const account =
-      session === undefined ? undefined : await sessions.fetchAccount(session, getClientAddress(request))
-    if (!account || session === undefined) return sendError(response, ...NO_SESSION)
+    const session = getSessionCookie(request)
+    const account = session && (await sessions.fetchAccount(session, getClientAddress(request)))
+    if (!account) return sendError(response, ...NO_SESSION)
     if (isRest) return proxyToNetqd(paths, account.user, request, response)
     switch (path) {
       case '/console/session':
@@ -129,27 +121,18 @@ class ConsoleHandler {
 
   private readonly mutatingRoutes: Readonly<Record<string, RouteHandler>> = {
     'POST /console/session': (request, response) => this.logIn(request, response),
-    'DELETE /console/session': (request, response, session) => this.logOut(request, response, session),
+    'DELETE /console/session': (request, response) => this.logOut(request, response),
     'POST /console/command': (...args) => this.runCommand('command', ...args),
     'POST /console/action': (...args) => this.runCommand('action', ...args),
   }
 
-  private async runCommand(
-    kind: ConsoleRequestKind,
-    request: IncomingMessage,
-    response: ServerResponse,
-    session: string | undefined,
-  ): Promise<void> {
+  private async runCommand(kind: ConsoleRequestKind, request: IncomingMessage, response: ServerResponse) {
     const { sessions, paths } = this.deps
-    const account = session !== undefined && (await sessions.fetchAccount(session, getClientAddress(request)))
+    const session = getSessionCookie(request)
+    const account = session && (await sessions.fetchAccount(session, getClientAddress(request)))
     if (!account) return sendError(response, ...NO_SESSION)
-    const rejection = await this.commands.run(
-      kind,
-      { root: paths.root, session },
-      account.user,
-      request,
-      response,
-    )
+    const caller = { root: paths.root, session }
+    const rejection = await this.commands.run(kind, caller, account.user, request, response)
     if (rejection !== undefined) sendError(response, 400, 'no-command', rejection)
   }
 
@@ -169,12 +152,8 @@ class ConsoleHandler {
     if (!this.loginRate.tryTake(address, performance.now())) {
       const retryAfterS = String(1 / LOGIN_RATE.perSecond)
       response.setHeader('retry-after', retryAfterS)
-      return sendError(
-        response,
-        429,
-        'too-many',
-        `Too many login attempts from this address. Try again in ${retryAfterS} s.`,
-      )
+      const message = `Too many login attempts from this address. Try again in ${retryAfterS} s.`
+      return sendError(response, 429, 'too-many', message)
     }
     const { user, password } = parseCredentials(await readBodyText(request, MAX_LOGIN_BYTES))
     const result = await sessions.logIn(user, password)
@@ -188,11 +167,8 @@ class ConsoleHandler {
     sendJson(response, toSessionInfo(result, request))
   }
 
-  private async logOut(
-    request: IncomingMessage,
-    response: ServerResponse,
-    session: string | undefined,
-  ): Promise<void> {
+  private async logOut(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const session = getSessionCookie(request)
     // Clear the cookie even if ending the session fails.
     response.setHeader('set-cookie', `${SESSION_COOKIE}=; Max-Age=0; ${COOKIE_ATTRIBUTES}`)
     if (session !== undefined) await this.deps.sessions.logOut(session, getClientAddress(request))
@@ -200,13 +176,9 @@ class ConsoleHandler {
   }
 }
 
-const toSessionInfo = (
-  { user, administers }: ConsoleAccount,
-  { socket }: IncomingMessage,
-): ConsoleSession => ({
-  ...{ user, administers, version: VERSION },
-  server: socket.localAddress ?? '',
-})
+function toSessionInfo({ user, administers }: ConsoleAccount, { socket }: IncomingMessage): ConsoleSession {
+  return { user, administers, version: VERSION, server: socket.localAddress ?? '' }
+}
 
 const getClientAddress = ({ socket }: IncomingMessage): string => socket.remoteAddress ?? ''
 

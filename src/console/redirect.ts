@@ -24,11 +24,8 @@ export async function startConsoleRedirect(address: string | undefined): Promise
     const [, host = request.socket.localAddress ?? ''] = HOST_HEADER.exec(request.headers.host ?? '') ?? []
     // Keep only a path, so that the request cannot redirect to another host.
     const path = (request.url ?? '').replace(/^[^/].*|^\/{2,}/, '/')
-    response.writeHead(308, {
-      location: `https://${host}:${CONSOLE_PORT}${path}`,
-      'cache-control': 'no-store',
-    })
-    response.end()
+    const location = `https://${host}:${CONSOLE_PORT}${path}`
+    response.writeHead(308, { location, 'cache-control': 'no-store' }).end()
   })
   limitConnections(server, CONNECTION_LIMITS)
   server.setTimeout(REQUEST_TIMEOUT_MS)

@@ -14,9 +14,7 @@ import { findValueType } from './values.ts'
 export type GrammarNode =
   | { readonly kind: 'word'; readonly word: string; readonly setsFlag: boolean }
   | { readonly kind: 'value'; readonly name: string; readonly variadic: boolean }
-  | { readonly kind: 'sequence'; readonly nodes: readonly GrammarNode[] }
-  | { readonly kind: 'choice'; readonly nodes: readonly GrammarNode[] }
-  | { readonly kind: 'optional'; readonly nodes: readonly GrammarNode[] }
+  | { readonly kind: 'sequence' | 'choice' | 'optional'; readonly nodes: readonly GrammarNode[] }
 
 export interface UsageGrammar {
   /** The usage line without `netq`. */

@@ -22,11 +22,8 @@ export interface UsageMatch {
   readonly typeErrors: readonly string[]
 }
 
-interface MatchState {
+interface MatchState extends UsageParse {
   readonly position: number
-  readonly args: QueryArguments
-  readonly words: readonly string[]
-  readonly abbreviated: number
 }
 
 type Continuation = (state: MatchState) => void
@@ -59,22 +56,11 @@ export function matchUsage(
   }
 
   function walk(node: GrammarNode, state: MatchState, next: Continuation): void {
-    switch (node.kind) {
-      case 'sequence':
-        walkSequence(node.nodes, state, next)
-        break
-      case 'optional':
-        walkOptional(node.nodes, state, next)
-        break
-      case 'choice':
-        for (const choice of node.nodes) walk(choice, state, next)
-        break
-      case 'word':
-        walkWord(node.word, node.setsFlag, state, next)
-        break
-      case 'value':
-        walkValue(node.name, node.variadic, state, next)
-    }
+    if (node.kind === 'word') walkWord(node.word, node.setsFlag, state, next)
+    else if (node.kind === 'value') walkValue(node.name, node.variadic, state, next)
+    else if (node.kind === 'sequence') walkSequence(node.nodes, state, next)
+    else if (node.kind === 'optional') walkOptional(node.nodes, state, next)
+    else for (const choice of node.nodes) walk(choice, state, next)
   }
 
   function walkSequence(nodes: readonly GrammarNode[], state: MatchState, next: Continuation): void {

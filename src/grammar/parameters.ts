@@ -134,10 +134,8 @@ function validateParameters(parameters: readonly UsageParameter[], input: Readon
   for (const [name, text] of input) {
     const parameter = parameters.find((item) => item.name === name)
     if (!parameter) {
-      const names = parameters.map((item) => item.name).join(', ')
-      throw new InvalidParametersError(
-        `Unknown parameter ${JSON.stringify(name)}. Valid parameters: ${names}.`,
-      )
+      const hint = `Valid parameters: ${parameters.map((item) => item.name).join(', ')}.`
+      throw new InvalidParametersError(`Unknown parameter ${JSON.stringify(name)}. ${hint}`)
     }
     const error = findValueError(parameter, text)
     if (error !== undefined) throw new InvalidParametersError(`Parameter ${name} must ${error}.`)

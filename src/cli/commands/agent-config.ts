@@ -20,7 +20,7 @@ import { formatAge } from '../../text/format/duration.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { formatTable } from '../../text/format/table.ts'
 import type { CommandContext, CommandHandler } from '../core/command.ts'
-import { type CommandIo, printCommandError } from '../core/io.ts'
+import { type CommandIo, printCommandError, printResult } from '../core/io.ts'
 import { RootRequiredError } from '../core/sudo.ts'
 import { getTargetByName } from '../core/targets.ts'
 import {
@@ -60,9 +60,8 @@ async function readAgentConfig(paths: Paths, command: string): Promise<AgentConf
   }
 }
 
-/** Prints a line on standard output, and returns the exit status. */
-const succeed = (io: CommandIo, text: string) => io.out(`${text}\n`).then(() => EXIT.success)
-/** Prints a line on standard error, and returns the exit status. */
+/** These print one line, on standard output or standard error, and return the exit status. */
+const succeed = (io: CommandIo, text: string) => printResult(io, `${text}\n`)
 const fail = (io: CommandIo, text: string) => io.err(`${text}\n`).then(() => EXIT.negative)
 
 const RESTART_HINT = 'Run: netq config restart agent'
@@ -191,13 +190,11 @@ export const addAgentServers: CommandHandler = async (args, context) => {
   const validation = validateServers(String(args.server).split(' '), 'agent')
   if ('problem' in validation) throw new UserError(validation.problem)
   const port = args.port === true ? Number(args['1025-65535']) : undefined
-  if (port !== undefined && validation.addresses.length > 1) {
+  if (port !== undefined && validation.addresses.length > 1)
     throw new UserError('a three-server cluster always uses port 6379. Nothing was changed. Omit the port.')
-  }
   const vrf = typeof args.vrf === 'string' ? args.vrf : undefined
-  if (vrf !== undefined && !VRF_NAME_PATTERN.test(vrf)) {
+  if (vrf !== undefined && !VRF_NAME_PATTERN.test(vrf))
     throw new UserError(`${JSON.stringify(vrf)} is not a valid VRF name. Nothing was changed.`)
-  }
   const token = typeof args.token === 'string' ? args.token : undefined
   if (token !== undefined && !/^[\w-]{1,128}$/.test(token)) {
     throw new UserError(
@@ -272,9 +269,8 @@ async function reportEffectiveServers(
   if (isEffective && quiet) return EXIT.success
   const port = agent.port === 6379 ? '' : ` port ${agent.port}`
   const vrf = agent.vrf === 'default' ? '' : ` vrf ${agent.vrf}`
-  await io.out(
-    `netq-agent will use ${agent.servers.join(', ')}${port}${vrf} after a restart. ${RESTART_HINT}\n`,
-  )
+  const servers = agent.servers.join(', ')
+  await io.out(`netq-agent will use ${servers}${port}${vrf} after a restart. ${RESTART_HINT}\n`)
   if (agent.vrf !== 'default' && !existsSync(join('/sys/class/net', agent.vrf)))
     await io.err(
       `VRF ${agent.vrf} does not exist on this node. netq-agent and netqd cannot reach any server until it is created.\n`,

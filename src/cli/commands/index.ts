@@ -1,9 +1,9 @@
-import { EXIT } from '../../model/messages/exit.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
 import { checkSpecs, toCheckName } from '../../model/queries/check-specs.ts'
 import { builtinQueries, listQuerySpecs } from '../../model/queries/specs.ts'
 import type { QuerySpec, Table } from '../../tables/core/table.ts'
 import { type CliCommand, type CommandHandler, toAdminCommands } from '../core/command.ts'
+import { printResult } from '../core/io.ts'
 import { replaceKeywords } from '../parse/aliases.ts'
 import { COMPLETION_SCRIPTS } from '../parse/completion.ts'
 import { EXAMPLE_USAGE, printExample } from '../parse/examples.ts'
@@ -153,10 +153,7 @@ const shellCommands: readonly CliCommand[] = [
     usage: 'completion (bash|zsh)',
     summary: 'Print the shell completion script: source <(netq completion bash)',
     handledBy: 'here',
-    async run(args, { io }) {
-      await io.out(args.zsh ? COMPLETION_SCRIPTS.zsh : COMPLETION_SCRIPTS.bash)
-      return EXIT.success
-    },
+    run: (args, { io }) => printResult(io, args.zsh ? COMPLETION_SCRIPTS.zsh : COMPLETION_SCRIPTS.bash),
   },
 ]
 

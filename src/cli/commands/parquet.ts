@@ -1,12 +1,13 @@
 import { closeSync, lstatSync, openSync, readSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { EXIT, UserError } from '../../model/messages/exit.ts'
+import { UserError } from '../../model/messages/exit.ts'
 import type { SqlColumn, SqlColumnType } from '../../model/queries/sql-column.ts'
 import { replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { pluralize } from '../../text/format/prose.ts'
 import type { CommandContext } from '../core/command.ts'
+import { printResult } from '../core/io.ts'
 import { fetchQueryJson } from '../core/request.ts'
 
 interface SqlResponse {
@@ -64,8 +65,7 @@ export async function runParquetExport(
     kvMetadata: [{ key: 'netq.notes', value: notes.map(({ sentence }) => sentence).join('\n') }],
   })
   guardWrite(() => replaceFile(path, new Uint8Array(bytes), 0o666 & ~process.umask()))
-  await context.io.out(`Wrote ${pluralize(rows.length, 'row')} to ${path}.\n`)
-  return EXIT.success
+  return printResult(context.io, `Wrote ${pluralize(rows.length, 'row')} to ${path}.\n`)
 }
 
 /** Checks that the path is unused, empty or a Parquet file. Throws if its directory does not exist. */

@@ -1,22 +1,14 @@
 import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
 import { EXIT_HEADER, WARNING_HEADER } from '../../model/protocol/local-api.ts'
-import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
+import { requestUnixSocket, type UnixHttpResponse } from '../../platform/net/unix-http-client.ts'
 
 /** A streamed HTTP response from a local daemon. */
-export interface DaemonResponse {
-  readonly status: number
+export interface DaemonResponse extends Omit<UnixHttpResponse, 'getHeader'> {
   readonly contentType: string
   /** A warning to print along with the response. */
   readonly warning?: string
   /** The exit status of the command, if nonzero. */
   readonly exit?: number
-  /**
-   * Whether HTTP framing marks the end of the body. Otherwise only the exit trailer shows that it is
-   * complete.
-   */
-  readonly delimited: boolean
-  /** Throws TruncatedResponseError if the body ends early. */
-  readonly body: AsyncIterable<Buffer>
 }
 
 /** The daemon sent no response. The message is a fragment that follows `ts01: `. */
@@ -54,23 +46,16 @@ export async function postToDaemon(
     accept: PROBLEM_CONTENT_TYPE,
     ...(session === undefined ? {} : { authorization: `Bearer ${session}` }),
   }
-  const request = {
-    path,
-    headers,
-    body: JSON.stringify(json),
-    firstByteTimeoutMs,
-    processingTimeoutMs: PROCESSING_TIMEOUT_MS,
-  }
+  const timeouts = { firstByteTimeoutMs, processingTimeoutMs: PROCESSING_TIMEOUT_MS }
+  const request = { path, headers, body: JSON.stringify(json), ...timeouts }
   try {
-    const { status, getHeader, delimited, body } = await requestUnixSocket(socketPath, request)
+    const { getHeader, ...response } = await requestUnixSocket(socketPath, request)
     const [warning, exit] = [getHeader(WARNING_HEADER), getHeader(EXIT_HEADER)]
     return {
-      status,
+      ...response,
       contentType: getHeader('content-type') ?? '',
       ...(warning === undefined ? {} : { warning: decodeURIComponent(warning) }),
       ...(exit === undefined ? {} : { exit: Number(exit) }),
-      delimited,
-      body,
     }
   } catch (error) {
     const cause = error as NodeJS.ErrnoException

@@ -14,6 +14,10 @@ export const NOT_CONFIRMED_ERROR: ParsedProblem = {
   sentence: 'Nothing was changed. To confirm, run the command again with `yes` at the end.',
 }
 
+/** Prints the final output of a successful command, and returns its exit status. */
+export const printResult = (io: CommandIo, text: string): Promise<number> =>
+  io.out(text).then(() => EXIT.success)
+
 /**
  * Prints a command error on standard error. With `json`, prints it on standard output instead, as one JSON
  * line that includes the exit status.

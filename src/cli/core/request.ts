@@ -11,8 +11,7 @@ import { ensurePeriod } from '../../text/format/prose.ts'
 import { type ParsedProblem, parseProblem } from '../../text/parse/problem.ts'
 import type { CliCommand, CommandContext } from './command.ts'
 import { DaemonConnectError, type DaemonResponse, postToDaemon } from './http-client.ts'
-import type { CommandIo } from './io.ts'
-import { NOT_CONFIRMED_ERROR, printCommandError } from './io.ts'
+import { type CommandIo, NOT_CONFIRMED_ERROR, printCommandError } from './io.ts'
 import { type CliTarget, formatTarget, getTargetByName } from './targets.ts'
 
 /**
@@ -123,15 +122,11 @@ export async function runRemoteCommand(
       : status
   }
   const deduper = new OutputDeduper(io)
-  const status = await sendCommand(command, args, { ...context, io: { ...io, out: deduper.record } })
+  const withOutput = (out: CommandIo['out']) => ({ ...context, io: { ...io, out } })
+  const status = await sendCommand(command, args, withOutput(deduper.record))
   if (status !== EXIT_NEEDS_CONFIRMATION) return status
   const confirmed = await io.confirm('Continue?')
-  if (confirmed)
-    return sendCommand(
-      command,
-      { ...args, yes: true },
-      { ...context, io: { ...io, out: deduper.printUnseen } },
-    )
+  if (confirmed) return sendCommand(command, { ...args, yes: true }, withOutput(deduper.printUnseen))
   if (confirmed === undefined) return printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT.negative)
   await io.err('Nothing was changed.\n')
   return EXIT.negative
@@ -168,19 +163,16 @@ async function sendCommand(
       if (failures.length > 0)
         await io.err(failures.map((failure) => formatFallbackWarning(failure, target)).join(''))
       if (response.warning !== undefined) await io.err(`${response.warning}\n`)
-      return printResponse(response, context, command, formatTarget(target))
+      return printResponse(response, io, command, formatTarget(target))
     }
     const apiError = await readErrorResponse(response)
-    if (!command.onUnreachable && (response.status < 500 || servers.length === 1))
-      return printCommandError(
-        io,
-        args,
-        { ...apiError, sentence: ensurePeriod(apiError.sentence) },
-        response.exit ?? (response.status < 500 ? EXIT.negative : EXIT.failed),
-      )
+    if (!command.onUnreachable && (response.status < 500 || servers.length === 1)) {
+      const exit = response.exit ?? (response.status < 500 ? EXIT.negative : EXIT.failed)
+      return printCommandError(io, args, { ...apiError, sentence: ensurePeriod(apiError.sentence) }, exit)
+    }
     failures.push({ target, reason: apiError.sentence, notRunning: false })
   }
-  const problem = formatFailures(command, failures)
+  const problem = failures.map((failure) => formatFailure(command, failure)).join(', ')
   const fallback = command.onUnreachable?.(problem, args)
   if (fallback) {
     await io.out(fallback.text)
@@ -197,10 +189,8 @@ type Send = (socket: string) => Promise<DaemonResponse>
 /** Retries transparently while the daemon restarts to apply a change. */
 async function postWithRetry(sockets: readonly string[], send: Send): Promise<DaemonResponse> {
   let response = await postToFirstAccessible(sockets, send)
-  for (
-    const deadline = performance.now() + RESTART_WAIT_MS;
-    response.status === HTTP_RETRY_STATUS && performance.now() < deadline;
-  ) {
+  const deadline = performance.now() + RESTART_WAIT_MS
+  while (response.status === HTTP_RETRY_STATUS && performance.now() < deadline) {
     for await (const _ of response.body);
     response = await retryUntil(deadline, () => postToFirstAccessible(sockets, send))
   }
@@ -231,9 +221,7 @@ async function postToFirstAccessible(
   }
 }
 
-/**
- * Retries until an attempt succeeds, and rethrows the last error after the deadline (`performance.now()`).
- */
+/** Retries until an attempt succeeds. After the deadline (`performance.now()`), rethrows the error. */
 async function retryUntil(deadline: number, attempt: () => Promise<DaemonResponse>): Promise<DaemonResponse> {
   for (;;) {
     await new Promise((resolve) => setTimeout(resolve, 100))
@@ -249,13 +237,8 @@ function formatFallbackWarning(failure: RequestFailure, responder: CliTarget): s
   return `${failure.target.name} is not responding (${failure.reason}); showing the response from ${responder.name}.\n`
 }
 
-/** Summarizes the failures in one message without a trailing period. */
-function formatFailures(command: RemoteCommand, failures: readonly RequestFailure[]): string {
-  const messages = failures.map(
-    ({ target, reason }) => `${command.handledBy} on ${formatTarget(target)} is not responding (${reason})`,
-  )
-  return messages.join(', ')
-}
+const formatFailure = ({ handledBy }: RemoteCommand, { target, reason }: RequestFailure) =>
+  `${handledBy} on ${formatTarget(target)} is not responding (${reason})`
 
 /** A daemon that received the request may have applied the change before it failed to respond. */
 function mayHaveChanged(command: RemoteCommand, failures: readonly RequestFailure[]): boolean {
@@ -297,35 +280,31 @@ function findVerifyCommand({ usage }: RemoteCommand, commands: readonly CliComma
 function formatUnreachableError(
   command: RemoteCommand,
   failures: readonly RequestFailure[],
-  context: CommandContext,
+  { commands, targets }: CommandContext,
 ): string {
-  const { commands } = context
-  const { isDemo, canStartDemo } = context.targets
   const daemon = command.handledBy
   const onlyFailure = failures.length === 1 ? failures[0] : undefined
   const lines = onlyFailure
-    ? [`${daemon} on ${formatTarget(onlyFailure.target)} is not responding (${onlyFailure.reason}).`]
+    ? [`${formatFailure(command, onlyFailure)}.`]
     : [
         `${daemon} is not responding on any server:`,
         ...failures.map((failure) => `  ${formatTarget(failure.target)}: ${failure.reason}`),
       ]
   const noneRunning = failures.every(({ notRunning }) => notRunning)
   if (mayHaveChanged(command, failures)) {
-    lines.push(
-      `The change may or may not have been applied. To check, run: netq ${findVerifyCommand(command, commands)}`,
-    )
+    const verifyCommand = findVerifyCommand(command, commands)
+    lines.push(`The change may or may not have been applied. To check, run: netq ${verifyCommand}`)
   } else if (command.mutates) lines.push('Nothing was changed.')
-  // If a daemon fails at startup, systemd keeps its socket open and restarts it; only the log shows the
-  // cause.
+  // systemd restarts a daemon that fails at startup and keeps its socket open; only the log shows the cause.
   if (!noneRunning && onlyFailure)
     lines.push(`Check its log: ${resolvePaths(onlyFailure.target.root).logs[daemon]}`)
-  if (noneRunning && isDemo) lines.push(formatDemoHint(onlyFailure?.target))
-  else if (noneRunning && canStartDemo)
-    lines.push(
-      `Run this command on a telemetry server, or start a local demo: ${formatDemoCommand(process.env)}`,
-    )
-  else if (noneRunning)
-    lines.push(`Run this command on a telemetry server, or start the service here: systemctl start ${daemon}`)
+  if (noneRunning && targets.isDemo) lines.push(formatDemoHint(onlyFailure?.target))
+  else if (noneRunning) {
+    const alternative = targets.canStartDemo
+      ? `start a local demo: ${formatDemoCommand(process.env)}`
+      : `start the service here: systemctl start ${daemon}`
+    lines.push(`Run this command on a telemetry server, or ${alternative}`)
+  }
   return lines.join('\n')
 }
 
@@ -341,17 +320,13 @@ async function readErrorResponse(response: DaemonResponse): Promise<ParsedProble
   return { ...apiError, sentence: apiError.sentence || fallbackMessage }
 }
 
-/**
- * Streams a response to the output, except for its exit trailer. Returns the exit status from the trailer or
- * header, or 0.
- */
+/** Streams a response, except for its exit trailer. Returns the status from the trailer or header, or 0. */
 async function printResponse(
   response: DaemonResponse,
-  context: CommandContext,
+  io: CommandIo,
   command: RemoteCommand,
   targetName: string,
 ): Promise<number> {
-  const { io } = context
   const exitMarker = Buffer.from(EXIT_LINE_PREFIX)
   let trailer: Buffer = Buffer.alloc(0)
   let interruption = ''
@@ -379,8 +354,7 @@ async function printResponse(
   const status = /^(\d{1,3})\s*$/.exec(trailerText ?? '')?.[1]
   if (status !== undefined) return Number(status)
   if (response.delimited && interruption === '' && trailer.length === 0) return response.exit ?? EXIT.success
-  await io.err(
-    `netq: ${interruption || 'the response was interrupted'}: the output from ${targetName} is incomplete.\n`,
-  )
+  const reason = interruption || 'the response was interrupted'
+  await io.err(`netq: ${reason}: the output from ${targetName} is incomplete.\n`)
   return command.mutates ? EXIT.indeterminate : EXIT.failed
 }

@@ -69,9 +69,8 @@ export function getTargetByName(targets: CliTargets, on: string): CliTarget {
   }
   const target = [...targets.servers, targets.node].find((entry) => entry.name === on)
   if (target) return target
-  throw new Error(
-    `unknown \`--on\` target ${JSON.stringify(on)}. Valid targets: ${listTargetNames(targets).join(', ')}.`,
-  )
+  const names = listTargetNames(targets).join(', ')
+  throw new Error(`unknown \`--on\` target ${JSON.stringify(on)}. Valid targets: ${names}.`)
 }
 
 /** Returns `ts01 (127.0.0.5)` in a demo, and `this server` otherwise. */

@@ -1,3 +1,4 @@
+import type { WriteStream } from 'node:tty'
 import { EXIT } from '../../model/messages/exit.ts'
 import { colorize } from '../../text/format/color.ts'
 import { formatAge } from '../../text/format/duration.ts'
@@ -62,11 +63,9 @@ export async function watchCommand(
       if (output.status !== EXIT.failed) lastGood = output
       if (isTerminal) draw()
       else await io.out(output.text)
-      let timer: NodeJS.Timeout | undefined
-      const pause = new Promise((resolve) => {
-        timer = setTimeout(resolve, intervalMs)
-      })
-      await Promise.race([pause, interrupted])
+      const pause = Promise.withResolvers<void>()
+      const timer = setTimeout(pause.resolve, intervalMs)
+      await Promise.race([pause.promise, interrupted])
       clearTimeout(timer)
     }
   } finally {
@@ -95,10 +94,7 @@ interface WatchState {
 }
 
 /** Renders one frame, clipped to the terminal height with a count of the omitted lines. */
-function renderScreen(
-  { title, lastGood, last, startedAt }: WatchState,
-  terminal: NodeJS.WriteStream,
-): string {
+function renderScreen({ title, lastGood, last, startedAt }: WatchState, terminal: WriteStream): string {
   const { columns, rows } = terminal
   const now = performance.now()
   const failed = last.status === EXIT.failed

@@ -1,5 +1,6 @@
 import type { CompletionNames, ShowRequest } from '../../model/protocol/local-api.ts'
 import { COMPLETION_QUERY, SNAPSHOT_ARGUMENT } from '../../model/queries/specs.ts'
+import { readBodyText } from '../../platform/net/body.ts'
 import { resolvePaths } from '../../platform/paths.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { type CliCommand, getGrammar, getValueHelp } from '../core/command.ts'
@@ -88,19 +89,16 @@ export async function completeCommandLine(
       const { choices, isList } = getValueHelp(command, name) ?? {}
       const listPrefix = isList ? typed.slice(0, typed.lastIndexOf(',') + 1) : ''
       const last = typed.slice(listPrefix.length)
-      const lookup = choices ? undefined : planLookup({ command, name, before, typed: last })
+      const lookup = choices ? undefined : planLookup(command, name, before, last)
       const key = lookup ? listPrefix + JSON.stringify(lookup) : value
       if (lookups.has(key)) continue
       const pending = lookup ? fetchNames(lookup, target) : Promise.resolve(choices ?? [])
-      lookups.set(
-        key,
-        pending.then((names) => names.map((candidate) => listPrefix + candidate)),
-      )
+      const addPrefix = (names: readonly string[]) => names.map((candidate) => listPrefix + candidate)
+      lookups.set(key, pending.then(addPrefix))
     }
   }
   const names = (await Promise.all(lookups.values())).flat()
-  // bash inserts completions verbatim inside quotes, so an interface name from any host could close the
-  // quote.
+  // bash inserts completions verbatim inside quotes, so a name reported by any host could close the quote.
   const isSafe = (name: string) => !quote || !/['"\\$`!]/.test(name.slice(typed.length))
   return filterByPrefix([...keywords, ...names.filter(isSafe)], typed)
 }
@@ -109,33 +107,21 @@ type NameLookup =
   | { readonly daemon: 'netqd'; readonly body: ShowRequest }
   | { readonly daemon: 'cts-auth'; readonly path: string; readonly list: string }
 
-interface ValuePosition {
-  readonly command: CliCommand
-  readonly name: string
-  readonly before: readonly string[]
-  readonly typed: string
-}
-
 /** Returns the daemon request that lists the candidates for a value, or undefined if there is none. */
-function planLookup({ command, name, before, typed }: ValuePosition): NameLookup | undefined {
-  const names = getValueHelp(command, name)?.completeFrom
-  if (names === 'hosts') return toNetqdLookup({ prefix: typed })
-  const serverNameLists = [
-    'servers',
-    'backups',
-    'tokens',
-    'suppressions',
-    'validations',
-    'enrolmentTokens',
-    'asking',
-  ] as const
+function planLookup(
+  command: CliCommand,
+  name: string,
+  before: readonly string[],
+  typed: string,
+): NameLookup | undefined {
+  const list = getValueHelp(command, name)?.completeFrom
+  if (list === 'hosts') return toNetqdLookup({ prefix: typed })
   // Snapshot names are valid wherever a time is, including on nodes, which have no cts-auth.
-  if (names === 'moments') return toNetqdLookup({ prefix: typed, argument: SNAPSHOT_ARGUMENT })
-  const list = serverNameLists.find((candidate) => candidate === names)
+  if (list === 'moments') return toNetqdLookup({ prefix: typed, argument: SNAPSHOT_ARGUMENT })
+  if (list === 'chosen') return { daemon: 'cts-auth', path: '/v1/notifier/names', list: before.at(-1)! }
+  if (list === 'integrations' || list === 'filter')
+    return { daemon: 'cts-auth', path: '/v1/notifier/names', list }
   if (list) return { daemon: 'cts-auth', path: '/v1/names', list }
-  const path = '/v1/notifier/names'
-  if (names === 'chosen') return { daemon: 'cts-auth', path, list: before.at(-1)! }
-  if (names) return { daemon: 'cts-auth', path, list: names }
   if (!('queryName' in command) || command.queryName === undefined) return undefined
   const { takesHostname, prefixes } = getGrammar(command)
   const [first = ''] = before
@@ -144,10 +130,8 @@ function planLookup({ command, name, before, typed }: ValuePosition): NameLookup
 }
 
 function toNetqdLookup(args: ShowRequest['args'], hostname?: string): NameLookup {
-  return {
-    daemon: 'netqd',
-    body: { question: COMPLETION_QUERY, args, ...(hostname === undefined ? {} : { hostname }) },
-  }
+  const body = { question: COMPLETION_QUERY, args, ...(hostname === undefined ? {} : { hostname }) }
+  return { daemon: 'netqd', body }
 }
 
 /** Returns no names on any failure, because completion must not print errors. */
@@ -162,20 +146,16 @@ async function fetchNames(lookup: NameLookup, target: CliTarget): Promise<readon
       body: JSON.stringify(fromNetqd ? lookup.body : {}),
       ...LOOKUP_TIMEOUTS,
     })
-    const chunks: Buffer[] = []
-    for await (const chunk of response.body) chunks.push(chunk)
+    const text = await readBodyText(response.body, Number.POSITIVE_INFINITY)
     if (response.status !== 200) return []
-    const value = JSON.parse(Buffer.concat(chunks).toString()) as readonly string[] | CompletionNames
+    const value = JSON.parse(text!) as readonly string[] | CompletionNames
     return (fromNetqd ? (value as readonly string[]) : (value as CompletionNames)[lookup.list]) ?? []
   } catch {
     return []
   }
 }
 
-/**
- * Checks whether an agent with this hostname has reported to the servers. False if the target does not
- * respond.
- */
+/** Checks whether an agent with this hostname has reported. False if the target does not respond. */
 export async function isReportingHost(name: string, target: CliTarget): Promise<boolean> {
   return (await fetchNames(toNetqdLookup({ prefix: name }), target)).includes(name)
 }

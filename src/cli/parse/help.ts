@@ -8,6 +8,7 @@ import {
   getGrammar,
   getValueHelp,
 } from '../core/command.ts'
+import { type CommandIo, printResult } from '../core/io.ts'
 import { listAllSpellings } from './aliases.ts'
 import { findCommand, findContinuations, formatUsageProblem, joinAlternatives, quoteWords } from './match.ts'
 
@@ -44,10 +45,7 @@ const listDocumented = (commands: readonly CliCommand[]) =>
   offersDemo(commands) ? [...commands, demoCommand] : commands
 
 export const printHelp: CommandHandler = async (args, { io, commands }) => {
-  if (typeof args.keywords !== 'string') {
-    await io.out(formatIntro(offersDemo(commands)))
-    return EXIT.success
-  }
+  if (typeof args.keywords !== 'string') return printResult(io, formatIntro(offersDemo(commands)))
   const keywords = args.keywords.toLowerCase().split(' ')
   const search = (getText: (command: CliCommand) => string) =>
     listDocumented(commands).filter((command) => {
@@ -64,10 +62,8 @@ export const printHelp: CommandHandler = async (args, { io, commands }) => {
   return EXIT.negative
 }
 
-export const printHelpList: CommandHandler = async (_args, { io, commands }) => {
-  await io.out(`${listAllSpellings(listDocumented(commands)).flatMap(formatUsageLines).join('\n')}\n`)
-  return EXIT.success
-}
+export const printHelpList: CommandHandler = (_args, { io, commands }) =>
+  printResult(io, `${listAllSpellings(listDocumented(commands)).flatMap(formatUsageLines).join('\n')}\n`)
 
 export const printVerboseHelp: CommandHandler = (_args, { io, commands }) =>
   printCommands(listDocumented(commands), io)
@@ -77,10 +73,7 @@ export async function printContextHelp(
   words: readonly string[],
   { io, commands }: Pick<CommandContext, 'io' | 'commands'>,
 ): Promise<number> {
-  if (words.length === 0) {
-    await io.out(formatIntro(offersDemo(commands)))
-    return EXIT.success
-  }
+  if (words.length === 0) return printResult(io, formatIntro(offersDemo(commands)))
   const { matching, next } = findContinuations(commands, words)
   if (matching.length === 0) {
     await io.err(formatUsageProblem(findCommand(commands, words)))
@@ -88,14 +81,11 @@ export async function printContextHelp(
   }
   await printCommands(matching, io)
   const hint = next.length > 0 ? `can be followed by ${joinAlternatives(next)}` : 'takes no further arguments'
-  await io.out(`\n${quoteWords(words)} ${hint}.\n`)
-  return EXIT.success
+  return printResult(io, `\n${quoteWords(words)} ${hint}.\n`)
 }
 
-async function printCommands(commands: readonly CliCommand[], io: CommandContext['io']): Promise<number> {
-  await io.out(commands.map(formatCommandHelp).join(''))
-  return EXIT.success
-}
+const printCommands = (commands: readonly CliCommand[], io: CommandIo) =>
+  printResult(io, commands.map(formatCommandHelp).join(''))
 
 function formatCommandHelp(command: CliCommand): string {
   const values = getGrammar(command).values.flatMap((name) => {

@@ -7,16 +7,16 @@ import { isReportingHost } from './completion.ts'
 import { type CommandMatch, findCommand, formatUsageProblem } from './match.ts'
 
 /** Options that may appear anywhere on the command line; no other word starts with a dash. */
-export interface GlobalOptions {
+interface GlobalOptions {
   /** The remaining words. */
   readonly rest: readonly string[]
   /** The target selected with `--on`. */
-  readonly on?: string
+  readonly on: string | undefined
   /** Set by `-h` or `--help`. Any words after it are ignored. */
-  readonly help?: true
-  readonly version?: true
+  readonly help: boolean
+  readonly version: boolean
   /** Interval of `--watch`, in seconds. */
-  readonly watch?: number
+  readonly watch: number | undefined
 }
 
 const DEFAULT_WATCH_INTERVAL_S = 2
@@ -43,13 +43,7 @@ export function parseGlobalOptions(words: readonly string[]): GlobalOptions {
   if (names[0] === '') throw new Error('`--on` requires a server name, for example: netq --on ts01 ...')
   if (watch !== undefined && !(watch >= 1 && watch <= 3600))
     throw new Error('the `--watch` interval must be 1 to 3600 seconds, for example: --watch 5')
-  return {
-    rest,
-    ...(watch === undefined ? {} : { watch }),
-    ...(names.length > 0 ? { on: names[0]! } : {}),
-    ...(helpIndex < 0 ? {} : { help: true }),
-    ...(version ? { version } : {}),
-  }
+  return { rest, on: names[0], help: helpIndex >= 0, version, watch }
 }
 
 /** Detects `json` in words that may not parse, so that usage errors can be reported as JSON too. */

@@ -9,7 +9,8 @@ const splitWords = (line: string) =>
   (line.match(/"[^"]*"|\S+/g) ?? []).map((word) => word.replace(/^(["'])(.*)\1$/, '$2'))
 
 it.each(Object.entries(EXAMPLE_TOPICS))('every step of netq example %s parses', (_, { steps }) => {
-  for (const [line] of steps) expect(findCommand(commands, splitWords(line)), line).toHaveProperty('command')
+  for (const line of Object.keys(steps))
+    expect(findCommand(commands, splitWords(line)), line).toHaveProperty('command')
 })
 
 it.each([
