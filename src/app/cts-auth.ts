@@ -25,7 +25,7 @@ import {
 import { NotifierConnections } from '../notifier/store/notifier-store.ts'
 import { NotifierSettingsSync } from '../notifier/store/settings-sync.ts'
 import { readAdminGroupId, readServiceAccount } from '../platform/accounts.ts'
-import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
+import { Daemon, type DaemonDeps, startLoop } from '../platform/daemon/daemon.ts'
 import { BackgroundLoop } from '../platform/daemon/loop.ts'
 import { takeActivationSockets } from '../platform/daemon/sd-notify.ts'
 import { createSupervisor, type ServiceSupervisor } from '../platform/daemon/supervisor.ts'
@@ -143,6 +143,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const shared = { services, local, state, peers, log }
   const executor = new ActionExecutor({ ...shared, paths, address, secrets, admin, outdated })
   const { fingerprint, certificate } = identity
+  const httpsField = httpsFingerprint ? { doorFingerprint: httpsFingerprint } : {}
   const observer = new LoopObserver<ControlView>()
   const members = () => [self, ...(state.desired?.order ?? [])]
   const connectionLimiter = new ConnectionLimiter(local, log)
@@ -154,11 +155,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     ...shared,
     self,
     version: VERSION,
-    certificates: {
-      fingerprint,
-      certificate,
-      ...(httpsFingerprint ? { doorFingerprint: httpsFingerprint } : {}),
-    },
+    certificates: { fingerprint, certificate, ...httpsField },
     executor,
     extraFields: () => {
       const silentSeconds = readNotifierSilenceSeconds(paths)
@@ -201,21 +198,13 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const view = () => fetchClusterView({ self, controller, local })
   const settingsSync = new NotifierSettingsSync(paths, log)
   const localStore = async () => createLocalMasterStore(await notifierStore.store())
-  const masterStore = async (clusterView: ClusterView) => {
+  const master = async (clusterView: ClusterView) => {
     const ip = requireMasterAddress(clusterView)
     return ip === self || !peers
       ? localStore()
       : createRemoteMasterStore((request) => peers.notifier(ip, request))
   }
-  registerNotifierRoutes(api, {
-    paths,
-    local: notifierStore,
-    services,
-    log,
-    settingsSync,
-    view,
-    master: masterStore,
-  })
+  registerNotifierRoutes(api, { paths, local: notifierStore, services, log, settingsSync, view, master })
   registerLoginRoutes(api, paths, sessions)
   const callers = new CallerResolver({ paths, sessions, log, peerOf: await loadPeerCredentialsReader() })
   const resolveUser = callers.resolveUser.bind(callers)
@@ -241,8 +230,8 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     vote: (ip, epoch) => state.voteFor(epoch, ip),
     failover: (ip, epoch) => executor.failover(ip, epoch),
     cancel: (id, ip) => controller.cancel(id, ip),
-    promote: (ip, offset, isAwaited) => executor.promoteAtOffset(ip, offset, isAwaited),
-    wakeUp: () => controller.wakeUp(),
+    promote: (ip, offset, isAwaited) => executor.switchover.promote(ip, offset, isAwaited),
+    wakeUp: wakeController,
     restartSentinel: (master, epoch) => executor.restartSentinel(master, epoch),
     trust: (server, fingerprint, ip) => {
       if (server === self || state.pin(server) === fingerprint) return
@@ -250,7 +239,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
       log.info(`trusting certificate ${fingerprint} of ${server}, as requested by an operator on ${ip}`)
       controller.wakeUp()
     },
-    candidates: () => controller.candidates(),
+    candidates,
     stage: async (request) => {
       state.requireMember()
       await handleStageRequest(request, local, controller.secrets.prefix)
@@ -276,19 +265,15 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   await server.listen({ host: address ?? '0.0.0.0', port: PEER_PORT })
   shutdownHooks.add('peer server', () => server.close())
   await serveHealth(store, snapshot, address, throttled, deps)
-  const startLoop = (name: string, step: () => Promise<number>) => {
-    const loop = new BackgroundLoop(name, log, step)
-    shutdownHooks.add(name, () => loop.stop())
-  }
-  startLoop('notifier settings sync', async () => {
+  startLoop(deps, 'notifier settings sync', async () => {
     // While Redis is down there is nothing to compare, and the control loop reports the outage.
     const store = await notifierStore.store().catch(() => undefined)
-    if (store) await settingsSync.sync(store, async () => masterStore(await view()))
+    if (store) await settingsSync.sync(store, async () => master(await view()))
     return SETTINGS_SYNC_INTERVAL_MS
   })
-  startLoop('connection limiter', () => connectionLimiter.poll())
-  startLoop('backup monitor', () => backups.poll())
-  startLoop('custom check sync', () => customChecks.poll())
+  startLoop(deps, 'connection limiter', () => connectionLimiter.poll())
+  startLoop(deps, 'backup monitor', () => backups.poll())
+  startLoop(deps, 'custom check sync', () => customChecks.poll())
   const policingLoop = new BackgroundLoop('policing', log, () => policer.poll())
   shutdownHooks.add('nftables rules', async () => {
     await policingLoop.stop()
@@ -307,9 +292,9 @@ async function openSockets(
   { paths, log, shutdownHooks }: ClusterDaemonDeps,
 ): Promise<void> {
   const adminServer = createServer((request, reply) => api.routing(request, reply))
-  const services = readServiceAccount(paths)?.uid ?? process.getuid?.()
-  requireAdminForWrites(api, adminServer, callers, log, services)
-  limitConnectionsPerUser(api.server, callers.peerOf.bind(callers), services, MAX_USER_REQUESTS_PER_SECOND)
+  const serviceUid = readServiceAccount(paths)?.uid ?? process.getuid?.()
+  requireAdminForWrites(api, adminServer, callers, log, serviceUid)
+  limitConnectionsPerUser(api.server, callers.peerOf, serviceUid, MAX_USER_REQUESTS_PER_SECOND)
   logThrottledClients(api.server, 'Unix socket', log)
   await api.ready()
   // api.listen() cannot use socket activation, so this function also has to close the connections itself.

@@ -78,8 +78,7 @@ function appendToLogFile({ ctsLogs, backupLog }: Paths, line: string): void {
     mkdirSync(ctsLogs, { recursive: true })
     appendFileSync(backupLog, line, { mode: 0o640 })
   } catch {
-    // On an installed system rsyslog owns the file. If `logger` fails too, the line is still on standard
-    // error.
+    // On an installed system rsyslog owns the file. If `logger` fails too, standard error still has the line.
     spawnSync('logger', ['--tag', 'cts-backup'], { input: line, timeout: 5000 })
   }
 }

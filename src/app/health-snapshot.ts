@@ -30,10 +30,6 @@ export function buildHealthSnapshot(
   const formed = mine.desired?.formed === true
   const master = formed ? servers.find(({ role }) => role === 'master')?.server : undefined
   const heartbeatClock = getHeartbeatClock(mine, reports.get(master ?? ''), now - ageMs) + ageMs
-  return {
-    ...loop,
-    ...policed,
-    now: heartbeatClock,
-    observation: { ageMs, self, mine, reports, formed, activity, servers, sentinelMaster },
-  }
+  const observation = { ageMs, self, mine, reports, formed, activity, servers, sentinelMaster }
+  return { ...loop, ...policed, now: heartbeatClock, observation }
 }

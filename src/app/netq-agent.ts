@@ -38,24 +38,13 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
         heartbeatMs: config.heartbeatSeconds * 1000,
         log,
         createSource: (sink) =>
-          new Collector({
-            tables: linuxTables,
-            sink,
-
-            log,
-            maxRows: config.rowsPerTable,
-          }),
+          new Collector({ tables: linuxTables, sink, log, maxRows: config.rowsPerTable }),
         // Polls feed systemd's watchdog, at least every 15 s. An unreachable server must not cause a restart.
         observer: { collected: () => systemd.alive() },
         ...(config.stats ? { sample: { lines: readCounterSample } } : {}),
       })
     const readHostname = () => config.hostname ?? hostname()
-    const agent = new HostnameWatcher({
-      readHostname,
-      createAgent,
-      log,
-      onWaiting: () => systemd.alive(),
-    })
+    const agent = new HostnameWatcher({ readHostname, createAgent, log, onWaiting: () => systemd.alive() })
     agent.start()
     shutdownHooks.add('agent', () => agent.stop())
     const commands = new UserCommandRunner({

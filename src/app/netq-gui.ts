@@ -5,8 +5,7 @@ import { ConsoleSessionCache } from '../console/sessions.ts'
 import { StaticFiles } from '../console/static-files.ts'
 import { HttpsServer } from '../http/https-server.ts'
 import { CONSOLE_PORT } from '../model/protocol/console.ts'
-import { Daemon } from '../platform/daemon/daemon.ts'
-import { BackgroundLoop } from '../platform/daemon/loop.ts'
+import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
 import { BUNDLE_DIR } from '../platform/daemon/supervisor.ts'
 import { VERSION } from '../version.ts'
 
@@ -22,23 +21,17 @@ export class ConsoleDaemon extends Daemon {
     const httpsServer = new HttpsServer({ paths, address, port: CONSOLE_PORT, listener, log })
     shutdownHooks.add('console HTTPS server', () => httpsServer.close())
     // Each port has its own retry loop, so a port in use blocks neither the other port nor startup.
-    const httpsLoop = new BackgroundLoop(
-      'console HTTPS server',
-      log,
-      () => httpsServer.reloadCertificate(),
-      () => systemd.alive(),
-    )
-    shutdownHooks.add('certificate reload', () => httpsLoop.stop())
+    const feedWatchdog = () => systemd.alive()
+    startLoop(this.deps, 'console HTTPS server', () => httpsServer.reloadCertificate(), feedWatchdog)
     let redirectServer: Awaited<ReturnType<typeof startConsoleRedirect>> | undefined
     shutdownHooks.add('HTTP redirect server', () => {
       redirectServer?.close()
       redirectServer?.closeAllConnections()
     })
-    const redirectLoop = new BackgroundLoop('HTTP redirect server', log, async () => {
+    startLoop(this.deps, 'HTTP redirect server', async () => {
       redirectServer ??= await startConsoleRedirect(address)
       return REDIRECT_RETRY_MS
     })
-    shutdownHooks.add('HTTP redirect retry', () => redirectLoop.stop())
     await systemd.ready()
     log.info(`started, version ${VERSION}`)
   }

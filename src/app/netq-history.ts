@@ -11,8 +11,7 @@ import { migrateHistory } from '../history/storage/migration.ts'
 import { HistoryBackfill } from '../history/sync/backfill.ts'
 import { createHistoryPeers } from '../history/sync/peer-client.ts'
 import { createHistoryRpcServer } from '../history/sync/rpc-handler.ts'
-import { Daemon } from '../platform/daemon/daemon.ts'
-import { BackgroundLoop } from '../platform/daemon/loop.ts'
+import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
 import { listenOnGroupSocket } from '../platform/net/unix-listen.ts'
 import { createReaderConnection } from '../store/client/local-connection.ts'
 import { VERSION } from '../version.ts'
@@ -31,11 +30,8 @@ export class HistoryDaemon extends Daemon {
     await migrateHistory(paths.history, log, systemd)
     let file = openHistory(paths.history, log)
     shutdownHooks.add('history database', () => file.close())
-    const connection = createReaderConnection({
-      paths,
-      secrets: () => requireServiceSecrets(paths),
-      commandMs: 5000,
-    })
+    const secrets = () => requireServiceSecrets(paths)
+    const connection = createReaderConnection({ paths, secrets, commandMs: 5000 })
     shutdownHooks.add('Redis connection', () => connection.close())
     let consumer = new LogConsumer(connection, file, log)
     /** Wraps a step so that it drops a corrupt chunk, or replaces a corrupt database, and then retries. */
@@ -50,62 +46,41 @@ export class HistoryDaemon extends Daemon {
         return 0
       }
     }
-    const consumerLoop = new BackgroundLoop(
-      'history ingest',
-      log,
-      withRecovery(() => consumer.step()),
-      () => systemd.alive(),
-    )
-    shutdownHooks.add('history ingest', () => consumerLoop.stop())
-    const retentionLoop = new BackgroundLoop('history retention', log, async () => {
+    const ingest = withRecovery(() => consumer.step())
+    startLoop(this.deps, 'history ingest', ingest, () => systemd.alive())
+    startLoop(this.deps, 'history retention', async () => {
       const { redis, keys } = await connection.get()
       enforceRetention(file, await redis.hgetall(keys.limits), Date.now())
       return RETENTION_INTERVAL_MS
     })
-    shutdownHooks.add('history retention', () => retentionLoop.stop())
-    const sizeLimitLoop = new BackgroundLoop('history size limit', log, async () => {
+    startLoop(this.deps, 'history size limit', async () => {
       enforceSizeLimit(file, paths.history, log)
       return SIZE_CHECK_INTERVAL_MS
     })
-    shutdownHooks.add('history size limit', () => sizeLimitLoop.stop())
-    const scrub = new Scrubber(log)
-    const scrubLoop = new BackgroundLoop(
-      'history scrub',
-      log,
-      withRecovery(() => scrub.step(file)),
-    )
-    shutdownHooks.add('history scrub', () => scrubLoop.stop())
-    const server = createHistoryRpcServer(
-      () => file,
-      paths.history,
-      log,
-      (id) => removeCorruptChunk(file, id, log),
-    )
+    const scrubber = new Scrubber(log)
+    const scrub = withRecovery(() => scrubber.step(file))
+    startLoop(this.deps, 'history scrub', scrub)
+    const removeChunk = (id: number) => removeCorruptChunk(file, id, log)
+    const server = createHistoryRpcServer(() => file, paths.history, log, removeChunk)
     await listenOnGroupSocket(server, paths.historySocket, undefined)
     shutdownHooks.add('Unix socket', () => {
       server.close()
       server.closeAllConnections()
     })
     const backfill = new HistoryBackfill(createHistoryPeers(paths.ctsAuthSocket), log)
-    const importer = new HistoryImporter(dirname(paths.history), log, (path) =>
-      migrateHistory(path, log, systemd),
-    )
+    const migrate = (path: string) => migrateHistory(path, log, systemd)
+    const importer = new HistoryImporter(dirname(paths.history), log, migrate)
     shutdownHooks.add('history import', () => importer.close())
     // One loop for both sources: the database records the progress of a single transfer.
     let backfillDueMs = 0
-    const backfillLoop = new BackgroundLoop(
-      'history backfill',
-      log,
-      withRecovery(async () => {
-        const importWaitMs = await importer.step(file)
-        if (importWaitMs !== undefined) return importWaitMs
-        if (performance.now() >= backfillDueMs)
-          backfillDueMs =
-            (await backfill.step(file, readRetentionCutoff(file, Date.now()))) + performance.now()
-        return Math.min(IMPORT_POLL_MS, backfillDueMs - performance.now())
-      }),
-    )
-    shutdownHooks.add('history backfill', () => backfillLoop.stop())
+    const transfer = withRecovery(async () => {
+      const importWaitMs = await importer.step(file)
+      if (importWaitMs !== undefined) return importWaitMs
+      if (performance.now() >= backfillDueMs)
+        backfillDueMs = (await backfill.step(file, readRetentionCutoff(file, Date.now()))) + performance.now()
+      return Math.min(IMPORT_POLL_MS, backfillDueMs - performance.now())
+    })
+    startLoop(this.deps, 'history backfill', transfer)
     await systemd.ready()
     log.info(`started, version ${VERSION}`)
   }

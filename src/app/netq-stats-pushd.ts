@@ -1,6 +1,5 @@
 import { readNetqConfig } from '../config/netq-yml.ts'
-import { Daemon } from '../platform/daemon/daemon.ts'
-import { BackgroundLoop } from '../platform/daemon/loop.ts'
+import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
 import { errorMessage } from '../platform/log.ts'
 import { requireSupportedFiles } from '../platform/versioned-files.ts'
 import { StatsBackfill } from '../stats/backfill.ts'
@@ -29,10 +28,8 @@ export class StatsDaemon extends Daemon {
     const onGap = () => backfill.reset()
     const writer = new StatsWriter({ stream, store, passwords, retentionDays, onGap, log })
     const feedWatchdog = () => systemd.alive()
-    const writerLoop = new BackgroundLoop('statistics', log, () => writer.step(), feedWatchdog)
-    shutdownHooks.add('statistics writer', () => writerLoop.stop())
-    const backfillLoop = new BackgroundLoop('statistics backfill', log, (signal) => backfill.step(signal))
-    shutdownHooks.add('statistics backfill', () => backfillLoop.stop())
+    startLoop(this.deps, 'statistics', () => writer.step(), feedWatchdog)
+    startLoop(this.deps, 'statistics backfill', (signal) => backfill.step(signal))
     const proxy = new InfluxReadProxy(toInfluxEndpoint(paths), log)
     shutdownHooks.add('Grafana proxy', () => proxy.close())
     try {

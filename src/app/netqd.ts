@@ -7,8 +7,7 @@ import { type HttpReply, toProblemReply } from '../http/reply.ts'
 import { ResponseBudget } from '../http/response-budget.ts'
 import { createProblem } from '../model/messages/problem.ts'
 import type { ShowRequest } from '../model/protocol/local-api.ts'
-import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
-import { BackgroundLoop } from '../platform/daemon/loop.ts'
+import { Daemon, type DaemonDeps, startLoop } from '../platform/daemon/daemon.ts'
 import { loadPeerCredentialsReader } from '../platform/native/ffi.ts'
 import { toVrfDevice } from '../platform/native/vrf.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
@@ -70,20 +69,17 @@ export class QueryDaemon extends Daemon {
       ...shared,
       show: (request, queryClass) => this.dispatcher.show(request, queryClass),
       token: (text) => this.dispatcher.token(text),
-
       // Watches are not offered on the Unix socket: the console uses it, and cannot end a watch at logout.
       watches: new WatchManager(),
     })
     const httpsServer = createQueryHttpsServer({ paths, address, log }, listener, rest)
     shutdownHooks.add('HTTPS server', () => httpsServer.close())
-    const httpsLoop = new BackgroundLoop('HTTPS server', log, () => httpsServer.reloadCertificate())
-    shutdownHooks.add('certificate reload', () => httpsLoop.stop())
-    const selfCheckLoop = new BackgroundLoop('self-check', log, async () => {
+    startLoop(this.deps, 'HTTPS server', () => httpsServer.reloadCertificate())
+    startLoop(this.deps, 'self-check', async () => {
       await callDaemon(paths.netqdSocket, '/v1/alive')
       systemd.alive()
       return SELF_CHECK_INTERVAL_MS
     })
-    shutdownHooks.add('self-check', () => selfCheckLoop.stop())
     await systemd.ready()
     log.info(`started, version ${VERSION}`)
   }
@@ -100,12 +96,8 @@ export class QueryDaemon extends Daemon {
       return toProblemReply(createProblem(503, 'told-of-no-server', problem))
     }
     const currentServers = () => readUpstreamServers(paths.agentStatus, servers)
-    this.relay = new QueryRelay(
-      currentServers,
-      new KnownServers(paths.knownServers, log),
-      log,
-      toVrfDevice(vrf),
-    )
+    const knownServers = new KnownServers(paths.knownServers, log)
+    this.relay = new QueryRelay(currentServers, knownServers, log, toVrfDevice(vrf))
     return this.relay.show(request)
   }
 }

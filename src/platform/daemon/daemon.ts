@@ -1,5 +1,6 @@
 import { describeError, describeUnexpectedError, type Log } from '../log.ts'
 import { type Paths, resolvePaths } from '../paths.ts'
+import { BackgroundLoop } from './loop.ts'
 import { createSystemdNotifier, type SystemdNotifier } from './sd-notify.ts'
 import { onStopSignal, ShutdownHooks } from './shutdown-hooks.ts'
 
@@ -37,6 +38,17 @@ export abstract class Daemon<Deps extends Pick<DaemonDeps, 'log' | 'shutdownHook
     const { shutdownHooks, log } = this.deps
     return shutdownHooks.runAll(log)
   }
+}
+
+/** Starts a BackgroundLoop that stops when the daemon does. */
+export function startLoop(
+  { log, shutdownHooks }: Pick<DaemonDeps, 'log' | 'shutdownHooks'>,
+  name: string,
+  step: (signal: AbortSignal) => Promise<number>,
+  afterStep?: () => void,
+): void {
+  const loop = new BackgroundLoop(name, log, step, afterStep)
+  shutdownHooks.add(name, () => loop.stop())
 }
 
 /** Runs a daemon until SIGTERM or SIGINT. If it fails to start, logs the reason and exits with status 1. */

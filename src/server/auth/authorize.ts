@@ -90,10 +90,7 @@ export function requireAdminForWrites(
   log: Log,
   serviceUid: number | undefined,
 ): void {
-  const peers = new WeakMap<
-    Socket,
-    { readonly name: string; readonly isService: boolean; readonly isAdmin: boolean }
-  >()
+  const peers = new WeakMap<Socket, { name: string; isService: boolean; isAdmin: boolean }>()
   for (const server of [api.server, adminServer]) {
     server.on('connection', (socket: Socket) => {
       const peer = callers.peerOf(socket)
@@ -107,13 +104,10 @@ export function requireAdminForWrites(
     const command = AUDIT_NAMES[path] ?? path
     const peer = peers.get(request.raw.socket)
     if (peer?.isService && SERVICE_ROUTES.includes(path)) return
-    if (peer?.isAdmin) {
-      log.info(`${command}, by ${peer.name}`)
-      return
-    }
+    if (peer?.isAdmin) return log.info(`${command}, by ${peer.name}`)
     if (peer?.isService && request.headers.authorization !== undefined) {
-      log.info(`${command}, by ${await callers.requireConsoleAdmin(request.raw, command)} in the console`)
-      return
+      const user = await callers.requireConsoleAdmin(request.raw, command)
+      return log.info(`${command}, by ${user} in the console`)
     }
     log.warning(`denied ${command} to ${peer?.name}: not in the netq group`)
     throw new ApiError(apiErrors.create('not-an-administrator', { command }))

@@ -18,15 +18,13 @@ export interface CallerResolverDeps {
 
 /** Identifies the callers of cts-auth: local users, and users logged in to the console. */
 export class CallerResolver {
+  readonly peerOf: CallerResolverDeps['peerOf']
   private readonly deps: CallerResolverDeps
   private readonly consoleUsers = new WeakMap<IncomingMessage, string>()
 
   constructor(deps: CallerResolverDeps) {
     this.deps = deps
-  }
-
-  peerOf(socket: Socket): PeerCredentials | undefined {
-    return this.deps.peerOf(socket)
+    this.peerOf = deps.peerOf
   }
 
   /** Returns the name of the account that made the request. */

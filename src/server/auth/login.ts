@@ -42,14 +42,13 @@ export function registerLoginRoutes(server: FastifyInstance, paths: Paths, sessi
       activeLogins -= 1
     }
   })
-  server.post<{ Body: SessionRequest }>(
-    '/v1/log-in/session',
-    async (request): Promise<SessionLookupResponse> => {
-      const session = String(request.body?.session)
-      const user = sessions.findUser(session, Date.now())
-      return user === undefined ? {} : { user, administers: sessions.isAdmin(session) }
-    },
-  )
+  server.post<{ Body: SessionRequest }>('/v1/log-in/session', async (request) => {
+    const session = String(request.body?.session)
+    const user = sessions.findUser(session, Date.now())
+    const response: SessionLookupResponse =
+      user === undefined ? {} : { user, administers: sessions.isAdmin(session) }
+    return response
+  })
   server.post<{ Body: SessionRequest }>('/v1/log-in/end', async (request) => {
     sessions.end(String(request.body?.session), Date.now())
     return {}

@@ -47,11 +47,9 @@ export async function createBackup(options: BackupOptions): Promise<BackupFile |
     label: 'the backup directory',
     advice: 'another cts-backup is running; see its log',
   })
-  const store = await connectStore(options).catch((error: unknown) => {
-    unlock()
-    throw error
-  })
+  let store: Redis | undefined
   try {
+    store = await connectAsReader({ paths, commandMs: COMMAND_TIMEOUT_MS }, options.secrets.reader)
     for (const name of readdirSync(paths.backup)) if (name.endsWith('.new')) rmSync(join(paths.backup, name))
     const role: BackupRole = ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
     if (settings.on === 'master' && role !== 'master')
@@ -60,7 +58,7 @@ export async function createBackup(options: BackupOptions): Promise<BackupFile |
     await options.afterBackup()
     return backup
   } finally {
-    store.disconnect()
+    store?.disconnect()
     unlock()
   }
 }
@@ -130,8 +128,4 @@ function move(from: string, to: string): void {
     }
     rmSync(from)
   }
-}
-
-function connectStore({ paths, secrets }: BackupOptions): Promise<Redis> {
-  return connectAsReader({ paths, commandMs: COMMAND_TIMEOUT_MS }, secrets.reader)
 }

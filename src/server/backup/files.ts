@@ -26,17 +26,12 @@ export function formatBackupName(role: BackupRole, time: number): string {
 
 /** Lists the backups of cts-backup in both of its directories, newest first. */
 export function listBackups(paths: Paths): BackupFile[] {
-  return sortNewestFirst([
-    ...listBackupsInDirectory(paths.backup),
-    ...listBackupsInDirectory(paths.olderBackups),
-  ])
+  return listNewestFirst([paths.backup, paths.olderBackups])
 }
 
 /** Lists the safety copies saved before restores, which are regular backups too. */
 export function listSafetyCopies(paths: Paths): BackupFile[] {
-  return sortNewestFirst(
-    listDirectory(paths.archive).flatMap((name) => listBackupsInDirectory(join(paths.archive, name))),
-  )
+  return listNewestFirst(listDirectory(paths.archive).map((name) => join(paths.archive, name)))
 }
 
 /** Resolves an absolute path, or a name listed by `show backups`. Returns undefined for an unknown name. */
@@ -62,6 +57,5 @@ function listBackupsInDirectory(directory: string): BackupFile[] {
   })
 }
 
-function sortNewestFirst(files: BackupFile[]): BackupFile[] {
-  return files.sort((a, b) => b.time - a.time)
-}
+const listNewestFirst = (directories: readonly string[]): BackupFile[] =>
+  directories.flatMap(listBackupsInDirectory).sort((a, b) => b.time - a.time)

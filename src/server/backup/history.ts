@@ -13,7 +13,6 @@ import {
   formatStagedFileName,
   type HistoryBackup,
   type HistoryBackupChain,
-  type HistoryBackupFile,
   listBackupChains,
   listManifests,
   listStagedFiles,
@@ -100,13 +99,10 @@ export async function stageHistory(
     )
   }
   for (const [index, backup] of backups.entries()) {
-    for (const [part, file] of backup.manifest.files.entries())
-      await copyVerified(
-        paths,
-        backup,
-        file,
-        join(directory, formatStagedFileName(`${restoreId}_${index}`, part)),
-      )
+    for (const [part, file] of backup.manifest.files.entries()) {
+      const target = join(directory, formatStagedFileName(`${restoreId}_${index}`, part))
+      await copyVerified(paths, join(backup.directory, file.name), file.sha256, target)
+    }
   }
   syncDirectory(directory)
 }
@@ -117,20 +113,12 @@ export function unstageHistory(paths: Paths, restoreId: string): void {
     if (staged.restoreId === restoreId) rmSync(staged.path, { force: true })
 }
 
-async function copyVerified(
-  paths: Paths,
-  { directory }: HistoryBackup,
-  { name, sha256 }: HistoryBackupFile,
-  targetPath: string,
-): Promise<void> {
-  const path = join(directory, name)
-  // Exclusive creation follows no link that the service user, who owns the directory, put there.
+async function copyVerified(paths: Paths, path: string, sha256: string, targetPath: string): Promise<void> {
+  // Exclusive creation follows no link planted by the service user, who owns the directory.
   await using target = await open(targetPath, 'wx', 0o640)
   const hash = createHash('sha256')
-  for await (const chunk of createReadStream(path, {
-    fd: openUntrustedFile(path, true),
-    highWaterMark: 2 ** 20,
-  })) {
+  const source = createReadStream(path, { fd: openUntrustedFile(path, true), highWaterMark: 2 ** 20 })
+  for await (const chunk of source) {
     hash.update(chunk)
     await target.appendFile(chunk)
   }

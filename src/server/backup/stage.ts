@@ -59,7 +59,21 @@ export interface StagingRequest {
  * @returns the number of keys
  */
 export async function stageBackup(staging: StagingRequest): Promise<number> {
-  return new Stager(staging).run()
+  const { from, prefix } = staging
+  const stager = new Stager(staging)
+  const backupKeys = buildStoreKeys(prefix)
+  // The cluster's identity, its roles and any restore in progress at backup time are not restored.
+  const done = new Set([backupKeys.cluster, backupKeys.roles])
+  const excludedCount = done.size
+  await stager.step('begin')
+  for await (const keys of scanKeys(from, `${prefix}[dc]:*`)) {
+    const newKeys = [...new Set(keys)].filter((key) => !done.has(key))
+    for (const key of newKeys) done.add(key)
+    for (let i = 0; i < newKeys.length; i += MAX_CONCURRENT_KEYS)
+      await Promise.all(newKeys.slice(i, i + MAX_CONCURRENT_KEYS).map((key) => stager.copy(key)))
+  }
+  await stager.step('ready')
+  return done.size - excludedCount
 }
 
 class Stager {
@@ -70,52 +84,29 @@ class Stager {
     this.staging = staging
   }
 
-  async run(): Promise<number> {
-    const { from, prefix } = this.staging
-    const backupKeys = buildStoreKeys(prefix)
-    // The cluster's identity, its roles and any restore in progress at backup time are not restored.
-    const done = new Set([backupKeys.cluster, backupKeys.roles])
-    const excludedCount = done.size
-    await this.step('begin')
-    for await (const keys of scanKeys(from, `${prefix}[dc]:*`)) {
-      const newKeys = [...new Set(keys)].filter((key) => !done.has(key))
-      for (const key of newKeys) done.add(key)
-      for (let i = 0; i < newKeys.length; i += MAX_CONCURRENT_KEYS)
-        await Promise.all(newKeys.slice(i, i + MAX_CONCURRENT_KEYS).map((key) => this.copy(key)))
-    }
-    await this.step('ready')
-    return done.size - excludedCount
-  }
-
-  private async step(step: StageStep): Promise<void> {
-    const { to, id } = this.staging
-    await to.step(step, id)
+  async step(step: StageStep): Promise<void> {
+    await this.staging.to.step(step, this.staging.id)
     this.lastProgressAt = Date.now()
   }
 
-  private async copy(key: string): Promise<void> {
+  async copy(key: string): Promise<void> {
     const { from, prefix } = this.staging
     const target = key.slice(prefix.length)
     const type = await from.type(key)
     if (type === 'string') await this.write([['SET', target, (await from.getBuffer(key))!]])
-    else if (type === 'hash') await this.copyCollection(['HSCAN', key], ['HSET', target])
-    else if (type === 'set') await this.copyCollection(['SSCAN', key], ['SADD', target])
+    else if (type === 'hash') await this.copyCollection('HSCAN', key, 'HSET', target)
+    else if (type === 'set') await this.copyCollection('SSCAN', key, 'SADD', target)
     else if (type === 'stream') await this.copyStream(key, target)
-    else if (type !== 'none')
-      throw new Error(`key ${key.slice(prefix.length)} in the backup has the unsupported type ${type}`)
+    else if (type !== 'none') throw new Error(`key ${target} in the backup has the unsupported type ${type}`)
   }
 
-  private async copyCollection(
-    [read, key]: [string, string],
-    [add, target]: [StageWrite[0], string],
-  ): Promise<void> {
+  private async copyCollection(read: string, key: string, add: StageWrite[0], target: string): Promise<void> {
     let cursor = '0'
     do {
       const reply = await this.staging.from.callBuffer(read, key, cursor, 'COUNT', PAGE_SIZE)
       const [next, items] = reply as [Buffer, Buffer[]]
       cursor = next.toString()
-      // Split at even offsets to keep fields with their values. HSCAN returns a small hash whole, despite
-      // COUNT.
+      // HSCAN returns a small hash whole, despite COUNT. Split at even offsets to keep fields with values.
       for (let i = 0; i < items.length; i += 2 * PAGE_SIZE)
         await this.write([[add, target, ...items.slice(i, i + 2 * PAGE_SIZE)]])
     } while (cursor !== '0')
@@ -127,10 +118,8 @@ class Stager {
     let after = '-'
     let writing: Promise<void> | undefined
     for (;;) {
-      const [reply] = await Promise.all([
-        from.callBuffer('XRANGE', key, after, '+', 'COUNT', PAGE_SIZE),
-        writing,
-      ])
+      const reading = from.callBuffer('XRANGE', key, after, '+', 'COUNT', PAGE_SIZE)
+      const [reply] = await Promise.all([reading, writing])
       const entries = reply as [Buffer, Buffer[]][]
       if (entries.length === 0) break
       writing = this.write(entries.map(([id, fields]): StageWrite => ['XADD', target, id, ...fields]))

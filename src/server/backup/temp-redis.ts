@@ -37,6 +37,8 @@ const HIDDEN_DIRECTORIES = ['/tmp/', '/var/tmp/', '/home/', '/root/']
  */
 export class TempRedis {
   readonly directory: string
+  private readonly file: string
+  private readonly logPath: string
   private readonly paths: Paths
   private readonly account: FileOwner | undefined
   /** Command prefix that drops root privileges for programs that read the backup. */
@@ -48,6 +50,8 @@ export class TempRedis {
 
   private constructor(directory: string, paths: Paths) {
     this.directory = directory
+    this.file = join(directory, 'appendonly.aof')
+    this.logPath = join(directory, 'log')
     this.paths = paths
     this.account = readServiceAccount(paths)
     this.runAsPrefix = serviceUserCommandPrefix(paths)
@@ -65,10 +69,6 @@ export class TempRedis {
     return new TempRedis(directory, paths)
   }
 
-  private get file(): string {
-    return join(this.directory, 'appendonly.aof')
-  }
-
   /**
    * Unpacks a backup. Rejects if it is not a complete gzip file of Redis data, or if disk space runs out.
    * @returns the uncompressed size in bytes
@@ -82,12 +82,8 @@ export class TempRedis {
         if (bytes - checkedAt >= SPACE_CHECK_INTERVAL_BYTES) {
           checkedAt = bytes
           const spareBytes = await readSpareDiskBytes(directory).catch(() => 0)
-          if (spareBytes < SPACE_CHECK_INTERVAL_BYTES) {
-            done(
-              new Error(`not enough disk space to unpack ${path} in ${directory}: free space on that disk`),
-            )
-            return
-          }
+          const problem = `not enough disk space to unpack ${path} in ${directory}: free space on that disk`
+          if (spareBytes < SPACE_CHECK_INTERVAL_BYTES) return done(new Error(problem))
         }
         done(null, chunk)
       },
@@ -100,10 +96,8 @@ export class TempRedis {
         createWriteStream(this.file, { flags: 'wx', mode: 0o600 }),
       )
     } catch (error) {
-      throw new Error(
-        explainUnpackError(path, error as NodeJS.ErrnoException, this.paths.root === '/' && hasSystemd()),
-        { cause: error },
-      )
+      const isSandboxed = this.paths.root === '/' && hasSystemd()
+      throw new Error(explainUnpackError(path, error as NodeJS.ErrnoException, isSandboxed), { cause: error })
     }
     this.encoding = readAofEncoding(this.file)
     if (this.encoding === undefined)
@@ -129,14 +123,8 @@ export class TempRedis {
     const argv = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value])
     this.chownToService([this.file])
     // Redis dies with this process, even after a SIGKILL.
-    const [command = '', ...rest] = [
-      ...this.runAsPrefix,
-      'setpriv',
-      '--pdeathsig',
-      'KILL',
-      'redis-server',
-      ...argv,
-    ]
+    const server = ['setpriv', '--pdeathsig', 'KILL', 'redis-server', ...argv]
+    const [command = '', ...rest] = [...this.runAsPrefix, ...server]
     this.child = spawn(command, rest, { stdio: 'ignore' })
     this.child.once('error', () => this.end())
     this.child.once('exit', () => this.end())
@@ -191,10 +179,6 @@ export class TempRedis {
     const { account } = this
     if (!account) return
     for (const path of [...files, this.directory]) chownSync(path, account.uid, account.gid)
-  }
-
-  private get logPath(): string {
-    return join(this.directory, 'log')
   }
 
   private end(): void {

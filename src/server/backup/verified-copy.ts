@@ -41,9 +41,8 @@ export async function writeVerifiedCopy(request: CopyRequest): Promise<VerifiedC
   try {
     aof = await AofSnapshot.openWhenFlushed(store, paths.redisData)
     const { bytes } = aof
-    await request.reserveSpace(
-      [tempRedis.directory, dirname(target)].map((directory) => ({ directory, bytes })),
-    )
+    const directories = [tempRedis.directory, dirname(target)]
+    await request.reserveSpace(directories.map((directory) => ({ directory, bytes })))
     await aof.writeTo(target)
     const method = await verify(request, tempRedis, before, aof.baseBytes)
     return { uncompressedBytes: bytes, agents: before.appliedByHost.size, method }
@@ -58,7 +57,7 @@ export async function writeVerifiedCopy(request: CopyRequest): Promise<VerifiedC
 
 /**
  * Loads the copy and compares it with the store. Without the memory for a second store, the engine's checker
- * reads it instead; AofCopy has already compared its size with the size that Redis reports.
+ * reads it instead; AofSnapshot has already compared its size with the size that Redis reports.
  */
 async function verify(
   { store, target }: CopyRequest,

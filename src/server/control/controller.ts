@@ -38,8 +38,6 @@ type ExtraReportFields = Pick<
   'refuses' | 'policed' | 'backups' | 'notifierSilentSeconds' | 'loggedOut'
 >
 
-type CertificateFields = Pick<ServerReport, 'fingerprint' | 'certificate' | 'doorFingerprint'>
-
 /** Receives notifications about the control loop's progress. */
 export interface LoopListener {
   /** @param at the start of the observation, from performance.now() */
@@ -50,7 +48,7 @@ export interface LoopListener {
 interface ControllerDeps {
   readonly self: string
   readonly version: string
-  readonly certificates: CertificateFields
+  readonly certificates: Pick<ServerReport, 'fingerprint' | 'certificate' | 'doorFingerprint'>
   readonly services: ServiceSupervisor
   readonly local: AdminConnections
   readonly state: ClusterState
@@ -115,17 +113,10 @@ export class ClusterController {
   /** Builds this server's current report. */
   async report(): Promise<ServerReport> {
     const { services, local, state, executor } = this.deps
-    const { sentinel, redis, ...observed } = await probeLocalServices(
-      services,
-      local,
-      executor.secrets.prefix,
-    )
+    const { sentinel, redis, ...observed } = await probeLocalServices(services, local, this.secrets.prefix)
     const lost = await this.masterProbe.check(redis)
     const noQuorumMs = this.timers.trackQuorumLoss(sentinel)
-    const filled =
-      redis?.role === 'master' && executor.housekeeping.memoryUsage
-        ? { filled: executor.housekeeping.memoryUsage }
-        : {}
+    const filled = redis?.role === 'master' ? executor.housekeeping.memoryUsage : undefined
     return {
       ip: this.deps.self,
       version: this.deps.version,
@@ -144,7 +135,7 @@ export class ClusterController {
       ...this.deps.extraFields(),
       doing: this.activity,
       ...observed,
-      ...(redis ? { redis: { ...redis, ...(lost ? { lost } : {}), ...filled } } : {}),
+      ...(redis ? { redis: { ...redis, ...(lost ? { lost } : {}), ...(filled ? { filled } : {}) } } : {}),
       ...(sentinel ? { sentinel: { ...sentinel, noQuorumMs } } : {}),
     }
   }
@@ -206,7 +197,7 @@ export class ClusterController {
       const message = controllerReasons.format(reason)
       if (message !== this.lastLoggedReason) log.info(`${action.do}: ${message}`)
       this.lastLoggedReason = message
-      if (action.do === 'mark') {
+      if (action.do === 'heartbeat') {
         if (performance.now() - this.lastHeartbeatAt < HEARTBEAT_INTERVAL_MS - 100) return this.nextInterval()
         await executor.execute(action, view)
         this.lastHeartbeatAt = performance.now()
@@ -235,11 +226,9 @@ export class ClusterController {
   }
 
   private nextInterval(): number {
-    const urgent = this.timers.needsFastPoll(
-      this.deps.state.desired?.formed === true,
-      this.masterProbe.isSuspect,
-    )
-    return urgent ? FAST_POLL_INTERVAL_MS : IDLE_INTERVAL_MS
+    const formed = this.deps.state.desired?.formed === true
+    const isUrgent = this.timers.needsFastPoll(formed, this.masterProbe.isSuspect)
+    return isUrgent ? FAST_POLL_INTERVAL_MS : IDLE_INTERVAL_MS
   }
 
   /** Records the outcome of a finished local proposal and drops it. */

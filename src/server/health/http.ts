@@ -78,36 +78,26 @@ export function createHealthServer(deps: HealthServerDeps): FastifyInstance {
     return reply.code(statusCode).send({ reason })
   })
   server.setNotFoundHandler(async (request, reply) => {
-    if (!METHODS.includes(request.method)) {
-      return reply
-        .code(405)
-        .header('allow', METHODS.join(', '))
-        .send({ reason: 'method not allowed: this endpoint is read-only' })
-    }
+    if (!METHODS.includes(request.method))
+      return allowMethods(reply).code(405).send({ reason: 'method not allowed: this endpoint is read-only' })
     const paths = [...Object.keys(PROBE_PATHS), '/metrics'].join(' ')
     return reply.code(404).send({ reason: `not found; valid paths: ${paths}` })
   })
-  for (const [url, probe] of Object.entries(PROBE_PATHS)) {
-    server.route({
-      method: METHODS,
-      url,
-      handler: (request, reply) => handleProbe(deps, probe, request, reply),
-    })
-  }
-  server.route({
-    method: METHODS,
-    url: '/metrics',
-    handler: async (request, reply) => {
-      if (request.method === 'OPTIONS') return replyToOptions(reply)
-      const snapshot = deps.snapshot()
-      const [stats, history] = await Promise.all([
-        isRedisUp(snapshot) ? deps.store.readStats().catch(omitMetrics) : undefined,
-        deps.readHistoryStats().catch(omitMetrics),
-      ])
-      return reply
-        .type(PROMETHEUS_CONTENT_TYPE)
-        .send(formatExposition(collectMetrics(snapshot, stats, deps.version, history)))
-    },
+  const route = (
+    url: string,
+    handler: (request: FastifyRequest, reply: FastifyReply) => Promise<FastifyReply>,
+  ) => server.route({ method: METHODS, url, handler })
+  for (const [url, probe] of Object.entries(PROBE_PATHS))
+    route(url, (request, reply) => handleProbe(deps, probe, request, reply))
+  route('/metrics', async (request, reply) => {
+    if (request.method === 'OPTIONS') return allowMethods(reply).send()
+    const snapshot = deps.snapshot()
+    const [stats, history] = await Promise.all([
+      isRedisUp(snapshot) ? deps.store.readStats().catch(omitMetrics) : undefined,
+      deps.readHistoryStats().catch(omitMetrics),
+    ])
+    const metrics = collectMetrics(snapshot, stats, deps.version, history)
+    return reply.type(PROMETHEUS_CONTENT_TYPE).send(formatExposition(metrics))
   })
   return server
 }
@@ -127,13 +117,11 @@ async function handleProbe(
   const snapshot = deps.snapshot()
   const { ok, reason } = evaluateProbe(probe, snapshot, maxLagMs)
   reply.code(ok ? 200 : 503).header('cache-control', 'no-store')
-  if (request.method === 'OPTIONS') return replyToOptions(reply)
-  return reply.send(buildHealthResponse(snapshot, await readRoleSince(snapshot, deps.store), reason))
+  if (request.method === 'OPTIONS') return allowMethods(reply).send()
+  return reply.send(buildHealthResponse(snapshot, await readRoleSince(snapshot, deps), reason))
 }
 
-function replyToOptions(reply: FastifyReply): FastifyReply {
-  return reply.header('allow', METHODS.join(', ')).send()
-}
+const allowMethods = (reply: FastifyReply): FastifyReply => reply.header('allow', METHODS.join(', '))
 
 /** Returns the `lag` parameter in milliseconds: the default if absent, undefined if invalid. */
 function parseLagParameter(query: unknown): number | undefined {
@@ -143,14 +131,11 @@ function parseLagParameter(query: unknown): number | undefined {
   return /^\d{1,9}(\.\d{1,3})?$/.test(lag) ? Number(lag) * 1000 : parseDuration(lag)
 }
 
-async function readRoleSince(
-  snapshot: HealthSnapshot,
-  store: HealthServerDeps['store'],
-): Promise<number | undefined> {
+async function readRoleSince(snapshot: HealthSnapshot, deps: HealthServerDeps): Promise<number | undefined> {
   const observation = getFreshObservation(snapshot)
   const role = observation?.servers.find(({ server }) => server === observation.self)?.role
   if (!observation?.mine.redis || role === undefined || !isRedisUp(snapshot)) return undefined
-  return store.readRoleSince(observation.self, role, observation.mine.redis.epoch)
+  return deps.store.readRoleSince(observation.self, role, observation.mine.redis.epoch)
 }
 
 function isRedisUp(snapshot: HealthSnapshot): boolean {

@@ -1,14 +1,10 @@
+import type { RedisReport } from '../../model/cluster/report.ts'
+
 /** The part of the control view that the observer reads. It stores and returns the whole view. */
 interface ObservedView {
   readonly self: string
   readonly mine: {
-    readonly redis?: {
-      readonly role: 'master' | 'replica'
-      readonly follows?: string
-      readonly clusterId: string
-      readonly marker: number
-      readonly markerTime: number
-    }
+    readonly redis?: Pick<RedisReport, 'role' | 'follows' | 'clusterId' | 'marker' | 'markerTime'>
   }
 }
 

@@ -33,6 +33,8 @@ export interface HealthResponse {
 const MAX_ROUND_AGE_MS = 10_000
 const MAX_OBSERVATION_AGE_MS = 5000
 
+const toReason = healthReasons.create
+
 /** @param maxLagMs the replication lag that the `replica` probe tolerates */
 export function evaluateProbe(
   probe: HealthProbe,
@@ -40,12 +42,17 @@ export function evaluateProbe(
   maxLagMs = MASTER_HEARTBEAT_STALE_MS,
 ): ProbeResult {
   if (probe === 'liveness') return probeLiveness(snapshot)
-  const current = getCurrentRedis(snapshot)
-  if ('reason' in current) return fail(current.reason)
-  const { observation, redis } = current
+  const observation = getFreshObservation(snapshot)
+  if (!observation) {
+    const last = snapshot.observation && { seconds: snapshot.observation.ageMs / 1000 }
+    return fail(toReason('not-looked', last ?? {}))
+  }
+  const { redis, redisProblem: problem } = observation.mine
+  if (!redis) return fail(problem ? toReason('redis-silent', { problem }) : toReason('redis-stopped'))
+  if (redis.loading) return fail(toReason('redis-loading'))
   switch (probe) {
     case 'health':
-      return pass(healthReasons.create('redis-answers', { role: redis.role }))
+      return pass(toReason('redis-answers', { role: redis.role }))
     case 'primary':
       return probePrimary(observation, redis, snapshot.now)
     case 'replica':
@@ -53,7 +60,7 @@ export function evaluateProbe(
     case 'readiness': {
       if (redis.role === 'replica') return probeLink(redis)
       const reason = findSplitBrain(observation, observation.self, {})
-      return reason ? fail(reason) : pass(healthReasons.create('is-master'))
+      return reason ? fail(reason) : pass(toReason('is-master'))
     }
   }
 }
@@ -87,8 +94,7 @@ export function getFreshObservation({ observation }: HealthSnapshot): ClusterObs
 
 /** Returns an upper bound on the lag, or undefined if no heartbeat has ever been replicated. */
 export function getReplicationLagMs(redis: RedisObservation, now: number): number | undefined {
-  if (redis.role === 'master') return 0
-  return getHeartbeatAgeMs(redis, now)
+  return redis.role === 'master' ? 0 : getHeartbeatAgeMs(redis, now)
 }
 
 /** Returns the age of the newest master heartbeat in this store, or undefined if there is none. */
@@ -98,34 +104,12 @@ export function getHeartbeatAgeMs({ markerTime }: RedisObservation, now: number)
 
 function probeLiveness({ roundAgeMs, rounds }: HealthSnapshot): ProbeResult {
   const code = rounds === 0 ? 'first-round-open' : 'last-round'
-  return {
-    ok: roundAgeMs <= MAX_ROUND_AGE_MS,
-    reason: healthReasons.create(code, { seconds: roundAgeMs / 1000 }),
-  }
-}
-
-/** Returns the local Redis's state if it is running and responding, or else the reason why not. */
-function getCurrentRedis(
-  snapshot: HealthSnapshot,
-): { observation: ClusterObservation; redis: RedisObservation } | { reason: HealthReason } {
-  const observation = getFreshObservation(snapshot)
-  if (!observation) {
-    const last = snapshot.observation && { seconds: snapshot.observation.ageMs / 1000 }
-    return { reason: healthReasons.create('not-looked', last ?? {}) }
-  }
-  const { redis, redisProblem: problem } = observation.mine
-  if (!redis)
-    return {
-      reason: problem
-        ? healthReasons.create('redis-silent', { problem })
-        : healthReasons.create('redis-stopped'),
-    }
-  return redis.loading ? { reason: healthReasons.create('redis-loading') } : { observation, redis }
+  return { ok: roundAgeMs <= MAX_ROUND_AGE_MS, reason: toReason(code, { seconds: roundAgeMs / 1000 }) }
 }
 
 function probePrimary(observation: ClusterObservation, redis: RedisObservation, now: number): ProbeResult {
   if (redis.role === 'replica')
-    return fail(healthReasons.create('is-replica', redis.follows ? { master: redis.follows } : {}))
+    return fail(toReason('is-replica', redis.follows ? { master: redis.follows } : {}))
   return probeWrites(observation, observation.self, redis, now, {})
 }
 
@@ -142,16 +126,16 @@ export function probeWrites(
 ): ProbeResult {
   const rival = findSplitBrain(observation, ip, subject)
   if (rival) return fail(rival)
-  if (!redis.diskOk) return fail(healthReasons.create('disk-full', subject))
-  if (redis.memoryFull) return fail(healthReasons.create('memory-full', subject))
+  if (!redis.diskOk) return fail(toReason('disk-full', subject))
+  if (redis.memoryFull) return fail(toReason('memory-full', subject))
   if (filterResponsiveReplicas(redis.replicas).length < redis.minReplicas)
-    return fail(healthReasons.create('replicas-gone', subject))
+    return fail(toReason('replicas-gone', subject))
   // The heartbeat goes through the same Lua library and rules as every write, so it proves that writes work.
   const ageMs = getHeartbeatAgeMs(redis, now)
-  if (ageMs === undefined) return fail(healthReasons.create('first-mark-due', subject))
+  if (ageMs === undefined) return fail(toReason('first-mark-due', subject))
   return ageMs > MASTER_HEARTBEAT_STALE_MS
-    ? fail(healthReasons.create('writes-stopped', { ...subject, seconds: ageMs / 1000 }))
-    : pass(healthReasons.create('takes-writes', subject))
+    ? fail(toReason('writes-stopped', { ...subject, seconds: ageMs / 1000 }))
+    : pass(toReason('takes-writes', subject))
 }
 
 /** Returns the reason why another master overrides or contests `ip`, if there is one. */
@@ -165,29 +149,27 @@ function findSplitBrain(
   const rival = servers.find(({ server, role }) => server !== ip && role === 'master')?.server
   if (rival === undefined) return undefined
   return rival === sentinelMaster
-    ? healthReasons.create('replaced', { ...subject, by: rival })
-    : healthReasons.create('rival', { rival })
+    ? toReason('replaced', { ...subject, by: rival })
+    : toReason('rival', { rival })
 }
 
 function probeReplica(redis: RedisObservation, now: number, maxLagMs: number): ProbeResult {
-  if (redis.role === 'master') return fail(healthReasons.create('is-master'))
+  if (redis.role === 'master') return fail(toReason('is-master'))
   const link = probeLink(redis)
   if (!link.ok) return link
   const master = redis.follows!
   const ageMs = getHeartbeatAgeMs(redis, now)
-  if (ageMs === undefined) return fail(healthReasons.create('copy-unmarked', { master }))
+  if (ageMs === undefined) return fail(toReason('copy-unmarked', { master }))
   const seconds = ageMs / 1000
   return ageMs > maxLagMs
-    ? fail(healthReasons.create('copy-old', { seconds, allowedSeconds: maxLagMs / 1000 }))
-    : pass(healthReasons.create('copy-in-time', { master, seconds }))
+    ? fail(toReason('copy-old', { seconds, allowedSeconds: maxLagMs / 1000 }))
+    : pass(toReason('copy-in-time', { master, seconds }))
 }
 
 function probeLink({ follows: master, syncing: percent, linkUp }: RedisObservation): ProbeResult {
-  if (master === undefined) return fail(healthReasons.create('follows-nobody'))
-  if (percent !== undefined) return fail(healthReasons.create('copying', { master, percent }))
-  return linkUp
-    ? pass(healthReasons.create('is-replica', { master }))
-    : fail(healthReasons.create('link-down', { master }))
+  if (master === undefined) return fail(toReason('follows-nobody'))
+  if (percent !== undefined) return fail(toReason('copying', { master, percent }))
+  return linkUp ? pass(toReason('is-replica', { master })) : fail(toReason('link-down', { master }))
 }
 
 const pass = (reason: HealthReason): ProbeResult => ({ ok: true, reason })

@@ -17,6 +17,7 @@ import type { StoreStats } from './types.ts'
 const TIMEOUTS = { connectMs: 300, commandMs: 500, deadlineMs: 900 }
 /** Concurrent and frequent requests share one read. */
 const CACHE_TTL_MS = 1000
+const STATUS_LABELS = { Fresh: 'fresh', Waiting: 'waiting', Rotten: 'rotten' } as const
 
 /** Classifies an agent; see query/core/agent-liveness.ts. */
 export type AgentStatusResolver = (
@@ -52,9 +53,7 @@ export class StoreStatsReader {
   /** Rejects if Redis does not respond. */
   async readStats(): Promise<StoreStats> {
     if (this.cached && performance.now() - this.cached.at < CACHE_TTL_MS) return this.cached.stats
-    this.inFlight ??= this.withDeadline(
-      this.connection.read((opened) => readStoreStats(opened, this.resolveStatus)),
-    )
+    this.inFlight ??= this.read((store) => readStoreStats(store, this.resolveStatus))
       .then((stats) => {
         this.cached = { stats, at: performance.now() }
         return stats
@@ -73,9 +72,7 @@ export class StoreStatsReader {
     const key = `${this.secrets().prefix} ${ip} ${role} ${epoch}`
     if (this.cachedRoleSince?.key === key) return this.cachedRoleSince.since
     try {
-      const text = await this.withDeadline(
-        this.connection.read(({ redis, keys }) => redis.hget(keys.roles, ip)),
-      )
+      const text = await this.read(({ redis, keys }) => redis.hget(keys.roles, ip))
       const stored = parseStoredRole(text ?? '')
       if (stored.role !== role) return undefined
       this.cachedRoleSince = { key, since: stored.since }
@@ -90,14 +87,14 @@ export class StoreStatsReader {
   }
 
   /** Rejects at the deadline. Any failure drops the connection, which may be hung. */
-  private async withDeadline<T>(promise: Promise<T>): Promise<T> {
+  private async read<T>(query: (store: StoreHandle) => Promise<T>): Promise<T> {
     let timer: NodeJS.Timeout | undefined
     const timeout = new Promise<never>((_, reject) => {
       const ms = this.deadlineMs
       timer = setTimeout(() => reject(new Error(`Redis did not respond within ${ms} ms`)), ms)
     })
     try {
-      return await Promise.race([promise, timeout])
+      return await Promise.race([this.connection.read(query), timeout])
     } catch (error) {
       this.connection.drop()
       throw error
@@ -123,7 +120,7 @@ async function readStoreStats(opened: StoreHandle, resolveStatus: AgentStatusRes
   const masterSince = roles.map(parseStoredRole).find(({ role }) => role === 'master')?.since ?? 0
   let reporting = 0
   for (const agent of records) {
-    const status = toStatusLabel(resolveStatus(agent, health, now).status)
+    const status = STATUS_LABELS[resolveStatus(agent, health, now).status]
     agents[status] += 1
     if (status === 'fresh' && agent.seen >= masterSince) reporting += 1
   }
@@ -142,10 +139,6 @@ async function readStoreStats(opened: StoreHandle, resolveStatus: AgentStatusRes
     spooledSum: spooled.reduce((sum, n) => sum + n, 0),
     spooledMax: spooled.reduce((max, n) => Math.max(max, n), 0),
   }
-}
-
-function toStatusLabel(status: 'Fresh' | 'Waiting' | 'Rotten'): keyof StoreStats['agents'] {
-  return status === 'Fresh' ? 'fresh' : status === 'Waiting' ? 'waiting' : 'rotten'
 }
 
 /** Includes every host limit, even at zero, so that alerts can be defined in advance. */

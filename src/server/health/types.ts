@@ -1,48 +1,33 @@
 import type { ConnectionStats, PolicingStatus, RedisProcess } from '../../model/cluster/connections.ts'
-import type { MemoryBreakdown } from '../../model/cluster/report.ts'
+import type { RedisReport, SentinelReport } from '../../model/cluster/report.ts'
 import type { ControllerReason } from '../../model/messages/controller-reasons.ts'
 import type { ServerStatus } from '../../model/messages/server-status.ts'
 
-/** Input of the health endpoints as plain data: the subset of the server reports that they need. */
-
-export interface RedisObservation {
-  readonly role: 'master' | 'replica'
-  /** The replica's master; undefined for a master and for a fenced replica. */
-  readonly follows?: string
-  readonly linkUp: boolean
-  readonly loading: boolean
-  /** True if the last disk write succeeded. */
-  readonly diskOk: boolean
-  /** True at the memory limit, where a master rejects new rows. */
-  readonly memoryFull?: boolean
-  /** Breakdown of a master's data memory. */
-  readonly filled?: MemoryBreakdown
-  /** Progress of a full sync, in percent. */
-  readonly syncing?: number
-  readonly offset: number
-  /** Online replicas, with their lag in seconds. */
-  readonly replicas: readonly { readonly ip: string; readonly lag: number; readonly offset: number }[]
-  readonly minReplicas: number
-  readonly epoch: number
-  /** Time of the newest heartbeat in this store, in Unix milliseconds by the master's clock; 0 if none. */
-  readonly markerTime: number
-  readonly applied: number
-}
-
-interface SentinelObservation {
-  readonly epoch: number
-  readonly replicas: number
-  readonly others: number
-  readonly quorum: boolean
-  readonly tilt: boolean
-}
+/** The part of a Redis report that the health endpoints need. */
+export type RedisObservation = Pick<
+  RedisReport,
+  | 'role'
+  | 'follows'
+  | 'linkUp'
+  | 'loading'
+  | 'syncing'
+  | 'offset'
+  | 'replicas'
+  | 'minReplicas'
+  | 'diskOk'
+  | 'memoryFull'
+  | 'filled'
+  | 'epoch'
+  | 'markerTime'
+  | 'applied'
+>
 
 /** State of a server's processes. One that is stopped or unresponsive (`redisProblem`) is absent. */
 export interface ServerObservation {
   readonly notifierSilentSeconds?: number
   readonly redis?: RedisObservation
   readonly redisProblem?: string
-  readonly sentinel?: SentinelObservation
+  readonly sentinel?: Pick<SentinelReport, 'epoch' | 'replicas' | 'others' | 'quorum' | 'tilt'>
 }
 
 /** One row of `netq config ts show server`. */

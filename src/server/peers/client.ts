@@ -1,4 +1,7 @@
+import type { IncomingMessage } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { z } from 'zod'
+import { PinnedHttpsClient, readResponseBody } from '../../http/pinned-client.ts'
 import type { ClusterMembership, PeerObservation, ServerReport } from '../../model/cluster/report.ts'
 import { unreachableReasons } from '../../model/messages/unreachable.ts'
 import {
@@ -8,25 +11,39 @@ import {
   type HistoryPeerResponse,
   MAX_HISTORY_BODY_BYTES,
   MAX_NOTIFIER_BODY_BYTES,
+  MAX_PEER_RESPONSE_BYTES,
   MAX_SAMPLES_BODY_BYTES,
+  MEMBERSHIPS_HEADER,
   type NotifierPeerRequest,
   type NotifierPeerResponse,
+  PEER_PORT,
   peerResponseSchemas,
   type StagePeerRequest,
 } from '../../model/protocol/peer.ts'
+import { membershipListSchema } from '../../model/protocol/peer-report.ts'
 import {
   SETTING_WRITES,
   type SettingEdit,
   type SettingKind,
   type SettingWriteResult,
 } from '../../model/protocol/setting-writes.ts'
+import { parseJsonWithSchema } from '../../model/schemas.ts'
 import { errorMessage } from '../../platform/log.ts'
+import { toPrintable } from '../../text/format/table.ts'
+import { parseProblem } from '../../text/parse/problem.ts'
 import type { ServerIdentity } from '../pki/identity.ts'
 import { PROMOTE_TIMEOUT_MS } from '../redis/switchover.ts'
 import type { ClusterState } from './cluster-state.ts'
-import { type CandidateSource, PeerUnreachableError } from './pinning.ts'
-import { NotAMemberError, PEER_TIMEOUT_MS, type PeerRequest, PeerTransport } from './transport.ts'
+import { type CandidateSource, PeerUnreachableError, verifyPeerCertificate } from './pinning.ts'
 
+/** A peer that has not responded within this time is shown as unreachable. */
+const PEER_TIMEOUT_MS = 1200
+/** Longer than the request timeout, so that the caller sees a missing response, not a connect error. */
+const CONNECT_TIMEOUT_MS = 2 * PEER_TIMEOUT_MS
+/** Per peer. A peer accepts 200 connections in total. */
+const MAX_IDLE_CONNECTIONS = 4
+/** Length at which a peer's error message is truncated. */
+const MAX_REASON_CHARS = 1000
 /** Time to wait for a peer that did not respond to the previous poll. */
 const SILENT_PEER_WAIT_MS = 200
 /** Timeout for operator commands. A busy peer can exceed PEER_TIMEOUT_MS. */
@@ -41,15 +58,35 @@ const HISTORY_TIMEOUT_MS = 12_000
 /** Longer than the master's own store timeout. */
 const NOTIFIER_TIMEOUT_MS = 4000
 
+/** The peer does not accept this server as a member (HTTP 403). */
+class NotAMemberError extends PeerUnreachableError {}
+
+interface PeerRequest<T> {
+  readonly path: string
+  /** A request without a body is a GET. */
+  readonly body?: object
+  readonly timeoutMs?: number
+  readonly maxBytes?: number
+  readonly schema: z.ZodType<T>
+  /** Names the expected response in errors, as in `10.0.0.6 sent an invalid report`. */
+  readonly description?: string
+  /** Replaces the check against the pinned certificate. Throws to reject. */
+  readonly verify?: (fingerprint: string | undefined) => void
+  /** Receives the peer's membership header before the request settles, even if the peer rejects it. */
+  readonly onLists?: (lists: ClusterMembership[]) => void
+}
+
 const REPORT_REQUEST = { path: '/v1/report', schema: peerResponseSchemas.report, description: 'report' }
 
 /**
- * Client for the peer API. Every request has a timeout. `report`, `probe` and `vote` return failures as
- * results; the other methods reject.
+ * Client for the peer API, over mutual TLS. Every request has a timeout, a size limit and a response schema.
+ * `report`, `probe` and `vote` return failures as results; the other methods reject.
  */
 export class PeerClient {
   private readonly state: ClusterState
-  private readonly transport: PeerTransport
+  private readonly https: PinnedHttpsClient
+  private readonly candidates: CandidateSource
+  private readonly onLost: () => void
   /** The last result for each peer that did not respond. */
   private readonly silent = new Map<string, PeerObservation>()
   private readonly inFlight = new Map<string, Promise<PeerObservation>>()
@@ -63,7 +100,14 @@ export class PeerClient {
     onLost: () => void = () => {},
   ) {
     this.state = state
-    this.transport = new PeerTransport(identity, state, address, candidates, onLost)
+    this.candidates = candidates
+    this.onLost = onLost
+    this.https = new PinnedHttpsClient({
+      identity,
+      localAddress: address,
+      connectMs: CONNECT_TIMEOUT_MS,
+      maxKeepAliveSockets: MAX_IDLE_CONNECTIONS,
+    })
   }
 
   /**
@@ -106,18 +150,21 @@ export class PeerClient {
 
   private async requestReport(
     ip: string,
-    hooks: Pick<PeerRequest<unknown>, 'verify' | 'onLists'>,
+    hooks: Partial<PeerRequest<ServerReport>>,
   ): Promise<PeerObservation> {
-    return this.transport
-      .request(ip, { ...REPORT_REQUEST, ...hooks })
-      .then((report) => ({ report: requireReportFrom(ip, report) }))
-      .catch(toUnreachable)
+    try {
+      const report = await this.request(ip, { ...REPORT_REQUEST, ...hooks })
+      if (report.ip !== ip) throw new Error(`${ip} returned the report of another server, ${report.ip}`)
+      return { report }
+    } catch (error) {
+      return toUnreachable(error)
+    }
   }
 
   /** Fetches the cluster key from a member. */
   async clusterKey(ip: string): Promise<string> {
     const request = { path: '/v1/join', body: {}, schema: peerResponseSchemas.join, description: 'key' }
-    return (await this.transport.request(ip, request)).key
+    return (await this.request(ip, request)).key
   }
 
   /** Returns the fingerprint that `ip` presents, without sending a request or pinning it. */
@@ -128,7 +175,7 @@ export class PeerClient {
       throw new PeerUnreachableError(unreachableReasons.create('no-certificate', { server: ip }))
     }
     try {
-      await this.transport.request(ip, { ...REPORT_REQUEST, timeoutMs: OPERATOR_TIMEOUT_MS, verify })
+      await this.request(ip, { ...REPORT_REQUEST, timeoutMs: OPERATOR_TIMEOUT_MS, verify })
     } catch (error) {
       if (presented === undefined) throw error
     }
@@ -142,13 +189,9 @@ export class PeerClient {
 
   /** Requests the vote of `ip` for this server. */
   async vote(ip: string, epoch: number): Promise<boolean> {
-    try {
-      const schema = peerResponseSchemas.vote
-      const request = { path: '/v1/vote', body: { epoch }, schema, description: 'vote' }
-      return (await this.transport.request(ip, request)).granted
-    } catch {
-      return false
-    }
+    const request = { path: '/v1/vote', schema: peerResponseSchemas.vote, description: 'vote' }
+    const response = await this.request(ip, { ...request, body: { epoch } }).catch(() => undefined)
+    return response?.granted ?? false
   }
 
   /** Cancels a proposal that was made on `ip`. */
@@ -182,7 +225,7 @@ export class PeerClient {
 
   /** Reads or writes the notifiers' shared state on the master `ip`. */
   async notifier(ip: string, request: NotifierPeerRequest): Promise<NotifierPeerResponse> {
-    return this.transport.request(ip, {
+    return this.request(ip, {
       path: '/v1/notifier',
       body: request,
       timeoutMs: NOTIFIER_TIMEOUT_MS,
@@ -199,18 +242,12 @@ export class PeerClient {
     edit: SettingEdit<K>,
   ): Promise<SettingWriteResult<K>> {
     const { path, response: schema } = SETTING_WRITES[kind]
-    return this.transport.request(ip, {
-      path,
-      body: edit,
-      timeoutMs: SETTING_TIMEOUT_MS,
-      schema,
-      description: 'response',
-    })
+    return this.request(ip, { path, body: edit, timeoutMs: SETTING_TIMEOUT_MS, schema })
   }
 
   /** Removes decommissioned hosts on the master `ip`. */
   async decommission(ip: string, body: DecommissionPeerRequest): Promise<DecommissionPeerResponse> {
-    return this.transport.request(ip, {
+    return this.request(ip, {
       path: '/v1/decommission',
       body,
       timeoutMs: DECOMMISSION_TIMEOUT_MS,
@@ -221,7 +258,7 @@ export class PeerClient {
 
   /** Reads interface statistics from `ip`. */
   async stats(ip: string, request: object): Promise<object> {
-    return this.transport.request(ip, {
+    return this.request(ip, {
       path: '/v1/stats',
       body: request,
       timeoutMs: STATS_TIMEOUT_MS,
@@ -233,7 +270,7 @@ export class PeerClient {
 
   /** Reads history from `ip`. */
   async past(ip: string, request: HistoryPeerRequest): Promise<HistoryPeerResponse> {
-    return this.transport.request(ip, {
+    return this.request(ip, {
       path: '/v1/past',
       body: request,
       timeoutMs: HISTORY_TIMEOUT_MS,
@@ -244,17 +281,48 @@ export class PeerClient {
   }
 
   close(): void {
-    this.transport.close()
+    this.https.close()
   }
 
-  private async post(
-    ip: string,
-    path: string,
-    body: object = {},
-    timeoutMs = PEER_TIMEOUT_MS,
-  ): Promise<void> {
-    const schema = peerResponseSchemas.done
-    await this.transport.request(ip, { path, body, timeoutMs, schema, description: 'response' })
+  private async post(ip: string, path: string, body = {}, timeoutMs = PEER_TIMEOUT_MS): Promise<void> {
+    await this.request(ip, { path, body, timeoutMs, schema: peerResponseSchemas.done })
+  }
+
+  /** Rejects with PeerUnreachableError if the peer does not respond. */
+  private async request<T>(ip: string, request: PeerRequest<T>): Promise<T> {
+    const { path, body, schema, description = 'response', verify, onLists } = request
+    const { timeoutMs = PEER_TIMEOUT_MS, maxBytes = MAX_PEER_RESPONSE_BYTES } = request
+    const { response, abort } = this.https.request({
+      host: ip,
+      port: PEER_PORT,
+      path,
+      body: body && JSON.stringify(body),
+      verifyCertificate:
+        verify ?? ((fingerprint) => verifyPeerCertificate(this.state, ip, fingerprint, this.candidates)),
+    })
+    const onTimeout = () =>
+      abort(new PeerUnreachableError(unreachableReasons.create('no-answer', { server: ip, ms: timeoutMs })))
+    const timer = setTimeout(onTimeout, timeoutMs)
+    try {
+      const incoming = await response
+      // Save the socket now: once the response ends, it is detached and returned to the pool.
+      const { socket, headers } = incoming
+      const text = await readResponseBody(incoming, maxBytes, ip)
+      const lists = headers[MEMBERSHIPS_HEADER]
+      if (typeof lists === 'string')
+        onLists?.(parseJsonWithSchema(membershipListSchema, lists, `${ip} sent an invalid membership header`))
+      if (incoming.statusCode !== 200) throw toPeerError(ip, incoming, text)
+      const value = parseJsonWithSchema(schema, text, `${ip} sent an invalid ${description}`)
+      // Only after a success: for a rejected connection, `onLost` would cause endless immediate retries.
+      if (!socket.listeners('close').includes(this.onLost)) socket.once('close', this.onLost)
+      return value
+    } catch (error) {
+      const code = ERRNO_REASONS[(error as NodeJS.ErrnoException).code ?? '']
+      if (!code) throw error
+      throw new PeerUnreachableError(unreachableReasons.create(code, { server: ip }), { cause: error })
+    } finally {
+      clearTimeout(timer)
+    }
   }
 }
 
@@ -266,7 +334,23 @@ const toUnreachable = (error: unknown): PeerObservation => ({
   ...(error instanceof NotAMemberError ? { stranger: true as const } : {}),
 })
 
-function requireReportFrom(ip: string, report: ServerReport): ServerReport {
-  if (report.ip !== ip) throw new Error(`${ip} returned the report of another server, ${report.ip}`)
-  return report
+const ERRNO_REASONS: Readonly<Record<string, 'not-running' | 'hung-up' | 'no-route' | undefined>> = {
+  ECONNREFUSED: 'not-running',
+  ECONNRESET: 'hung-up',
+  EPIPE: 'hung-up',
+  EHOSTUNREACH: 'no-route',
+  ENETUNREACH: 'no-route',
+}
+
+/** Converts a peer's error response. The text is sanitized because it is shown on terminals. */
+function toPeerError(ip: string, { statusCode }: IncomingMessage, text: string): Error {
+  const { code, facts, sentence: detail } = parseProblem(text)
+  // A 404 without an error code means that the peer does not know the route.
+  if (statusCode === 404 && code === 'said')
+    return new Error(`${ip} runs an older version of netq: upgrade it first`)
+  const message =
+    toPrintable(detail).slice(0, MAX_REASON_CHARS) || `${ip} responded with HTTP status ${statusCode}`
+  if (statusCode !== 403) return new Error(message)
+  const reason = unreachableReasons.schema.safeParse({ code, facts }).data
+  return new NotAMemberError(reason ?? unreachableReasons.create('said', { sentence: message }))
 }

@@ -115,11 +115,8 @@ export class ClusterState {
   listsWithout(ip: string): ClusterMembership[] {
     const { desired, left } = this.state
     const current = desired?.formed && !desired.order.includes(ip) ? [desired] : []
-    return [...current, ...(left ? [left] : [])].map(({ clusterId, generation, order }) => ({
-      clusterId,
-      generation,
-      order,
-    }))
+    const lists = left ? [...current, left] : current
+    return lists.map(({ clusterId, generation, order }) => ({ clusterId, generation, order }))
   }
 
   setPin(ip: string, fingerprint: string): void {

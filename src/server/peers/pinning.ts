@@ -27,21 +27,17 @@ export function verifyPeerCertificate(
   fingerprint: string | undefined,
   candidates: CandidateSource,
 ): void {
-  if (!fingerprint) throw new UntrustedPeerError(unreachableReasons.create('no-certificate', { server: ip }))
+  const { create } = unreachableReasons
+  if (!fingerprint) throw new UntrustedPeerError(create('no-certificate', { server: ip }))
   const pinned = state.pin(ip)
   const { desired } = state
   if (!desired?.order.includes(ip) && !candidates().includes(ip)) {
     if (pinned === fingerprint && desired?.formed)
-      throw new UntrustedPeerError(
-        unreachableReasons.create('not-a-member', { server: ip, order: desired.order }),
-      )
-    if (pinned === fingerprint && state.left)
-      throw new UntrustedPeerError(unreachableReasons.create('cluster-ended', { server: ip }))
-    throw new UntrustedPeerError(unreachableReasons.create('not-told', { server: ip }))
+      throw new UntrustedPeerError(create('not-a-member', { server: ip, order: desired.order }))
+    const code = pinned === fingerprint && state.left ? 'cluster-ended' : 'not-told'
+    throw new UntrustedPeerError(create(code, { server: ip }))
   }
   if (pinned === undefined) state.setPin(ip, fingerprint)
   else if (pinned !== fingerprint)
-    throw new UntrustedPeerError(
-      unreachableReasons.create('other-certificate', { server: ip, pinned, shown: fingerprint }),
-    )
+    throw new UntrustedPeerError(create('other-certificate', { server: ip, pinned, shown: fingerprint }))
 }

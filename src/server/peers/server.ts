@@ -1,5 +1,5 @@
 import type { Server } from 'node:https'
-import { type FastifyInstance, fastify } from 'fastify'
+import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify'
 import type { z } from 'zod'
 import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../../http/connection-limiter.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
@@ -99,8 +99,8 @@ export function createPeerServer(
     connectionTimeout: IDLE_TIMEOUT_MS,
     forceCloseConnections: true,
   })
-  const known = (ip: string) => state.desired?.order.includes(ip) || handlers.candidates().includes(ip)
-  limitConnections(server.server, { ...CONNECTION_LIMITS, isTrusted: known })
+  const isTrusted = (ip: string) => state.desired?.order.includes(ip) || handlers.candidates().includes(ip)
+  limitConnections(server.server, { ...CONNECTION_LIMITS, isTrusted })
   const requireMember = (ip: string) => {
     if (!state.desired?.order.includes(ip))
       throw new ApiError(apiErrors.create('no-other-server', { server: ip }))
@@ -124,68 +124,47 @@ export function createPeerServer(
       .type('text/plain')
       .send(problem.detail)
   })
+  /** Adds a POST route with a validated body. A handler without a result responds with an empty object. */
+  const post = <T>(
+    path: string,
+    schema: z.ZodType<T>,
+    handle: (body: T, request: FastifyRequest) => unknown,
+    bodyLimit?: number,
+  ) =>
+    server.post(path, bodyLimit === undefined ? {} : { bodyLimit }, async (request) => {
+      const body = validateRequest(schema, request.body, INVALID_REQUEST)
+      return (await handle(body, request)) ?? {}
+    })
+  const schemas = peerRequestSchemas
   server.get('/v1/report', async () => encodeServerReport(await handlers.report()))
   server.post('/v1/join', async (request) => ({ key: handlers.clusterKey(request.ip) }))
-  server.post('/v1/vote', async (request) => {
-    const { epoch } = validateRequest(peerRequestSchemas.vote, request.body, INVALID_REQUEST)
-    return { granted: handlers.vote(request.ip, epoch) }
-  })
-  server.post('/v1/cancel', async (request) => {
-    handlers.cancel(validateRequest(peerRequestSchemas.cancel, request.body, INVALID_REQUEST).id, request.ip)
+  post('/v1/vote', schemas.vote, ({ epoch }, { ip }) => ({ granted: handlers.vote(ip, epoch) }))
+  post('/v1/cancel', schemas.cancel, ({ id }, { ip }) => handlers.cancel(id, ip))
+  server.post('/v1/failover', async ({ body, ip }) => {
+    await handlers.failover(ip, validateRequest(schemas.failover, body ?? {}, INVALID_REQUEST).epoch)
     return {}
   })
-  server.post('/v1/failover', async (request) => {
-    const { epoch } = validateRequest(peerRequestSchemas.failover, request.body ?? {}, INVALID_REQUEST)
-    await handlers.failover(request.ip, epoch)
-    return {}
-  })
-  server.post('/v1/take-over', async (request) => {
-    const { offset } = validateRequest(peerRequestSchemas.takeOver, request.body, INVALID_REQUEST)
-    await handlers.promote(request.ip, offset, () => !request.raw.socket.destroyed)
-    return {}
-  })
-  server.post('/v1/renew-sentinel', async (request) => {
-    const { master, epoch } = validateRequest(peerRequestSchemas.renewSentinel, request.body, INVALID_REQUEST)
+  post('/v1/take-over', schemas.takeOver, ({ offset }, { ip, raw }) =>
+    handlers.promote(ip, offset, () => !raw.socket.destroyed),
+  )
+  post('/v1/renew-sentinel', schemas.renewSentinel, ({ master, epoch }) => {
     requireMember(master)
-    await handlers.restartSentinel(master, epoch)
-    return {}
+    return handlers.restartSentinel(master, epoch)
   })
-  server.post('/v1/trust', async (request) => {
-    const { server: member, fingerprint } = validateRequest(
-      peerRequestSchemas.trust,
-      request.body,
-      INVALID_REQUEST,
-    )
+  post('/v1/trust', schemas.trust, ({ server: member, fingerprint }, { ip }) => {
     state.requireMember()
     requireMember(member)
-    handlers.trust(member, fingerprint, request.ip)
-    return {}
+    handlers.trust(member, fingerprint, ip)
   })
-  server.post('/v1/stage', { bodyLimit: MAX_STAGE_BODY_BYTES }, async (request) => {
-    await handlers.stage(validateRequest(peerRequestSchemas.stage, request.body, INVALID_REQUEST))
-    return {}
-  })
-  server.post('/v1/notifier', { bodyLimit: MAX_NOTIFIER_BODY_BYTES }, async (request) =>
-    handlers.notifier(validateRequest(peerRequestSchemas.notifier, request.body, INVALID_REQUEST)),
-  )
-  server.post('/v1/decommission', async (request) =>
-    handlers.decommission(validateRequest(peerRequestSchemas.decommission, request.body, INVALID_REQUEST)),
-  )
+  post('/v1/stage', schemas.stage, (body) => handlers.stage(body), MAX_STAGE_BODY_BYTES)
+  post('/v1/notifier', schemas.notifier, (body) => handlers.notifier(body), MAX_NOTIFIER_BODY_BYTES)
+  post('/v1/decommission', schemas.decommission, (body) => handlers.decommission(body))
   for (const kind of Object.keys(SETTING_WRITES) as SettingKind[]) {
-    const { path, request: schema, bodyLimit } = SETTING_WRITES[kind]
-    server.post(path, bodyLimit === undefined ? {} : { bodyLimit }, async (request) =>
-      handlers.writeSetting(
-        kind,
-        validateRequest<SettingEdit<SettingKind>>(schema, request.body, INVALID_REQUEST),
-      ),
-    )
+    const { path, request, bodyLimit } = SETTING_WRITES[kind]
+    post<SettingEdit<SettingKind>>(path, request, (edit) => handlers.writeSetting(kind, edit), bodyLimit)
   }
-  server.post('/v1/stats', async (request) =>
-    handlers.stats(validateRequest(peerRequestSchemas.stats, request.body, INVALID_REQUEST)),
-  )
-  server.post('/v1/past', async (request) =>
-    handlers.past(validateRequest(peerRequestSchemas.past, request.body, INVALID_REQUEST)),
-  )
+  post('/v1/stats', schemas.stats, (body) => handlers.stats(body))
+  post('/v1/past', schemas.past, (body) => handlers.past(body))
   server.post('/v1/hurry', async () => {
     handlers.wakeUp()
     return {}

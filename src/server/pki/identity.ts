@@ -81,7 +81,6 @@ function createIdentity(paths: Paths): ServerIdentity {
 
 function writeIdentity(paths: Paths, { key, certificate }: ServerIdentity): void {
   replaceFile(paths.identityKey, key, 0o600)
-  // Write the certificate last, so that an interrupted first start leads to a new pair instead of half of
-  // one.
+  // Write the certificate last, so that an interrupted first start is followed by a new pair.
   replaceFile(paths.identityCertificate, certificate)
 }

@@ -29,11 +29,8 @@ function issueCertificate(
   extensions: readonly string[] = [],
 ): ServiceCertificate {
   const signer = { key: paths.identityKey, certificate: paths.identityCertificate }
-  const { key, certificate } = generateKeyPair(
-    subject,
-    ['basicConstraints=critical,CA:false', ...extensions],
-    signer,
-  )
+  const leafExtensions = ['basicConstraints=critical,CA:false', ...extensions]
+  const { key, certificate } = generateKeyPair(subject, leafExtensions, signer)
   return { key, chain: `${certificate.trim()}\n${identity.certificate.trim()}\n` }
 }
 
@@ -72,13 +69,11 @@ export function ensureHttpsCertificate(
   identity: ServerIdentity,
   warn: (message: string) => void = () => {},
 ): string | undefined {
+  const identityPem = formatIdentityPem(identity)
   let pem = readIfRegularFile(paths.httpsCertificate) ?? ''
   try {
-    if (
-      pem !== formatIdentityPem(identity) &&
-      !isSignedBy({ key: pem, chain: pem }, identity, HTTPS_CERT_SUBJECT)
-    ) {
-      pem = isUpgradeFromFirstRelease(paths) ? formatIdentityPem(identity) : issueHttpsPem(paths, identity)
+    if (pem !== identityPem && !isSignedBy({ key: pem, chain: pem }, identity, HTTPS_CERT_SUBJECT)) {
+      pem = isUpgradeFromFirstRelease(paths) ? identityPem : issueHttpsPem(paths, identity)
       quarantineIfDirectory(paths.httpsCertificate, warn)
       const account = readServiceAccount(paths)
       replaceFile(paths.httpsCertificate, pem, 0o640, account && { uid: 0, gid: account.gid })
@@ -91,7 +86,7 @@ export function ensureHttpsCertificate(
     )
     return undefined
   }
-  if (pem === formatIdentityPem(identity))
+  if (pem === identityPem)
     warn(
       "netqd and the console use this server's identity key, because nodes of build f0105f5 accept no other. " +
         `Once all nodes are upgraded, remove ${paths.httpsCertificate} and restart cts-auth, netqd and netq-gui`,
@@ -101,11 +96,8 @@ export function ensureHttpsCertificate(
 
 /** That release made the key group-readable and issued no certificates; the mode alone proves nothing. */
 function isUpgradeFromFirstRelease({ identityKey, httpsCertificate, storeCertificate }: Paths): boolean {
-  return (
-    (statSync(identityKey).mode & 0o040) !== 0 &&
-    !existsSync(httpsCertificate) &&
-    !existsSync(storeCertificate)
-  )
+  const isGroupReadable = (statSync(identityKey).mode & 0o040) !== 0
+  return isGroupReadable && !existsSync(httpsCertificate) && !existsSync(storeCertificate)
 }
 
 function issueHttpsPem(paths: Paths, identity: ServerIdentity): string {

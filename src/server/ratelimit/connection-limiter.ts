@@ -43,14 +43,13 @@ const ALL_PROGRAMS = Object.keys(REDIS_PROCESS_NAMES) as RedisProcess[]
 export class ConnectionLimiter {
   private readonly local: AdminConnections
   private readonly log: Log
-  private readonly states: Record<RedisProcess, ProgramState>
+  private readonly states = { redis: new ProgramState(), sentinel: new ProgramState() }
   private readonly maxConnections: number
 
   constructor(local: AdminConnections, log: Log, maxConnections = MAX_REDIS_CONNECTIONS) {
     this.maxConnections = maxConnections
     this.local = local
     this.log = log
-    this.states = { redis: new ProgramState(), sentinel: new ProgramState() }
   }
 
   /** Checks Redis and Sentinel once. @returns the delay until the next poll, in milliseconds */
@@ -97,11 +96,8 @@ export class ConnectionLimiter {
     const state = this.states[program]
     if (performance.now() - state.kernelKillAt < KERNEL_KILL_INTERVAL_MS) return
     state.kernelKillAt = performance.now()
-    const killed = await killTopClientSockets(
-      program,
-      this.local.address,
-      EVICTION_THRESHOLD * this.maxConnections,
-    )
+    const threshold = EVICTION_THRESHOLD * this.maxConnections
+    const killed = await killTopClientSockets(program, this.local.address, threshold)
     if (!killed) return
     this.log.warning(
       `${killed.ip} exhausted the connection limit of the local ${REDIS_PROCESS_NAMES[program]}; closed its ${killed.connectionCount} connections through the kernel`,
@@ -123,17 +119,12 @@ export class ConnectionLimiter {
     if (!hasTooMany && !usesTooMuchMemory) return this.logRecovery(program)
     const anonymous = parseAnonymousClients((await connection.call('CLIENT', 'LIST')) as string)
     // Authenticated clients are never closed, so they reduce the capacity left for anonymous ones.
-    const authenticated = connections - anonymous.length
+    const capacity = Math.max(0, EVICTION_THRESHOLD * connectionsMax - (connections - anonymous.length))
     const excess = hasTooMany
-      ? selectExcessClients(
-          anonymous,
-          Math.max(0, EVICTION_THRESHOLD * connectionsMax - authenticated),
-          () => 1,
-          byLongestIdle,
-        )
+      ? selectExcessClients(anonymous, capacity, () => 1, byLongestIdle)
       : selectExcessClients(anonymous, EVICTION_THRESHOLD * bytesMax, ({ bytes }) => bytes, byLargest)
     if (excess.length === 0) return
-    this.logOverload(program, stats, excess)
+    this.logOverload(program, connections, excess)
     await killClients(connection, excess)
     const killedCount = excess.reduce((sum, entry) => sum + entry.toKill.length, 0)
     state.stats = { ...stats, ended: stats.ended + killedCount }
@@ -155,17 +146,14 @@ export class ConnectionLimiter {
     )
   }
 
-  private logOverload(
-    program: RedisProcess,
-    { connections }: ConnectionStats,
-    excess: readonly ExcessClients[],
-  ): void {
+  private logOverload(program: RedisProcess, connections: number, excess: readonly ExcessClients[]): void {
     const state = this.states[program]
     if (performance.now() - state.loggedAt < LOG_INTERVAL_MS) return
     state.loggedAt = performance.now()
-    const [largestHolder] = excess.toSorted((a, b) => b.connectionCount - a.connectionCount)
+    const largestFirst = excess.toSorted((a, b) => b.connectionCount - a.connectionCount)
+    const { ip, connectionCount, toKill } = largestFirst[0]!
     this.log.warning(
-      `${largestHolder!.ip} holds ${largestHolder!.connectionCount} of ${pluralize(connections, 'connection')} to the local ${REDIS_PROCESS_NAMES[program]}; closing ${largestHolder!.toKill.length} of them, and any further excess, to leave capacity for other clients`,
+      `${ip} holds ${connectionCount} of ${pluralize(connections, 'connection')} to the local ${REDIS_PROCESS_NAMES[program]}; closing ${toKill.length} of them, and any further excess, to leave capacity for other clients`,
     )
   }
 

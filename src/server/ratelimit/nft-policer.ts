@@ -122,26 +122,18 @@ export class NftPolicer {
   private async readThrottled(): Promise<readonly ThrottledSource[]> {
     if (!this.nft?.running) {
       this.nft = new NftProcess(this.program)
-      const services = readServiceAccount(this.paths)?.uid
-      this.nft.send(
-        buildNftRuleset(this.table, this.address, services === undefined ? '0' : `0, ${services}`),
-      )
+      const uid = readServiceAccount(this.paths)?.uid
+      this.nft.send(buildNftRuleset(this.table, this.address, uid === undefined ? '0' : `0, ${uid}`))
       this.exempted = ''
     }
     const exempt = [...new Set(this.exempt())].join(', ')
     if (exempt !== this.exempted)
       this.nft.send(`flush set ip ${this.table} exempt; add element ip ${this.table} exempt { ${exempt} }`)
     this.exempted = exempt
-    const [addresses, users] = [
-      await this.listSet(this.nft, 'held'),
-      await this.listSet(this.nft, 'user_held'),
-    ]
+    const addresses = (await this.listSet(this.nft, 'held')).map(String)
+    const users = await this.listSet(this.nft, 'user_held')
     return [
-      ...addresses.map((ip) => ({
-        ip: String(ip),
-        name: String(ip),
-        limit: STORE_RATE_LIMIT_TEXT.perAddress,
-      })),
+      ...addresses.map((ip) => ({ ip, name: ip, limit: STORE_RATE_LIMIT_TEXT.perAddress })),
       ...users.map((uid) => ({
         ip: this.address ?? LOOPBACK,
         name: `local user ${readUserName(Number(uid), this.paths)}`,
@@ -182,8 +174,7 @@ class NftProcess {
     // nft saves a command history in $HOME, hence /dev/null.
     const path = `${process.env.PATH}:/usr/sbin:/sbin`
     this.child = spawn(program, ['--json', '--interactive'], { env: { PATH: path, HOME: '/dev/null' } })
-    // nft reports a failed command on standard error and keeps running, so any output there counts as
-    // failure.
+    // nft reports a failed command on standard error and keeps running, so any output there is a failure.
     this.ended = new Promise((_, reject) => {
       const end = (reason: string) => {
         this.running = false

@@ -9,12 +9,10 @@ export async function callStoreFunction(redis: Redis, name: string, ...args: str
   try {
     return await redis.call('FCALL', name, 0, ...args)
   } catch (error) {
-    if (/^NOREPLICAS/.test((error as Error).message)) {
-      throw new Error('no replica is connected: the master rejects writes to prevent split brain', {
-        cause: error,
-      })
-    }
-    throw error
+    if (!/^NOREPLICAS/.test((error as Error).message)) throw error
+    throw new Error('no replica is connected: the master rejects writes to prevent split brain', {
+      cause: error,
+    })
   }
 }
 
@@ -50,10 +48,7 @@ export class AdminConnections {
   ) {
     this.address = address ?? '127.0.0.1'
     this.paths = paths
-    const createConnection = (
-      service: 'redis' | 'sentinel',
-      timeouts: { connectMs?: number; commandMs: number },
-    ) =>
+    const createConnection = (service: 'redis' | 'sentinel', timeouts: { commandMs: number }) =>
       new LocalRedisConnection(secrets, (secrets) =>
         connectAsAdmin({ paths, address, secrets }, service, timeouts),
       )

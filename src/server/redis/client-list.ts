@@ -50,10 +50,8 @@ export function selectExcessClients(
     owned,
     weight: owned.reduce((sum, client) => sum + weigh(client), 0),
   }))
-  const share = computeFairShare(
-    holdings.map(({ weight }) => weight),
-    capacity,
-  )
+  const weights = holdings.map(({ weight }) => weight)
+  const share = computeFairShare(weights, capacity)
   return holdings.flatMap(({ ip, owned, weight }) => {
     const toKill: RedisClientInfo[] = []
     let remaining = weight

@@ -223,6 +223,7 @@ function formatSentinelSettings(
   options: SentinelOptions,
 ): string {
   const { address, order, master, epoch } = options
+  const toId = (ip: string) => computeSentinelId(options.clusterId, ip)
   const peers = order.filter((ip) => ip !== address)
   const replicas = order.filter((ip) => ip !== master)
   const name = SENTINEL_MASTER_NAME
@@ -246,7 +247,7 @@ function formatSentinelSettings(
     ...buildSentinelAcl(secrets, admin).map((user) => `user ${user}`),
     `sentinel sentinel-user ${SENTINEL_USER}`,
     `sentinel sentinel-pass ${secrets.sentinel}`,
-    `sentinel myid ${computeSentinelId(options.clusterId, address)}`,
+    `sentinel myid ${toId(address)}`,
     `sentinel announce-ip ${address}`,
     `sentinel announce-port ${SENTINEL_PORT}`,
     'sentinel resolve-hostnames no',
@@ -260,10 +261,7 @@ function formatSentinelSettings(
     `sentinel config-epoch ${name} ${epoch}`,
     `sentinel leader-epoch ${name} ${Math.max(epoch, options.votedEpoch)}`,
     ...replicas.map((ip) => `sentinel known-replica ${name} ${ip} ${REDIS_PORT}`),
-    ...peers.map(
-      (ip) =>
-        `sentinel known-sentinel ${name} ${ip} ${SENTINEL_PORT} ${computeSentinelId(options.clusterId, ip)}`,
-    ),
+    ...peers.map((ip) => `sentinel known-sentinel ${name} ${ip} ${SENTINEL_PORT} ${toId(ip)}`),
     `sentinel current-epoch ${Math.max(epoch, options.votedEpoch)}`,
   ].join('\n')}\n`
 }

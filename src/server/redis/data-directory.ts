@@ -55,18 +55,14 @@ function listFilesToCheck(directory: string): string[] {
  * Creates the data directory if it is missing, and repairs holes in the append-only file. The repair runs as
  * the service user, who owns the directory: root could be tricked into writing elsewhere.
  */
-export async function prepareDataDirectory({ paths, log }: { paths: Paths; log: Log }): Promise<void> {
+export async function prepareDataDirectory(paths: Paths, log: Log): Promise<void> {
   const { redisData } = paths
   const account = readServiceAccount(paths)
   const wasCreated = mkdirSync(redisData, { recursive: true, mode: 0o750 }) !== undefined
   if (wasCreated && account) chownSync(redisData, account.uid, account.gid)
   for await (const _ of findAofHoles(redisData)) {
-    const [command = '', ...rest] = [
-      ...serviceUserCommandPrefix(paths),
-      process.execPath,
-      join(BUNDLE_DIR, 'netq-aof-repair.js'),
-      redisData,
-    ]
+    const repair = [process.execPath, join(BUNDLE_DIR, 'netq-aof-repair.js'), redisData]
+    const [command = '', ...rest] = [...serviceUserCommandPrefix(paths), ...repair]
     const { stdout } = await promisify(execFile)(command, rest)
     log.warning(
       `repaired the Redis append-only file: removed ${pluralize(Number(stdout), 'zero byte')} left by a full disk; no data was lost`,

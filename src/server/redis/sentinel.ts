@@ -1,12 +1,6 @@
 import type { Redis } from 'ioredis'
-import type { ClusterSecrets } from '../../config/secrets.ts'
-import { ensureServiceLogFile, readServiceAccount } from '../../platform/accounts.ts'
-import type { ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
-import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
-import type { Paths } from '../../platform/paths.ts'
 import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../store/client/constants.ts'
 import { type AdminConnections, parseFieldPairs } from './admin-connections.ts'
-import { formatSentinelConfig, parseSentinelEpoch, type SentinelOptions } from './config.ts'
 
 /**
  * Makes the local Sentinel fail over in an epoch above `epoch`, the highest that any server has seen.
@@ -15,9 +9,8 @@ import { formatSentinelConfig, parseSentinelEpoch, type SentinelOptions } from '
  * @param from the master to replace; rejects if Sentinel monitors a different one
  */
 export async function forceSentinelFailover(sentinel: Redis, epoch: number, from?: string): Promise<void> {
-  const master = parseFieldPairs(
-    (await sentinel.call('SENTINEL', 'MASTER', SENTINEL_MASTER_NAME)) as string[],
-  )
+  const reply = await sentinel.call('SENTINEL', 'MASTER', SENTINEL_MASTER_NAME)
+  const master = parseFieldPairs(reply as string[])
   const ip = master.get('ip') ?? ''
   if (from !== undefined && ip !== from) throw new Error(`the local Sentinel monitors ${ip}, not ${from}`)
   if (Number(master.get('config-epoch')) < epoch) {
@@ -30,43 +23,6 @@ export async function forceSentinelFailover(sentinel: Redis, epoch: number, from
 
 /** Interval at which Sentinel polls the Redis servers with INFO. The setting is lost on restart. */
 export const SENTINEL_INFO_PERIOD_MS = 500
-const START_TIMEOUT_MS = 2000
-
-/**
- * Starts or restarts the local Sentinel with a fresh configuration. Rejects if it does not respond.
- * @param warn called if the configuration path had to be repaired
- */
-export async function startSentinel(
-  paths: Paths,
-  secrets: ClusterSecrets,
-  admin: string,
-  services: ServiceSupervisor,
-  local: AdminConnections,
-  options: Omit<SentinelOptions, 'votedEpoch'>,
-  warn: (message: string) => void,
-): Promise<void> {
-  await services.stop('sentinel')
-  const previous = readIfRegularFile(paths.sentinelConfig)
-  const epochs = {
-    // The reports may lack the epoch of a failover that only this Sentinel saw complete.
-    epoch: Math.max(options.epoch, parseSentinelEpoch(previous, 'config-epoch')),
-    votedEpoch: parseSentinelEpoch(previous, 'leader-epoch'),
-  }
-  const config = formatSentinelConfig(paths, secrets, admin, { ...options, ...epochs })
-  ensureServiceLogFile(paths, paths.logs.sentinel)
-  quarantineIfDirectory(paths.sentinelConfig, warn)
-  replaceFile(paths.sentinelConfig, config, 0o600, readServiceAccount(paths))
-  await services.start('sentinel')
-  const deadline = performance.now() + START_TIMEOUT_MS
-  for (;;) {
-    try {
-      return await setSentinelInfoPeriod(local)
-    } catch (error) {
-      if (performance.now() > deadline) throw error
-      await new Promise((resolve) => setTimeout(resolve, 20))
-    }
-  }
-}
 
 /** By default Sentinel refreshes roles and priorities every 10 s, which would delay a switchover. */
 export async function setSentinelInfoPeriod(local: AdminConnections): Promise<void> {

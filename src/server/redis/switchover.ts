@@ -10,7 +10,10 @@ const WRITE_PAUSE_MS = 900
 const CATCH_UP_TIMEOUT_MS = 400
 /** Timeout of the promotion request. Leaves time to probe the candidate's role within the write pause. */
 export const PROMOTE_TIMEOUT_MS = 600
-const ROLE_PROBE_TIMEOUT_MS = 200
+const ROLE_PROBE_TIMEOUTS = { connectMs: 200, commandMs: 200 }
+
+/** Empty unless the cluster is in TLS-only mode. */
+export type PeerTlsOptions = Pick<RedisConnectOptions, 'verifyCertificate'>
 
 /**
  * Performs the master's side of a switchover without losing a write: pauses writes, has the candidate promote
@@ -22,13 +25,12 @@ const ROLE_PROBE_TIMEOUT_MS = 200
  *
  * Rejects if the candidate was not promoted.
  * @param promote asks the candidate to promote itself at this replication offset
- * @param verifyCertificate verifies the candidate's certificate in TLS-only mode
  */
 export async function demoteMaster(
   master: Redis,
   to: string,
   promote: (offset: number) => Promise<void>,
-  verifyCertificate?: RedisConnectOptions['verifyCertificate'],
+  tls: PeerTlsOptions = {},
 ): Promise<void> {
   // A replication ping would move the master's offset past the candidate's and force a full sync.
   const period = ((await master.config('GET', 'repl-ping-replica-period')) as string[])[1] ?? '10'
@@ -39,7 +41,7 @@ export async function demoteMaster(
       await promote(new RedisInfo(await master.info('replication')).requireNumber('master_repl_offset'))
     } catch (error) {
       // A lost or late response does not prove that the promotion failed.
-      if (!(await isMaster(to, verifyCertificate))) throw error
+      if (!(await isMaster(to, tls))) throw error
     }
     await master.call('REPLICAOF', to, REDIS_PORT)
   } finally {
@@ -77,17 +79,9 @@ export async function promoteAtOffset(
 const toPromotionError = (problem: string) => new ApiError(apiErrors.create('not-taken-over', { problem }))
 
 /** Asks a server's Redis for its role, which needs no credentials. */
-async function isMaster(
-  host: string,
-  verifyCertificate: RedisConnectOptions['verifyCertificate'],
-): Promise<boolean> {
+async function isMaster(host: string, tls: PeerTlsOptions): Promise<boolean> {
   try {
-    const timeouts = {
-      connectMs: ROLE_PROBE_TIMEOUT_MS,
-      commandMs: ROLE_PROBE_TIMEOUT_MS,
-      ...(verifyCertificate ? { verifyCertificate } : {}),
-    }
-    const redis = await connectRedis({ host, port: REDIS_PORT, ...timeouts })
+    const redis = await connectRedis({ host, port: REDIS_PORT, ...ROLE_PROBE_TIMEOUTS, ...tls })
     try {
       return ((await redis.call('ROLE')) as string[])[0] === 'master'
     } finally {

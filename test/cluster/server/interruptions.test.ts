@@ -23,7 +23,7 @@ describe('a switchover', () => {
   /** The log line of each step, and its server: s is the successor, m the old master. */
   const steps = [
     ['s', /prioritize: this server is the switchover candidate/],
-    ['m', /mark: \S+ is preparing/],
+    ['m', /heartbeat: \S+ is preparing/],
     ['m', /switch-over: /],
     ['s', /finish-switchover: /],
     ['s', /commit: /],

@@ -39,7 +39,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
       'incorrect header check',
     ],
   },
-  'src/server/control/decide/tls-mode.ts': {
+  'src/server/control/act/tls.ts': {
     why: 'PEM',
     literals: ['/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g'],
   },

@@ -9,15 +9,15 @@ import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { linkToArchive } from '../../redis/data-directory.ts'
 import { forceSentinelFailover, setSentinelInfoPeriod } from '../../redis/sentinel.ts'
 import { collectReports, findHighestEpoch, quorumSize } from '../decide/cluster-facts.ts'
-import { PeerCaBundle, setRedisTlsOnly, shouldStartTlsOnly } from '../decide/tls-mode.ts'
 import type { ControlAction, ControlView } from '../decide/types.ts'
 import { type ActionDeps, requireAddressed } from './deps.ts'
 import { formatPublishedPins, MasterHousekeeping } from './housekeeping.ts'
-import { evictRemovedServers, MembershipExecutor } from './membership.ts'
+import { MembershipExecutor } from './membership.ts'
 import { RedisLauncher } from './redis-launcher.ts'
 import { RestoreExecutor } from './restore.ts'
 import { SentinelLauncher } from './sentinel-launcher.ts'
 import { SwitchoverExecutor } from './switchover.ts'
+import { PeerCaBundle, setRedisTlsOnly, shouldStartTlsOnly } from './tls.ts'
 
 interface ExecutorOptions extends ActionDeps {
   readonly secrets: ClusterSecrets
@@ -33,7 +33,7 @@ export class ActionExecutor {
   readonly restore: RestoreExecutor
   private readonly redisLauncher: RedisLauncher
   private readonly sentinelLauncher: SentinelLauncher
-  private readonly switchover: SwitchoverExecutor
+  readonly switchover: SwitchoverExecutor
   private readonly membership: MembershipExecutor
   /** The last proposal that this server rejected as master. */
   refusal: ProposalRejection | undefined
@@ -48,11 +48,9 @@ export class ActionExecutor {
   constructor(deps: ExecutorOptions) {
     this.deps = deps
     // A standalone server can appear as a new master only because its address changed.
-    this.promotionCause = this.deps.state.desired?.formed
-      ? MASTER_CHANGE_CAUSES.failover
-      : MASTER_CHANGE_CAUSES.address
+    this.promotionCause = MASTER_CHANGE_CAUSES[deps.state.desired?.formed ? 'failover' : 'address']
     this.outdated = new Set(deps.outdated)
-    this.caBundle = new PeerCaBundle(deps.paths, deps.state, deps.log.warning)
+    this.caBundle = new PeerCaBundle(deps)
     this.membership = new MembershipExecutor(deps, deps.secrets)
     const context = { ...deps, secrets: () => this.secrets, outdated: this.outdated }
     this.restore = new RestoreExecutor(context)
@@ -72,108 +70,82 @@ export class ActionExecutor {
 
   /** Rejects if the action fails. */
   async execute(action: ControlAction, view: ControlView): Promise<void> {
+    const { paths, local, services, state } = this.deps
     if (this.caBundle.update(view) && view.mine.redis?.onlyTls) {
       // Redis reloads the CA file when the setting is set again; Sentinel needs a restart.
-      await (await this.deps.local.redis()).config('SET', 'tls-ca-cert-file', this.deps.paths.peerCaBundle)
+      await (await local.redis()).config('SET', 'tls-ca-cert-file', paths.peerCaBundle)
       if (view.mine.sentinel?.onlyTls) this.outdated.add('sentinel')
     }
     switch (action.do) {
       case 'nothing':
         return
       case 'start-redis':
-        return this.redisLauncher.start(action.as, shouldStartTlsOnly(view, this.deps.paths))
+        return this.redisLauncher.start(action.as, shouldStartTlsOnly(view, paths))
       case 'refuse-clear-text':
-        return setRedisTlsOnly(await this.deps.local.redis(), this.deps.paths, action.enabled)
+        return setRedisTlsOnly(await local.redis(), paths, action.enabled)
       case 'follow':
         return this.follow(action.master)
       case 'form':
         return this.membership.form()
       case 'join':
         return this.membership.join(action.member, view)
-      case 'put-damaged-aside':
+      case 'archive-corrupt-data':
         return this.redisLauncher.archiveCorruptData()
-      case 'open':
+      case 'enable-clients':
         this.redisLauncher.resetLoadState()
-        await (await this.deps.local.redis()).call(
-          'ACL',
-          'SETUSER',
-          'default',
-          ...buildDefaultUserAcl(this.secrets),
-        )
-        return
-      case 'let-former-in':
-        await (await this.deps.local.redis()).call(
-          'ACL',
-          ...(action.enabled
-            ? ['SETUSER', ...buildLegacyAdminAcl(this.secrets)]
-            : ['DELUSER', LEGACY_ADMIN_USER]),
-        )
-        return
+        return this.call('ACL', 'SETUSER', 'default', ...buildDefaultUserAcl(this.secrets))
+      case 'set-legacy-login':
+        return action.enabled
+          ? this.call('ACL', 'SETUSER', ...buildLegacyAdminAcl(this.secrets))
+          : this.call('ACL', 'DELUSER', LEGACY_ADMIN_USER)
       case 'promote':
         return this.runElection(action.epoch, view)
-      case 'promote-alone':
-        await (await this.deps.local.redis()).call('REPLICAOF', 'NO', 'ONE')
-        this.promotionCause = MASTER_CHANGE_CAUSES.single
-        return
-      case 'settle':
+      case 'promote-standalone':
+        return this.promote(MASTER_CHANGE_CAUSES.single)
+      case 'apply-settings':
         return this.applyMasterConfig(action.minReplicas)
       case 'start-sentinel':
         return this.sentinelLauncher.inFlight ?? this.sentinelLauncher.start(action.master, action.epoch)
       case 'stop-sentinel':
-        await evictRemovedServers(
-          action.removedServers ?? [],
-          this.deps.state,
-          this.secrets,
-          this.deps.log,
-          (ip) => this.switchover.getTlsVerifier(ip),
-        )
-        return this.deps.services.stop('sentinel')
+        await this.membership.evictRemovedServers(action.removedServers ?? [])
+        return services.stop('sentinel')
       case 'stop-redis':
         this.redisLauncher.resetLoadState()
-        return this.deps.services.stop('redis')
-      case 'hasten-sentinel':
-        return setSentinelInfoPeriod(this.deps.local)
-      case 'ask-failover':
+        return services.stop('redis')
+      case 'tune-sentinel':
+        return setSentinelInfoPeriod(local)
+      case 'request-failover':
         return this.requestFailover(action.of, view)
       case 'fail-over':
         return this.failover(action.from, findHighestEpoch(collectReports(view)))
       case 'prioritize':
-        await (await this.deps.local.redis()).config('SET', 'replica-priority', action.priority)
-        return
+        return this.call('CONFIG', 'SET', 'replica-priority', String(action.priority))
       case 'switch-over':
         return this.switchover.demote(action.to, view)
       case 'finish-switchover':
         // Set the cause first: Sentinel fails over even if its response times out.
         this.promotionCause = MASTER_CHANGE_CAUSES.switchover
-        await forceSentinelFailover(
-          await this.deps.local.sentinel(),
-          findHighestEpoch(collectReports(view)),
-          view.mine.sentinel?.master,
-        )
-        return
+        return this.failover(view.mine.sentinel?.master, findHighestEpoch(collectReports(view)))
       case 'commit':
         return this.membership.commit(action.order, action.generation)
       case 'adopt':
-        this.deps.state.setDesired({
-          ...this.deps.state.desired!,
-          order: action.order,
-          generation: action.generation,
-        })
-        return
+        return state.setDesired({ ...state.desired!, order: action.order, generation: action.generation })
       case 'retire':
         return this.membership.retire(action.ended)
       case 'leave':
-        this.membership.leave(action.generation)
-        return
-      case 'put-aside':
+        return this.membership.leave(action.generation)
+      case 'save-safety-copy':
+        return this.restore.startSafetyCopy(action.id)
       case 'fence':
+        return this.restore.runStep('fence', action.id)
       case 'drop-restore':
+        return this.restore.runStep('drop', action.id)
       case 'restore':
-        return this.restore.execute(action)
+        return this.restore.runStep('swap', action.id, action.name)
       case 'refuse':
         this.refusal = { id: action.id, reason: action.reason }
         return
-      case 'mark':
+      case 'heartbeat':
         return this.writeHeartbeat(action.roles, view)
     }
   }
@@ -189,7 +161,7 @@ export class ActionExecutor {
    * Makes the local Sentinel fail over from `ip`, which its own server or a majority reports dead. `epoch` is
    * the highest that the requester has seen.
    */
-  async failover(ip: string, epoch: number): Promise<void> {
+  async failover(ip: string | undefined, epoch: number): Promise<void> {
     await forceSentinelFailover(await this.deps.local.sentinel(), epoch, ip)
   }
 
@@ -199,9 +171,14 @@ export class ActionExecutor {
     await this.sentinelLauncher.start(master, epoch)
   }
 
-  /** Promotes the local Redis at this offset, at the request of `master`. */
-  async promoteAtOffset(master: string, offset: number, isAwaited: () => boolean): Promise<void> {
-    await this.switchover.promote(master, offset, isAwaited)
+  /** Sends a command to the local Redis. */
+  private async call(command: string, ...args: string[]): Promise<void> {
+    await (await this.deps.local.redis()).call(command, ...args)
+  }
+
+  private async promote(cause: string): Promise<void> {
+    await this.call('REPLICAOF', 'NO', 'ONE')
+    this.promotionCause = cause
   }
 
   private async follow(master: string): Promise<void> {
@@ -212,15 +189,13 @@ export class ActionExecutor {
   }
 
   private archiveBeforeDemotion(master: string): void {
+    const { paths, log } = this.deps
+    const subject = `demoting this server to a replica of ${master}`
     try {
-      this.deps.log.warning(
-        `demoting this server to a replica of ${master}; its data is archived in ${linkToArchive(this.deps.paths)}`,
-      )
+      log.warning(`${subject}; its data is archived in ${linkToArchive(paths)}`)
     } catch (error) {
       // Demote anyway: split brain is worse than a missing archive.
-      this.deps.log.error(
-        `demoting this server to a replica of ${master}; cannot archive its data: ${errorMessage(error)}`,
-      )
+      log.error(`${subject}; cannot archive its data: ${errorMessage(error)}`)
     }
   }
 
@@ -233,35 +208,25 @@ export class ActionExecutor {
     const needed = quorumSize(peers.length + 1)
     if (votes < needed)
       throw new Error(`received ${votes} of the ${needed} votes required for epoch ${epoch}`)
-    await (await this.deps.local.redis()).call('REPLICAOF', 'NO', 'ONE')
-    this.promotionCause = MASTER_CHANGE_CAUSES.election
+    await this.promote(MASTER_CHANGE_CAUSES.election)
   }
 
   private async applyMasterConfig(minReplicas: 0 | 1): Promise<void> {
-    const redis = await this.deps.local.redis()
-    if (await loadLuaLibrary(redis, this.secrets.prefix)) this.deps.log.info('loaded the function library')
+    const { local, address, state, log } = this.deps
+    const redis = await local.redis()
+    if (await loadLuaLibrary(redis, this.secrets.prefix)) log.info('loaded the function library')
     // Also reset the ping period, which an interrupted switchover leaves high.
     await redis.config('SET', 'min-replicas-to-write', minReplicas, 'repl-ping-replica-period', 1)
     // A standalone server may have received its address after Redis started.
-    if (this.deps.address !== undefined)
-      await redis.config(
-        'SET',
-        'bind-source-addr',
-        this.deps.address,
-        'replica-announce-ip',
-        this.deps.address,
-      )
-    const { desired } = this.deps.state
+    if (address !== undefined)
+      await redis.config('SET', 'bind-source-addr', address, 'replica-announce-ip', address)
+    const { desired, left } = state
     // Agents follow this list. While a cluster is forming it is empty, so they keep their current list.
-    const standaloneList = desired?.formed ? '' : (this.deps.address ?? '')
+    const standaloneList = desired?.formed ? '' : (address ?? '')
     const servers = minReplicas === 1 && desired ? desired.order.join(' ') : standaloneList
     // After dissolving a cluster, keep its ID in the store: agents trust only servers of their own cluster.
-    const endedCluster =
-      this.deps.state.left?.order[0] === this.deps.address ? this.deps.state.left : undefined
-    const { clusterId, generation } = (desired?.formed ? desired : endedCluster) ?? {
-      clusterId: '',
-      generation: 0,
-    }
+    const endedCluster = left?.order[0] === address ? left : undefined
+    const { clusterId = '', generation = 0 } = (desired?.formed ? desired : endedCluster) ?? {}
     await callStoreFunction(redis, 'netq_cluster', clusterId, String(generation), servers)
   }
 
@@ -270,14 +235,8 @@ export class ActionExecutor {
     const epoch = Math.max(view.mine.sentinel?.epoch ?? 0, this.deps.state.vote.epoch)
     const staged = view.mine.redis?.staged !== undefined
     const cutoffs = await this.housekeeping.run(redis, this.secrets.prefix, staged)
-    const args = [epoch, cutoffs.log, cutoffs.stats].map(String)
-    await callStoreFunction(
-      redis,
-      'netq_marker',
-      ...args,
-      this.promotionCause,
-      ...Object.entries(roles).flat(),
-    )
+    const args = [epoch, cutoffs.log, cutoffs.stats, this.promotionCause].map(String)
+    await callStoreFunction(redis, 'netq_marker', ...args, ...Object.entries(roles).flat())
     this.promotionCause = MASTER_CHANGE_CAUSES.failover
     const certificates = formatPublishedPins(view)
     if (certificates !== (view.mine.redis?.certificates ?? ''))

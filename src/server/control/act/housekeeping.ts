@@ -11,8 +11,7 @@ import { parseDataMemory, StreamRetention, StreamSizeEstimator } from './stream-
 
 /**
  * Returns the pins published to agents, as `<address> <fingerprint> ...`. Agents use only TLS with a pinned
- * server, so a server is listed once both its Redis and Sentinel offer TLS. An unreachable server keeps its
- * pin.
+ * server, so it is listed once its Redis and Sentinel both offer TLS. An unreachable server keeps its pin.
  */
 export function formatPublishedPins(view: ControlView): string {
   const { mine } = view
@@ -60,17 +59,12 @@ export class MasterHousekeeping {
   async run(redis: Redis, prefix: string, staged: boolean): Promise<{ log: number; stats: number }> {
     const keys = buildStoreKeys(prefix)
     const limits = resolveLimits(await redis.hgetall(keys.limits))
-    const { fairBytesPerSecond, isThrottling, rowQuotaBytes } = this.retention
+    const { fairBytesPerSecond: fair, isThrottling, rowQuotaBytes } = this.retention
     const bytes = Math.min(limits.mebibytes * 2 ** 20, rowQuotaBytes ?? Number.POSITIVE_INFINITY)
+    const { rows, tables, changes } = limits
     const effective = {
-      ...{ rows: limits.rows, tables: limits.tables, bytes, changes: limits.changes },
-      ...{
-        hosts: limits.hosts,
-        arrivals: limits['new-hosts'],
-        ...(fairBytesPerSecond === undefined
-          ? {}
-          : { fair: fairBytesPerSecond, ...(isThrottling ? { pace: fairBytesPerSecond } : {}) }),
-      },
+      ...{ rows, tables, bytes, changes, hosts: limits.hosts, arrivals: limits['new-hosts'] },
+      ...(fair === undefined ? {} : { fair, ...(isThrottling ? { pace: fair } : {}) }),
     }
     const text = Object.entries(effective).map(([name, amount]) => `${name}=${Math.floor(amount)}`)
     const [memory, settings, firstEntries, reply] = await Promise.all([
@@ -94,14 +88,10 @@ export class MasterHousekeeping {
       bytes: this.sizes[name].bytesSince(oldest[i]!),
       oldest: oldest[i]!,
     }))
-    const hosts = Number(reply[2])
-    const cutoffs = this.retention.adapt(
-      {
-        ...{ taken: staged ? 0 : dataMemory.taken, most: dataMemory.most, log: log!, stats: stats!, hosts },
-        minLogRetentionMs: limits['log-minutes'] * 60_000,
-      },
-      now,
-    )
+    const usage = { log: log!, stats: stats!, hosts: Number(reply[2]) }
+    const taken = staged ? 0 : dataMemory.taken
+    const minLogRetentionMs = limits['log-minutes'] * 60_000
+    const cutoffs = this.retention.adapt({ ...dataMemory, ...usage, taken, minLogRetentionMs }, now)
     this.lastRunAt = performance.now()
     this.lastUsage = { ...dataMemory, log: Math.round(log!.bytes), stats: Math.round(stats!.bytes) }
     return cutoffs

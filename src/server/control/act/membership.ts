@@ -1,64 +1,23 @@
 import { randomBytes } from 'node:crypto'
 import { type ClusterSecrets, deriveSecrets, generateSecrets, writeSecrets } from '../../../config/secrets.ts'
 import type { ClusterMembership } from '../../../model/cluster/report.ts'
-import type { Log } from '../../../platform/log.ts'
-import { connectRedis, type RedisConnectOptions } from '../../../store/client/connection.ts'
+import { connectRedis } from '../../../store/client/connection.ts'
 import {
   REDIS_PORT,
   SENTINEL_MASTER_NAME,
   SENTINEL_PORT,
   SENTINEL_USER,
 } from '../../../store/client/constants.ts'
-import type { ClusterState } from '../../peers/cluster-state.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { FENCE_ADDRESS } from '../../redis/config.ts'
 import { moveToArchive } from '../../redis/data-directory.ts'
 import type { ControlView } from '../decide/types.ts'
 import { type ActionDeps, requireAddressed } from './deps.ts'
-
-/**
- * Detaches removed servers that are still running because their cts-auth is dead. Such a Sentinel would keep
- * announcing itself, and its Redis could be promoted. Afterwards the Sentinel monitors nothing, and the Redis
- * is fenced with its data intact. A server that left cleanly has new credentials and is unaffected. Uses the
- * Sentinel user, which the removed server already knows and which has no further permissions. Never rejects.
- * @param getVerifier returns the certificate check for a server in TLS-only mode
- */
-export async function evictRemovedServers(
-  removedServers: readonly string[],
-  state: ClusterState,
-  secrets: ClusterSecrets,
-  log: Log,
-  getVerifier: (ip: string) => RedisConnectOptions['verifyCertificate'],
-): Promise<void> {
-  // Send the credentials only to former members, which already know them.
-  for (const host of removedServers.filter((ip) => state.pin(ip) !== undefined)) {
-    const send = async (port: number, ...command: [string, ...(string | number)[]]) => {
-      try {
-        const login = { username: SENTINEL_USER, password: secrets.sentinel }
-        const verifyCertificate = getVerifier(host)
-        const options = {
-          connectMs: 300,
-          commandMs: 500,
-          ...(verifyCertificate ? { verifyCertificate } : {}),
-        }
-        const redis = await connectRedis({ host, port, login, ...options })
-        try {
-          await redis.call(...command)
-          log.info(`detached ${host}:${port}: it was removed from the cluster but is still running`)
-        } finally {
-          redis.disconnect()
-        }
-      } catch {
-        // The server is down, or no longer accepts this cluster's credentials.
-      }
-    }
-    await send(SENTINEL_PORT, 'SENTINEL', 'REMOVE', SENTINEL_MASTER_NAME)
-    await send(REDIS_PORT, 'SLAVEOF', FENCE_ADDRESS.ip, FENCE_ADDRESS.port)
-  }
-}
+import { getPeerTlsOptions } from './tls.ts'
 
 /** Time for a replica to acknowledge a new list. Shorter than the admin connection's command timeout. */
 const REPLICA_ACK_TIMEOUT_MS = 400
+const DETACH_TIMEOUTS = { connectMs: 300, commandMs: 500 }
 
 /** Forms, joins and leaves a cluster, and commits list changes. Owns the cluster secrets. */
 export class MembershipExecutor {
@@ -95,21 +54,13 @@ export class MembershipExecutor {
   async commit(order: readonly string[], generation: number): Promise<void> {
     const redis = await this.deps.local.redis()
     const { desired } = this.deps.state
-    const alone = order.length === 1 ? order : []
-    // Agents read this list. Keep the old one until the server is really standalone, so that they still wait
-    // for replicas.
-    const servers = alone.length === 1 ? desired!.order : order
-    await callStoreFunction(
-      redis,
-      'netq_cluster',
-      desired!.clusterId,
-      String(generation),
-      servers.join(' '),
-      ...alone,
-    )
+    const isAlone = order.length === 1
+    // Agents read this list. Keep the old one until the server is standalone, so that they wait for replicas.
+    const lists = isAlone ? [desired!.order.join(' '), ...order] : [order.join(' ')]
+    await callStoreFunction(redis, 'netq_cluster', desired!.clusterId, String(generation), ...lists)
     if (Number(await redis.call('WAIT', 1, REPLICA_ACK_TIMEOUT_MS)) < 1)
       throw new Error('no replica has acknowledged the new server list yet')
-    if (alone.length === 1) this.leave(generation)
+    if (isAlone) this.leave(generation)
     else this.deps.state.setDesired({ ...desired!, order, generation })
   }
 
@@ -123,12 +74,38 @@ export class MembershipExecutor {
    * a crash the server is still a member that has to leave.
    */
   async retire(ended?: ClusterMembership): Promise<void> {
-    await this.deps.services.stop('sentinel')
-    await this.deps.services.stop('redis')
-    this.deps.log.warning(
-      `this server left the cluster; its data is archived in ${moveToArchive(this.deps.paths)}`,
-    )
-    this.secrets = generateSecrets(this.deps.paths)
-    this.deps.state.leave(ended)
+    const { paths, services, state, log } = this.deps
+    await services.stop('sentinel')
+    await services.stop('redis')
+    log.warning(`this server left the cluster; its data is archived in ${moveToArchive(paths)}`)
+    this.secrets = generateSecrets(paths)
+    state.leave(ended)
+  }
+
+  /**
+   * Detaches removed servers that are still running because their cts-auth is dead. Such a Sentinel would
+   * keep announcing itself, and its Redis could be promoted. Afterwards the Sentinel monitors nothing, and
+   * the Redis is fenced with its data intact. A server that left cleanly has new credentials and is
+   * unaffected. Never rejects.
+   */
+  async evictRemovedServers(removedServers: readonly string[]): Promise<void> {
+    // Send the credentials only to former members, which already know them.
+    for (const host of removedServers.filter((ip) => this.deps.state.pin(ip) !== undefined)) {
+      await this.detach(host, SENTINEL_PORT, ['SENTINEL', 'REMOVE', SENTINEL_MASTER_NAME])
+      await this.detach(host, REDIS_PORT, ['SLAVEOF', FENCE_ADDRESS.ip, String(FENCE_ADDRESS.port)])
+    }
+  }
+
+  /** Logs in as the Sentinel user, which has no further permissions. */
+  private async detach(host: string, port: number, command: [string, ...string[]]): Promise<void> {
+    try {
+      const login = { username: SENTINEL_USER, password: this.secrets.sentinel }
+      const tls = getPeerTlsOptions(this.deps, host)
+      const redis = await connectRedis({ host, port, login, ...DETACH_TIMEOUTS, ...tls })
+      await redis.call(...command).finally(() => redis.disconnect())
+      this.deps.log.info(`detached ${host}:${port}: it was removed from the cluster but is still running`)
+    } catch {
+      // The server is down, or no longer accepts this cluster's credentials.
+    }
   }
 }

@@ -23,7 +23,7 @@ export class RedisLauncher {
   }
 
   async start(as: 'fenced' | { replicaOf: string }, onlyTls: boolean): Promise<void> {
-    const { paths, log } = this.deps
+    const { paths, address, state, log } = this.deps
     const now = performance.now()
     if (this.failedLoads >= MAX_IMMEDIATE_STARTS && now - this.startedAt < RESTART_BACKOFF_MS) {
       this.checkAofInBackground()
@@ -34,18 +34,13 @@ export class RedisLauncher {
     this.failedLoads++
     this.startedAt = now
     const follow: RedisStartOptions['follow'] = as === 'fenced' ? 'nobody' : { ip: as.replicaOf }
-    const options = {
-      address: this.deps.address,
-      follow,
-      member: this.deps.state.desired?.formed === true,
-      onlyTls,
-    }
+    const options = { address, follow, member: state.desired?.formed === true, onlyTls }
     ensureServiceLogFile(paths, paths.logs.redis)
     const limit = await this.deps.services.memoryLimit?.('redis')
     const config = formatRedisConfig(paths, this.deps.secrets(), this.deps.admin, options, limit)
     quarantineIfDirectory(paths.redisConfig, log.warning)
     replaceFile(paths.redisConfig, config, 0o600, readServiceAccount(paths))
-    await prepareDataDirectory({ paths, log })
+    await prepareDataDirectory(paths, log)
     await this.deps.services.start('redis')
     this.deps.outdated.delete('redis')
   }
@@ -69,10 +64,10 @@ export class RedisLauncher {
   /** The archive is only for diagnosis: the master has all of this data. */
   async archiveCorruptData(): Promise<void> {
     await this.deps.services.stop('redis')
-    const archivePath = moveToArchive(this.deps.paths, 'damaged')
+    const path = moveToArchive(this.deps.paths, 'damaged')
     this.resetLoadState()
     this.deps.log.warning(
-      `the Redis data on disk is corrupt and was moved to ${archivePath}; resyncing from the master`,
+      `the Redis data on disk is corrupt and was moved to ${path}; resyncing from the master`,
     )
   }
 }

@@ -7,7 +7,6 @@ import { formatBackupName } from '../../backup/files.ts'
 import { freeBackupSpace } from '../../backup/retention.ts'
 import { writeVerifiedCopy } from '../../backup/verified-copy.ts'
 import { allocateArchivePath } from '../../redis/data-directory.ts'
-import type { ControlAction } from '../decide/types.ts'
 import type { ActionContext } from './deps.ts'
 
 /** Executes the restore steps that server/control/decide/restore.ts decides. */
@@ -20,24 +19,8 @@ export class RestoreExecutor {
     this.deps = deps
   }
 
-  async execute(
-    action: Extract<ControlAction, { do: 'put-aside' | 'fence' | 'drop-restore' | 'restore' }>,
-  ): Promise<void> {
-    switch (action.do) {
-      case 'put-aside':
-        this.startSafetyCopy(action.id)
-        return
-      case 'fence':
-        return this.runStep('fence', action.id)
-      case 'drop-restore':
-        return this.runStep('drop', action.id)
-      case 'restore':
-        return this.runStep('swap', action.id, action.name)
-    }
-  }
-
   /** Runs in the background, because a gigabyte takes ten seconds. */
-  private startSafetyCopy(id: string): void {
+  startSafetyCopy(id: string): void {
     this.aside = { id, done: false }
     this.writeSafetyCopy().then(
       (path) => {
@@ -51,10 +34,7 @@ export class RestoreExecutor {
     )
   }
 
-  /**
-   * Writes the safety copy: a verified backup of the current data. The swap waits for it, so a copy that
-   * fails verification refuses the restore. @returns its path
-   */
+  /** Writes a verified backup and returns its path. The swap waits for it; a failure rejects the restore. */
   private async writeSafetyCopy(): Promise<string> {
     const { paths } = this.deps
     const store = await this.deps.local.redisWithLongTimeout()
@@ -81,10 +61,9 @@ export class RestoreExecutor {
    * The swap closes the agents' connections in the same transaction. Otherwise their in-flight batches would
    * be checked against sequence numbers that no longer apply.
    */
-  private async runStep(step: 'fence' | 'drop' | 'swap', ...args: string[]): Promise<void> {
-    const transaction = (await this.deps.local.redisWithLongTimeout())
-      .multi()
-      .call('FCALL', 'netq_restore', 0, step, ...args)
+  async runStep(step: 'fence' | 'drop' | 'swap', ...args: string[]): Promise<void> {
+    const redis = await this.deps.local.redisWithLongTimeout()
+    const transaction = redis.multi().call('FCALL', 'netq_restore', 0, step, ...args)
     if (step === 'swap') transaction.call('CLIENT', 'KILL', 'USER', 'default')
     for (const [error] of (await transaction.exec()) ?? []) if (error) throw error
   }

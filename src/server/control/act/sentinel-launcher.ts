@@ -1,6 +1,12 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { ensureServiceLogFile, readServiceAccount } from '../../../platform/accounts.ts'
+import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../platform/files.ts'
 import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
-import { startSentinel } from '../../redis/sentinel.ts'
+import { formatSentinelConfig, parseSentinelEpoch } from '../../redis/config.ts'
+import { setSentinelInfoPeriod } from '../../redis/sentinel.ts'
 import { type ActionContext, requireAddressed } from './deps.ts'
+
+const START_TIMEOUT_MS = 2000
 
 /** Starts the local Sentinel, for the control loop and for a cluster reset. */
 export class SentinelLauncher {
@@ -18,20 +24,41 @@ export class SentinelLauncher {
   start(master: string, epoch: number): Promise<void> {
     const start: Promise<void> = (this.inFlight ?? Promise.resolve())
       .catch(() => {})
-      .then(() => {
-        const { paths, admin, services, local, state, log } = this.deps
-        const { order, clusterId } = state.desired!
-        const address = requireAddressed(this.deps.address)
-        const options = { address, order, clusterId, master, epoch, onlyTls: isRedisTlsOnly(paths) }
-        return startSentinel(paths, this.deps.secrets(), admin, services, local, options, log.warning)
-      })
-      .then(() => {
-        this.deps.outdated.delete('sentinel')
-      })
+      .then(() => this.restart(master, epoch))
       .finally(() => {
         if (this.inFlight === start) this.inFlight = undefined
       })
     this.inFlight = start
     return start
+  }
+
+  /** Restarts the Sentinel with a fresh configuration. Rejects if it does not respond. */
+  private async restart(master: string, epoch: number): Promise<void> {
+    const { paths, admin, services, local, state, log } = this.deps
+    const { order, clusterId } = state.desired!
+    const address = requireAddressed(this.deps.address)
+    const options = { address, order, clusterId, master, onlyTls: isRedisTlsOnly(paths) }
+    const secrets = this.deps.secrets()
+    await services.stop('sentinel')
+    const previous = readIfRegularFile(paths.sentinelConfig)
+    const config = formatSentinelConfig(paths, secrets, admin, {
+      ...options,
+      // The reports may lack the epoch of a failover that only this Sentinel saw complete.
+      epoch: Math.max(epoch, parseSentinelEpoch(previous, 'config-epoch')),
+      votedEpoch: parseSentinelEpoch(previous, 'leader-epoch'),
+    })
+    ensureServiceLogFile(paths, paths.logs.sentinel)
+    quarantineIfDirectory(paths.sentinelConfig, log.warning)
+    replaceFile(paths.sentinelConfig, config, 0o600, readServiceAccount(paths))
+    await services.start('sentinel')
+    for (const deadline = performance.now() + START_TIMEOUT_MS; ; await delay(20)) {
+      try {
+        await setSentinelInfoPeriod(local)
+        break
+      } catch (error) {
+        if (performance.now() > deadline) throw error
+      }
+    }
+    this.deps.outdated.delete('sentinel')
   }
 }

@@ -128,17 +128,14 @@ export class StreamRetention {
    * Called once a second on the master.
    * @returns the cutoff times for trimming, in Unix milliseconds
    */
-  adapt(
-    { taken, most, log, stats, hosts, minLogRetentionMs }: RetentionInput,
-    now: number,
-  ): { log: number; stats: number } {
+  adapt(input: RetentionInput, now: number): { log: number; stats: number } {
+    const { taken, most, log, stats, hosts, minLogRetentionMs } = input
     const isCritical = taken > CRITICAL_USAGE * most
     const mustShrink = ({ bytes }: StreamUsage, { budget, beyond, within }: typeof LOG_THRESHOLDS) =>
       taken > within * most || (taken > beyond * most && bytes > budget * most)
     const next = (ms: number, { oldest }: StreamUsage, shrink: boolean, minMs: number) => {
       if (!shrink) return Math.min(MAX_RETENTION_MS, Math.max(MIN_REGROWTH_MS, ms * GROW_FACTOR))
-      // Start from what the stream actually holds; shrinking from a full day would take a minute to have
-      // effect.
+      // Start from what the stream holds: shrinking from a full day would have no effect for a minute.
       const retainedMs = Math.min(ms, Math.max(0, now - oldest))
       return isCritical ? retainedMs / 2 : Math.max(Math.min(ms, minMs), retainedMs * SHRINK_FACTOR)
     }
@@ -154,15 +151,10 @@ export class StreamRetention {
     const fairFraction = Math.min(MAX_FAIR_SHARE, FAIR_SHARE_FACTOR / Math.max(1, hosts))
     this.fairBytesPerSecond = Math.max(MIN_BYTES_PER_SECOND, Math.floor(totalBytesPerSecond * fairFraction))
     this.isThrottling = now - this.shortenedAt < THROTTLE_PERIOD_MS
-    if (
-      taken > ROW_QUOTA_THRESHOLDS.from * most ||
-      (this.rowQuotaBytes !== undefined && taken > ROW_QUOTA_THRESHOLDS.until * most)
-    )
-      this.rowQuotaBytes = Math.max(
-        MIN_ROW_QUOTA_BYTES,
-        Math.floor((ROW_QUOTA_THRESHOLDS.rows * most) / Math.max(1, hosts)),
-      )
-    else this.rowQuotaBytes = undefined
+    const { from, until, rows } = ROW_QUOTA_THRESHOLDS
+    const needsQuota = taken > (this.rowQuotaBytes === undefined ? from : until) * most
+    const quotaBytes = Math.max(MIN_ROW_QUOTA_BYTES, Math.floor((rows * most) / Math.max(1, hosts)))
+    this.rowQuotaBytes = needsQuota ? quotaBytes : undefined
     return { log: Math.floor(now - this.logMs), stats: Math.floor(now - this.statsMs) }
   }
 }

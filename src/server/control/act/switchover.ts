@@ -1,12 +1,11 @@
 import type { Redis } from 'ioredis'
 import { PROTOCOL } from '../../../model/protocol/version.ts'
-import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
 import { connectRedis } from '../../../store/client/connection.ts'
 import { LEGACY_ADMIN_USER, REDIS_PORT } from '../../../store/client/constants.ts'
 import { demoteMaster, promoteAtOffset } from '../../redis/switchover.ts'
-import { createPinVerifier } from '../decide/tls-mode.ts'
 import type { ControlView } from '../decide/types.ts'
 import { type ActionContext, requireAddressed } from './deps.ts'
+import { getPeerTlsOptions } from './tls.ts'
 
 /** Executes this server's side of a switchover, as the old master or as the candidate. */
 export class SwitchoverExecutor {
@@ -22,14 +21,9 @@ export class SwitchoverExecutor {
     const redis = await this.deps.local.redis()
     const observation = view.peers.get(to)
     if (observation && 'report' in observation && observation.report.protocol >= PROTOCOL.localAdministration)
-      await demoteMaster(redis, to, (offset) => peers.promote(to, offset), this.getTlsVerifier(to))
+      await demoteMaster(redis, to, (offset) => peers.promote(to, offset), getPeerTlsOptions(this.deps, to))
     else await this.demoteToLegacyPeer(redis, self, to)
     await peers.wakeUp(to)
-  }
-
-  /** Returns the certificate check for a connection to `ip`, or undefined while clear text is allowed. */
-  getTlsVerifier(ip: string): ReturnType<typeof createPinVerifier> | undefined {
-    return isRedisTlsOnly(this.deps.paths) ? createPinVerifier(this.deps.state, ip) : undefined
   }
 
   /** The cts-auth of build f0105f5 has no promotion route, so log in to its Redis and promote it directly. */
@@ -45,13 +39,8 @@ export class SwitchoverExecutor {
 
   /** Promotes the local Redis at this offset, at the request of `master`. */
   async promote(master: string, offset: number, isAwaited: () => boolean): Promise<void> {
-    this.deps.state.requireMember()
-    await promoteAtOffset(
-      await this.deps.local.redis(),
-      requireAddressed(this.deps.address),
-      master,
-      offset,
-      isAwaited,
-    )
+    const { state, local, address } = this.deps
+    state.requireMember()
+    await promoteAtOffset(await local.redis(), requireAddressed(address), master, offset, isAwaited)
   }
 }

@@ -5,6 +5,7 @@ import type {
   ServerReport,
 } from '../../../model/cluster/report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
+import { type UnreachableReason, unreachableReasons } from '../../../model/messages/unreachable.ts'
 import type { ControlAction, ControlDecision, ControlView } from './types.ts'
 
 /** Quorum loss counts only after this time, which is longer than one poll interval. */
@@ -13,15 +14,17 @@ const QUORUM_LOSS_GRACE_MS = 700
 /** The reports of the servers that responded. */
 export type ReportsByAddress = ReadonlyMap<string, ServerReport>
 
-export function collectReports({
-  mine,
-  peers,
-}: Pick<ControlView, 'mine' | 'peers'>): Map<string, ServerReport> {
+type Observations = Pick<ControlView, 'mine' | 'peers'>
+
+export function collectReports({ mine, peers }: Observations): Map<string, ServerReport> {
   const reports = new Map<string, ServerReport>([[mine.ip, mine]])
-  for (const [ip, seen] of peers as ReadonlyMap<string, PeerObservation>)
-    if ('report' in seen) reports.set(ip, seen.report)
+  for (const [ip, seen] of peers) if ('report' in seen) reports.set(ip, seen.report)
   return reports
 }
+
+/** Returns why there is no report from a peer. */
+export const getUnreachableReason = (seen: PeerObservation | undefined): UnreachableReason =>
+  seen && 'unreachable' in seen ? seen.unreachable : unreachableReasons.create('not-asked')
 
 /**
  * Returns the master's clock at the time of the reports, in Unix milliseconds. Heartbeat ages must use this
@@ -51,7 +54,7 @@ export function getPendingServerList(
 }
 
 /** Returns the reports of the members of this server's cluster. */
-export function collectMemberReports(seen: Pick<ControlView, 'mine' | 'peers'>): Map<string, ServerReport> {
+export function collectMemberReports(seen: Observations): Map<string, ServerReport> {
   const clusterId = seen.mine.desired?.clusterId
   return new Map(
     [...collectReports(seen)].filter(([, r]) => r.desired?.formed && r.desired.clusterId === clusterId),
@@ -115,11 +118,8 @@ export function findCurrentMaster(
   sentinelMaster: string | undefined,
   masters: readonly string[],
 ): string | undefined {
-  if (sentinelMaster !== undefined) {
-    if (masters.includes(sentinelMaster)) return sentinelMaster
-    const report = reports.get(sentinelMaster)
-    if (!report) return sentinelMaster
-  }
+  if (sentinelMaster !== undefined && (masters.includes(sentinelMaster) || !reports.has(sentinelMaster)))
+    return sentinelMaster
   const getEpoch = (ip: string) => reports.get(ip)!.redis!.epoch
   const [newest] = [...masters].sort((a, b) => getEpoch(b) - getEpoch(a))
   return newest ?? order.find((ip) => !reports.has(ip) && hasReplica(reports, ip))
@@ -138,14 +138,12 @@ export function lacksQuorum({ quorum, noQuorumMs }: SentinelReport): boolean {
 }
 
 export function findHighestEpoch(reports: ReportsByAddress): number {
-  return Math.max(
-    0,
-    ...[...reports.values()].flatMap((r) => [r.voted, r.redis?.epoch ?? 0, r.sentinel?.epoch ?? 0]),
-  )
+  const epochs = [...reports.values()].flatMap((r) => [r.voted, r.redis?.epoch ?? 0, r.sentinel?.epoch ?? 0])
+  return Math.max(0, ...epochs)
 }
 
 /** Enables network clients once Redis has loaded its data. */
-export const ENABLE_CLIENTS_DECISION: ControlDecision = toDecision({ do: 'open' }, 'redis-loaded')
+export const ENABLE_CLIENTS_DECISION: ControlDecision = toDecision({ do: 'enable-clients' }, 'redis-loaded')
 
 type ReasonArgs<C extends ControllerReason['code']> = Parameters<typeof controllerReasons.create<C>>
 
@@ -159,17 +157,3 @@ export function toDecision<C extends ControllerReason['code']>(
 
 export const noAction = <C extends ControllerReason['code']>(...reason: ReasonArgs<C>): ControlDecision =>
   toDecision<C>({ do: 'nothing' }, ...reason)
-
-/** Returns the decision to start the local Sentinel for this master. */
-export function decideSentinelStart(
-  reports: ReportsByAddress,
-  master: string,
-  reason: ControllerReason,
-): ControlDecision {
-  // Sentinels with different masters in one epoch never converge, so a disagreement needs a new epoch.
-  const disputed = [...reports.values()].some((r) => r.sentinel && r.sentinel.master !== master)
-  return {
-    action: { do: 'start-sentinel', master, epoch: findHighestEpoch(reports) + (disputed ? 1 : 0) },
-    reason,
-  }
-}

@@ -1,13 +1,12 @@
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
-import { unreachableReasons } from '../../../model/messages/unreachable.ts'
 import {
   collectMemberReports,
   collectReports,
-  decideSentinelStart,
   ENABLE_CLIENTS_DECISION,
   findCurrentMaster,
   findSentinelMaster,
   getPendingServerList,
+  getUnreachableReason,
   isFailoverInProgress,
   isNamedInNewerEpoch,
   listMasters,
@@ -30,9 +29,12 @@ import {
   decideDisagreeingSentinelRestart,
   decideStaleSentinelRestart,
   isReadyForSentinel,
+  toSentinelStart,
 } from './sentinels.ts'
 import { decideTlsMode } from './tls-mode.ts'
 import type { ControlDecision, ControlView } from './types.ts'
+
+const toReason = controllerReasons.create
 
 /**
  * Decides this server's next action. It is a pure function of the view, so it can be tested from any state. A
@@ -80,11 +82,9 @@ function decideStandalone(view: ControlView): ControlDecision {
     return toDecision({ do: 'start-redis', as: 'fenced' }, 'alone-stopped')
   }
   if (mine.outdated?.includes('redis')) return toDecision({ do: 'stop-redis' }, 'redis-outdated')
-  if (redis.role !== 'master') return toDecision({ do: 'promote-alone' }, 'alone-replica')
-  if (!isConfigApplied) return toDecision({ do: 'settle', minReplicas: 0 }, 'alone-settings')
-  const tlsChange = decideTlsMode(view, redis, new Map())
-  if (tlsChange) return tlsChange
-  return decideStandaloneRestore(view, controllerReasons.create('alone'))
+  if (redis.role !== 'master') return toDecision({ do: 'promote-standalone' }, 'alone-replica')
+  if (!isConfigApplied) return toDecision({ do: 'apply-settings', minReplicas: 0 }, 'alone-settings')
+  return decideTlsMode(view, redis, new Map()) ?? decideStandaloneRestore(view, toReason('alone'))
 }
 
 function decideFormation(view: ControlView, order: readonly string[]): ControlDecision {
@@ -104,31 +104,26 @@ function decideFormation(view: ControlView, order: readonly string[]): ControlDe
   if (formedPeer)
     return toDecision({ do: 'join', member: formedPeer.ip }, 'joining', { server: formedPeer.ip })
   const base = decideStandalone(view)
-  if (base.action.do !== 'mark' || !mine.redis) return base
+  if (base.action.do !== 'heartbeat' || !mine.redis) return base
   // Until all three servers are ready, keep running standalone and report what is missing.
   const wait = (reason: ControllerReason): ControlDecision => ({ ...base, reason })
   for (const ip of order.filter((other) => other !== self)) {
     const observation = view.peers.get(ip)
     if (!observation || 'unreachable' in observation)
-      return wait(
-        controllerReasons.create('waiting-for-server', {
-          server: ip,
-          why: observation?.unreachable ?? unreachableReasons.create('not-asked'),
-        }),
-      )
+      return wait(toReason('waiting-for-server', { server: ip, why: getUnreachableReason(observation) }))
     const peerList = getPendingServerList(observation.report, mine.left)
-    if (!peerList) return wait(controllerReasons.create('waiting-for-operator', { server: ip, order }))
+    if (!peerList) return wait(toReason('waiting-for-operator', { server: ip, order }))
     if (peerList.join(' ') !== order.join(' '))
-      return wait(controllerReasons.create('other-list', { server: ip, theirs: peerList, ours: order }))
+      return wait(toReason('other-list', { server: ip, theirs: peerList, ours: order }))
   }
   const reports = collectReports(view)
   if (order[0] === self) {
     const holder = [...reports.values()].find((r) => r.ip !== self && (r.redis?.applied ?? 0) > 0)
     if (holder && mine.redis.applied === 0)
-      return wait(controllerReasons.create('data-elsewhere', { server: holder.ip, self }))
+      return wait(toReason('data-elsewhere', { server: holder.ip, self }))
     return toDecision({ do: 'form' }, 'forming')
   }
-  return wait(controllerReasons.create('waiting-for-first', { server: order[0]! }))
+  return wait(toReason('waiting-for-first', { server: order[0]! }))
 }
 
 function decideMember(view: ControlView, order: readonly string[]): ControlDecision {
@@ -153,22 +148,15 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
   if (redis.loading) return noAction('redis-loading')
   if (redis.closed) return ENABLE_CLIENTS_DECISION
 
-  const legacyAccess = decideLegacyAdminAccess(view, members, order)
-  if (legacyAccess) return legacyAccess
-  const tlsChange = decideTlsMode(
-    view,
-    master === undefined ? undefined : members.get(master)?.redis,
-    members,
-  )
-  if (tlsChange) return tlsChange
+  const maintenance =
+    decideLegacyAdminAccess(view, members, order) ??
+    decideTlsMode(view, members.get(master ?? '')?.redis, members) ??
+    decideStaleSentinelRestart(view, members, order, master) ??
+    decideDisagreeingSentinelRestart(view, members, sentinelMaster) ??
+    decideRollingRestart(view, members, order)
+  if (maintenance) return maintenance
   const startsSentinel = master !== undefined && !mine.sentinel && !mine.sentinelProblem
-  const sentinelDue = startsSentinel && isReadyForSentinel(view, members, collectReports(view).size, master)
-  const staleSentinel = decideStaleSentinelRestart(view, members, order, master)
-  if (staleSentinel) return staleSentinel
-  const disagreement = decideDisagreeingSentinelRestart(view, members, sentinelMaster)
-  if (disagreement) return disagreement
-  const restart = decideRollingRestart(view, members, order)
-  if (restart) return restart
+  const sentinelDue = startsSentinel && isReadyForSentinel(view, members, master)
   const priority = findSwitchoverCandidate(view, members) === self && redis.role === 'replica' ? 1 : 100
   if (redis.priority !== priority && !(sentinelMaster !== self && redis.role === 'master'))
     return toDecision({ do: 'prioritize', priority }, priority === 1 ? 'next-master' : 'equal-priority')
@@ -191,14 +179,14 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
       if (!isNamedInNewerEpoch(self, members))
         return toDecision({ do: 'finish-switchover' }, 'took-over', { server: sentinelMaster })
     }
-    if (sentinelDue) return decideSentinelStart(members, self, controllerReasons.create('watching-replicas'))
+    if (sentinelDue) return toDecision(toSentinelStart(members, self), 'watching-replicas')
     const minReplicas = redis.replicas.length > 0 || redis.minReplicas > 0 ? 1 : 0
     if (!view.isConfigApplied || redis.minReplicas !== minReplicas)
-      return toDecision({ do: 'settle', minReplicas }, 'master-settings')
+      return toDecision({ do: 'apply-settings', minReplicas }, 'master-settings')
     const change = decideProposal(view, members, order)
     if (change && 'action' in change) return change
     const roles = Object.fromEntries(order.map((ip) => [ip, ip === self ? 'master' : 'replica']))
-    return { action: { do: 'mark', roles }, reason: change?.wait ?? controllerReasons.create('idle') }
+    return { action: { do: 'heartbeat', roles }, reason: change?.wait ?? toReason('idle') }
   }
 
   const change =
@@ -208,8 +196,7 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
     return decideElection(view, members, order, sentinelMaster)
   const fenced = redis.follows === undefined
   const followed = redis.follows === undefined ? undefined : members.get(redis.follows)?.redis
-  // Without a Sentinel majority nothing else repoints the replica, and Sentinels start only once it is
-  // online.
+  // Without a Sentinel majority nothing else repoints the replica, and Sentinels wait until it is online.
   const isUnmanaged = sentinelMaster === undefined && (!redis.linkUp || followed?.role === 'replica')
   const followsWrongMaster =
     redis.follows !== master &&
@@ -217,12 +204,7 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
     (isUnmanaged || view.wrongMasterMs > WRONG_MASTER_GRACE_MS)
   if (fenced || followsWrongMaster)
     return toDecision({ do: 'follow', master }, 'following', { server: master })
-  if (sentinelDue)
-    return decideSentinelStart(
-      members,
-      master,
-      controllerReasons.create('watching-master', { server: master }),
-    )
+  if (sentinelDue) return toDecision(toSentinelStart(members, master), 'watching-master', { server: master })
   return redis.linkUp
     ? (decideSafetyCopy(view) ?? noAction('replica', { server: redis.follows! }))
     : noAction('waiting-for-link', { server: redis.follows! })
@@ -234,16 +216,13 @@ function decideMembershipUpdate(view: ControlView, members: ReportsByAddress): C
   const current = redis && (redis.role === 'master' || redis.linkUp) && redis.clusterId === desired!.clusterId
   const stored =
     current && redis.servers.length > 0 ? { order: redis.servers, generation: redis.generation } : undefined
-  // The store's list comes first: it wins when two partitioned masters wrote different lists in one
-  // generation.
+  // The store's list comes first, to win if two partitioned masters wrote different lists in one generation.
   const known = [
     ...(stored ? [stored] : []),
     ...[...view.peers.values()].flatMap(({ newer }) => newer ?? []),
     ...[...members.values()].map((r) => r.desired!),
   ]
-  const newest = known.reduce((best, candidate) =>
-    candidate.generation > best.generation ? candidate : best,
-  )
+  const newest = known.reduce((best, next) => (next.generation > best.generation ? next : best))
   const differs = newest === stored && newest.order.join(' ') !== desired!.order.join(' ')
   const isNewer =
     newest.generation > desired!.generation || (differs && newest.generation === desired!.generation)
@@ -262,10 +241,8 @@ function decideMembershipUpdate(view: ControlView, members: ReportsByAddress): C
  * Completes a committed change to standalone once a peer has seen it. Otherwise a partitioned server would
  * continue standalone while the others elect their own master.
  */
-function decideDisableHa(
-  { mine, peers, self }: ControlView,
-  generation: number,
-): ControlDecision | undefined {
+function decideDisableHa(view: ControlView, generation: number): ControlDecision | undefined {
+  const { mine, peers, self } = view
   const isAcknowledged = [...peers.values()].some(
     ({ newer }) => newer?.generation === generation && newer.order.join() === self,
   )
@@ -284,7 +261,7 @@ function decideRedisStart(
   const { self } = view
   if (master !== undefined && master !== self) {
     if (view.isAofCorrupt && isAuthoritativeMaster(reports, sentinelMaster, master))
-      return toDecision({ do: 'put-damaged-aside' }, 'copy-damaged', { server: master })
+      return toDecision({ do: 'archive-corrupt-data' }, 'copy-damaged', { server: master })
     return toDecision({ do: 'start-redis', as: { replicaOf: master } }, 'stopped-replica', { server: master })
   }
   const sinceDeathMs = view.sinceLocalMasterDiedMs

@@ -166,5 +166,5 @@ export function decideFailoverRequest(self: string, members: ReportsByAddress): 
   const eligible = replicas.filter((r) => r.sentinel && !r.sentinel.tilt && r.sentinel.replicas > 0)
   const helper = eligible.find((r) => r.redis!.everLinked) ?? eligible[0]
   if (!helper) return undefined
-  return toDecision({ do: 'ask-failover', of: helper.ip }, 'asking-failover')
+  return toDecision({ do: 'request-failover', of: helper.ip }, 'asking-failover')
 }

@@ -1,7 +1,11 @@
 import type { Proposal } from '../../../model/cluster/report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
-import { unreachableReasons } from '../../../model/messages/unreachable.ts'
-import { findSentinelMaster, type ReportsByAddress, toDecision } from './cluster-facts.ts'
+import {
+  findSentinelMaster,
+  getUnreachableReason,
+  type ReportsByAddress,
+  toDecision,
+} from './cluster-facts.ts'
 import {
   createRejecter,
   type DeferredDecision,
@@ -10,6 +14,8 @@ import {
   decideSafetyCopy,
 } from './restore.ts'
 import type { ControlDecision, ControlView } from './types.ts'
+
+const toReason = controllerReasons.create
 
 /** Highest replication lag of a switchover candidate. The switchover itself waits for the remainder. */
 export const MAX_SWITCHOVER_LAG_SECONDS = 2
@@ -34,27 +40,24 @@ export function decideProposal(
   const proposal = findNextProposal(view, members)
   if (!proposal) return undefined
   const refuse = createRejecter(proposal)
-  if (proposal.cancelled !== undefined)
-    return refuse(controllerReasons.create('taken-back', { server: proposal.cancelled }))
+  if (proposal.cancelled !== undefined) return refuse(toReason('taken-back', { server: proposal.cancelled }))
   const { generation } = view.mine.desired!
-  if (proposal.base !== generation) return refuse(controllerReasons.create('changed-before', { order }))
+  if (proposal.base !== generation) return refuse(toReason('changed-before', { order }))
   if (proposal.restore !== undefined) return decideRestore(view, members, proposal, proposal.restore, refuse)
   const added = proposal.order.filter((ip) => !order.includes(ip))
-  if (added.length > 1) return refuse(controllerReasons.create('several-new'))
+  if (added.length > 1) return refuse(toReason('several-new'))
   if (added[0] !== undefined && added[0] === proposal.order[0])
-    return refuse(controllerReasons.create('new-first', { server: added[0] }))
+    return refuse(toReason('new-first', { server: added[0] }))
   const wait = findJoinBlocker(view, members, proposal)
   if (wait !== undefined) return { wait }
   const first = proposal.order[0]!
   if (first !== view.self) return decideSwitchover(view, members, first)
   if (view.mine.redis!.replicas.every(({ lag }) => lag > MAX_SWITCHOVER_LAG_SECONDS))
-    return { wait: controllerReasons.create('waiting-for-confirmation') }
+    return { wait: toReason('waiting-for-confirmation') }
   // Until the Sentinels recognize this master they may elect another, and committing would end the proposal.
-  if ((findSentinelMaster(members)?.ip ?? first) !== first)
-    return { wait: controllerReasons.create('waiting-for-calm') }
-  return toDecision({ do: 'commit', order: proposal.order, generation: generation + 1 }, 'committing', {
-    order: proposal.order,
-  })
+  if ((findSentinelMaster(members)?.ip ?? first) !== first) return { wait: toReason('waiting-for-calm') }
+  const commit = { do: 'commit', order: proposal.order, generation: generation + 1 } as const
+  return toDecision(commit, 'committing', { order: proposal.order })
 }
 
 /**
@@ -115,11 +118,8 @@ function findJoinBlocker(
   if ([...members.values()].some((r) => r.greets.includes(joining))) return undefined
   const observation = peers.get(joining)
   if (!observation || 'unreachable' in observation)
-    return controllerReasons.create('waiting-for-server', {
-      server: joining,
-      why: observation?.unreachable ?? unreachableReasons.create('not-asked'),
-    })
-  return controllerReasons.create('waiting-for-operator', { server: joining, order: proposal.order })
+    return toReason('waiting-for-server', { server: joining, why: getUnreachableReason(observation) })
+  return toReason('waiting-for-operator', { server: joining, order: proposal.order })
 }
 
 function decideSwitchover(
@@ -129,17 +129,15 @@ function decideSwitchover(
 ): ControlDecision | DeferredDecision {
   const report = members.get(server)
   const replica = view.mine.redis!.replicas.find(({ ip }) => ip === server)
-  if (!report?.redis) return { wait: controllerReasons.create('waiting-for-cts-auth', { server }) }
-  if (!replica) return { wait: controllerReasons.create('waiting-for-replica', { server }) }
+  if (!report?.redis) return { wait: toReason('waiting-for-cts-auth', { server }) }
+  if (!replica) return { wait: toReason('waiting-for-replica', { server }) }
   if (report.redis.syncing !== undefined || replica.lag > MAX_SWITCHOVER_LAG_SECONDS)
-    return { wait: controllerReasons.create('waiting-for-lag', { server }) }
+    return { wait: toReason('waiting-for-lag', { server }) }
   const sentinels = [...members.values()].flatMap((r) => (r.sentinel ? [r.sentinel] : []))
-  if (sentinels.some((s) => s.tilt || s.failover))
-    return { wait: controllerReasons.create('waiting-for-calm') }
+  if (sentinels.some((s) => s.tilt || s.failover)) return { wait: toReason('waiting-for-calm') }
   const localSentinel = view.mine.sentinel
-  if (!localSentinel?.quorum || sentinels.length < 2)
-    return { wait: controllerReasons.create('waiting-for-quorum') }
+  if (!localSentinel?.quorum || sentinels.length < 2) return { wait: toReason('waiting-for-quorum') }
   if (report.redis.priority !== 1 || report.sentinel?.ownPriority !== 1)
-    return { wait: controllerReasons.create('preparing', { server }) }
+    return { wait: toReason('preparing', { server }) }
   return toDecision({ do: 'switch-over', to: server }, 'switching-over', { server })
 }

@@ -3,6 +3,8 @@ import { type ControllerReason, controllerReasons } from '../../../model/message
 import { findMasterReport, type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlView } from './types.ts'
 
+const toReason = controllerReasons.create
+
 /** A change cannot proceed yet, for this reason. */
 export interface DeferredDecision {
   readonly wait: ControllerReason
@@ -27,29 +29,22 @@ export function decideRestore(
   if (staged?.id !== id || !staged.ready) {
     // Reports are read concurrently, so a peer's may show the proposal while the local one predates the end
     // of staging. Wait one round before rejecting.
-    if (!view.unstagedMs) return { wait: controllerReasons.create('looking-at-staged', { name }) }
-    return refuse(controllerReasons.create('staged-lost'))
+    if (!view.unstagedMs) return { wait: toReason('looking-at-staged', { name }) }
+    return refuse(toReason('staged-lost'))
   }
   if (!staged.fenced) return toDecision({ do: 'fence', id }, 'fencing', { name })
   const present = [...members.values()].filter(({ ip, redis }) => ip === view.self || redis?.linkUp)
   const failed = present.find(({ aside }) => aside?.id === id && aside.problem !== undefined)
-  if (failed) {
-    return refuse(
-      controllerReasons.create('aside-failed', { server: failed.ip, problem: failed.aside!.problem! }),
-    )
-  }
+  if (failed) return refuse(toReason('aside-failed', { server: failed.ip, problem: failed.aside!.problem! }))
   const busy = present.filter(({ aside }) => aside?.id !== id || !aside.done).map(({ ip }) => ip)
-  if (busy.length > 0) return { wait: controllerReasons.create('waiting-for-aside', { servers: busy }) }
+  if (busy.length > 0) return { wait: toReason('waiting-for-aside', { servers: busy }) }
   return toDecision({ do: 'restore', id, name }, 'swapping', { name })
 }
 
-/** Decides the next restore step on a standalone server, or a heartbeat with `idleReason`. */
-export function decideStandaloneRestore(view: ControlView, idleReason: ControllerReason): ControlDecision {
+/** Decides the next restore step on a standalone server, or a heartbeat with this reason. */
+export function decideStandaloneRestore(view: ControlView, reason: ControllerReason): ControlDecision {
   const { mine, self } = view
-  const heartbeat: ControlDecision = {
-    action: { do: 'mark', roles: { [self]: 'master' } },
-    reason: idleReason,
-  }
+  const heartbeat: ControlDecision = { action: { do: 'heartbeat', roles: { [self]: 'master' } }, reason }
   const members = new Map([[self, mine]])
   const first = decideSafetyCopy(view) ?? decideDropStaged(view, members)
   if (first) return first
@@ -57,8 +52,7 @@ export function decideStandaloneRestore(view: ControlView, idleReason: Controlle
   if (proposal?.restore === undefined) return heartbeat
   if (proposal.id === mine.redis!.restored?.id || proposal.id === mine.refusal?.id) return heartbeat
   const refuse = createRejecter(proposal)
-  if (proposal.cancelled !== undefined)
-    return refuse(controllerReasons.create('taken-back', { server: proposal.cancelled }))
+  if (proposal.cancelled !== undefined) return refuse(toReason('taken-back', { server: proposal.cancelled }))
   const next = decideRestore(view, members, proposal, proposal.restore, refuse)
   return 'action' in next ? next : { ...heartbeat, reason: next.wait }
 }
@@ -72,7 +66,7 @@ export const createRejecter =
 export function decideSafetyCopy({ mine }: ControlView): ControlDecision | undefined {
   const staged = mine.redis?.staged
   if (!staged?.fenced || mine.aside?.id === staged.id) return undefined
-  return toDecision({ do: 'put-aside', id: staged.id }, 'putting-aside')
+  return toDecision({ do: 'save-safety-copy', id: staged.id }, 'putting-aside')
 }
 
 /** Drops a staged backup that was rejected or abandoned, which also unfences the agents. */

@@ -12,7 +12,7 @@ export function decideRollingRestart(
   members: ReportsByAddress,
   order: readonly string[],
 ): ControlDecision | undefined {
-  if (mine.sentinel?.slow) return toDecision({ do: 'hasten-sentinel' }, 'sentinel-slow')
+  if (mine.sentinel?.slow) return toDecision({ do: 'tune-sentinel' }, 'sentinel-slow')
   const findDueService = (ip: string) => {
     const report = members.get(ip)
     if (report?.outdated?.includes('sentinel')) return 'sentinel'
@@ -39,9 +39,9 @@ export function decideLegacyAdminAccess(
   const legacy = [...members.values()].find(({ protocol }) => protocol < PROTOCOL.localAdministration)
   const isAllowed = mine.redis?.letsFormerIn === true
   if (legacy && !isAllowed)
-    return toDecision({ do: 'let-former-in', enabled: true }, 'former-let-in', { server: legacy.ip })
+    return toDecision({ do: 'set-legacy-login', enabled: true }, 'former-let-in', { server: legacy.ip })
   if (legacy || !isAllowed || members.size < order.length) return undefined
-  return toDecision({ do: 'let-former-in', enabled: false }, 'former-shut-out')
+  return toDecision({ do: 'set-legacy-login', enabled: false }, 'former-shut-out')
 }
 
 function isHealthy(members: ReportsByAddress, order: readonly string[], ip: string): boolean {

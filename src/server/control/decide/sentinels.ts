@@ -1,7 +1,11 @@
-import { isFailoverInProgress, type ReportsByAddress, toDecision } from './cluster-facts.ts'
-import type { ControlDecision, ControlView } from './types.ts'
-
-/** Decides when a member's Sentinel is started and restarted. */
+import {
+  collectReports,
+  findHighestEpoch,
+  isFailoverInProgress,
+  type ReportsByAddress,
+  toDecision,
+} from './cluster-facts.ts'
+import type { ControlAction, ControlDecision, ControlView } from './types.ts'
 
 /** Minimum time between restarts for the same removed servers, which may announce themselves again. */
 const MIN_RESTART_INTERVAL_MS = 30_000
@@ -31,9 +35,7 @@ export function decideStaleSentinelRestart(
   if (view.mine.redis!.epoch < view.mine.sentinel!.epoch) return undefined
   if (order.slice(0, order.indexOf(view.self)).some((ip) => listRemovedServers(ip).length > 0))
     return undefined
-  return toDecision({ do: 'stop-sentinel', removedServers }, 'strangers', {
-    servers: removedServers,
-  })
+  return toDecision({ do: 'stop-sentinel', removedServers }, 'strangers', { servers: removedServers })
 }
 
 /**
@@ -60,19 +62,20 @@ export function decideDisagreeingSentinelRestart(
   })
 }
 
+/** Returns the action that starts the local Sentinel for this master. */
+export function toSentinelStart(reports: ReportsByAddress, master: string): ControlAction {
+  // Sentinels with different masters in one epoch never converge, so a disagreement needs a new epoch.
+  const disputed = [...reports.values()].some((r) => r.sentinel && r.sentinel.master !== master)
+  return { do: 'start-sentinel', master, epoch: findHighestEpoch(reports) + (disputed ? 1 : 0) }
+}
+
 /**
  * Sentinels start last, on the master or a linked replica. The first one waits until every reachable server
  * is an online replica, so that none starts with an incomplete topology.
  */
-export function isReadyForSentinel(
-  view: ControlView,
-  members: ReportsByAddress,
-  reachable: number,
-  master: string,
-): boolean {
+export function isReadyForSentinel(view: ControlView, members: ReportsByAddress, master: string): boolean {
   const isFirst = ![...members.values()].some((r) => r.sentinel)
   const online = members.get(master)?.redis?.replicas.length ?? 0
-  return (
-    (view.self === master || view.mine.redis!.linkUp) && online >= (isFirst ? Math.max(1, reachable - 1) : 1)
-  )
+  const needed = isFirst ? Math.max(1, collectReports(view).size - 1) : 1
+  return (view.self === master || view.mine.redis!.linkUp) && online >= needed
 }

@@ -31,34 +31,30 @@ export interface ControlView {
   readonly isAofCorrupt?: boolean
 }
 
-/**
- * One step of the control loop. The `do` value prefixes the step's log line: `mark` writes the master's
- * heartbeat, `settle` applies the master's settings, `open` enables network clients, and `put-aside` saves a
- * safety copy before a restore.
- */
+/** One step of the control loop. The `do` value prefixes the step's log line. */
 export type ControlAction =
   | { readonly do: 'nothing' }
   | { readonly do: 'start-redis'; readonly as: 'fenced' | { readonly replicaOf: string } }
   | { readonly do: 'follow'; readonly master: string }
   /** Archives the stopped Redis's corrupt data, so that it starts empty and syncs from the master. */
-  | { readonly do: 'put-damaged-aside' }
+  | { readonly do: 'archive-corrupt-data' }
   | { readonly do: 'form' }
   | { readonly do: 'join'; readonly member: string }
-  | { readonly do: 'open' }
+  | { readonly do: 'enable-clients' }
   /** Enables or disables the login that a master of build f0105f5 needs for a switchover. */
-  | { readonly do: 'let-former-in'; readonly enabled: boolean }
+  | { readonly do: 'set-legacy-login'; readonly enabled: boolean }
   /** Enables or disables TLS-only mode. */
   | { readonly do: 'refuse-clear-text'; readonly enabled: boolean }
   | { readonly do: 'promote'; readonly epoch: number }
-  | { readonly do: 'promote-alone' }
-  | { readonly do: 'settle'; readonly minReplicas: 0 | 1 }
+  | { readonly do: 'promote-standalone' }
+  | { readonly do: 'apply-settings'; readonly minReplicas: 0 | 1 }
   | { readonly do: 'start-sentinel'; readonly master: string; readonly epoch: number }
   /** `removedServers` are non-members that Sentinel still knows; any that still run are detached. */
   | { readonly do: 'stop-sentinel'; readonly removedServers?: readonly string[] }
   | { readonly do: 'stop-redis' }
   /** Shortens the local Sentinel's INFO period to what a switchover needs. */
-  | { readonly do: 'hasten-sentinel' }
-  | { readonly do: 'ask-failover'; readonly of: string }
+  | { readonly do: 'tune-sentinel' }
+  | { readonly do: 'request-failover'; readonly of: string }
   /** Makes the local Sentinel replace this lost master. */
   | { readonly do: 'fail-over'; readonly from: string }
   | { readonly do: 'finish-switchover' }
@@ -70,12 +66,12 @@ export type ControlAction =
   | { readonly do: 'adopt'; readonly order: readonly string[]; readonly generation: number }
   | { readonly do: 'switch-over'; readonly to: string }
   | { readonly do: 'commit'; readonly order: readonly string[]; readonly generation: number }
-  | { readonly do: 'put-aside'; readonly id: string }
+  | { readonly do: 'save-safety-copy'; readonly id: string }
   | { readonly do: 'fence'; readonly id: string }
   | { readonly do: 'restore'; readonly id: string; readonly name: string }
   | { readonly do: 'drop-restore'; readonly id: string }
   | { readonly do: 'refuse'; readonly id: string; readonly reason: ControllerReason }
-  | { readonly do: 'mark'; readonly roles: Readonly<Record<string, string>> }
+  | { readonly do: 'heartbeat'; readonly roles: Readonly<Record<string, string>> }
 
 export interface ControlDecision {
   readonly action: ControlAction

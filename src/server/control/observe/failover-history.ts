@@ -28,8 +28,7 @@ const RESEND_WINDOW_MS = 30_000
 /**
  * Reads the last `count` master changes, newest first. The write gap is the longest time without a write
  * between the old master's last heartbeat and the new master's first. Heartbeats are a second apart; log
- * entries in between make the gap exact. It is absent for the first master and where the log has been
- * trimmed.
+ * entries in between make it exact. It is absent for the first master and where the log has been trimmed.
  */
 export async function readMasterChanges(redis: Redis, prefix: string, count = 100): Promise<MasterChange[]> {
   const keys = buildStoreKeys(prefix)
@@ -80,13 +79,13 @@ export function formatFailoverHistory(changes: readonly MasterChange[]): string 
 export function toFailoverHistoryJson(changes: readonly MasterChange[]): object {
   return {
     changes: changes.map((change) => {
-      const { time, from, to, why: causeText, epoch, resent } = change
+      const { time, from, to, why, epoch, resent } = change
       const known = hasWriteGap(change) ? change : undefined
       return {
         time: time / 1000,
         from,
         to,
-        why: causeText,
+        why,
         epoch,
         gapSeconds: known && !known.stopped ? known.gap / 1000 : null,
         stopSeconds: known?.stopped ? known.gap / 1000 : null,

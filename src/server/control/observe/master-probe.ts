@@ -61,7 +61,7 @@ export class MasterProbe {
     return new Promise((resolve) => {
       const local = this.localAddress === undefined ? {} : { localAddress: this.localAddress }
       const socket = createConnection({ host: master, port: REDIS_PORT, ...local })
-      const finish = (outcome: 'answers' | 'refuses' | 'silent') => {
+      const finish = (outcome: 'accepts' | 'refuses' | 'silent') => {
         socket.destroy()
         clearTimeout(timer)
         if (master === this.master) {
@@ -71,7 +71,7 @@ export class MasterProbe {
         resolve()
       }
       const timer = setTimeout(() => finish('silent'), CONNECT_TIMEOUT_MS)
-      socket.once('connect', () => finish('answers'))
+      socket.once('connect', () => finish('accepts'))
       socket.once('error', ({ code }: NodeJS.ErrnoException) =>
         finish(code === 'ECONNREFUSED' || code === 'ECONNRESET' ? 'refuses' : 'silent'),
       )

@@ -30,12 +30,10 @@ export async function probeLocalServices(
     probeService(services, 'sentinel', async () => readSentinelReport(await local.sentinel(), local)),
   ])
   return {
-    ...('value' in redis ? { redis: redis.value } : redis.problem ? { redisProblem: redis.problem } : {}),
-    ...('value' in sentinel
-      ? sentinel.value && { sentinel: sentinel.value }
-      : sentinel.problem
-        ? { sentinelProblem: sentinel.problem }
-        : {}),
+    ...(redis.report ? { redis: redis.report } : {}),
+    ...(redis.problem ? { redisProblem: redis.problem } : {}),
+    ...(sentinel.report ? { sentinel: sentinel.report } : {}),
+    ...(sentinel.problem ? { sentinelProblem: sentinel.problem } : {}),
   }
 }
 
@@ -43,10 +41,10 @@ async function probeService<T>(
   services: ServiceSupervisor,
   name: 'redis' | 'sentinel',
   read: () => Promise<T>,
-): Promise<{ value: T } | { problem?: string }> {
+): Promise<{ report?: T; problem?: string }> {
   if (!(await services.running(name))) return {}
   try {
-    return { value: await read() }
+    return { report: await read() }
   } catch (error) {
     return { problem: `${name} is running, but the status check failed: ${errorMessage(error)}` }
   }
@@ -67,13 +65,12 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
   pipeline.get(keys.applied)
   pipeline.call('ACL', 'GETUSER', 'default')
   pipeline.call('ACL', 'GETUSER', LEGACY_ADMIN_USER)
-  const [info, config, cluster, applied, defaultUser, legacyAdmin] = ((await pipeline.exec()) ?? []).map(
-    ([error, value]) => {
-      // While loading its data, Redis responds to INFO and rejects other commands.
-      if (error && !error.message.startsWith('LOADING')) throw error
-      return error ? undefined : value
-    },
-  )
+  const replies = ((await pipeline.exec()) ?? []).map(([error, value]) => {
+    // While loading its data, Redis responds to INFO and rejects other commands.
+    if (error && !error.message.startsWith('LOADING')) throw error
+    return error ? undefined : value
+  })
+  const [info, config, cluster, applied, defaultUser, legacyAdmin] = replies
   const fields = new RedisInfo(info)
   const master = fields.text('role') === 'master'
   const follows = fields.text('master_host')
@@ -85,6 +82,7 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
   // Without a report the control loop leaves this Redis alone, and logs the error.
   requireSupportedStore(format)
   const total = fields.number('master_sync_total_bytes')
+  const linkUp = fields.text('master_link_status') === 'up'
   const disk = await statfs(settings.get('dir') ?? '/')
   return {
     role: master ? 'master' : 'replica',
@@ -99,10 +97,8 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
       diskTotal: disk.blocks * disk.bsize,
       connections: fields.number('connected_clients'),
     },
-    linkUp: fields.text('master_link_status') === 'up',
-    ...(fields.text('master_link_status') === 'up'
-      ? { silentSeconds: fields.number('master_last_io_seconds_ago') }
-      : {}),
+    linkUp,
+    ...(linkUp ? { silentSeconds: fields.number('master_last_io_seconds_ago') } : {}),
     everLinked: !master && fields.number('master_link_down_since_seconds') !== -1,
     loading: fields.text('loading') === '1',
     ...(isUserDisabled(defaultUser as unknown[] | undefined) ? { closed: true } : {}),
@@ -141,10 +137,8 @@ function isUserDisabled(user: readonly unknown[] | undefined): boolean {
 }
 
 /** Parses the fields that netq_restore writes. */
-function parseRestoreFields([id, at, ready, fence, restored]: readonly (string | null)[]): Pick<
-  RedisReport,
-  'staged' | 'restored'
-> {
+function parseRestoreFields(fields: readonly (string | null)[]): Pick<RedisReport, 'staged' | 'restored'> {
+  const [id, at, ready, fence, restored] = fields
   const [, restoredId = '', time, name = ''] = /^(\S+) (\d+) (.*)$/.exec(restored ?? '') ?? []
   return {
     ...(id ? { staged: { id, ready: ready === id, fenced: fence === id, at: Number(at) } } : {}),
@@ -171,13 +165,13 @@ async function readSentinelReport(
   const flags = (masterFields.get('flags') ?? '').split(',')
   const members = (reply: typeof replicas) =>
     ((reply?.[1] as string[][] | undefined) ?? []).map(parseFieldPairs)
-  const usable = members(replicas).filter(
-    (replica) => !/s_down|disconnected/.test(replica.get('flags') ?? ''),
-  )
-  const localPriority = members(replicas)
-    .find((replica) => replica.get('ip') === self)
-    ?.get('slave-priority')
-  const known = [...members(replicas), ...members(sentinels)].map((member) => member.get('ip') ?? '')
+  const replicaList = members(replicas)
+  const usable = replicaList.filter((replica) => !/s_down|disconnected/.test(replica.get('flags') ?? ''))
+  const localPriority = replicaList.find((replica) => replica.get('ip') === self)?.get('slave-priority')
+  const infoPeriod = parseFieldPairs((periods?.[1] as string[] | undefined) ?? []).get('INFO-PERIOD')
+  // Sentinel has no command that reports this setting.
+  const onlyTls = /^tls-replication yes$/m.test(readIfRegularFile(paths.sentinelConfig) ?? '')
+  const known = [...replicaList, ...members(sentinels)].map((member) => member.get('ip') ?? '')
   return {
     master: masterFields.get('ip') ?? '',
     epoch: Number(masterFields.get('config-epoch') ?? 0),
@@ -186,16 +180,10 @@ async function readSentinelReport(
     knows: [...new Set(known)],
     quorum: !quorum?.[0],
     ...(localPriority === undefined ? {} : { ownPriority: Number(localPriority) }),
-    ...(Number(parseFieldPairs((periods?.[1] as string[] | undefined) ?? []).get('INFO-PERIOD')) >
-    SENTINEL_INFO_PERIOD_MS
-      ? { slow: true }
-      : {}),
+    ...(Number(infoPeriod) > SENTINEL_INFO_PERIOD_MS ? { slow: true } : {}),
     tilt: new RedisInfo(info?.[1]).text('sentinel_tilt') === '1',
     failover: flags.includes('failover_in_progress'),
     masterDown: flags.includes('s_down') || flags.includes('o_down'),
-    // Sentinel has no command that reports this setting.
-    ...(/^tls-replication yes$/m.test(readIfRegularFile(paths.sentinelConfig) ?? '')
-      ? { onlyTls: true }
-      : {}),
+    ...(onlyTls ? { onlyTls } : {}),
   }
 }

@@ -11,8 +11,6 @@ import { parseValidity } from '../../pki/x509.ts'
 import { getHeartbeatClock } from '../decide/cluster-facts.ts'
 import { formatReplicas, type ServerRow, toServersJson } from './server-status.ts'
 
-/* Output of `netq config ts show server <ip>`. */
-
 /** Returns the server's row with its report, or with the reason why it is unreachable. */
 export function toServerDetailJson(row: ServerRow, observation: PeerObservation): object {
   const [summary] = (toServersJson([row]) as { servers: object[] }).servers
@@ -33,7 +31,7 @@ export function toServerDetailJson(row: ServerRow, observation: PeerObservation)
 }
 
 /**
- * Returns the details of one server as label and value pairs, most important first.
+ * Returns the output of `netq config ts show server <ip>` as label and value pairs, most important first.
  * @param agents summary of the agents and their spools, if the store responds
  * @param master the master's report, if it responds
  */
@@ -57,11 +55,8 @@ export function buildServerDetail(
   const { report } = observation
   const { redis, sentinel, desired, refuses, policed, certificate, doorFingerprint } = report
   const heartbeatClock = getHeartbeatClock(report, master, now)
-  rows.push(
-    ['Version', report.version],
-    ['Protocol', String(report.protocol)],
-    ['Fingerprint', report.fingerprint],
-  )
+  const { version, protocol, fingerprint } = report
+  rows.push(['Version', version], ['Protocol', String(protocol)], ['Fingerprint', fingerprint])
   if (doorFingerprint) rows.push(['HTTPS fingerprint', doorFingerprint])
   if (certificate) rows.push(['Certificate', formatValidity(certificate, now)])
   rows.push(['Configured servers', desired?.order.join(' ') ?? 'none (HA is off)'])
@@ -93,12 +88,10 @@ export function buildServerDetail(
     }
   } else rows.push(['Redis', report.redisProblem ?? 'not running'])
   if (sentinel) {
+    const known = [pluralize(sentinel.replicas, 'replica'), pluralize(sentinel.others, 'other Sentinel')]
     rows.push(
       ['Sentinel', `monitors ${sentinel.master}, epoch ${sentinel.epoch}`],
-      [
-        'Sentinel knows',
-        `${pluralize(sentinel.replicas, 'replica')}, ${pluralize(sentinel.others, 'other Sentinel')}`,
-      ],
+      ['Sentinel knows', known.join(', ')],
       ['Quorum', sentinel.quorum ? 'ok' : 'not reached'],
     )
   } else rows.push(['Sentinel', report.sentinelProblem ?? 'not running'])

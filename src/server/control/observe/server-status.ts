@@ -1,6 +1,5 @@
 import type { PeerObservation, RedisReport, ServerReport } from '../../../model/cluster/report.ts'
 import { encodeStatus, type ServerStatus, serverStatuses } from '../../../model/messages/server-status.ts'
-import { type UnreachableReason, unreachableReasons } from '../../../model/messages/unreachable.ts'
 import type { StoredRole } from '../../../store/client/keys.ts'
 import {
   filterResponsiveReplicas,
@@ -9,7 +8,14 @@ import {
 } from '../../../store/client/replication.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatTable } from '../../../text/format/table.ts'
-import { findSentinelMaster, getHeartbeatClock, lacksQuorum } from '../decide/cluster-facts.ts'
+import {
+  collectReports,
+  findSentinelMaster,
+  getHeartbeatClock,
+  getUnreachableReason,
+  lacksQuorum,
+  type ReportsByAddress,
+} from '../decide/cluster-facts.ts'
 
 /** One row of `netq config ts show server`. The fields are JSON keys. */
 export interface ServerRow {
@@ -37,8 +43,7 @@ export interface ServerRowsInput {
 
 export function buildServerRows({ mine, peers, roles, now }: ServerRowsInput): ServerRow[] {
   const order = mine.desired?.order ?? [mine.ip]
-  const reports = new Map<string, ServerReport>([[mine.ip, mine]])
-  for (const [ip, observation] of peers) if ('report' in observation) reports.set(ip, observation.report)
+  const reports = collectReports({ mine, peers })
   const formed = mine.desired?.formed === true
   const master = formed ? findDisplayedMaster(reports) : undefined
   // Sort by address, as NetQ does, so that rows keep their position when the master changes.
@@ -59,11 +64,6 @@ export function buildServerRows({ mine, peers, roles, now }: ServerRowsInput): S
     }
   })
 }
-
-const getUnreachableReason = (observation: PeerObservation | undefined): UnreachableReason =>
-  observation && 'unreachable' in observation
-    ? observation.unreachable
-    : unreachableReasons.create('not-asked')
 
 function splitReplicas(
   redis: RedisReport | undefined,
@@ -121,8 +121,7 @@ export function toServersJson(rows: readonly ServerRow[]): object {
 
 /**
  * Returns the master chosen by a majority of Sentinels, or else the only server that claims the role. During
- * a failover the Sentinels report the lost master for up to a second longer; a claimant with a replica wins
- * then.
+ * a failover the Sentinels report the lost master for up to a second longer; a claimant with a replica wins.
  */
 function findDisplayedMaster(reports: ReadonlyMap<string, ServerReport>): string | undefined {
   const members = new Map([...reports].filter(([, r]) => r.desired?.formed))
@@ -143,12 +142,7 @@ function determineRole(ip: string, report: ServerReport | undefined, master: str
 
 function determineStatus(
   report: ServerReport,
-  cluster: {
-    servers: number
-    master: string | undefined
-    reports: ReadonlyMap<string, ServerReport>
-    now: number
-  },
+  cluster: { servers: number; master: string | undefined; reports: ReportsByAddress; now: number },
 ): ServerStatus {
   const { ip, redis, sentinel, redisProblem, sentinelProblem, desired } = report
   const master = cluster.reports.get(cluster.master ?? '')
@@ -169,9 +163,8 @@ function determineStatus(
     if (cluster.master !== undefined && redis.follows !== cluster.master)
       return create('follows-another', { server: redis.follows })
     if (heartbeatAgeMs > MASTER_HEARTBEAT_STALE_MS) return create('stale')
-    const responsive = master?.redis?.replicas.find((replica) => replica.ip === ip)
-    if (responsive && responsive.lag > MAX_REPLICA_LAG_S)
-      return create('not-heard', { by: cluster.master!, seconds: responsive.lag })
+    const lag = master?.redis?.replicas.find((replica) => replica.ip === ip)?.lag ?? 0
+    if (lag > MAX_REPLICA_LAG_S) return create('not-heard', { by: cluster.master!, seconds: lag })
   } else if (filterResponsiveReplicas(redis.replicas).length < redis.minReplicas)
     return create('no-writes-replica')
   else if (redis.memoryFull) return create('no-writes-memory')

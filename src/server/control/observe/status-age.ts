@@ -29,9 +29,8 @@ export class StatusAges {
   /** Returns the time at which this server last saw the row change. */
   private trackChange(row: ServerRow, now: number): number | undefined {
     const { server, role, master, replicas, status } = row
-    const signature = [role, master, replicas.join(), serverStatuses.format(stripVolatileFacts(status))].join(
-      ' ',
-    )
+    const statusText = serverStatuses.format(stripVolatileFacts(status))
+    const signature = `${role} ${master} ${replicas.join()} ${statusText}`
     const previous = this.seen.get(server)
     if (previous?.signature === signature) return previous.at
     const at = previous || status.code !== 'ok' ? now : undefined
@@ -41,10 +40,8 @@ export class StatusAges {
 }
 
 /** @param observed the time at which this server last saw the row change, if it did */
-function pickChangeTime(
-  { since: stored, status }: ServerRow,
-  observed: number | undefined,
-): number | undefined {
+function pickChangeTime(row: ServerRow, observed: number | undefined): number | undefined {
+  const { since: stored, status } = row
   if (stored === undefined || observed === undefined) return stored ?? observed
   const isConverging = status.code === 'ok' && observed - stored <= CONVERGENCE_MS
   return isConverging ? stored : observed

@@ -1,5 +1,5 @@
 import type { PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
-import { collectReports, findSentinelMaster } from '../decide/cluster-facts.ts'
+import { collectReports, findSentinelMaster, type ReportsByAddress } from '../decide/cluster-facts.ts'
 import type { ControlAction, ControlView } from '../decide/types.ts'
 
 /** A staged backup without progress for this long is considered abandoned. */
@@ -48,13 +48,10 @@ export class ConditionTimers {
     if (unstaged === undefined) this.unstaged = undefined
     else if (this.unstaged?.id !== unstaged) this.unstaged = { id: unstaged, since: now }
     const sentinelMaster = findSentinelMaster(reports)?.ip
-    const followsWrongMaster =
-      sentinelMaster !== undefined &&
-      mine.redis?.follows !== undefined &&
-      mine.redis.follows !== sentinelMaster
-    this.wrongMasterSince = followsWrongMaster ? (this.wrongMasterSince ?? now) : undefined
-    const sentinelDisagrees =
-      sentinelMaster !== undefined && mine.sentinel !== undefined && mine.sentinel.master !== sentinelMaster
+    const isWrongMaster = (ip: string | undefined) =>
+      sentinelMaster !== undefined && ip !== undefined && ip !== sentinelMaster
+    this.wrongMasterSince = isWrongMaster(mine.redis?.follows) ? (this.wrongMasterSince ?? now) : undefined
+    const sentinelDisagrees = isWrongMaster(mine.sentinel?.master)
     this.sentinelDisagreesSince = sentinelDisagrees ? (this.sentinelDisagreesSince ?? now) : undefined
     return {
       self,
@@ -75,7 +72,7 @@ export class ConditionTimers {
 
   /** Records a completed action. `mine` is the report on which it was decided. */
   recordAction(action: ControlAction, mine: ServerReport): void {
-    if (action.do === 'settle') this.appliedConfigKey = toConfigKey(mine)
+    if (action.do === 'apply-settings') this.appliedConfigKey = toConfigKey(mine)
     if (action.do === 'stop-sentinel') {
       this.sentinelRestarted = this.now()
       this.restartedFor = action.removedServers ?? []
@@ -112,10 +109,7 @@ export class ConditionTimers {
 }
 
 /** Returns the ID of a proposed restore whose backup is not completely staged in the local store. */
-function findUnstagedRestore(
-  { redis }: ServerReport,
-  reports: ReadonlyMap<string, ServerReport>,
-): string | undefined {
+function findUnstagedRestore({ redis }: ServerReport, reports: ReportsByAddress): string | undefined {
   const ready = redis?.staged?.ready ? redis.staged.id : undefined
   return [...reports.values()]
     .flatMap(({ proposal }) => (proposal?.restore === undefined ? [] : [proposal.id]))

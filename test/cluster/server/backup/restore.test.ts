@@ -141,7 +141,7 @@ describe('an interrupted restore', () => {
    */
   const steps = [
     ['m', 'cts-auth', 'm', /fence: /],
-    ['r', 'cts-auth', 'r', /put-aside: /],
+    ['r', 'cts-auth', 'r', /save-safety-copy: /],
     ['t', 'cts-auth', 'm', /restore: /],
     ['m', 'cts-auth', 'm', /restore: /],
     ['m', 'redis', 'm', /fence: /],

@@ -65,9 +65,9 @@ test('polls quickly after an action, and writes a heartbeat once a second', asyn
   expect(executed).toEqual(['start-redis'])
   reports = standalone(standaloneMaster)
   await advance(100)
-  expect(executed).toEqual(['start-redis', 'settle', 'mark'])
+  expect(executed).toEqual(['start-redis', 'apply-settings', 'heartbeat'])
   await advance(10_000)
-  expect(executed.slice(3)).toEqual(Array(10).fill('mark'))
+  expect(executed.slice(3)).toEqual(Array(10).fill('heartbeat'))
   // When idle it polls twice a second, and logs each reason only once.
   expect(rounds).toBe(3 + 20)
   expect(logged).toHaveLength(3)

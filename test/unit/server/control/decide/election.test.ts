@@ -59,7 +59,7 @@ describe('without a master', () => {
     [
       'a failover is requested if the master restarts before the Sentinels notice',
       view([member(A, { redis: redis(), sentinel: sentinel(A) }), orphanedReplica(B), orphanedReplica(C)]),
-      { do: 'ask-failover', of: B },
+      { do: 'request-failover', of: B },
       'asking-failover',
     ],
     [
@@ -69,7 +69,7 @@ describe('without a master', () => {
         member(B, { redis: lost(A), sentinel: sentinel(A, { tilt: true }) }),
         orphanedReplica(C),
       ]),
-      { do: 'ask-failover', of: C },
+      { do: 'request-failover', of: C },
       'asking-failover',
     ],
     [
@@ -79,7 +79,7 @@ describe('without a master', () => {
         member(B, { redis: lost(A), sentinel: sentinel(A, { tilt: true, failover: true }) }),
         orphanedReplica(C),
       ]),
-      { do: 'ask-failover', of: C },
+      { do: 'request-failover', of: C },
       'asking-failover',
     ],
     [

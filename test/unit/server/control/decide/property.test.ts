@@ -60,23 +60,23 @@ test('every view yields a deterministic decision with a readable reason', () => 
     [
       ...[
         'adopt',
-        'ask-failover',
+        'request-failover',
         'commit',
         'finish-switchover',
         'follow',
         'form',
         'join',
         'leave',
-        'mark',
+        'heartbeat',
         'nothing',
       ],
       ...[
         'prioritize',
         'promote',
-        'promote-alone',
+        'promote-standalone',
         'refuse',
         'retire',
-        'settle',
+        'apply-settings',
         'start-redis',
         'start-sentinel',
       ],
@@ -133,7 +133,7 @@ test('two servers with the same view never both promote themselves', () => {
 })
 
 test('a server promotes itself without an election only if HA is off and its data belongs to no cluster', () => {
-  forAllDecisions('promote-alone', ({ mine }) => {
+  forAllDecisions('promote-standalone', ({ mine }) => {
     expect(mine.desired?.formed ?? false).toBe(false)
     expect(mine.redis).toMatchObject({ role: 'replica', clusterId: '' })
   })
@@ -199,11 +199,11 @@ test('only the master at the head of a new list commits it, with the next genera
 })
 
 test('only a master writes heartbeats or applies master settings, and it never stops requiring a replica', () => {
-  forAllDecisions('settle', ({ mine }, { minReplicas }) => {
+  forAllDecisions('apply-settings', ({ mine }, { minReplicas }) => {
     expect(mine.redis!.role).toBe('master')
     if (mine.desired?.formed && mine.redis!.minReplicas > 0) expect(minReplicas).toBe(1)
   })
-  forAllDecisions('mark', ({ mine }) => expect(mine.redis!.role).toBe('master'))
+  forAllDecisions('heartbeat', ({ mine }) => expect(mine.redis!.role).toBe('master'))
 })
 
 test('a member leaves or changes its list only for a newer list of the same cluster', () => {

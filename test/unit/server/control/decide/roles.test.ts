@@ -140,13 +140,13 @@ describe('a master', () => {
     [
       'requires a replica for writes once it has one',
       view(healthy(A, { [A]: { redis: asMaster({ minReplicas: 0 }) } })(A)),
-      { do: 'settle', minReplicas: 1 },
+      { do: 'apply-settings', minReplicas: 1 },
       'master-settings',
     ],
     [
       'keeps requiring a replica after losing all, so that writes stop',
       view(healthy(A, { [A]: { redis: asMaster({ replicas: [] }) } })(A), { isConfigApplied: false }),
-      { do: 'settle', minReplicas: 1 },
+      { do: 'apply-settings', minReplicas: 1 },
       'master-settings',
     ],
     [
@@ -161,7 +161,7 @@ describe('a master', () => {
           isConfigApplied: false,
         },
       ),
-      { do: 'settle', minReplicas: 0 },
+      { do: 'apply-settings', minReplicas: 0 },
       'master-settings',
     ],
     [

@@ -36,7 +36,7 @@ describe('a rolling restart for outdated settings', () => {
   test.each<Row>([
     ['restarts Sentinel first', all(B, { [B]: both }), 'stop-sentinel', outdated('sentinel')],
     ['then restarts the Redis of a replica', all(B, { [B]: redis }), 'stop-redis', outdated('redis')],
-    ['leaves the Redis of the master running', all(A, { [A]: redis }), 'mark', 'idle'],
+    ['leaves the Redis of the master running', all(A, { [A]: redis }), 'heartbeat', 'idle'],
     [
       'starts with the first of two servers',
       all(B, { [B]: redis, [C]: redis }),
@@ -84,7 +84,7 @@ describe('a rolling restart for outdated settings', () => {
 
   test('a Sentinel that cts-auth did not start gets the short INFO period', () => {
     const input = all(B, { [B]: { sentinel: sentinel(A, { slow: true }) } })
-    expect(decideNextAction(input).action).toEqual({ do: 'hasten-sentinel' })
+    expect(decideNextAction(input).action).toEqual({ do: 'tune-sentinel' })
   })
 })
 
@@ -92,11 +92,11 @@ describe('the switchover login for a member of build f0105f5', () => {
   const legacy = { protocol: PROTOCOL.initial } as const
   const allowsLegacyLogin = (ip: string) => ({ redis: following(ip, { letsFormerIn: true }) })
   test.each<readonly [string, ControlView, ControlAction]>([
-    ['is enabled', view(healthy(A, { [A]: legacy })(B)), { do: 'let-former-in', enabled: true }],
+    ['is enabled', view(healthy(A, { [A]: legacy })(B)), { do: 'set-legacy-login', enabled: true }],
     [
       'is disabled once there is no such member',
       view(healthy(A, { [B]: allowsLegacyLogin(A) })(B)),
-      { do: 'let-former-in', enabled: false },
+      { do: 'set-legacy-login', enabled: false },
     ],
     [
       'stays enabled while an unreachable server might be one',
@@ -111,7 +111,7 @@ describe('the switchover login for a member of build f0105f5', () => {
     [
       'is left alone on a Redis that was started by that build',
       view(healthy(A, { [A]: { outdated: ['redis'], redis: asMaster({ letsFormerIn: true }) } })(A)),
-      { do: 'mark', roles: { [A]: 'master', [B]: 'replica', [C]: 'replica' } },
+      { do: 'heartbeat', roles: { [A]: 'master', [B]: 'replica', [C]: 'replica' } },
     ],
   ])('%s', (_, input, action) => {
     expect(decideNextAction(input).action).toEqual(action)
@@ -131,8 +131,8 @@ describe('a proposed restore', () => {
       ),
     ).action.do
   test("is not rejected just because the proposer's report is newer than the local one", () => {
-    expect(proposed(0)).toBe('mark')
-    expect(proposed(0, { id, ready: false, fenced: false, at: 1 })).toBe('mark')
+    expect(proposed(0)).toBe('heartbeat')
+    expect(proposed(0, { id, ready: false, fenced: false, at: 1 })).toBe('heartbeat')
     expect(proposed(500)).toBe('refuse')
     expect(proposed(undefined, { id, ready: true, fenced: false, at: 1 })).toBe('fence')
   })
@@ -159,7 +159,7 @@ describe('a master that is stepping down', () => {
   test('remains master and keeps writing heartbeats if the candidate is lost', () => {
     const steppingDown = { stepsDown: { to: C }, redis: asMaster({ replicas: online(B) }) }
     const decision = decideNextAction(view(healthy(A, { [A]: steppingDown, [C]: { redis: lost(A) } })(A)))
-    expect(decision.action.do).toBe('mark')
+    expect(decision.action.do).toBe('heartbeat')
     expect(decision.reason).toEqual(controllerReasons.create('waiting-for-replica', { server: C }))
   })
 

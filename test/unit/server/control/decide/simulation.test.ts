@@ -137,7 +137,7 @@ test('the simulation catches a rule that always makes the first server the maste
     if (!desired?.formed || redis?.role !== 'replica') return decision
     const [first] = desired.order
     if (first === view.self)
-      return { action: { do: 'promote-alone' }, reason: freeTextReason('this server is the first') }
+      return { action: { do: 'promote-standalone' }, reason: freeTextReason('this server is the first') }
     if (redis.follows !== first)
       return { action: { do: 'follow', master: first! }, reason: freeTextReason('it is the first') }
     return decision

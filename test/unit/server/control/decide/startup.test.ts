@@ -34,7 +34,7 @@ const withoutProcesses = (all: ReturnType<typeof healthy>) => (self: string) => 
   const { redis: _, sentinel: __, ...rest } = mine
   return [rest, ...others] as [ServerReport, ...ServerReport[]]
 }
-const standaloneHeartbeat: ControlAction = { do: 'mark', roles: { [A]: 'master' } }
+const standaloneHeartbeat: ControlAction = { do: 'heartbeat', roles: { [A]: 'master' } }
 
 describe('a standalone server', () => {
   test.each<DecisionCase>([
@@ -48,7 +48,7 @@ describe('a standalone server', () => {
     [
       'promotes its Redis',
       view([{ ...single, redis: redis({ clusterId: '' }) }]),
-      { do: 'promote-alone' },
+      { do: 'promote-standalone' },
       'alone-replica',
     ],
     [
@@ -66,7 +66,7 @@ describe('a standalone server', () => {
     [
       'accepts writes without a replica',
       view([{ ...single, redis: singleMaster }], { isConfigApplied: false }),
-      { do: 'settle', minReplicas: 0 },
+      { do: 'apply-settings', minReplicas: 0 },
       'alone-settings',
     ],
     ['writes heartbeats', view([{ ...single, redis: singleMaster }]), standaloneHeartbeat, 'alone'],
@@ -127,7 +127,7 @@ describe('a server that is forming a cluster', () => {
     [
       'waits for the first server to form the cluster',
       view([formingServer(B), formingServer(A), formingServer(C)]),
-      { do: 'mark', roles: { [B]: 'master' } },
+      { do: 'heartbeat', roles: { [B]: 'master' } },
       { code: 'waiting-for-first', facts: { server: A } },
     ],
     [
@@ -186,7 +186,7 @@ describe("a member's stopped Redis", () => {
     [
       'has its corrupt data archived first if the master has all data',
       view(withoutProcesses(healthy(A))(C), { isAofCorrupt: true }),
-      { do: 'put-damaged-aside' },
+      { do: 'archive-corrupt-data' },
       { code: 'copy-damaged', facts: { server: A } },
     ],
     [
@@ -239,7 +239,7 @@ describe("a member's stopped Redis", () => {
         away: [C],
         sinceLocalMasterDiedMs: 100,
       }),
-      { do: 'ask-failover', of: B },
+      { do: 'request-failover', of: B },
       'asking-failover',
     ],
     [

@@ -21,17 +21,17 @@ export function planActionSteps(action: ControlAction): Step[] {
   switch (action.do) {
     case 'nothing':
     // The model has no load phase, corrupt files or restores.
-    case 'open':
-    case 'put-damaged-aside':
-    case 'put-aside':
+    case 'enable-clients':
+    case 'archive-corrupt-data':
+    case 'save-safety-copy':
     case 'fence':
     case 'restore':
     case 'drop-restore':
     // It also has no other releases, no TLS, and no Sentinel that cts-auth did not start.
     case 'refuse-clear-text':
     case 'stop-redis':
-    case 'let-former-in':
-    case 'hasten-sentinel':
+    case 'set-legacy-login':
+    case 'tune-sentinel':
       return []
     case 'start-redis': {
       const { as } = action
@@ -48,15 +48,15 @@ export function planActionSteps(action: ControlAction): Step[] {
       return join(action.member)
     case 'promote':
       return promote(action.epoch)
-    case 'promote-alone':
+    case 'promote-standalone':
       return once((s) => requireRedis(s).promote(s.world))
-    case 'settle':
-      return once((s) => settle(s, action.minReplicas))
+    case 'apply-settings':
+      return once((s) => applySettings(s, action.minReplicas))
     case 'start-sentinel':
       return once((s) => startSentinel(s, action.master, action.epoch))
     case 'stop-sentinel':
       return once((s) => s.stopSentinel())
-    case 'ask-failover':
+    case 'request-failover':
       return once((s) => {
         const { sentinel } = s.peer(action.of)
         if (!sentinel) throw new Error('no Sentinel there')
@@ -94,7 +94,7 @@ export function planActionSteps(action: ControlAction): Step[] {
       return once((s) => {
         s.controller!.refusal = { id: action.id, reason: action.reason }
       })
-    case 'mark':
+    case 'heartbeat':
       return once((s) => {
         const epoch = Math.max(s.sentinel?.epoch ?? 0, s.disk.vote.epoch, requireRedis(s).data.epoch)
         write(s, { epoch, marker: requireRedis(s).data.marker + 1 })
@@ -161,7 +161,7 @@ function promote(epoch: number): Step[] {
   ]
 }
 
-function settle(server: ModelServer, minReplicas: 0 | 1): void {
+function applySettings(server: ModelServer, minReplicas: 0 | 1): void {
   requireRedis(server).minReplicas = minReplicas
   const { desired } = server.disk
   const { clusterId, generation } = desired?.formed ? desired : { clusterId: '', generation: 0 }

@@ -108,11 +108,11 @@ export class ModelController {
     if (action.do === 'nothing') this.problem = undefined
     if (
       action.do === 'nothing' ||
-      (action.do === 'mark' && world.now - this.lastHeartbeatAt < HEARTBEAT_INTERVAL_MS - 100)
+      (action.do === 'heartbeat' && world.now - this.lastHeartbeatAt < HEARTBEAT_INTERVAL_MS - 100)
     )
       return
     const after = () => {
-      if (action.do === 'mark') this.lastHeartbeatAt = world.now
+      if (action.do === 'heartbeat') this.lastHeartbeatAt = world.now
       this.timers.recordAction(action, mine)
     }
     this.todo = { steps: planActionSteps(action), view, after }

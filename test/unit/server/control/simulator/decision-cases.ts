@@ -36,7 +36,7 @@ export const expectDecision = (
 
 export const NO_ACTION: ControlAction = { do: 'nothing' }
 export const heartbeatAction = (master: string): ControlAction => ({
-  do: 'mark',
+  do: 'heartbeat',
   roles: Object.fromEntries(ORDER.map((ip) => [ip, ip === master ? 'master' : 'replica'])),
 })
 /** A server after a full stop: its Redis is up and fenced. */

@@ -92,7 +92,7 @@ export class World {
     const message = controllerReasons.format(reason)
     if (message === '') this.fault(`${ip} gives no reason for ${action.do}`)
     const line = `${ip} ${JSON.stringify(action)}: ${message}`
-    if (this.lastDecision.get(ip) !== line && action.do !== 'mark') this.record(line)
+    if (this.lastDecision.get(ip) !== line && action.do !== 'heartbeat') this.record(line)
     this.lastDecision.set(ip, line)
   }
 

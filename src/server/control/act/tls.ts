@@ -1,0 +1,107 @@
+import { X509Certificate } from 'node:crypto'
+import type { TLSSocket } from 'node:tls'
+import type { Redis } from 'ioredis'
+import { readServiceAccount } from '../../../platform/accounts.ts'
+import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../platform/files.ts'
+import type { Paths } from '../../../platform/paths.ts'
+import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
+import { REDIS_PORT, toTlsPort } from '../../../store/client/constants.ts'
+import { getSignerFingerprint } from '../../../store/ingest/dial.ts'
+import type { PeerTlsOptions } from '../../redis/switchover.ts'
+import { collectMemberReports, collectReports, listMasters } from '../decide/cluster-facts.ts'
+import type { ControlView } from '../decide/types.ts'
+import type { ActionDeps } from './deps.ts'
+
+/** Switches a running Redis to TLS-only, or back to also accepting clear text. */
+export async function setRedisTlsOnly(redis: Redis, paths: Paths, tlsOnly: boolean): Promise<void> {
+  const set = (...settings: (string | number)[]) => redis.call('CONFIG', 'SET', ...settings)
+  if (tlsOnly) {
+    await set('tls-ca-cert-file', paths.peerCaBundle, 'tls-replication', 'yes')
+    await set('port', 0, 'tls-port', REDIS_PORT)
+    // Existing clear-text connections would otherwise stay open.
+    await redis.call('CLIENT', 'KILL', 'USER', 'default')
+  } else await set('tls-port', toTlsPort(REDIS_PORT), 'port', REDIS_PORT, 'tls-replication', 'no')
+  await redis.call('CLIENT', 'KILL', 'TYPE', 'master')
+  // Local programs read the mode from the configuration file.
+  await redis.call('CONFIG', 'REWRITE')
+}
+
+/** Returns the TLS mode for a starting Redis: the master's setting if known, or else the previous mode. */
+export function shouldStartTlsOnly(view: ControlView, paths: Paths): boolean {
+  if (!view.mine.desired?.formed) return isRedisTlsOnly(paths)
+  const members = collectMemberReports(view)
+  const [master] = listMasters(members)
+  const redis = master === undefined ? undefined : members.get(master)?.redis
+  return redis ? redis.clearText === 'refused' : isRedisTlsOnly(paths)
+}
+
+/**
+ * Returns the connection options for a peer's Redis or Sentinel: in TLS-only mode, a check that its
+ * certificate was issued by the identity pinned for `ip`.
+ */
+export function getPeerTlsOptions({ paths, state }: ActionDeps, ip: string): PeerTlsOptions {
+  const verifyCertificate = (socket: TLSSocket) => {
+    if (getSignerFingerprint(socket) !== state.pin(ip))
+      throw new Error('the certificate does not match the pinned fingerprint')
+  }
+  return isRedisTlsOnly(paths) ? { verifyCertificate } : {}
+}
+
+/** Bounds the cache, because a rogue peer could present a new certificate every time. */
+const MAX_CACHED_FINGERPRINTS = 16
+
+/**
+ * Maintains the CA file with which Redis and Sentinel verify their peers over TLS. It holds the pinned
+ * certificates of members and proposed servers, and retains those of unreachable members.
+ */
+export class PeerCaBundle {
+  private readonly deps: ActionDeps
+  private written: string | undefined
+  private readonly fingerprints = new Map<string, string | undefined>()
+
+  constructor(deps: ActionDeps) {
+    this.deps = deps
+  }
+
+  /** Rewrites the file if necessary. @returns whether it changed */
+  update(view: ControlView): boolean {
+    const { paths, state, log } = this.deps
+    const { peerCaBundle } = paths
+    const previous = this.written ?? readIfRegularFile(peerCaBundle) ?? ''
+    const localPem = view.mine.certificate
+    if (localPem === undefined) return false
+    const reported = [...collectReports(view).values()].flatMap(({ ip, certificate }) =>
+      ip !== view.self && certificate !== undefined && this.getFingerprint(certificate) === state.pin(ip)
+        ? [certificate]
+        : [],
+    )
+    const pins = (view.mine.desired?.order ?? []).map((ip) => state.pin(ip))
+    const retained = splitPems(previous).filter((pem) => pins.includes(this.getFingerprint(pem)))
+    const pems = new Set([localPem, ...reported, ...retained].map((pem) => `${pem.trim()}\n`))
+    const text = [...pems].sort().join('')
+    if (text !== previous) {
+      quarantineIfDirectory(peerCaBundle, log.warning)
+      replaceFile(peerCaBundle, text, 0o644, readServiceAccount(paths))
+    }
+    this.written = text
+    return text !== previous
+  }
+
+  /** Cached, because parsing the same certificates in every round took 2% of cts-auth's CPU time. */
+  private getFingerprint(pem: string): string | undefined {
+    if (this.fingerprints.size > MAX_CACHED_FINGERPRINTS) this.fingerprints.clear()
+    if (!this.fingerprints.has(pem)) this.fingerprints.set(pem, parseFingerprint(pem))
+    return this.fingerprints.get(pem)
+  }
+}
+
+function parseFingerprint(pem: string): string | undefined {
+  try {
+    return new X509Certificate(pem).fingerprint256
+  } catch {
+    return undefined
+  }
+}
+
+const splitPems = (text: string) =>
+  text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
