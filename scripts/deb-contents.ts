@@ -1,6 +1,6 @@
 /** The file layout of the Debian packages. */
 import { spawnSync } from 'node:child_process'
-import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { chmodSync, globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { resolvePaths } from '../src/platform/paths.ts'
@@ -71,7 +71,7 @@ export function expandServices(name: Package, text: string): string {
 /** Writes a package's files, except for DEBIAN/, into a staging directory. */
 export function stagePackage(name: Package, staging: string, build: Build): void {
   const { root, cpu, cache } = build
-  const all = readdirSync(join(root, 'src/cmd')).map((file) =>
+  const all = globSync('*.ts', { cwd: join(root, 'src/cmd') }).map((file) =>
     file === 'netq.ts' ? 'netq.cjs' : file.replace(/\.ts$/, '.js'),
   )
   const programs = all.filter((file) => agentPrograms.includes(file) === (name === 'netq-agent')).sort()

@@ -5,6 +5,7 @@ import {
   chownSync,
   cpSync,
   existsSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -116,7 +117,7 @@ function createUserDirectory(name: string): string {
 const runToEnd = (argv: readonly string[]) => spawnCommand(argv, process.env).done
 
 test('the tarball contains the programs and their licenses, and depends on the packages that they load', () => {
-  const programs = readdirSync(join(checkout, 'src/cmd')).map((file) =>
+  const programs = globSync('*.ts', { cwd: join(checkout, 'src/cmd') }).map((file) =>
     file === 'netq.ts' ? 'dist/netq.cjs' : `dist/${file.replace(/\.ts$/, '.js')}`,
   )
   expect(packedFiles).toEqual(expect.arrayContaining([...programs, 'dist/web/console.js', 'LICENSE']))
