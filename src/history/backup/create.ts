@@ -44,8 +44,7 @@ export interface HistoryBackupOptions {
 
 interface Source extends Pick<HistoryBackupChain, 'store' | 'databaseId'> {
   readonly bytes: number
-  /** Estimates the sizes of the files that an increment after this journal row writes. */
-  estimateIncrement(seq: number): { readonly deltaBytes: number; readonly tailBytes: number }
+  readonly db: HistoryDb
 }
 
 /**
@@ -98,17 +97,16 @@ function describeSource(db: HistoryDb): Source | undefined {
   if (store === undefined) return undefined
   const databaseId = db.metadata.readId()
   if (databaseId === undefined) throw new Error('netq-history has not been restarted since the upgrade')
-  const estimateIncrement: Source['estimateIncrement'] = (seq) => {
-    const [row] = db.sql.all(
-      `select (select total(octet_length(text) + 100) from entry) as tail,
-         (select 300 * count(*) from journal where seq > ?)
-         + (select total(length(bytes)) from piece where id in (select piece from journal where seq > ?)) as delta`,
-      seq,
-      seq,
-    )
-    return { deltaBytes: Number(row?.delta), tailBytes: Number(row?.tail) }
-  }
-  return { store, databaseId, bytes: readUsedBytes(db), estimateIncrement }
+  return { store, databaseId, bytes: readUsedBytes(db), db }
+}
+
+/** Estimates the sizes of the files that an increment after this journal row writes. */
+function estimateIncrement(db: HistoryDb, seq: number) {
+  const query = `select (select total(octet_length(text) + 100) from entry) as tail,
+    (select 300 * count(*) from journal where seq > ?)
+    + (select total(length(bytes)) from piece where id in (select piece from journal where seq > ?)) as delta`
+  const [row] = db.sql.all(query, seq, seq)
+  return { deltaBytes: Number(row?.delta), tailBytes: Number(row?.tail) }
 }
 
 /** Returns the chain's newest backup if an increment can build on it. */
@@ -138,14 +136,12 @@ async function extendChain(
   previous: HistoryBackup,
 ): Promise<HistoryBackup | undefined> {
   const { position, files } = previous.manifest
-  const { deltaBytes, tailBytes } = source.estimateIncrement(position.seq)
+  const { deltaBytes, tailBytes } = estimateIncrement(source.db, position.seq)
   if (deltaBytes > Math.min(MAX_DELTA_BYTES, toDeltaLimitBytes(files))) return undefined
   await requireSpace(options, deltaBytes + tailBytes)
   const run = formatRun(Number.parseInt(listManifests(previous)[0] ?? '', 10) + 1)
-  const [delta, tail] = [
-    join(previous.directory, `${run}.delta.new`),
-    join(previous.directory, `${run}.tail.new`),
-  ]
+  const delta = join(previous.directory, `${run}.delta.new`)
+  const tail = join(previous.directory, `${run}.tail.new`)
   const removePartialFiles = (): void => {
     for (const path of [delta, tail]) rmSync(path, { force: true })
   }
@@ -221,8 +217,8 @@ async function commitRun(
 
 function removeSupersededFiles(chain: HistoryBackupChain): void {
   for (const name of listManifests(chain).slice(RETAINED_MANIFESTS))
-    for (const db of [name.replace('.json', '.tail'), name])
-      rmSync(join(chain.directory, db), { force: true })
+    for (const file of [name.replace('.json', '.tail'), name])
+      rmSync(join(chain.directory, file), { force: true })
 }
 
 async function requireSpace({ root, readSpareBytes }: HistoryBackupOptions, bytes: number): Promise<void> {

@@ -19,8 +19,8 @@ const formatNoJournalPragmas = (schema: string): string =>
 
 /** Copies the whole database in one read transaction, while netq-history keeps writing. */
 export function writeBase(source: string, path: string): BackupCoverage {
-  using database = new DatabaseSync(source, { readOnly: true, timeout: 5000 })
-  database.prepare('vacuum into ?').run(path)
+  using db = new DatabaseSync(source, { readOnly: true, timeout: 5000 })
+  db.prepare('vacuum into ?').run(path)
   using base = new DatabaseSync(path)
   const coverage = readCoverage(base, 'main')
   // A base that an operator puts in place of history.db must not pass for the database it was copied from.
@@ -38,48 +38,43 @@ export function writeIncrement(
   since: Position,
   paths: { readonly delta: string; readonly tail: string },
 ): BackupCoverage | undefined {
-  using database = new DatabaseSync(paths.delta, { timeout: 5000 })
-  database.prepare('attach ? as source').run(`${pathToFileURL(source)}?mode=ro`)
-  database.prepare('attach ? as tail').run(paths.tail)
-  database.exec(`${formatNoJournalPragmas('main')}; ${formatNoJournalPragmas('tail')}; begin`)
-  if (
-    !database.prepare('select 1 from source.journal where seq = ? and nonce = ?').get(since.seq, since.nonce)
-  )
+  using db = new DatabaseSync(paths.delta, { timeout: 5000 })
+  db.prepare('attach ? as source').run(`${pathToFileURL(source)}?mode=ro`)
+  db.prepare('attach ? as tail').run(paths.tail)
+  db.exec(`${formatNoJournalPragmas('main')}; ${formatNoJournalPragmas('tail')}; begin`)
+  if (!db.prepare('select 1 from source.journal where seq = ? and nonce = ?').get(since.seq, since.nonce))
     return undefined
-  database
-    .prepare('create table main.changed as select distinct piece, host, ms from source.journal where seq > ?')
-    .run(since.seq)
-  for (const table of listTables(database, 'source')) {
+  const changed = 'select distinct piece, host, ms from source.journal where seq > ?'
+  db.prepare(`create table main.changed as ${changed}`).run(since.seq)
+  for (const table of listTables(db, 'source')) {
     if (table === 'journal') continue
     const filter = formatChangedFilter(table, 'main')
     const target = filter === undefined ? 'tail' : 'main'
-    database.exec(
-      `create table ${target}.${table} as select * from source.${table} where ${filter ?? 'true'}`,
-    )
+    db.exec(`create table ${target}.${table} as select * from source.${table} where ${filter ?? 'true'}`)
   }
-  const coverage = readCoverage(database, 'source')
-  database.exec('commit; detach source')
-  requireIntact(database, paths.delta)
+  const coverage = readCoverage(db, 'source')
+  db.exec('commit; detach source')
+  requireIntact(db, paths.delta)
   return coverage
 }
 
 /** Applies a delta or a tail to a base, atomically. Applying the same file again changes nothing. */
 export function applyIncrement(base: string, increment: string): void {
-  using database = new DatabaseSync(base)
-  database.prepare('attach ? as increment').run(`${pathToFileURL(increment)}?mode=ro`)
-  database.exec('begin')
-  for (const table of listTables(database, 'increment')) {
+  using db = new DatabaseSync(base)
+  db.prepare('attach ? as increment').run(`${pathToFileURL(increment)}?mode=ro`)
+  db.exec('begin')
+  for (const table of listTables(db, 'increment')) {
     if (table === 'changed') continue
-    database.exec(`delete from main.${table} where ${formatChangedFilter(table, 'increment') ?? 'true'}`)
-    database.exec(`insert into main.${table} select * from increment.${table}`)
+    db.exec(`delete from main.${table} where ${formatChangedFilter(table, 'increment') ?? 'true'}`)
+    db.exec(`insert into main.${table} select * from increment.${table}`)
   }
-  database.exec('commit')
+  db.exec('commit')
 }
 
 /** Reads every page of a database, and throws if one is corrupt. */
 export function verifyDatabase(path: string): void {
-  using database = new DatabaseSync(path, { readOnly: true, timeout: 5000 })
-  requireIntact(database, path)
+  using db = new DatabaseSync(path, { readOnly: true, timeout: 5000 })
+  requireIntact(db, path)
 }
 
 /** Returns the SQL condition for rows listed in a delta's table `changed`; undefined if not journaled. */
@@ -90,18 +85,18 @@ function formatChangedFilter(table: string, schema: string): string | undefined 
 }
 
 /** Table names end up in SQL text, and a backup is a file that anyone may have written. */
-function listTables(database: DatabaseSync, schema: string): string[] {
-  const rows = database.prepare(`select name from ${schema}.sqlite_schema where type = 'table'`).all()
+function listTables(db: DatabaseSync, schema: string): string[] {
+  const rows = db.prepare(`select name from ${schema}.sqlite_schema where type = 'table'`).all()
   return rows.map(({ name }) => {
     if (!/^[a-z_]+$/.test(String(name))) throw new Error(`unexpected table ${JSON.stringify(name)}`)
     return String(name)
   })
 }
 
-function readCoverage(database: DatabaseSync, schema: string): BackupCoverage {
+function readCoverage(db: DatabaseSync, schema: string): BackupCoverage {
   const readMark = (name: string): number =>
-    Number(database.prepare(`select value from ${schema}.mark where name = ?`).get(name)?.value)
-  const last = database.prepare(`select seq, nonce from ${schema}.journal order by seq desc limit 1`).get()
+    Number(db.prepare(`select value from ${schema}.mark where name = ?`).get(name)?.value)
+  const last = db.prepare(`select seq, nonce from ${schema}.journal order by seq desc limit 1`).get()
   return {
     position: { seq: Number(last?.seq), nonce: Number(last?.nonce) },
     beginMs: readMark('begin'),
@@ -110,7 +105,7 @@ function readCoverage(database: DatabaseSync, schema: string): BackupCoverage {
 }
 
 /** Checks every attached file. */
-function requireIntact(database: DatabaseSync, path: string): void {
-  const result = database.prepare('pragma quick_check(1)').get()?.quick_check
+function requireIntact(db: DatabaseSync, path: string): void {
+  const result = db.prepare('pragma quick_check(1)').get()?.quick_check
   if (result !== 'ok') throw new Error(`${path} failed verification: ${result}`)
 }

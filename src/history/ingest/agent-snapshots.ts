@@ -3,10 +3,7 @@ import { computeHeartbeatTimeoutMs } from '../../model/protocol/heartbeat.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
 import type { HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
 
-/**
- * The recorded part of an agent's status. It changes rarely, and shows how far the agent's rows can be
- * trusted.
- */
+/** The recorded part of an agent's status. It rarely changes, and shows how reliable the agent's rows are. */
 export type StoredAgent = Omit<AgentRecord, 'hostname' | 'mark' | 'bytes' | 'limited' | 'seen'> & {
   /** The last heartbeat in ms since the epoch; set only while the agent is silent. */
   readonly seen?: number

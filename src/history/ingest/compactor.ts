@@ -1,12 +1,6 @@
 import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
 import { tables } from '../../tables/index.ts'
-import {
-  type Chunk,
-  createEmptyChunk,
-  encodeChunk,
-  type RowChange,
-  sliceChunkFrom,
-} from '../storage/chunk.ts'
+import { type Chunk, createEmptyChunk, encodeChunk, type RowChange, sliceChunk } from '../storage/chunk.ts'
 import type { HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
 import { affectsTable, parseRowChanges } from '../storage/row-changes.ts'
 
@@ -73,7 +67,7 @@ function appendChanges(db: HistoryDb, host: string, table: string, changes: read
       isNew = false
       rest = rest.slice(fitting.length)
     } else {
-      chunk = sliceChunkFrom(chunk, Number.POSITIVE_INFINITY)
+      chunk = sliceChunk(chunk, Number.POSITIVE_INFINITY)
       isNew = true
     }
   }

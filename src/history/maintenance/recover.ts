@@ -25,25 +25,17 @@ export function openHistory(path: string, log: Log): HistoryDb {
 export function replaceHistory(path: string, cause: unknown, log: Log): HistoryDb {
   // A mismatch is normal: every server runs standalone before it joins a cluster.
   const level = cause instanceof ClusterMismatchError ? 'info' : 'error'
-  log[level](
-    `${path} is unusable (${errorMessage(cause)}); moved it to ${toQuarantinePath(path)} and started a new history`,
-  )
-  quarantine(path)
+  const target = toQuarantinePath(path)
+  log[level](`${path} is unusable (${errorMessage(cause)}); moved it to ${target} and started a new history`)
+  rmSync(target, { force: true, recursive: true })
+  renameSync(path, target)
+  for (const suffix of ['-wal', '-shm']) rmSync(`${path}${suffix}`, { force: true })
   return new HistoryDb(path)
 }
 
 /** True if the file must be replaced. Other errors, such as a full disk, may be transient. */
 export function isUnusableFileError(error: unknown): boolean {
+  if (error instanceof ClusterMismatchError || error instanceof CorruptFileError) return true
   const { errcode = 0 } = error as { errcode?: number }
-  return (
-    error instanceof ClusterMismatchError ||
-    error instanceof CorruptFileError ||
-    SQLITE_CORRUPTION_CODES.has(errcode & 255)
-  )
-}
-
-function quarantine(path: string): void {
-  rmSync(toQuarantinePath(path), { force: true, recursive: true })
-  renameSync(path, toQuarantinePath(path))
-  for (const suffix of ['-wal', '-shm']) rmSync(`${path}${suffix}`, { force: true })
+  return SQLITE_CORRUPTION_CODES.has(errcode & 255)
 }

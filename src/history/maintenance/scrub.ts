@@ -41,10 +41,8 @@ export function removeCorruptChunk(db: HistoryDb, id: number, log: Log): void {
     throw new CorruptFileError(`more than ${MAX_CORRUPT_RANGES} chunks are corrupt`)
   const { host, table, ms } = chunk
   // Start 1 ms early: the chunk also holds the changes of its first millisecond.
-  const [from, until] = [
-    Math.max(ms - 1, db.metadata.readStartTime() ?? 0),
-    db.readChunkEnd(chunk) ?? OPEN_END,
-  ]
+  const from = Math.max(ms - 1, db.metadata.readStartTime() ?? 0)
+  const until = db.readChunkEnd(chunk) ?? OPEN_END
   db.sql.writeTransaction(() => {
     db.deleteChunk(id)
     if (from < until) db.metadata.setCorruptRanges([...corruptRanges, { host, table, from, until }])

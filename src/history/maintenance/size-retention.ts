@@ -11,27 +11,20 @@ const MAX_DISK_FRACTION = 1 / 3
 const MIN_FREE_FRACTION = 0.05
 /** When the disk is the limit, prune down to this fraction of the disk budget. */
 const DISK_PRUNE_TARGET = 0.9
-/**
- * Fraction retained per pass while over the configured limit. Pruning is gradual, so that a mistyped limit
- * can be corrected.
- */
+/** Fraction retained per pass while over the configured limit: gradual, so that a typo can be corrected. */
 const LIMIT_PRUNE_TARGET = 0.998
 const VACUUM_BATCH_BYTES = 100 * 2 ** 20
 
 /** Returns the smaller of the configured limit and the disk budget, in bytes. */
 export function readSizeLimit(db: HistoryDb, path: string): number {
-  return Math.min(
-    resolveLimits(db.metadata.readLimits())['past-gigabytes'] * BYTES_PER_GB,
-    readDiskBudget(db, path),
-  )
+  const configured = resolveLimits(db.metadata.readLimits())['past-gigabytes'] * BYTES_PER_GB
+  return Math.min(configured, readDiskBudget(db, path))
 }
 
 function readDiskBudget(db: HistoryDb, path: string): number {
   const { bavail, blocks, bsize } = statfsSync(dirname(path))
-  return Math.min(
-    MAX_DISK_FRACTION * blocks * bsize,
-    db.bytes() + (bavail - MIN_FREE_FRACTION * blocks) * bsize,
-  )
+  const available = db.bytes() + (bavail - MIN_FREE_FRACTION * blocks) * bsize
+  return Math.min(MAX_DISK_FRACTION * blocks * bsize, available)
 }
 
 /** Prunes the history to its size limit and returns free pages to the file system. */
@@ -40,11 +33,8 @@ export function enforceSizeLimit(db: HistoryDb, path: string, log: Log): void {
     rmSync(toQuarantinePath(path), { force: true, recursive: true })
   const limitBytes = readSizeLimit(db, path)
   if (readUsedBytes(db) > limitBytes) {
-    pruneLargestHosts(
-      db,
-      Math.min(DISK_PRUNE_TARGET * readDiskBudget(db, path), LIMIT_PRUNE_TARGET * readUsedBytes(db)),
-      log,
-    )
+    const diskTarget = DISK_PRUNE_TARGET * readDiskBudget(db, path)
+    pruneLargestHosts(db, Math.min(diskTarget, LIMIT_PRUNE_TARGET * readUsedBytes(db)), log)
   }
   if (db.sql.pragma('freelist_count') > 0 && db.bytes() > limitBytes)
     db.sql.releaseFreePages(Math.ceil(VACUUM_BATCH_BYTES / db.sql.pragma('page_size')))

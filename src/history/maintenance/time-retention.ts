@@ -3,8 +3,8 @@ import { getTableTitle, tables } from '../../tables/index.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 
 const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000]
-/** Retention limits are set per display name, which can cover several stored tables. */
-const TABLES_BY_DISPLAY_NAME = Map.groupBy(
+/** Retention limits are set per table title, which can cover several stored tables. */
+const TABLES_BY_TITLE = Map.groupBy(
   tables.map(({ name }) => name),
   getTableTitle,
 )
@@ -25,11 +25,8 @@ export function enforceRetention(db: HistoryDb, limits: LimitOverrides, now: num
       db.metadata.setStartTime(cutoff)
     }
     const tableCutoffs = new Map(db.metadata.readTableCutoffs().map(({ table, since }) => [table, since]))
-    for (const [displayName, names] of TABLES_BY_DISPLAY_NAME) {
-      const wanted = Math.max(
-        toAgeCutoff(limits, displayName, now),
-        readSizeCutoff(db, limits, displayName, names),
-      )
+    for (const [title, names] of TABLES_BY_TITLE) {
+      const wanted = Math.max(toAgeCutoff(limits, title, now), readSizeCutoff(db, limits, title, names))
       const since = Math.max(begin, cutoff, ...names.map((name) => tableCutoffs.get(name) ?? 0))
       if (wanted <= oldest || wanted <= since) continue
       const until = Math.min(wanted, since + HOUR_MS)
@@ -42,22 +39,15 @@ export function enforceRetention(db: HistoryDb, limits: LimitOverrides, now: num
 /** Returns the time before which no table is retained, in ms since the epoch. */
 export function readRetentionCutoff(db: HistoryDb, now: number): number {
   const limits = db.metadata.readLimits()
-  return Math.min(
-    ...[...TABLES_BY_DISPLAY_NAME.keys()].map((displayName) => toAgeCutoff(limits, displayName, now)),
-  )
+  return Math.min(...[...TABLES_BY_TITLE.keys()].map((title) => toAgeCutoff(limits, title, now)))
 }
 
-const toAgeCutoff = (limits: LimitOverrides, displayName: string, now: number) =>
-  now - resolveHistoryDays(limits, displayName) * DAY_MS
+const toAgeCutoff = (limits: LimitOverrides, title: string, now: number) =>
+  now - resolveHistoryDays(limits, title) * DAY_MS
 
 /** Returns the cutoff at which a table fits its size limit; 0 if it already fits or has no limit. */
-function readSizeCutoff(
-  db: HistoryDb,
-  limits: LimitOverrides,
-  displayName: string,
-  names: readonly string[],
-): number {
-  let remaining = resolveHistoryBytes(limits, displayName)
+function readSizeCutoff(db: HistoryDb, limits: LimitOverrides, title: string, names: string[]): number {
+  let remaining = resolveHistoryBytes(limits, title)
   if (remaining === undefined) return 0
   let begin: number | undefined
   for (const { ms, bytes } of db.readChunkSizes(names)) {

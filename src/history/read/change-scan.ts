@@ -10,7 +10,9 @@ import {
 import type { HistoryDb } from '../storage/history-db.ts'
 import { indexChangesByTable } from '../storage/row-changes.ts'
 import { NewestBuffer } from './newest-buffer.ts'
-import { readCorruptRangesAt, TIME_SLICE_MS } from './snapshot-reader.ts'
+
+/** Long scans yield to the event loop this often. */
+export const TIME_SLICE_MS = 10
 
 /** A change of one row. `before` is absent for a new row, `after` for a deleted one. */
 export interface Transition {
@@ -68,11 +70,10 @@ export function forEachDifference(
 ): void {
   db.sql.readTransaction(() => {
     const retentionStart = db.metadata.readRetentionStart(hostname)
-    const corruptRanges = [from, to]
-      .flatMap((at) => readCorruptRangesAt(db, at))
-      .filter(({ host }) => host === hostname)
+    const corrupt = [from, to].flatMap((at) => db.metadata.readCorruptRangesAt(at))
     for (const [table, tail] of readTails(db, hostname, tables, to)) {
-      if (retentionStart(table) > from || corruptRanges.some((range) => range.table === table)) continue
+      const isCorrupt = corrupt.some((range) => range.host === hostname && range.table === table)
+      if (retentionStart(table) > from || isCorrupt) continue
       const changes = selectTail(db, { hostname, table }, to, tail)
       const first = db.readChunkAt(hostname, table, from)
       const isSingleChunk = !db.hasChunkAfter(hostname, table, from, to)

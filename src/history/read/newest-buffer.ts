@@ -38,10 +38,7 @@ export class NewestBuffer<T> {
     if (this.entries.length > 2 * this.capacity || this.chars > 2 * MAX_CHARS) this.trim()
   }
 
-  /**
-   * Returns the entries after `since`, newest first. `oldest` is the time of the last one, if any were
-   * evicted.
-   */
+  /** Returns the entries after `since`, newest first; after an eviction, `oldest` is the last one's time. */
   listAfter(since: number): { found: T[]; oldest: number | undefined } {
     this.trim()
     const later = this.entries.filter(({ at }) => at > since)

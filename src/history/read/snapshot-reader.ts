@@ -1,4 +1,3 @@
-import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
 import type {
   AgentRecord,
@@ -16,9 +15,7 @@ import { CorruptChunkError, replayChunk, type TableState } from '../storage/chun
 import type { HistoryDb } from '../storage/history-db.ts'
 import type { CorruptRange } from '../storage/metadata.ts'
 import { parseTableChanges } from '../storage/row-changes.ts'
-
-/** Long scans yield to the event loop this often. */
-export const TIME_SLICE_MS = 10
+import { forEachHost } from './change-scan.ts'
 
 /** A StoreReader that shows the store as it was at one point in time, from the local history. */
 export class SnapshotReader implements StoreReader {
@@ -36,7 +33,7 @@ export class SnapshotReader implements StoreReader {
   async agents(matches: (hostname: string) => boolean = () => true): Promise<AgentRecord[]> {
     const agents: AgentRecord[] = []
     const pruned = readPrunedAt(this.db, this.at)
-    const corruptByHost = Map.groupBy(readCorruptRangesAt(this.db, this.at), ({ host }) => host)
+    const corruptByHost = Map.groupBy(this.db.metadata.readCorruptRangesAt(this.at), ({ host }) => host)
     const isRequested = (hostname: string) => hostname !== CLUSTER_HOST && matches(hostname)
     for (const [hostname, record] of this.db.agents.readAllAt(this.at, isRequested)) {
       const { info, ...agent } = JSON.parse(record) as StoredAgent
@@ -61,15 +58,11 @@ export class SnapshotReader implements StoreReader {
     isWanted: (key: string) => boolean = () => true,
   ): Promise<StoredRow[][]> {
     const buffer = new RowBuffer(tables.length, onMissing)
-    let lastYieldMs = performance.now()
-    for (const host of hostnames) {
+    await forEachHost(hostnames, Number.POSITIVE_INFINITY, (host) => {
       for (const [table, name] of tables.entries())
         for (const [key, stored] of readStateAt(this.db, host, name, this.at))
           if (isWanted(key)) buffer.add(host, table, stored)
-      if (performance.now() - lastYieldMs < TIME_SLICE_MS) continue
-      await yieldToEventLoop()
-      lastYieldMs = performance.now()
-    }
+    })
     return buffer.collect(hostnames)
   }
 
@@ -91,7 +84,7 @@ export class SnapshotReader implements StoreReader {
 
   async validations(): Promise<ValidationStatus[]> {
     // These rows belong to no agent, so the corruption cannot be reported as an unreadable table.
-    if (readCorruptRangesAt(this.db, this.at).some(({ table }) => table === 'cluster'))
+    if (this.db.metadata.readCorruptRangesAt(this.at).some(({ table }) => table === 'cluster'))
       throw new CorruptChunkError()
     const rows = [...readStateAt(this.db, 'cluster', 'cluster', this.at)]
     return rows
@@ -135,9 +128,6 @@ function toUnreadableTables({ tables, hosts }: PrunedHistory, host: string, at: 
     [...reasons].map(([table, why]) => [table, { since: at, why, forgotten: true } as const]),
   )
 }
-
-export const readCorruptRangesAt = (db: HistoryDb, at: number) =>
-  db.metadata.readCorruptRanges().filter(({ from, until }) => from <= at && at < until)
 
 /** Reports a corrupt table as unreadable, because its rows are stale. Times are on the agent's clock. */
 function toUnreadableEntry({ table, from }: CorruptRange, skew: number) {

@@ -51,13 +51,9 @@ export function encodeChunk({ base, changes }: Chunk, maxBytes = MAX_TEXT_BYTES)
     last = at
     return text
   })
-  const text = [
-    `${rows.length} ${changes.length}`,
-    ...times,
-    ...lines.map((line) => lineIndexes.get(line)),
-    ...distinct,
-  ]
-  return zstdCompressSync(text.join('\n'), COMPRESS_OPTIONS)
+  const indexes = lines.map((line) => lineIndexes.get(line))
+  const text = [`${rows.length} ${changes.length}`, ...times, ...indexes, ...distinct].join('\n')
+  return zstdCompressSync(text, COMPRESS_OPTIONS)
 }
 
 /**
@@ -192,6 +188,6 @@ export function replayChunk(chunk: Chunk | undefined, tail: readonly RowChange[]
 }
 
 /** Returns a chunk that starts at `ms`, with the earlier changes folded into its base. */
-export function sliceChunkFrom(chunk: Chunk | undefined, ms: number): Chunk {
+export function sliceChunk(chunk: Chunk | undefined, ms: number): Chunk {
   return { base: replayChunk(chunk, [], ms), changes: chunk?.changes.filter(({ at }) => at > ms) ?? [] }
 }

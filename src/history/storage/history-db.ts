@@ -47,7 +47,7 @@ export class HistoryDb {
 
   /** Throws if the file cannot be opened or is not a history database. */
   constructor(path: string, readOnly = false) {
-    this.sql = new SqliteDatabase(path, { readOnly, schema: SCHEMA })
+    this.sql = new SqliteDatabase(path, readOnly, SCHEMA)
     this.metadata = new HistoryMetadata(this.sql)
     this.agents = new AgentRecords(this.sql)
     if (readOnly) return

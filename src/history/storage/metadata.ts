@@ -142,6 +142,10 @@ export class HistoryMetadata {
     return JSON.parse(this.readValue('damages') ?? '[]') as CorruptRange[]
   }
 
+  readCorruptRangesAt(at: number): CorruptRange[] {
+    return this.readCorruptRanges().filter(({ from, until }) => from <= at && at < until)
+  }
+
   setCorruptRanges(ranges: readonly CorruptRange[]): void {
     this.setValue('damages', JSON.stringify(ranges))
   }

@@ -10,8 +10,9 @@ import { isUnusableFileError, replaceHistory } from '../maintenance/recover.ts'
 import { type Chunk, encodeChunk, isDataError, type TableState } from './chunk.ts'
 import { probeFormatVersion } from './sqlite.ts'
 
+type OnProgress = () => Promise<void>
 /** Converts the open database by one version. It awaits `onProgress` after each unit of work. */
-type Migration = (database: DatabaseSync, log: Log, onProgress: () => Promise<void>) => Promise<void>
+type Migration = (db: DatabaseSync, log: Log, onProgress: OnProgress) => Promise<void>
 
 /** By the version that each one converts from. */
 const MIGRATIONS: Readonly<Record<number, Migration>> = { 1: migrateFromVersion1 }
@@ -49,32 +50,19 @@ export async function migrateHistory(
   }
 }
 
-async function runMigrations(
-  path: string,
-  from: number,
-  log: Log,
-  onProgress: () => Promise<void>,
-): Promise<void> {
-  const database = new DatabaseSync(path)
-  try {
-    database.exec('pragma busy_timeout = 5000; pragma synchronous = full; begin immediate')
-    for (let version = from; version < FORMAT_VERSIONS.history; version++)
-      await MIGRATIONS[version]!(database, log, onProgress)
-    database.exec(`pragma user_version = ${FORMAT_VERSIONS.history}; commit`)
-  } finally {
-    // Closing rolls back a transaction that is still open.
-    database.close()
-  }
+async function runMigrations(path: string, from: number, log: Log, onProgress: OnProgress): Promise<void> {
+  // Closing rolls back a transaction that is still open.
+  using db = new DatabaseSync(path)
+  db.exec('pragma busy_timeout = 5000; pragma synchronous = full; begin immediate')
+  for (let version = from; version < FORMAT_VERSIONS.history; version++)
+    await MIGRATIONS[version]!(db, log, onProgress)
+  db.exec(`pragma user_version = ${FORMAT_VERSIONS.history}; commit`)
 }
 
 /** Version 2 has the same tables. It encodes chunks differently and stores retention among the limits. */
-async function migrateFromVersion1(
-  database: DatabaseSync,
-  log: Log,
-  onProgress: () => Promise<void>,
-): Promise<void> {
-  const selectNext = database.prepare('select id, bytes from piece where id > ? order by id limit 1')
-  const update = database.prepare('update piece set bytes = ? where id = ?')
+async function migrateFromVersion1(db: DatabaseSync, log: Log, onProgress: OnProgress): Promise<void> {
+  const selectNext = db.prepare('select id, bytes from piece where id > ? order by id limit 1')
+  const update = db.prepare('update piece set bytes = ? where id = ?')
   let corrupt = 0
   for (let row = selectNext.get(0); row; row = selectNext.get(Number(row.id))) {
     const text = decompressChunk(row.bytes as Uint8Array)
@@ -83,7 +71,7 @@ async function migrateFromVersion1(
     else update.run(encodeChunk(parseVersion1Chunk(text)), Number(row.id))
     await onProgress()
   }
-  database.exec(
+  db.exec(
     `insert or replace into mark select 'limits', json_object('past-days', value) from mark where name = 'days';
      delete from mark where name = 'days'`,
   )

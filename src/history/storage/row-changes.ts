@@ -14,16 +14,9 @@ export function parseRowChanges({ id, seq, changed, text }: StoredLogEntry): Tab
   const at = parseEntryTime(id)
   return parsePayload(text).flatMap((change): TableRowChange[] => {
     if ('table' in change && !isAuthorizedWriter(change.table, seq)) return []
-    switch (change.op) {
-      case 'P':
-        return [{ table: change.table, at, changed, key: change.key, row: change.row }]
-      case 'D':
-        return [{ table: change.table, at, changed, key: change.key }]
-      case 'X':
-        return [{ table: undefined, at, changed, key: '' }]
-      default:
-        return []
-    }
+    if (change.op === 'P') return [{ table: change.table, at, changed, key: change.key, row: change.row }]
+    if (change.op === 'D') return [{ table: change.table, at, changed, key: change.key }]
+    return change.op === 'X' ? [{ table: undefined, at, changed, key: '' }] : []
   })
 }
 
@@ -36,13 +29,9 @@ export function parseTableChanges(entries: readonly StoredLogEntry[], table: str
 }
 
 /** Parses the entries once and returns a lookup by table. */
-export function indexChangesByTable(
-  entries: readonly StoredLogEntry[],
-): (table: string) => readonly RowChange[] {
+export function indexChangesByTable(entries: readonly StoredLogEntry[]) {
   const changes = entries.flatMap(parseRowChanges)
   const byTable = Map.groupBy(changes, ({ table }) => table)
-  return (name) =>
-    byTable.has(undefined)
-      ? changes.filter((change) => affectsTable(change, name))
-      : (byTable.get(name) ?? [])
+  if (!byTable.has(undefined)) return (name: string) => byTable.get(name) ?? []
+  return (name: string) => changes.filter((change) => affectsTable(change, name))
 }

@@ -6,20 +6,14 @@ const WAL_SIZE_LIMIT_BYTES = 64 * 2 ** 20
 /** Applies to new files. Chunks average 6 kB, so larger pages would waste about 10% more space. */
 const PAGE_BYTES = 2048
 
-interface OpenOptions {
-  readonly readOnly: boolean
-  /** SQL that creates the tables of a new file. */
-  readonly schema: string
-}
-
 /** An SQLite connection with a statement cache. One process writes the file while others read it. */
 export class SqliteDatabase {
   private readonly path: string
   private readonly database: DatabaseSync
   private readonly statements = new Map<string, StatementSync>()
 
-  /** Throws if the file cannot be opened, is not a database, or has another format version. */
-  constructor(path: string, { readOnly, schema }: OpenOptions) {
+  /** Creates a new file with `schema`. Throws if the file is unreadable or has another format version. */
+  constructor(path: string, readOnly: boolean, schema: string) {
     // Closing a writable connection checkpoints the WAL, which would modify a file that is refused.
     if (!readOnly) requireSupportedVersion('history', path, probeFormatVersion(path) ?? 0)
     this.path = path
@@ -109,15 +103,12 @@ export class SqliteDatabase {
  * unreadable: opening it for use then reports why.
  */
 export function probeFormatVersion(path: string): number | undefined {
-  let database: DatabaseSync | undefined
   try {
-    database = new DatabaseSync(path, { readOnly: true })
+    using database = new DatabaseSync(path, { readOnly: true })
     database.exec('pragma busy_timeout = 5000')
     return Number(database.prepare('pragma user_version').get()?.user_version)
   } catch {
     return undefined
-  } finally {
-    database?.close()
   }
 }
 

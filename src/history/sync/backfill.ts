@@ -10,7 +10,7 @@ import {
   createEmptyChunk,
   decodeChunk,
   encodeChunk,
-  sliceChunkFrom,
+  sliceChunk,
 } from '../storage/chunk.ts'
 import type { EncodedChunk, HistoryDb } from '../storage/history-db.ts'
 import { type GapRange, type HistorySeries, OPEN_END } from '../storage/metadata.ts'
@@ -93,14 +93,8 @@ export class HistoryBackfill {
     const { only } = gap
     // A change at the very end of a corrupt range is already in the next local chunk.
     const end = only && until === gap.until ? until - 1 : until
-    const request = {
-      what: 'parts',
-      from,
-      until: end,
-      ...(after && { after }),
-      ...(only && { only }),
-    } as const
-    const { parts, damages, next } = await this.peers.fetchPage(server, request)
+    const request = { from, until: end, ...(after && { after }), ...(only && { only }) }
+    const { parts, damages, next } = await this.peers.fetchPage(server, { what: 'parts', ...request })
     if (only && (damages.length > 0 || parts.some(({ bytes }) => bytes.length === 0)))
       throw new Error('its copy of the chunk is also corrupt, or too large to transfer')
     db.sql.writeTransaction(() => {
@@ -261,7 +255,7 @@ function importChunk(db: HistoryDb, part: EncodedChunk, within: GapRange): void 
 function clearSeries(db: HistoryDb, { host, table }: HistorySeries, { from, until }: GapRange): void {
   const after = db.readChunkAt(host, table, until)
   if (!db.hasChunkAfter(host, table, until - 1, until))
-    db.addChunk({ host, table, ms: until, bytes: encodeChunk(sliceChunkFrom(after, until)) })
+    db.addChunk({ host, table, ms: until, bytes: encodeChunk(sliceChunk(after, until)) })
   db.deleteChunks(host, table, { from, until })
   const before = db.readChunkAt(host, table, from)
   if (!before?.changes.some(({ at }) => at > from)) return
@@ -279,19 +273,13 @@ function clearUnreceived(db: HistoryDb, within: GapRange, only: MissingRange['on
 }
 
 /** Replaces an agent's records inside a gap with those of the chunk. */
-function importAgentRecords(
-  db: HistoryDb,
-  host: string,
-  ms: number,
-  { base, changes }: Chunk,
-  gap: GapRange,
-) {
+function importAgentRecords(db: HistoryDb, host: string, ms: number, chunk: Chunk, gap: GapRange): void {
   const { from, until } = gap
   if (ms === from) {
     const [after] = db.agents.readBetween(host, until, until, 1)
     db.agents.deleteBetween(host, { from, until })
-    db.agents.add(host, from, base.get('')?.row ?? '')
+    db.agents.add(host, from, chunk.base.get('')?.row ?? '')
     db.agents.add(host, until, after?.record ?? '')
   }
-  for (const { at, row } of changes) if (at > from && at < until) db.agents.add(host, at, row ?? '')
+  for (const { at, row } of chunk.changes) if (at > from && at < until) db.agents.add(host, at, row ?? '')
 }

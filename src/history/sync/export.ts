@@ -1,7 +1,7 @@
 import type { HistoryPeerRequest } from '../../model/protocol/peer.ts'
 import { FINALITY_DELAY_MS, RECORDED_TABLES } from '../ingest/compactor.ts'
-import { TIME_SLICE_MS } from '../read/snapshot-reader.ts'
-import { decodeChunk, encodeChunk, type RowChange, sliceChunkFrom } from '../storage/chunk.ts'
+import { TIME_SLICE_MS } from '../read/change-scan.ts'
+import { decodeChunk, encodeChunk, type RowChange, sliceChunk } from '../storage/chunk.ts'
 import type { EncodedChunk, HistoryDb } from '../storage/history-db.ts'
 import { type CorruptRange, type HistorySeries, MAX_CORRUPT_RANGES } from '../storage/metadata.ts'
 import { indexChangesByTable } from '../storage/row-changes.ts'
@@ -134,7 +134,7 @@ function* exportTableChunks(db: HistoryDb, range: SeriesRange, uncompacted: read
   const first = next === undefined ? db.readChunkAt(host, table, from) : undefined
   let pending: (EncodedChunk & { readonly id?: number }) | undefined
   if (next === undefined && (first || tail.length > 0 || db.hasChunkAfter(host, table, from)))
-    pending = { host, table, ms: from, bytes: encodeChunk(sliceChunkFrom(first, from)) }
+    pending = { host, table, ms: from, bytes: encodeChunk(sliceChunk(first, from)) }
   for (const chunk of db.readStoredChunksBetween(host, table, (next ?? from + 1) - 1, until)) {
     if (pending) yield pending
     pending = chunk
@@ -142,7 +142,7 @@ function* exportTableChunks(db: HistoryDb, range: SeriesRange, uncompacted: read
   if (!pending) return
   const { base, changes } = decodeChunk(pending.bytes, pending.id)
   const last = { base, changes: [...changes, ...tail].filter(({ at }) => at <= until) }
-  yield { ...pending, bytes: encodeChunk(pending.ms === from ? sliceChunkFrom(last, from) : last) }
+  yield { ...pending, bytes: encodeChunk(pending.ms === from ? sliceChunk(last, from) : last) }
 }
 
 /** Encodes an agent's status records as a table with a single row. */
@@ -154,7 +154,7 @@ function* exportAgentRecords(db: HistoryDb, { host, table, from, until, next }: 
     const changes = records.map(({ ms: at, record }): RowChange => {
       return { at, changed: at, key: '', ...(record === '' ? {} : { row: record }) }
     })
-    yield { host, table, ms, bytes: encodeChunk(sliceChunkFrom({ base: new Map(), changes }, ms)) }
+    yield { host, table, ms, bytes: encodeChunk(sliceChunk({ base: new Map(), changes }, ms)) }
     ms = records.length === MAX_RECORDS_PER_CHUNK ? records.at(-1)!.ms : undefined
   }
 }

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { compactHost } from '../../../../src/history/ingest/compactor.ts'
 import { Scrubber } from '../../../../src/history/maintenance/scrub.ts'
-import { readCorruptRangesAt, SnapshotReader } from '../../../../src/history/read/snapshot-reader.ts'
+import { SnapshotReader } from '../../../../src/history/read/snapshot-reader.ts'
 import { encodeChunk } from '../../../../src/history/storage/chunk.ts'
 import { CorruptFileError, HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { MAX_CORRUPT_RANGES, OPEN_END } from '../../../../src/history/storage/metadata.ts'
@@ -49,7 +49,7 @@ test('a corrupt chunk affects only its table and time range, and backfill restor
       await backfillFrom(third, corrupt, end)
       for (const db of [corrupt, third])
         for (const [at, state] of states) {
-          const lost = readCorruptRangesAt(db, at).map(({ host, table }) => `${host} ${table} `)
+          const lost = db.metadata.readCorruptRangesAt(at).map(({ host, table }) => `${host} ${table} `)
           const known = (rows: Iterable<[string, string]>) =>
             Object.fromEntries([...rows].filter(([name]) => !lost.some((prefix) => name.startsWith(prefix))))
           expect(known(Object.entries(readRowsAt(db, at))), `at ${at}`).toEqual(known(state))
