@@ -14,7 +14,7 @@ import {
   type TracePath,
   updateLastHop,
 } from './path.ts'
-import type { NetworkSnapshot, PortRef, TraceInterface, VniMapping } from './snapshot.ts'
+import type { NetworkSnapshot, PortRef, TraceLink, VniMapping } from './snapshot.ts'
 
 interface Frame {
   readonly mac: string
@@ -54,33 +54,20 @@ export class L2Forwarder {
   *transmit(name: string, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
     const { hostname } = getLastHop(path)
     const device = this.network.links(hostname).get(name)
-    if (!device) {
-      yield markUnknown(path, unknownReasons.create('no-interface', { hostname, interface: name }))
-      return
-    }
-    if (!device.isUp) {
-      yield markDropped(path, 'interface-down', { hostname, interface: name })
-      return
-    }
-    const next = limitMtu(path, device.mtu)
-    if (device.type === 'vlan' && device.parent !== null)
+    const next = limitMtu(path, device?.mtu ?? null)
+    if (!device) yield markUnknown(path, unknownReasons.create('no-interface', { hostname, interface: name }))
+    else if (!device.isUp) yield markDropped(path, 'interface-down', { hostname, interface: name })
+    else if (device.type === 'vlan' && device.parent !== null)
       yield* this.transmit(device.parent, Number(device.vlans[0]), frame, next)
     else if (device.type === 'macvlan' && device.parent !== null)
       yield* this.transmit(device.parent, vlan, frame, next)
-    else if (device.type === 'bridge')
-      yield* this.switchFrame(device, vlan ?? device.pvid, undefined, frame, next)
+    else if (device.type === 'bridge') yield* this.forward(device, vlan ?? device.pvid, frame, next)
     else if (device.type === 'bond') yield* this.transmitOnBond(device, vlan, frame, next)
     else yield* this.transmitOnCable(device, vlan, frame, next)
   }
 
-  /** Forwards a frame through a bridge of the current node. */
-  private *switchFrame(
-    bridge: TraceInterface,
-    vlan: Tag,
-    from: string | undefined,
-    frame: Frame,
-    path: PartialPath,
-  ): L2Stream {
+  /** Forwards a frame through a bridge of the current node. `from` is the ingress port, if any. */
+  private *forward(bridge: TraceLink, vlan: Tag, frame: Frame, path: PartialPath, from?: string): L2Stream {
     yield undefined
     const { hostname } = getLastHop(path)
     const visitKey = `${hostname} ${bridge.name} ${vlan} ${frame.mac}`
@@ -98,14 +85,14 @@ export class L2Forwarder {
       else if (learned?.origin) yield this.deliverToBridge(bridge, vlan, next)
       else if (typeof learned?.vtep === 'string')
         for (const vtep of learned.vtep.split(' ')) yield* this.encapsulate(port, vlan, vtep, frame, next)
-      else if (!learned || learned.remote) yield* this.flood(bridge, vlan, from, frame, next)
+      else if (!learned || learned.remote) yield* this.flood(bridge, vlan, frame, next, from)
       else if (port === from) yield markDropped(next, 'sent-back', { hostname, interface: port })
       else yield* this.egressPort(port, vlan, frame, next)
     }
   }
 
   /** Delivers a frame addressed to the bridge itself to the SVI of its VLAN. */
-  private deliverToBridge(bridge: TraceInterface, vlan: Tag, path: PartialPath): TracePath | ArrivedPath {
+  private deliverToBridge(bridge: TraceLink, vlan: Tag, path: PartialPath): TracePath | ArrivedPath {
     if (vlan === null || vlan === bridge.pvid) return { ...path, interface: bridge.name }
     const { hostname } = getLastHop(path)
     const [svi] = this.network.findVlanInterfaces(hostname, bridge.name, vlan)
@@ -127,31 +114,28 @@ export class L2Forwarder {
   }
 
   /** Floods a frame to every port of the VLAN. Copies that do not reach the destination are not reported. */
-  private *flood(
-    bridge: TraceInterface,
-    vlan: Tag,
-    from: string | undefined,
-    { mac: address, flooded }: Frame,
-    path: PartialPath,
-  ): L2Stream {
+  private *flood(bridge: TraceLink, vlan: Tag, frame: Frame, path: PartialPath, from?: string): L2Stream {
+    const { mac, flooded } = frame
     const { hostname } = getLastHop(path)
-    const facts = { hostname, bridge: bridge.name, mac: address }
-    const visitKey = `${hostname} ${bridge.name} ${vlan} ${address}`
-    const frame = { mac: address, flooded: flooded ?? new Set([visitKey]) }
+    const facts = { hostname, bridge: bridge.name, mac }
+    const copy = { mac, flooded: flooded ?? new Set([`${hostname} ${bridge.name} ${vlan} ${mac}`]) }
     const links = this.network.links(hostname)
     const isVlanAware = this.network.isVlanAware(hostname, bridge.name)
+    const isFromTunnel = from !== undefined && links.get(from)?.type === 'vxlan'
     const ports = [...links.values()].filter(
       (port) =>
         port.master === bridge.name &&
         port.name !== from &&
         port.isUp &&
+        // Split horizon: each VTEP replicates to all others itself.
+        !(isFromTunnel && port.type === 'vxlan') &&
         !this.network.isBlocked(hostname, port.name) &&
         (vlan === null || !isVlanAware || isInRanges(port.vlans, vlan)),
     )
     const next = addPathWarning(path, pathWarnings.create('flooded', facts))
     const reached: ArrivedPath[] = []
     let unknown: TracePath | undefined
-    for (const result of this.floodPorts(ports, from, vlan, frame, next))
+    for (const result of this.floodPorts(ports, vlan, copy, next))
       if (!result) yield undefined
       else if ('interface' in result) reached.push(result)
       else if (result.end.verdict === 'unknown') unknown ??= result
@@ -160,20 +144,11 @@ export class L2Forwarder {
     else if (!flooded) yield markDropped(path, 'mac-nowhere', facts)
   }
 
-  private *floodPorts(
-    ports: readonly TraceInterface[],
-    from: string | undefined,
-    vlan: Tag,
-    frame: Frame,
-    path: PartialPath,
-  ): L2Stream {
+  private *floodPorts(ports: readonly TraceLink[], vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
     const { hostname } = getLastHop(path)
-    const fromTunnel = from !== undefined && this.network.links(hostname).get(from)?.type === 'vxlan'
     const blocker = this.network.findBlocker(hostname, vxlanTable)
     for (const port of ports) {
       if (port.type !== 'vxlan') yield* this.egressPort(port.name, vlan, frame, path)
-      // Split horizon: each VTEP replicates to all others itself.
-      else if (fromTunnel) continue
       else if (blocker) yield markUnknown(path, blocker)
       else
         for (const vtep of this.findVni(hostname, port.name, vlan)?.floodList ?? [])
@@ -182,7 +157,7 @@ export class L2Forwarder {
   }
 
   /** Yields one path per node that the bond's members lead to: two for an MLAG pair. */
-  private *transmitOnBond(bond: TraceInterface, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
+  private *transmitOnBond(bond: TraceLink, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
     const { hostname } = getLastHop(path)
     const links = this.network.links(hostname)
     const members = bond.active.flatMap((name) => links.get(name) ?? [])
@@ -193,7 +168,7 @@ export class L2Forwarder {
     for (const member of peers.values()) yield* this.transmitOnCable(member, vlan, frame, next)
   }
 
-  private *transmitOnCable(port: TraceInterface, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
+  private *transmitOnCable(port: TraceLink, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
     const localPort = { hostname: getLastHop(path).hostname, interface: port.name }
     const sent = updateLastHop(limitMtu(path, port.mtu), { outPort: port.name, outVlan: vlan })
     const lldpPeer = this.network.findLldpPeer(localPort)
@@ -206,7 +181,7 @@ export class L2Forwarder {
   }
 
   /** Continues at the far end of the cable attached to `port`. */
-  private *arrive(port: TraceInterface, end: PortRef, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
+  private *arrive(port: TraceLink, end: PortRef, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
     const blocker = this.network.findBlocker(end.hostname, linkTable)
     const peer = blocker ? undefined : this.network.resolvePort(end)
     const remotePort = { hostname: end.hostname, interface: peer?.name ?? end.interface }
@@ -224,7 +199,7 @@ export class L2Forwarder {
   }
 
   /** Receives a frame on a port and passes it to a VLAN subinterface, bond or bridge. */
-  private *receive(port: TraceInterface, tag: Tag, frame: Frame, path: PartialPath): L2Stream {
+  private *receive(port: TraceLink, tag: Tag, frame: Frame, path: PartialPath): L2Stream {
     const { hostname } = getLastHop(path)
     const links = this.network.links(hostname)
     const master = port.master === null ? undefined : links.get(port.master)
@@ -239,7 +214,7 @@ export class L2Forwarder {
       const vlan = isVlanAware ? (tag ?? port.pvid) : tag
       if (isVlanAware && (vlan === null || !isInRanges(port.vlans, vlan)))
         yield markDropped(path, 'vlan-missing', { ...location, ...(vlan === null ? {} : { vlan }) })
-      else yield* this.switchFrame(master, vlan, port.name, frame, path)
+      else yield* this.forward(master, vlan, frame, path, port.name)
     } else if (tag !== null) yield markDropped(path, 'vlan-missing', { ...location, vlan: tag })
     else {
       const localInterface = this.network.findMacOwner(port, null, frame.mac, hostname)
@@ -288,14 +263,10 @@ export class L2Forwarder {
   private *decapsulate(vni: number, frame: Frame, path: PartialPath): L2Stream {
     const { hostname } = getLastHop(path)
     const blocker = this.network.findBlocker(hostname, linkTable, vxlanTable)
-    if (blocker) {
-      yield markUnknown(path, blocker)
-      return
-    }
-    const mapping = this.network.vnis(hostname).find((candidate) => candidate.vni === vni)
-    const links = this.network.links(hostname)
-    const port = mapping && links.get(mapping.interface)
-    if (!port) yield markDropped(path, 'vni-missing', { hostname, vni })
+    const mapping = blocker ? undefined : this.network.vnis(hostname).find((other) => other.vni === vni)
+    const port = mapping && this.network.links(hostname).get(mapping.interface)
+    if (blocker) yield markUnknown(path, blocker)
+    else if (!port) yield markDropped(path, 'vni-missing', { hostname, vni })
     else if (!port.isUp) yield markDropped(path, 'interface-down', { hostname, interface: port.name })
     else yield* this.receive(port, mapping.vlan === port.pvid ? null : mapping.vlan, frame, path)
   }

@@ -13,7 +13,10 @@ import {
 import { type ArrivedPath, L2Forwarder } from './l2-forwarding.ts'
 import { getLastHop, markVisited, type PartialPath, type PathStream, updateLastHop } from './path.ts'
 import { lookUpRoute, type ResolvedRoute } from './route-lookup.ts'
-import type { NetworkSnapshot, TraceInterface } from './snapshot.ts'
+import type { NetworkSnapshot, PortRef, TraceLink } from './snapshot.ts'
+
+/** An IP address that is reached directly through a port. */
+type Neighbor = PortRef & { readonly ip: string }
 
 /**
  * Follows a packet hop by hop: route lookup, next-hop MAC resolution, L2 delivery, and again on the next
@@ -36,16 +39,10 @@ export class L3Forwarder {
     const { hostname } = getLastHop(path)
     const next = markVisited(path, `${hostname} ${vrf} ${ip}`)
     const blocker = this.network.findRoutingBlocker(ip, hostname)
-    if (!next) {
-      yield markDropped(path, 'routing-loop', { hostname, vrf })
-      return
-    }
-    if (blocker) {
-      yield markUnknown(next, blocker)
-      return
-    }
-    const best = this.findRoute(hostname, vrf, ip)
-    if (!best) yield markDropped(next, 'no-route', { hostname, vrf, ip })
+    const best = next && !blocker ? this.findRoute(hostname, vrf, ip) : undefined
+    if (!next) yield markDropped(path, 'routing-loop', { hostname, vrf })
+    else if (blocker) yield markUnknown(next, blocker)
+    else if (!best) yield markDropped(next, 'no-route', { hostname, vrf, ip })
     else if (best.type === 'local') yield markDelivered(next, best.nextHops[0]?.interface ?? 'lo')
     else if (best.type !== 'unicast')
       yield markDropped(next, 'route-to-nowhere', { hostname, vrf, prefix: best.prefix, type: best.type })
@@ -53,22 +50,17 @@ export class L3Forwarder {
       const annotated = this.hasPolicyRules(hostname)
         ? addPathWarning(next, pathWarnings.create('rules-not-followed', { hostname }))
         : next
-      for (const nextHop of best.nextHops) yield* this.forwardToNextHop(best.prefix, nextHop, ip, annotated)
+      for (const nextHop of best.nextHops) yield* this.forward(best.prefix, nextHop, ip, annotated)
     }
   }
 
   /** Switches from the last hop of a path to a MAC address. `tag` is null for an untagged frame. */
-  *bridge(out: TraceInterface, tag: number | null, address: string, path: PartialPath): PathStream {
+  *bridge(out: TraceLink, tag: number | null, address: string, path: PartialPath): PathStream {
     for (const result of this.l2.transmit(out.name, tag, { mac: address }, path))
       yield !result || 'end' in result ? result : markDelivered(result, result.interface)
   }
 
-  private *forwardToNextHop(
-    prefix: string,
-    nextHop: Nexthop | undefined,
-    ip: string,
-    path: PartialPath,
-  ): PathStream {
+  private *forward(prefix: string, nextHop: Nexthop | undefined, ip: string, path: PartialPath): PathStream {
     const { hostname, outTunnel } = getLastHop(path)
     const out = nextHop && this.network.links(hostname).get(nextHop.interface)
     if (!nextHop || !out || nextHop.encap !== undefined) {
@@ -81,28 +73,24 @@ export class L3Forwarder {
     const routing = { route: prefix, via: nextHop.gateway ?? null, outRouterIf: out.name, outVrf: out.vrf }
     // At a tunnel's ingress node, the hop shows the routing of the inner packet.
     const next = outTunnel === null ? updateLastHop(path, routing) : path
-    if (out.type === 'vrf') {
-      yield* this.route(out.name, ip, next)
-      return
-    }
-    if (!out.isUp) {
-      yield markDropped(next, 'interface-down', { hostname, interface: out.name })
-      return
-    }
-    if (out.macAddress === null || out.type === 'loopback') {
+    if (out.type === 'vrf') yield* this.route(out.name, ip, next)
+    else if (!out.isUp) yield markDropped(next, 'interface-down', { hostname, interface: out.name })
+    else if (out.macAddress === null || out.type === 'loopback')
       yield markUnknown(next, unknownReasons.create('not-followed', { hostname, way: out.name }))
-      return
-    }
-    const lookup = { hostname, interface: out.name, ip: nextHop.gateway ?? ip }
-    const resolved = this.findNeighborMac(lookup)
-    const address = resolved ?? this.findOwnerMac(lookup.ip, hostname)
-    if (address === undefined) {
-      yield markUnknown(next, unknownReasons.create('no-neighbor', lookup))
+    else yield* this.transmit({ hostname, interface: out.name, ip: nextHop.gateway ?? ip }, ip, next)
+  }
+
+  /** Resolves the MAC address of a neighbor, sends it the packet for `ip`, and continues routing there. */
+  private *transmit(neighbor: Neighbor, ip: string, path: PartialPath): PathStream {
+    const resolved = this.findNeighborMac(neighbor)
+    const mac = resolved ?? this.findOwnerMac(neighbor)
+    if (mac === undefined) {
+      yield markUnknown(path, unknownReasons.create('no-neighbor', neighbor))
       return
     }
     const sent =
-      resolved === undefined ? addPathWarning(next, pathWarnings.create('not-asked', lookup)) : next
-    for (const result of this.l2.transmit(out.name, null, { mac: address }, sent))
+      resolved === undefined ? addPathWarning(path, pathWarnings.create('not-asked', neighbor)) : path
+    for (const result of this.l2.transmit(neighbor.interface, null, { mac }, sent))
       if (!result || 'end' in result) yield result
       else yield* this.receive(result, ip)
   }
@@ -121,16 +109,14 @@ export class L3Forwarder {
     return this.routeCache.get(key)
   }
 
-  private findNeighborMac(lookup: { hostname: string; interface: string; ip: string }): string | undefined {
-    const neighbors = this.network.rows(neighborTable, lookup.hostname)
-    const row = neighbors.find(
-      (entry) => entry.ipAddress === lookup.ip && entry.interface === lookup.interface,
-    )
+  private findNeighborMac({ hostname, interface: name, ip }: Neighbor): string | undefined {
+    const neighbors = this.network.rows(neighborTable, hostname)
+    const row = neighbors.find((entry) => entry.ipAddress === ip && entry.interface === name)
     return row && String(row.macAddress)
   }
 
   /** Returns the MAC address for an IP address on another node, if it is unambiguous. */
-  private findOwnerMac(ip: string, hostname: string): string | undefined {
+  private findOwnerMac({ hostname, ip }: Neighbor): string | undefined {
     const owners = this.network.findPortsByIp(ip).filter((port) => port.hostname !== hostname)
     const addresses = owners.map((port) => this.network.findInterface(port)?.macAddress)
     const [first, ...others] = new Set(addresses)

@@ -55,10 +55,7 @@ export function startPath(hostname: string): PartialPath {
 
 export const getLastHop = ({ hops }: PartialPath) => hops.at(-1)!
 
-export function appendHop(
-  path: PartialPath,
-  hop: Pick<TraceHop, 'hostname' | 'inPort' | 'inVlan'>,
-): PartialPath {
+export function appendHop(path: PartialPath, hop: Pick<TraceHop, 'hostname' | 'inPort' | 'inVlan'>) {
   return { ...path, hops: [...path.hops, { ...EMPTY_HOP, ...hop }] }
 }
 

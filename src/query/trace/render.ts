@@ -52,11 +52,9 @@ export function formatTrace(result: TraceResult, form: 'plain' | 'pretty' | 'det
 function formatPath(path: TracePath, id: number, form: 'plain' | 'pretty'): string {
   const { end } = path
   const prefix = `${id}  `
-  const reason =
-    end.verdict === 'delivered'
-      ? ''
-      : `${' '.repeat(prefix.length)}${END_LABELS[end.verdict]}: ${end.reason.sentence}\n`
-  return `${prefix}${(form === 'plain' ? formatPlainPath : formatPrettyPath)(path)}\n${reason}`
+  const line = `${prefix}${(form === 'plain' ? formatPlainPath : formatPrettyPath)(path)}\n`
+  if (end.verdict === 'delivered') return line
+  return `${line}${' '.repeat(prefix.length)}${END_LABELS[end.verdict]}: ${end.reason.sentence}\n`
 }
 
 /** `server01 -- server01:eth1 -- leaf01:swp51 -- spine01:lo` */
@@ -74,10 +72,8 @@ function formatPrettyPath(path: TracePath): string {
   const nodes = path.hops.map((hop) => {
     const isLast = hop === getLastHop(path)
     const end = isLast && path.end.verdict === 'delivered' ? path.end.interface : null
-    const routers = [hop.inRouterIf, hop.outRouterIf, end].filter(
-      (name, i, all) =>
-        name !== null && name !== hop.inPort && name !== hop.outPort && all.indexOf(name) === i,
-    )
+    const interfaces = new Set([hop.inRouterIf, hop.outRouterIf, end])
+    const routers = [...interfaces].filter((name) => ![null, hop.inPort, hop.outPort].includes(name))
     const tokens = [
       hop.inPort,
       hop.inTunnel === null ? null : `vni: ${hop.inTunnel}`,
@@ -93,23 +89,16 @@ function formatPrettyPath(path: TracePath): string {
 
 function formatDetailTable(paths: readonly TracePath[]): string {
   // Omit the VLAN, tunnel and VRF columns when no hop uses them.
-  const usedColumns = COLUMNS.filter(([, field]) =>
+  const columns = COLUMNS.filter(([, field]) =>
     paths.some(({ hops }) => hops.some((hop) => hop[field] !== null && hop[field] !== 'default')),
   )
   const rows = paths.flatMap(({ hops }, i) =>
-    hops.map((hop, j) => [
-      `${i + 1}`,
-      `${j + 1}`,
-      ...usedColumns.map(([, field]) => String(hop[field] ?? '-')),
-    ]),
+    hops.map((hop, j) => [`${i + 1}`, `${j + 1}`, ...columns.map(([, field]) => String(hop[field] ?? '-'))]),
   )
-  const ends = paths.flatMap(({ end }, i) =>
-    end.verdict === 'delivered'
-      ? []
-      : [`Path ${i + 1} is ${END_LABELS[end.verdict]}: ${end.reason.sentence}\n`],
-  )
-  return [
-    formatTable(['Id', 'Hop', ...usedColumns.map(([head]) => head)], rows),
-    ...(ends.length > 0 ? ['\n', ...ends] : []),
-  ].join('')
+  const ends = paths.flatMap(({ end }, i) => {
+    if (end.verdict === 'delivered') return []
+    return `Path ${i + 1} is ${END_LABELS[end.verdict]}: ${end.reason.sentence}\n`
+  })
+  const table = formatTable(['Id', 'Hop', ...columns.map(([head]) => head)], rows)
+  return ends.length > 0 ? `${table}\n${ends.join('')}` : table
 }

@@ -1,4 +1,4 @@
-import type { FieldValue, Row, StoredRow, Table } from '../../tables/core/table.ts'
+import type { FieldValue, Row, Table } from '../../tables/core/table.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { stpTable } from '../../tables/l2/stp.ts'
@@ -27,7 +27,7 @@ export const PER_NODE_TABLES: readonly Table[] = [
 ]
 
 /** The fields of an interface that a trace uses, normalized: an agent may push incomplete rows. */
-export interface TraceInterface {
+export interface TraceLink {
   readonly name: string
   readonly type: string
   readonly isUp: boolean
@@ -73,7 +73,7 @@ export interface LoadState {
 export class NetworkSnapshot {
   private readonly snapshot: CheckSnapshot
   private readonly loadState: LoadState
-  private readonly linkCache = new Map<string, ReadonlyMap<string, TraceInterface>>()
+  private readonly linkCache = new Map<string, ReadonlyMap<string, TraceLink>>()
   private lldpIndex: ReadonlyMap<string, readonly PortRef[]> | undefined
   private macOwnerIndex: ReadonlyMap<string, readonly PortRef[]> | undefined
   private learnedMacIndex: ReadonlyMap<string, readonly PortRef[]> | undefined
@@ -108,7 +108,7 @@ export class NetworkSnapshot {
     return this.snapshot.rows(table, hostname)!.map(({ row }) => row)
   }
 
-  links(hostname: string): ReadonlyMap<string, TraceInterface> {
+  links(hostname: string): ReadonlyMap<string, TraceLink> {
     const cached = this.linkCache.get(hostname)
     if (cached) return cached
     const links = new Map(
@@ -119,7 +119,7 @@ export class NetworkSnapshot {
   }
 
   /** Returns undefined if the interface does not exist or the node has no current data. */
-  findInterface({ hostname, interface: name }: PortRef): TraceInterface | undefined {
+  findInterface({ hostname, interface: name }: PortRef): TraceLink | undefined {
     return this.findBlocker(hostname, linkTable) ? undefined : this.links(hostname).get(name)
   }
 
@@ -132,61 +132,43 @@ export class NetworkSnapshot {
   }
 
   /** Looks up a MAC address in a bridge's FDB. Entries behind a tunnel may have no VLAN. */
-  findFdbEntry(
-    hostname: string,
-    { name }: TraceInterface,
-    vlan: number | null,
-    address: string,
-  ): Row | undefined {
-    const rows = this.rows(macTable, hostname).filter(
-      (row) => row.macAddress === address && row.bridge === name,
-    )
+  findFdbEntry(hostname: string, { name }: TraceLink, vlan: number | null, mac: string): Row | undefined {
+    const rows = this.rows(macTable, hostname).filter((row) => row.macAddress === mac && row.bridge === name)
     const fdbVlan = this.isVlanAware(hostname, name) ? vlan : null
     return rows.find((row) => row.vlan === fdbVlan) ?? rows.find((row) => row.vlan === null)
   }
 
   /** True only if STP is known to block the port. */
   isBlocked(hostname: string, port: string): boolean {
-    return (
-      !this.findBlocker(hostname, stpTable) &&
-      this.rows(stpTable, hostname).some((row) => toListItems(row.blocked).includes(port))
-    )
+    if (this.findBlocker(hostname, stpTable)) return false
+    return this.rows(stpTable, hostname).some((row) => toListItems(row.blocked).includes(port))
   }
 
   /** Returns the subinterfaces or SVIs for a VLAN on top of an interface. */
-  findVlanInterfaces(hostname: string, name: string, vlan: number): readonly TraceInterface[] {
+  findVlanInterfaces(hostname: string, name: string, vlan: number): readonly TraceLink[] {
     return [...this.links(hostname).values()].filter(
       ({ type, parent, vlans }) => type === 'vlan' && parent === name && vlans[0] === String(vlan),
     )
   }
 
-  /**
-   * Returns the local interface that receives frames for this MAC address on `base`, including macvlan (VRR)
-   * gateways.
-   */
-  findMacOwner(
-    base: TraceInterface,
-    vlan: number | null,
-    address: string,
-    hostname: string,
-  ): string | undefined {
+  /** Returns the interface, possibly a macvlan (VRR) gateway, that receives this MAC address on `base`. */
+  findMacOwner(base: TraceLink, vlan: number | null, mac: string, hostname: string): string | undefined {
     const inVlan = vlan === null ? [] : this.findVlanInterfaces(hostname, base.name, vlan)
     const candidates = vlan === null || vlan === base.pvid ? [base, ...inVlan] : inVlan
     const macvlans = [...this.links(hostname).values()].filter(
       ({ type, parent }) => type === 'macvlan' && candidates.some(({ name }) => name === parent),
     )
-    return [...macvlans, ...candidates].find(({ macAddress, isUp }) => isUp && macAddress === address)?.name
+    return [...macvlans, ...candidates].find(({ macAddress, isUp }) => isUp && macAddress === mac)?.name
   }
 
   /** Warns if a bond has inactive members or is singly attached in an MLAG pair. */
-  listBondWarnings(hostname: string, { name, idle }: TraceInterface): PathWarning[] {
+  listBondWarnings(hostname: string, { name, idle }: TraceLink): PathWarning[] {
     const port = { hostname, interface: name }
     const [pair] = this.findBlocker(hostname, clagTable) ? [] : this.rows(clagTable, hostname)
     const peer = String(pair?.peer ?? 'its peer')
+    const isSingle = toListItems(pair?.single).includes(name)
     return [
-      ...(toListItems(pair?.single).includes(name)
-        ? [pathWarnings.create('single-homed', { ...port, peer })]
-        : []),
+      ...(isSingle ? [pathWarnings.create('single-homed', { ...port, peer })] : []),
       ...(idle.length > 0 ? [pathWarnings.create('bond-part', { ...port, idle: idle.join(', ') })] : []),
     ]
   }
@@ -208,7 +190,7 @@ export class NetworkSnapshot {
       return { hostname: this.resolveHost(peer) ?? peer, interface: String(lldpRow.peerInterface) }
     }
     if (!this.loadState.hasTables(lldpTable)) return undefined
-    this.lldpIndex ??= this.indexPorts(lldpTable, ({ row }) => {
+    this.lldpIndex ??= this.indexPorts(lldpTable, (row) => {
       const peer = this.resolveHost(String(row.peerHostname))
       return peer === undefined ? undefined : [`${peer} ${row.peerInterface}`, String(row.interface)]
     })
@@ -224,22 +206,18 @@ export class NetworkSnapshot {
     if (!this.loadState.hasTables(lldpTable) || !this.loadState.hasTables(linkTable, macTable)) return []
     const isOther = ({ hostname }: PortRef) => hostname !== localPort.hostname
     const { macAddress } = this.links(localPort.hostname).get(localPort.interface)!
-    this.learnedMacIndex ??= this.indexPorts(macTable, ({ row }) =>
+    this.learnedMacIndex ??= this.indexPorts(macTable, (row) =>
       row.origin || row.remote || row.vtep ? undefined : [String(row.macAddress), String(row.egressPort)],
     )
-    const learnedOn = (this.learnedMacIndex.get(String(macAddress)) ?? []).flatMap(
-      ({ hostname, interface: name }) => {
-        const port = this.snapshot.rows(linkTable, hostname) && this.links(hostname).get(name)
-        const members = port?.active.length ? port.active : [name]
-        return members.map((member) => ({ hostname, interface: member }))
-      },
-    )
+    const learned = this.learnedMacIndex.get(String(macAddress)) ?? []
+    const learnedOn = learned.flatMap(({ hostname, interface: name }) => {
+      const port = this.snapshot.rows(linkTable, hostname) && this.links(hostname).get(name)
+      const members = port?.active.length ? port.active : [name]
+      return members.map((member) => ({ hostname, interface: member }))
+    })
     const withoutLldp = learnedOn.filter((port) => isOther(port) && !this.findLldpPeer(port))
     if (withoutLldp.length > 0 || destinationMac === undefined) return withoutLldp
-    this.macOwnerIndex ??= this.indexPorts(linkTable, ({ row }) => [
-      String(row.macAddress),
-      String(row.interface),
-    ])
+    this.macOwnerIndex ??= this.indexPorts(linkTable, (row) => [`${row.macAddress}`, `${row.interface}`])
     const owners = (this.macOwnerIndex.get(destinationMac) ?? []).filter(isOther)
     // A bond shares its MAC address with its members, and a bridge with one of its ports.
     const top = owners.find((port) => this.links(port.hostname).get(port.interface)?.master === null)
@@ -247,14 +225,10 @@ export class NetworkSnapshot {
   }
 
   /** Resolves an LLDP port ID, which is an interface name or a MAC address. */
-  resolvePort({ hostname, interface: name }: PortRef): TraceInterface | undefined {
+  resolvePort({ hostname, interface: name }: PortRef): TraceLink | undefined {
     const links = this.links(hostname)
-    const isPort = ({ type, parent }: TraceInterface) =>
-      parent === null && type !== 'bond' && type !== 'bridge'
-    return (
-      links.get(name) ??
-      [...links.values()].find((candidate) => candidate.macAddress === name && isPort(candidate))
-    )
+    const isPort = ({ type, parent }: TraceLink) => parent === null && type !== 'bond' && type !== 'bridge'
+    return links.get(name) ?? [...links.values()].find((link) => link.macAddress === name && isPort(link))
   }
 
   /** @param ip in canonical form */
@@ -278,10 +252,8 @@ export class NetworkSnapshot {
     if (!this.loadState.hasTables(linkTable, addressTable)) return { hostnames: [], ips: [] }
     const hasMac = (row: Row) => row.macAddress === macAddress
     const owners = this.findPorts(linkTable, hasMac)
-    const neighborPorts =
-      owners.length === 0 && this.loadState.hasTables(neighborTable)
-        ? this.findPorts(neighborTable, hasMac)
-        : []
+    const useNeighbors = owners.length === 0 && this.loadState.hasTables(neighborTable)
+    const neighborPorts = useNeighbors ? this.findPorts(neighborTable, hasMac) : []
     const rows = [
       ...owners.flatMap((port) =>
         this.snapshot.findRows(addressTable, port.hostname, 'interface', port.interface),
@@ -295,21 +267,16 @@ export class NetworkSnapshot {
   }
 
   private findPorts(table: Table, matches: (row: Row) => boolean): readonly PortRef[] {
-    return (
-      this.indexPorts(table, ({ row }) => (matches(row) ? ['', String(row.interface)] : undefined)).get('') ??
-      []
-    )
+    const rows = this.snapshot.allRows(table).filter(({ row }) => matches(row))
+    return rows.map(({ hostname, row }) => ({ hostname, interface: String(row.interface) }))
   }
 
   /** Indexes the ports of all nodes by a key derived from a table's rows. */
-  private indexPorts(
-    table: Table,
-    toEntry: (stored: StoredRow) => readonly [key: string, name: string] | undefined,
-  ): ReadonlyMap<string, readonly PortRef[]> {
+  private indexPorts(table: Table, toEntry: (row: Row) => [key: string, name: string] | undefined) {
     const ports = new Map<string, PortRef[]>()
     for (const hostname of this.snapshot.hostnames)
-      for (const stored of this.snapshot.rows(table, hostname) ?? []) {
-        const [key, name] = toEntry(stored) ?? []
+      for (const { row } of this.snapshot.rows(table, hostname) ?? []) {
+        const [key, name] = toEntry(row) ?? []
         if (key === undefined || name === undefined) continue
         const group = ports.get(key)
         if (group) group.push({ hostname, interface: name })
@@ -321,7 +288,7 @@ export class NetworkSnapshot {
 
 const listHosts = (ports: readonly PortRef[]) => [...new Set(ports.map(({ hostname }) => hostname))]
 
-function toInterface(row: Row): TraceInterface {
+function toInterface(row: Row): TraceLink {
   const active = toListItems(row.active)
   // Standby members of an active-backup bond are idle by design.
   const isActiveBackup = row.mode === 'active-backup'

@@ -13,7 +13,7 @@ import {
   unknownReasons,
 } from './dispositions.ts'
 import { type PartialPath, startPath, type TracePath } from './path.ts'
-import type { NetworkSnapshot, PortRef, TraceInterface } from './snapshot.ts'
+import type { NetworkSnapshot, PortRef, TraceLink } from './snapshot.ts'
 
 /** The node and VRF where a path starts. */
 export interface TraceStart {
@@ -87,10 +87,10 @@ function leadsToSwitch(network: NetworkSnapshot, { hostname, interface: name }: 
 }
 
 /** Returns the bridge port, or bridged bond, at the other end of a cable. */
-function findPeerSwitchPort(network: NetworkSnapshot, local: PortRef): TraceInterface | undefined {
+function findPeerSwitchPort(network: NetworkSnapshot, local: PortRef): TraceLink | undefined {
   const peer = network.findLldpPeer(local)
   if (!peer || network.findBlocker(peer.hostname, linkTable)) return undefined
-  const findMaster = (candidate: TraceInterface | undefined) =>
+  const findMaster = (candidate: TraceLink | undefined) =>
     network.links(peer.hostname).get(candidate?.master ?? '')
   const end = network.resolvePort(peer)
   const port = findMaster(end)?.type === 'bond' ? findMaster(end) : end
@@ -125,12 +125,7 @@ const isLinkLocal = (text: string) => /^fe[89ab]/i.test(text)
  * subinterface, a VLAN-aware bridge, or a port that faces an access port of the VLAN. A traditional bridge
  * counts if it has learned the destination MAC address.
  */
-export function findVlanEgresses(
-  network: NetworkSnapshot,
-  hostname: string,
-  vlan: number,
-  macAddress: string,
-) {
+export function findVlanEgresses(network: NetworkSnapshot, hostname: string, vlan: number, mac: string) {
   const links = [...network.links(hostname).values()].filter(({ isUp }) => isUp)
   const [svi] = links.filter(({ type, vlans }) => type === 'vlan' && vlans[0] === String(vlan))
   if (svi) return [{ out: svi, tag: null }]
@@ -141,7 +136,7 @@ export function findVlanEgresses(
   if (vlanAware.length > 0) return vlanAware.map((out) => ({ out, tag: vlan }))
   const fdbEntries = network.findBlocker(hostname, macTable)
     ? []
-    : network.rows(macTable, hostname).filter((row) => row.macAddress === macAddress && row.vlan === null)
+    : network.rows(macTable, hostname).filter((row) => row.macAddress === mac && row.vlan === null)
   const traditional = bridges.filter(({ name }) => fdbEntries.some(({ bridge }) => bridge === name))
   const facesAccessPort = (name: string) =>
     findPeerSwitchPort(network, { hostname, interface: name })?.pvid === vlan
