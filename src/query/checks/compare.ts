@@ -6,7 +6,7 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import type { QueryParams, QuerySources } from '../core/handler.ts'
-import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
+import { createArraySchema, createEnumSchema, createObjectSchema, stringSchema } from '../core/json-schema.ts'
 import { parseAgainstTime } from '../core/time-range.ts'
 import { type CheckFinding, type CheckResult, dedupeFindings, toFindingKey } from './engine/evaluate.ts'
 import { type CheckRun, runChecks } from './engine/run.ts'
@@ -38,17 +38,10 @@ export interface CheckComparison {
   readonly exit: number
 }
 
+const TEXT_FIELDS = ['check', 'hostname', 'what', 'reason', 'test'].map((key) => [key, stringSchema])
+const CHANGE_FIELDS = { change: createEnumSchema(...CHANGE_KINDS), ...Object.fromEntries(TEXT_FIELDS) }
 export const comparisonSchema = {
-  type: 'array',
-  items: {
-    type: 'object',
-    properties: {
-      change: createEnumSchema(...CHANGE_KINDS),
-      ...Object.fromEntries(
-        ['check', 'hostname', 'what', 'reason', 'test'].map((key) => [key, stringSchema]),
-      ),
-    },
-  },
+  ...createArraySchema(createObjectSchema(CHANGE_FIELDS)),
   description: 'Only with `against`: findings that differ from the earlier time',
 }
 
@@ -63,12 +56,10 @@ export async function compareWithEarlier(
   const earlierMs = parseAgainstTime(params, at)
   const store = sources.history.openAt(earlierMs, at)
   const before = await runChecks(checks, params, { ...sources, store }, earlierMs)
-  const changes = checks.flatMap(({ line }, i) =>
-    classifyChanges(before.results[i]!, results[i]!, snapshot).map((entry) => ({
-      check: toCheckName(line),
-      ...entry,
-    })),
-  )
+  const changes = checks.flatMap(({ line }, i) => {
+    const check = toCheckName(line)
+    return classifyChanges(before.results[i]!, results[i]!, snapshot).map((entry) => ({ check, ...entry }))
+  })
   changes.sort((a, b) => CHANGE_KINDS.indexOf(a.change) - CHANGE_KINDS.indexOf(b.change))
   const count = (change: ChangeKind) => changes.filter((entry) => entry.change === change).length
   const isEmpty = results.every(({ counts }) => counts.checkedItems === 0)
@@ -85,16 +76,12 @@ export async function compareWithEarlier(
  * Compares per test. A failure has healed only if the same test evaluated it now, regardless of what other
  * tests could not evaluate.
  */
-function classifyChanges(
-  before: CheckResult,
-  current: CheckResult,
-  snapshot: CheckSnapshot,
-): FindingChange[] {
+function classifyChanges(before: CheckResult, after: CheckResult, snapshot: CheckSnapshot): FindingChange[] {
   // A suppressed failure has not healed, and is not new when the suppression ends.
   const failedBefore = createFindingMatcher([...before.failed, ...before.suppressed])
-  const failsNow = createFindingMatcher([...current.failed, ...current.suppressed])
+  const failsNow = createFindingMatcher([...after.failed, ...after.suppressed])
   const wasUnknown = createFindingMatcher(before.unknownByTest)
-  const isUnknown = createFindingMatcher(current.unknownByTest)
+  const isUnknown = createFindingMatcher(after.unknownByTest)
   const classifyFailure = (finding: CheckFinding): ChangeKind => {
     if (failedBefore(finding)) return 'still failing'
     // If it was unknown then, it may have been failing for weeks.
@@ -102,8 +89,8 @@ function classifyChanges(
   }
   const toUnknown = (finding: CheckFinding): FindingChange => ({ finding, change: 'not judged any more' })
   return [
-    ...current.failed.map((finding): FindingChange => ({ finding, change: classifyFailure(finding) })),
-    ...dedupeFindings(current.unknownByTest.filter((finding) => !wasUnknown(finding))).map(toUnknown),
+    ...after.failed.map((finding): FindingChange => ({ finding, change: classifyFailure(finding) })),
+    ...dedupeFindings(after.unknownByTest.filter((finding) => !wasUnknown(finding))).map(toUnknown),
     ...before.failed.flatMap((finding): FindingChange | [] => {
       if (failsNow(finding)) return []
       if (!snapshot.getLiveness(finding.hostname))

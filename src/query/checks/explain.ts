@@ -1,5 +1,6 @@
 import { findNewestChanges } from '../../history/read/change-scan.ts'
 import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
+import type { Table } from '../../tables/core/table.ts'
 import { visibleTables } from '../../tables/index.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { buildRetentionWarnings, type ParsedChange, parseTransition } from '../changes/range.ts'
@@ -111,12 +112,11 @@ async function searchOnsets(
   }
   // Only changes to the rows that the test reads can affect its result.
   const [tables, hosts] = [new Set<string>(), new Set<string>()]
-  findFailing(
-    snapshot.withReadListener((table, hostname) => {
-      tables.add(table.name)
-      hosts.add(hostname)
-    }),
-  )
+  const onRead = (table: Table, hostname: string) => {
+    tables.add(table.name)
+    hosts.add(hostname)
+  }
+  findFailing(snapshot.with({ onRead }))
   // Some failures, such as a silent agent, are not row changes. They carry their own start time.
   for (const failure of tables.size === 0 || test.usesHistory ? failed : [])
     if (failure.since !== undefined) onsets.set(failure, { at: failure.since, changed: failure.since })

@@ -55,12 +55,8 @@ export function createCheckHandler(declared: CheckDefinition): QueryHandler {
       const explain = () =>
         explainFailures(check, result.failed, snapshot, sources.history.openRange({ from: 0, to: at }, at))
       const explanation = args.explain === true && result.failed.length > 0 ? await explain() : undefined
-      const warnings = [
-        run.warnings,
-        check.missingInput,
-        explanation?.warnings,
-        comparison?.warnings,
-      ].flatMap((group) => group ?? [])
+      const extraWarnings = [check.missingInput, explanation?.warnings, comparison?.warnings]
+      const warnings = [...run.warnings, ...extraWarnings.flatMap((group) => group ?? [])]
       const report = { check, result, snapshot, explanation, comparison }
       const exit = comparison?.exit ?? EXIT_BY_VERDICT[result.verdict]
       return { ...renderReport(report, warnings, params), warnings, exit }
@@ -75,11 +71,7 @@ interface CheckReport extends NumberedReport {
   readonly comparison: CheckComparison | undefined
 }
 
-function renderReport(
-  report: CheckReport,
-  warnings: readonly Warning[],
-  { args }: QueryParams,
-): QueryContent {
+function renderReport(report: CheckReport, warnings: Warning[], { args }: QueryParams): QueryContent {
   const toJson = args.numbered === true ? toNumberedJson : toReportJson
   if (args.json === true) return { json: { ...warningsToJson(warnings), ...toJson(report) } }
   if (args.numbered !== true) return { text: report.comparison?.text ?? formatReport(report) }
@@ -92,9 +84,8 @@ function formatReport({ check, result, explanation, snapshot: { at } }: CheckRep
   const lastChanged = createLastChangedColumn(at)
   const failureAge = explanation ? createFailingForColumn(explanation, at) : lastChanged
   const summary = check.summary.map(([label, , counter]) => `${label}: ${counts[counter]}`).join(', ')
-  const sections = [
-    `${summary}\n${verdict === 'unknown' && unknown.length === 0 ? 'Nothing to check.\n' : ''}`,
-  ]
+  const isEmpty = verdict === 'unknown' && unknown.length === 0
+  const sections = [`${summary}\n${isEmpty ? 'Nothing to check.\n' : ''}`]
   if (failed.length > 0) sections.push(formatFindings(check, failed, failureAge))
   if (explanation) sections.push(formatPrecedingChanges(explanation, at))
   if (suppressed.length > 0)
@@ -140,20 +131,17 @@ function formatFindings<F extends CheckFinding>(
   findings: readonly F[],
   lastColumn: LastColumn<F>,
 ): string {
-  const usedColumns = columns.filter(([, key]) => findings.some(({ about }) => about[key] !== undefined))
+  const keys = Object.keys(columns).filter((key) => findings.some(({ about }) => about[key] !== undefined))
   const cells = findings.map((finding) => {
-    const subject = usedColumns.map(([, key]) => finding.about[key] ?? '-')
+    const subject = keys.map((key) => finding.about[key] ?? '-')
     return [finding.hostname, ...subject, finding.reason, lastColumn.cell(finding)]
   })
-  return formatTable(
-    ['Hostname', ...usedColumns.map(([header]) => header), 'Reason', lastColumn.header],
-    cells,
-  )
+  return formatTable(['Hostname', ...keys.map((key) => columns[key]!), 'Reason', lastColumn.header], cells)
 }
 
 function toReportJson({ check, result, explanation, comparison }: CheckReport): object {
   const toRecord = ({ hostname, about, reason, since, test }: CheckFinding) => {
-    const subject = Object.fromEntries(check.columns.map(([, key]) => [key, about[key] ?? null]))
+    const subject = Object.fromEntries(Object.keys(check.columns).map((key) => [key, about[key] ?? null]))
     return { hostname, ...subject, reason, test, lastChanged: since === undefined ? null : since / 1000 }
   }
   const toFailedRecord = (finding: CheckFinding) => {
@@ -184,12 +172,12 @@ const createListSchema = (properties: object, description?: string) => ({
 function describeRecords(check: CheckDefinition): ResultSchema {
   const fields = {
     hostname: stringSchema,
-    ...Object.fromEntries(check.columns.map(([, key]) => [key, nullableStringSchema])),
+    ...Object.fromEntries(Object.keys(check.columns).map((key) => [key, nullableStringSchema])),
     reason: stringSchema,
     test: stringSchema,
     lastChanged: nullableTimestampSchema,
   }
-  const testVerdict = createEnumSchema(...CHECK_VERDICTS, 'skipped')
+  const verdict = createEnumSchema(...CHECK_VERDICTS, 'skipped')
   const description = `Only with \`explain\`: ${EPOCH_SECONDS_DESCRIPTION}; null if the failure predates the searched history`
   const counters = Object.fromEntries(check.summary.map(([, key]) => [key, numberSchema]))
   return {
@@ -209,12 +197,7 @@ function describeRecords(check: CheckDefinition): ResultSchema {
       ),
       unknownNodes: createListSchema(fields),
       summary: { type: 'object', properties: counters },
-      tests: createListSchema({
-        number: numberSchema,
-        name: stringSchema,
-        verdict: testVerdict,
-        ...TEST_COUNT_SCHEMAS,
-      }),
+      tests: createListSchema({ number: numberSchema, name: stringSchema, verdict, ...TEST_COUNT_SCHEMAS }),
     },
   }
 }

@@ -5,8 +5,7 @@
 
 import { toCheckName } from '../../model/queries/check-specs.ts'
 import { pluralize } from '../../text/format/prose.ts'
-import type { CheckFinding, CheckResult } from './engine/evaluate.ts'
-import { listFindingHosts } from './engine/evaluate.ts'
+import { type CheckFinding, type CheckResult, listFindingHosts } from './engine/evaluate.ts'
 import type { CheckSnapshot } from './engine/snapshot.ts'
 import type { CheckDefinition } from './engine/types.ts'
 
@@ -80,6 +79,7 @@ export function toNumberedJson(report: NumberedReport): object {
       suppressed_unverified: [],
     },
   ])
+  const itemCounts = listItemCounts(report).map(([label, count]) => [toSnakeCase(label), count])
   return {
     validation: toCheckName(check.line),
     verdict: result.verdict,
@@ -88,9 +88,7 @@ export function toNumberedJson(report: NumberedReport): object {
       ...{ checked_cnt: checked, total_cnt: total, rotten_node_cnt: rotten.length },
       ...{ failed_node_cnt: failed.length, warn_node_cnt: 0 },
     },
-    additional_summary: Object.fromEntries(
-      listItemCounts(report).map(([label, n]) => [toSnakeCase(label), n]),
-    ),
+    additional_summary: Object.fromEntries(itemCounts),
     ...{ failed_node_set: failed, rotten_node_set: rotten, warn_node_set: [] },
   }
 }

@@ -82,7 +82,7 @@ function listDeclaredColumns(): string[] {
       ),
     ]),
     ...ALL_CHECKS.flatMap(({ line, columns, summary, tests }) => [
-      ...columns.map(([head]) => `column ${line.name}: ${head}`),
+      ...Object.values(columns).map((head) => `column ${line.name}: ${head}`),
       ...summary.map(([label]) => `summary ${line.name}: ${label}`),
       // `include` and `exclude` select tests by number.
       ...tests.map(({ name }, index) => `test ${line.name} ${index}: ${name}`),

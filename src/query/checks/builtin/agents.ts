@@ -5,7 +5,7 @@ import type { CheckDefinition } from '../engine/types.ts'
 export const agentsCheck: CheckDefinition = {
   line: checkSpecs.agents,
   reads: [],
-  columns: [['Status', 'status']],
+  columns: { status: 'Status' },
   summary: [
     ['Checked nodes', 'checkedNodeCount', 'nodes'],
     ['Rotten nodes', 'failedNodeCount', 'failedNodes'],

@@ -2,7 +2,7 @@ import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { bfdTable as table } from '../../../tables/routing/bfd.ts'
 import { createRowTest } from '../engine/row-tests.ts'
-import { type CheckDefinition, SESSION_SUMMARY_FIELDS } from '../engine/types.ts'
+import { type CheckDefinition, SESSION_SUMMARY } from '../engine/types.ts'
 
 const toSubject = (row: Row) => ({
   vrf: `${row.vrf}`,
@@ -13,12 +13,8 @@ const toSubject = (row: Row) => ({
 export const bfdCheck: CheckDefinition = {
   line: checkSpecs.bfd,
   reads: [table],
-  columns: [
-    ['VRF', 'vrf'],
-    ['Peer', 'peer'],
-    ['Interface', 'interface'],
-  ],
-  summary: SESSION_SUMMARY_FIELDS,
+  columns: { vrf: 'VRF', peer: 'Peer', interface: 'Interface' },
+  summary: SESSION_SUMMARY,
   tests: [
     createRowTest('Session State', { table, toSubject }, ({ state, diagnostic }) =>
       state === 'up' ? undefined : `${state}${diagnostic ? `: ${diagnostic}` : ''}`,

@@ -14,7 +14,7 @@ import {
   toListItems,
 } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
-import { type CheckDefinition, type CheckTest, SESSION_SUMMARY_FIELDS } from '../engine/types.ts'
+import { type CheckDefinition, type CheckTest, SESSION_SUMMARY } from '../engine/types.ts'
 
 const toSubject = (row: Row) => ({
   vrf: String(row.vrf),
@@ -96,20 +96,15 @@ function findSessionMtu({ hostname, row }: StoredRow, snapshot: CheckSnapshot): 
   const addresses = snapshot.findRows(addressTable, hostname, 'vrf', row.vrf).slice(0, MAX_ROWS_PER_SESSION)
   const local = addresses.find((stored) => `${stored.row.address}`.startsWith(`${row.localAddress}/`))?.row
   const subnet = parsePrefix(String(local?.address))
-  return subnet && containsPrefix(subnet, peer)
-    ? snapshot.findLink(hostname, local?.interface)?.mtu
-    : undefined
+  if (!subnet || !containsPrefix(subnet, peer)) return undefined
+  return snapshot.findLink(hostname, local?.interface)?.mtu
 }
 
 export const bgpCheck: CheckDefinition = {
   line: checkSpecs.bgp,
   reads: [table, bgpDetailsTable],
-  columns: [
-    ['VRF', 'vrf'],
-    ['Peer Name', 'peerName'],
-    ['Peer Hostname', 'peerHostname'],
-  ],
-  summary: SESSION_SUMMARY_FIELDS,
+  columns: { vrf: 'VRF', peerName: 'Peer Name', peerHostname: 'Peer Hostname' },
+  summary: SESSION_SUMMARY,
   tests: [
     createRowTest('Session Establishment', { table, toSubject }, ({ state, reason }) => {
       if (state === 'established') return undefined

@@ -45,12 +45,7 @@ function createPairTest(
  * Lists differing fields as `bond1: MTU mismatch (9216, 1500)`, with the local value first.
  * @param fields maps each label to its field
  */
-function findMismatches(
-  self: Row | undefined,
-  peer: Row | undefined,
-  fields: Record<string, string>,
-  prefix = '',
-) {
+function findMismatches(fields: Record<string, string>, self?: Row, peer?: Row, prefix = '') {
   if (!self || !peer) return []
   const format = (value?: FieldValue) => toListItems(value).join(' ') || String(value ?? '') || 'none'
   return Object.entries(fields).flatMap(([label, field]) => {
@@ -78,10 +73,7 @@ function findSpanningTree({ pair, findLink, listRows }: MlagSwitch): Row | undef
 export const clagCheck: CheckDefinition = {
   line: checkSpecs.clag,
   reads: [table, linkTable, stpTable, osTable],
-  columns: [
-    ['Peer', 'peer'],
-    ['SysMac', 'sysMac'],
-  ],
+  columns: { peer: 'Peer', sysMac: 'SysMac' },
   summary: [
     ['Checked Nodes', 'checkedNodeCount', 'checkedItems'],
     ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
@@ -109,19 +101,19 @@ export const clagCheck: CheckDefinition = {
       return `${row.peerInterface} does not carry all VLANs of ${formatShortList(affectedBonds)}`
     }),
     createPairTest('Anycast Address', [], (self, peer) =>
-      findMismatches(self.pair, peer.pair, { 'Anycast address': 'anycastIp' }),
+      findMismatches({ 'Anycast address': 'anycastIp' }, self.pair, peer.pair),
     ),
     // clagd does not report which bonds form a pair, so they are matched by name.
     createPairTest('Dual Bonds', [], (self, peer) =>
       toListItems(self.pair?.dual).flatMap((name) =>
-        findMismatches(self.findLink(name), peer.findLink(name), BOND_FIELDS, `${name}: `),
+        findMismatches(BOND_FIELDS, self.findLink(name), peer.findLink(name), `${name}: `),
       ),
     ),
     createPairTest('VLAN Interfaces', [], (self, peer) => {
       const peerSvis = indexSvis(peer)
       return [...indexSvis(self)].flatMap(([vlan, local]) => {
         if (!peerSvis.has(vlan)) return [`the peer has no interface for VLAN ${vlan}`]
-        return findMismatches(local, peerSvis.get(vlan), { MTU: 'mtu', VRF: 'vrf' }, `${local.interface}: `)
+        return findMismatches({ MTU: 'mtu', VRF: 'vrf' }, local, peerSvis.get(vlan), `${local.interface}: `)
       })
     }),
     createPairTest('Spanning Tree', [stpTable], (self, peer) => {
@@ -132,10 +124,10 @@ export const clagCheck: CheckDefinition = {
       const reported = Object.entries(STP_FIELDS).filter(
         ([, key]) => local[key] !== null && remote[key] !== null,
       )
-      return findMismatches(local, remote, Object.fromEntries(reported))
+      return findMismatches(Object.fromEntries(reported), local, remote)
     }),
     createPairTest('Release', [osTable], (self, peer) =>
-      findMismatches(self.listRows(osTable)[0], peer.listRows(osTable)[0], { Release: 'version' }),
+      findMismatches({ Release: 'version' }, self.listRows(osTable)[0], peer.listRows(osTable)[0]),
     ),
     createRowTest('Singly Attached Bonds', PAIRS, ({ single }) =>
       toListItems(single).length > 0 ? `singly attached: ${formatShortList(toListItems(single))}` : undefined,

@@ -22,7 +22,7 @@ export const clusterCheck: CheckDefinition = {
   line: checkSpecs.cluster,
   target: 'servers',
   reads: [],
-  columns: [],
+  columns: {},
   summary: [
     ['Total Servers', 'totalServerCount', 'nodes'],
     ['Failed Servers', 'failedServerCount', 'failedNodes'],

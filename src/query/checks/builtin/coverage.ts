@@ -9,10 +9,7 @@ import type { CheckDefinition, TestFinding } from '../engine/types.ts'
 export const coverageCheck: CheckDefinition = {
   line: checkSpecs.coverage,
   reads: [lldpTable],
-  columns: [
-    ['Interface', 'interface'],
-    ['Table', 'table'],
-  ],
+  columns: { interface: 'Interface', table: 'Table' },
   summary: [
     ['Total Nodes', 'checkedNodeCount', 'nodes'],
     ['Nodes with Gaps', 'failedNodeCount', 'failedNodes'],
@@ -47,14 +44,10 @@ export const coverageCheck: CheckDefinition = {
       name: 'Far Ends',
       needs: [],
       createEvaluator: (snapshot) => (hostname) =>
-        evaluateRows(
-          snapshot.rows(lldpTable, hostname) ?? [],
-          toInterfaceSubject,
-          ({ row: { peerHostname } }) =>
-            snapshot.resolveHost(String(peerHostname)) === undefined
-              ? `${peerHostname} has no agent`
-              : undefined,
-        ),
+        evaluateRows(snapshot.rows(lldpTable, hostname) ?? [], toInterfaceSubject, ({ row }) => {
+          const peer = String(row.peerHostname)
+          return snapshot.resolveHost(peer) === undefined ? `${peer} has no agent` : undefined
+        }),
     },
   ],
 }

@@ -101,9 +101,8 @@ function createViewChecker(views: readonly VtepView[], isConverged: (stored: Sto
     }),
     ...view.neighbors.flatMap(({ row: { ipAddress, macAddress } }) => {
       const expected = majorityMacs.get(ipAddress)
-      return macAddress === expected
-        ? []
-        : `${ipAddress} resolves to ${macAddress} (other nodes: ${expected})`
+      if (macAddress === expected) return []
+      return `${ipAddress} resolves to ${macAddress} (other nodes: ${expected})`
     }),
   ]
 }

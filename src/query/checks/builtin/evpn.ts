@@ -11,11 +11,12 @@ import {
   toListItems,
 } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
-import { type CheckDefinition, NODE_SUMMARY_FIELDS } from '../engine/types.ts'
+import { type CheckDefinition, NODE_SUMMARY } from '../engine/types.ts'
 import { macConsistencyTest } from './evpn-mac-consistency.ts'
 
 const toSubject = ({ vni }: Row) => ({ vni: String(vni) })
 const VNIS = { table, toSubject }
+const VNIS_WITH_LINKS = { ...VNIS, extraTables: [linkTable] }
 const toVni = ({ vni }: Row) => String(vni)
 const toL3Vni = (row: Row) => (row.type === 'L3' ? toVni(row) : undefined)
 
@@ -32,9 +33,9 @@ function hasEvpnSession(snapshot: CheckSnapshot, hostname: string): boolean {
 export const evpnCheck: CheckDefinition = {
   line: checkSpecs.evpn,
   reads: [table, linkTable, bgpTable, bgpDetailsTable],
-  columns: [['VNI', 'vni']],
+  columns: { vni: 'VNI' },
   summary: [
-    ...NODE_SUMMARY_FIELDS,
+    ...NODE_SUMMARY,
     ['Total VNIs', 'checkedVnisCount', 'checkedItems'],
     ['Failed VNIs', 'failedVnisCount', 'failedItems'],
   ],
@@ -45,15 +46,11 @@ export const evpnCheck: CheckDefinition = {
       return duplicates.length === 0 ? undefined : `duplicate address detected: ${duplicates.join(', ')}`
     }),
     // Hosts become intermittently unreachable if a VNI is not advertised, or the kernel also learns MACs.
-    createRowTest(
-      'Announcement and Learning',
-      { ...VNIS, extraTables: [linkTable] },
-      (row, snapshot, host) => {
-        if (row.advertiseAll === false) return 'not advertised: advertise-all-vni is off'
-        if (snapshot.findLink(host, row.interface)?.learning !== true) return undefined
-        return `${row.interface} has MAC learning enabled alongside EVPN`
-      },
-    ),
+    createRowTest('Announcement and Learning', VNIS_WITH_LINKS, (row, snapshot, host) => {
+      if (row.advertiseAll === false) return 'not advertised: advertise-all-vni is off'
+      if (snapshot.findLink(host, row.interface)?.learning !== true) return undefined
+      return `${row.interface} has MAC learning enabled alongside EVPN`
+    }),
     createIndexedRowTest('VNI Type Consistency', VNIS, (snapshot) =>
       requireMajority(snapshot.allRows(table), toVni, 'type', 'type'),
     ),

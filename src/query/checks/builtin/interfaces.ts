@@ -3,23 +3,20 @@ import type { Table } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { portTable } from '../../../tables/link/port.ts'
-import { createLinkTest, isCabledPort, LINK_COLUMNS, toInterfaceSubject } from '../engine/link-pairs.ts'
+import {
+  compareField,
+  createLinkTest,
+  isCabledPort,
+  LINK_COLUMNS,
+  toInterfaceSubject,
+} from '../engine/link-pairs.ts'
 import { createRowTest } from '../engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
 import { flapsTest } from './flaps.ts'
 
-/** Creates a test that a field matches on both ends: `Speed mismatch (100G, 40G)`, local value first. */
 function createMatchTest(name: string, table: Table, field: string): CheckTest {
-  return createLinkTest({
-    name,
-    table,
-    requiredField: field,
-    findMismatch(localRow, remoteRow) {
-      const [local, remote] = [localRow[field], remoteRow[field]]
-      if (typeof local !== 'string' || typeof remote !== 'string' || local === remote) return undefined
-      return `${name} mismatch (${local}, ${remote})`
-    },
-  })
+  const findMismatch = compareField(field, `${name} mismatch`, 'string')
+  return createLinkTest({ name, table, requiredField: field, findMismatch })
 }
 
 const PORTS = { table: linkTable, toSubject: toInterfaceSubject, where: isCabledPort }

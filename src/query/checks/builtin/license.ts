@@ -11,7 +11,7 @@ const needsLicense = ({ state }: Row) => state !== null
 export const licenseCheck: CheckDefinition = {
   line: checkSpecs.license,
   reads: [table],
-  columns: [['Name', 'name']],
+  columns: { name: 'Name' },
   summary: [
     ['Total Nodes', 'totalNodeCount', 'nodes'],
     ['Failed Nodes', 'failedNodeCount', 'failedNodes'],

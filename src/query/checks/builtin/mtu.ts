@@ -3,9 +3,10 @@ import type { Row } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import {
+  compareField,
   createLinkTest,
   LINK_COLUMNS,
-  LINK_SUMMARY_FIELDS,
+  LINK_SUMMARY,
   toInterfaceSubject,
 } from '../engine/link-pairs.ts'
 import { createRowTest } from '../engine/row-tests.ts'
@@ -16,36 +17,29 @@ const getMtu = (row: Row) => (typeof row.mtu === 'number' ? row.mtu : undefined)
 const isSubinterface = ({ type, parent }: Row, snapshot: CheckSnapshot, hostname: string) =>
   type === 'vlan' && snapshot.findLink(hostname, parent) !== undefined
 const LINKS = { table: linkTable, toSubject: toInterfaceSubject }
+const BRIDGES = { ...LINKS, where: ({ type }: Row) => type === 'bridge' }
 
 export const mtuCheck: CheckDefinition = {
   line: checkSpecs.mtu,
   reads: [lldpTable, linkTable],
   columns: LINK_COLUMNS,
-  summary: LINK_SUMMARY_FIELDS,
+  summary: LINK_SUMMARY,
   tests: [
     createLinkTest({
       name: 'Link MTU',
       table: linkTable,
-      findMismatch(localRow, remoteRow) {
-        const [local, remote] = [getMtu(localRow), getMtu(remoteRow)]
-        if (local === undefined || remote === undefined || local === remote) return undefined
-        return `MTU Mismatch (${local}, ${remote})`
-      },
+      findMismatch: compareField('mtu', 'MTU Mismatch', 'number'),
     }),
     // A VLAN interface with a larger MTU than its parent sends frames that the parent drops.
     createRowTest('VLAN interface', { ...LINKS, where: isSubinterface }, (row, snapshot, hostname) => {
       const [mtu, parentMtu] = [getMtu(row) ?? 0, getMtu(snapshot.findLink(hostname, row.parent)!) ?? 0]
       return mtu <= parentMtu ? undefined : `MTU ${mtu} exceeds that of parent ${row.parent} (${parentMtu})`
     }),
-    createRowTest(
-      'Bridge MTU',
-      { ...LINKS, where: ({ type }) => type === 'bridge' },
-      (row, snapshot, host) => {
-        const mtu = getMtu(row) ?? 0
-        const members = snapshot.findRows(linkTable, host, 'master', row.interface)
-        const smaller = members.find((member) => (getMtu(member.row) ?? mtu) < mtu)?.row
-        return smaller && `MTU ${mtu} exceeds that of member ${smaller.interface} (${smaller.mtu})`
-      },
-    ),
+    createRowTest('Bridge MTU', BRIDGES, (row, snapshot, host) => {
+      const mtu = getMtu(row) ?? 0
+      const members = snapshot.findRows(linkTable, host, 'master', row.interface)
+      const smaller = members.find((member) => (getMtu(member.row) ?? mtu) < mtu)?.row
+      return smaller && `MTU ${mtu} exceeds that of member ${smaller.interface} (${smaller.mtu})`
+    }),
   ],
 }

@@ -9,7 +9,7 @@ const toSubject = ({ ntpApp }: Row) => ({ ntpApp: String(ntpApp) })
 export const ntpCheck: CheckDefinition = {
   line: checkSpecs.ntp,
   reads: [table],
-  columns: [['NTP App', 'ntpApp']],
+  columns: { ntpApp: 'NTP App' },
   summary: [
     ['Total Nodes', 'totalNodeCount', 'nodes'],
     ['Checked Nodes', 'checkedNodeCount', 'checkedItems'],

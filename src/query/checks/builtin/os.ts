@@ -7,7 +7,7 @@ import type { CheckDefinition } from '../engine/types.ts'
 export const osCheck: CheckDefinition = {
   line: checkSpecs.os,
   reads: [table, inventoryBriefTable],
-  columns: [['OS', 'os']],
+  columns: { os: 'OS' },
   summary: [
     ['Total Nodes', 'checkedNodeCount', 'nodes'],
     ['Checked Switches', 'checkedSwitchCount', 'checkedItems'],

@@ -3,9 +3,9 @@ import type { Row } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { ospfTable as table } from '../../../tables/routing/ospf.ts'
-import { createLinkTest, LINK_COLUMNS, toInterfaceSubject } from '../engine/link-pairs.ts'
+import { compareField, createLinkTest, LINK_COLUMNS, toInterfaceSubject } from '../engine/link-pairs.ts'
 import { createRowTest, createUniquenessTest, toListItems } from '../engine/row-tests.ts'
-import { type CheckDefinition, type CheckTest, NODE_SUMMARY_FIELDS } from '../engine/types.ts'
+import { type CheckDefinition, type CheckTest, NODE_SUMMARY } from '../engine/types.ts'
 
 const INTERFACES = { table, toSubject: toInterfaceSubject }
 const isActive = ({ type, passive }: Row) => type !== 'Loopback' && passive !== true
@@ -14,16 +14,8 @@ const STABLE_STATES = ['Full', '2-Way']
 
 /** Creates a test of an OSPFv2 parameter that must match. OSPFv3 has only the adjacency test. */
 function createMatchTest(name: string, field: string): CheckTest {
-  return createLinkTest({
-    name,
-    table,
-    matches: ({ daemon }) => !String(daemon).endsWith('ospf6d'),
-    findMismatch(localRow, remoteRow) {
-      const [local, remote] = [localRow[field] ?? null, remoteRow[field] ?? null]
-      if (local === null || remote === null || local === remote) return undefined
-      return `${name} mismatch (${local}, ${remote})`
-    },
-  })
+  const matches = ({ daemon }: Row) => !String(daemon).endsWith('ospf6d')
+  return createLinkTest({ name, table, matches, findMismatch: compareField(field, `${name} mismatch`) })
 }
 
 export const ospfCheck: CheckDefinition = {
@@ -31,7 +23,7 @@ export const ospfCheck: CheckDefinition = {
   reads: [table, lldpTable, linkTable],
   columns: LINK_COLUMNS,
   summary: [
-    ...NODE_SUMMARY_FIELDS,
+    ...NODE_SUMMARY,
     ['Total Adjacencies', 'totalSessionCount', 'checkedItems'],
     ['Failed Adjacencies', 'failedSessionCount', 'failedItems'],
   ],

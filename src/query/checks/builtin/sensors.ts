@@ -2,7 +2,7 @@ import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { sensorsTable as table } from '../../../tables/host/sensors.ts'
 import { createRowTest } from '../engine/row-tests.ts'
-import { type CheckDefinition, NODE_SUMMARY_FIELDS } from '../engine/types.ts'
+import { type CheckDefinition, NODE_SUMMARY } from '../engine/types.ts'
 
 const toSubject = ({ name }: Row) => ({ sensor: String(name) })
 
@@ -16,9 +16,9 @@ const createSensorTest = (name: string, type: string) =>
 export const sensorsCheck: CheckDefinition = {
   line: checkSpecs.sensors,
   reads: [table],
-  columns: [['Sensor', 'sensor']],
+  columns: { sensor: 'Sensor' },
   summary: [
-    ...NODE_SUMMARY_FIELDS,
+    ...NODE_SUMMARY,
     ['Checked Sensors', 'checkedSensorCount', 'checkedItems'],
     ['Failed Sensors', 'failedSensorCount', 'failedItems'],
   ],

@@ -5,7 +5,7 @@ import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import type { ExpectedCable } from '../../../text/net/cable.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
-import { LINK_COLUMNS, LINK_SUMMARY_FIELDS } from '../engine/link-pairs.ts'
+import { LINK_COLUMNS, LINK_SUMMARY } from '../engine/link-pairs.ts'
 import { toFinding } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
@@ -15,7 +15,7 @@ export const topologyCheck: CheckDefinition = {
   line: checkSpecs.topology,
   reads: [lldpTable, linkTable],
   columns: LINK_COLUMNS,
-  summary: LINK_SUMMARY_FIELDS,
+  summary: LINK_SUMMARY,
   tests: [],
   async prepare({ blueprint }) {
     const cables = await blueprint()

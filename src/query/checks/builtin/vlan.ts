@@ -2,21 +2,22 @@ import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
-import { createLinkTest, LINK_COLUMNS, LINK_SUMMARY_FIELDS } from '../engine/link-pairs.ts'
+import { compareField, createLinkTest, LINK_COLUMNS, LINK_SUMMARY } from '../engine/link-pairs.ts'
 import { toListItems } from '../engine/row-tests.ts'
 import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/subnets.ts'
 import type { CheckDefinition } from '../engine/types.ts'
+
+const BONDED = { table: linkTable, useBond: true } as const
 
 export const vlanCheck: CheckDefinition = {
   line: checkSpecs.vlan,
   reads: [lldpTable, linkTable, addressTable],
   columns: LINK_COLUMNS,
-  summary: LINK_SUMMARY_FIELDS,
+  summary: LINK_SUMMARY,
   tests: [
     createLinkTest({
       name: 'Link VLANs',
-      table: linkTable,
-      useBond: true,
+      ...BONDED,
       findMismatch(localRow, remoteRow) {
         const [local, remote] = [toListItems(localRow.vlans), toListItems(remoteRow.vlans)]
         // There is nothing to compare unless both ends are ports of VLAN-aware bridges.
@@ -26,19 +27,13 @@ export const vlanCheck: CheckDefinition = {
     }),
     createLinkTest({
       name: 'Link PVID',
-      table: linkTable,
-      useBond: true,
-      findMismatch(localRow, remoteRow) {
-        const [local, remote] = [localRow.pvid, remoteRow.pvid]
-        if (typeof local !== 'number' || typeof remote !== 'number' || local === remote) return undefined
-        return `PVID mismatch (${local}, ${remote})`
-      },
+      ...BONDED,
+      findMismatch: compareField('pvid', 'PVID mismatch', 'number'),
     }),
     // A server sends untagged frames, so only its subnet reveals that its port is in the wrong VLAN.
     createLinkTest({
       name: 'Link Network',
-      table: linkTable,
-      useBond: true,
+      ...BONDED,
       extraTables: [addressTable],
       findMismatch(localRow, remoteRow, snapshot, [hostname, peer]) {
         for (const version of [4, 6] as const) {

@@ -77,10 +77,7 @@ function requireSameSubnet(snapshot: CheckSnapshot) {
 export const vxlanCheck: CheckDefinition = {
   line: checkSpecs.vxlan,
   reads: [table, evpnTable, linkTable, addressTable],
-  columns: [
-    ['VNI', 'vni'],
-    ['VTEP IP', 'vtepIp'],
-  ],
+  columns: { vni: 'VNI', vtepIp: 'VTEP IP' },
   summary: [
     ['Checked Nodes', 'checkedNodeCount', 'checkedNodes'],
     ['Failed Nodes', 'failedNodeCount', 'failedNodes'],

@@ -6,16 +6,15 @@ import { findTable } from '../../../tables/index.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { compileCondition, formatConditionValue } from '../../../text/parse/condition.ts'
 import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
-import type { CheckDefinition, CheckTest, TestFinding } from '../engine/types.ts'
-import { NODE_SUMMARY_FIELDS } from '../engine/types.ts'
+import { type CheckDefinition, type CheckTest, NODE_SUMMARY, type TestFinding } from '../engine/types.ts'
 import { createSqlTest } from './sql-check.ts'
 
 /** Runs the operator-defined checks, each as one test. */
 export const customCheck: CheckDefinition = {
   line: checkSpecs.own,
   reads: [],
-  columns: [['What', 'what']],
-  summary: NODE_SUMMARY_FIELDS,
+  columns: { what: 'What' },
+  summary: NODE_SUMMARY,
   hasDisjointTests: true,
   tests: [],
   async prepare({ customChecks }) {

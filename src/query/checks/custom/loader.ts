@@ -19,6 +19,7 @@ import { customCheckFieldsByView } from '../../sql/views.ts'
 const MAX_CHECKS = 100
 /** Bounds the single request in which a server distributes all its checks. */
 const MAX_SQL_CHARS = 4000
+const NAME_RULE = 'the check name must be at most 64 letters, digits, dots, dashes or underscores'
 
 /**
  * Loads custom checks from a directory, one per file: `uplinks.yml` defines the check `uplinks`. The cache
@@ -43,11 +44,7 @@ export class CustomCheckLoader {
   }
 }
 
-async function parseChecks(
-  directory: string,
-  paths: readonly string[],
-  texts: readonly string[],
-): Promise<CustomCheck[]> {
+async function parseChecks(directory: string, paths: string[], texts: string[]): Promise<CustomCheck[]> {
   const checks: CustomCheck[] = []
   const errors: ConfigIssue[] = []
   if (paths.length > MAX_CHECKS)
@@ -80,11 +77,7 @@ async function parseCheck(path: string, text: string): Promise<CustomCheck> {
   const isQuery = Object.hasOwn(file.value, 'query')
   const parsed = (await loadSchemas())[isQuery ? 'sqlCheck' : 'tableCheck'].safeParse(file.value)
   const errors = [
-    ...(SETTING_NAME_PATTERN.test(name)
-      ? []
-      : [
-          { path, message: 'the check name must be at most 64 letters, digits, dots, dashes or underscores' },
-        ]),
+    ...(SETTING_NAME_PATTERN.test(name) ? [] : [{ path, message: NAME_RULE }]),
     ...(parsed.success ? [] : parsed.error.issues.flatMap((issue) => toConfigIssues(issue, file))),
     // Validate further even after a schema error, to report all errors at once.
     ...(isQuery ? await validateSql(file) : validateTable(file)),
@@ -97,46 +90,34 @@ async function parseCheck(path: string, text: string): Promise<CustomCheck> {
 
 async function loadSchemas() {
   const { z } = await import('zod')
-  const scalar = z.union(
-    [z.string(), z.number(), z.boolean()],
-    'a condition must be a string, a number, or a list of those',
-  )
-  const condition = z
-    .union([scalar, z.array(scalar).min(1)], 'a condition must be a string, a number, or a list of those')
-    .transform((value, context) => {
-      const texts = (Array.isArray(value) ? value : [value]).map((item) => formatConditionValue(item).trim())
-      for (const item of texts) {
-        const problem = validateCondition(item)
-        if (problem) context.addIssue({ code: 'custom', message: `the condition \`${item}\` ${problem}` })
-      }
-      return texts
-    })
+  const conditionRule = 'a condition must be a string, a number, or a list of those'
+  const scalar = z.union([z.string(), z.number(), z.boolean()], conditionRule)
+  const condition = z.union([scalar, z.array(scalar).min(1)], conditionRule).transform((value, context) => {
+    const texts = (Array.isArray(value) ? value : [value]).map((item) => formatConditionValue(item).trim())
+    for (const item of texts) {
+      const problem = validateCondition(item)
+      if (problem) context.addIssue({ code: 'custom', message: `the condition \`${item}\` ${problem}` })
+    }
+    return texts
+  })
   const conditions = (key: string) =>
     z.record(z.string(), condition, `\`${key}\` must map columns to conditions, such as state: up`)
   const messageRule = '`message` must describe the failure in one line of at most 200 characters'
   const message = z.string(messageRule).regex(/^[^\0-\x1f\x7f]{1,200}$/, messageRule)
   const queryRule = `\`query\` must be SQL of at most ${MAX_SQL_CHARS} characters`
   const query = z.string(queryRule).max(MAX_SQL_CHARS, queryRule)
-  const sqlCheck = sectionSchema(
-    z,
-    { query, message },
-    'an SQL check must be a map with the keys query and message',
-  )
+  const sqlRule = 'an SQL check must be a map with the keys query and message'
+  const sqlCheck = sectionSchema(z, { query, message }, sqlRule)
+  const hostsRule = '`hosts` must be a hostname or a glob pattern, such as leaf*'
+  const countRule = '`at_least` must be a non-negative integer'
   const tableCheck = sectionSchema(
     z,
     {
       table: z.string('`table` must name the table to check, such as link'),
-      hosts: z
-        .string('`hosts` must be a hostname or a glob pattern, such as leaf*')
-        .min(1)
-        .max(253)
-        .default('*'),
+      hosts: z.string(hostsRule).min(1).max(253).default('*'),
       where: conditions('where').default({}),
       must: conditions('must').default({}),
-      at_least: z
-        .int('`at_least` must be a non-negative integer')
-        .min(0, '`at_least` must be a non-negative integer')
-        .default(0),
+      at_least: z.int(countRule).min(0, countRule).default(0),
       message,
     },
     'a check must be a map with the keys table, hosts, where, must, at_least and message',
@@ -153,13 +134,8 @@ async function validateSql(file: ParsedYamlFile): Promise<ConfigIssue[]> {
   const { listSelectedColumns } = await import('../../sql/engine.ts')
   try {
     if (listSelectedColumns({ sql, views: customCheckFieldsByView }).includes('hostname')) return []
-    return [
-      createConfigIssue(
-        file,
-        ['query'],
-        'the query must select a `hostname` column that names the failing host',
-      ),
-    ]
+    const message = 'the query must select a `hostname` column that names the failing host'
+    return [createConfigIssue(file, ['query'], message)]
   } catch (error) {
     return [createConfigIssue(file, ['query'], `invalid query: ${(error as Error).message}`)]
   }
@@ -170,23 +146,16 @@ function validateTable(file: ParsedYamlFile): ConfigIssue[] {
   const { table: name, where, must } = file.value
   if (typeof name !== 'string') return []
   const table = findTable(name)
-  if (!table)
-    return [
-      createConfigIssue(
-        file,
-        ['table'],
-        `unknown table \`${name}\`; available tables: ${tables.map((item) => item.name).join(', ')}`,
-      ),
-    ]
+  if (!table) {
+    const available = tables.map((item) => item.name).join(', ')
+    return [createConfigIssue(file, ['table'], `unknown table \`${name}\`; available tables: ${available}`)]
+  }
+  const hint = `available columns: ${table.fields.join(', ')}`
   return Object.entries({ where, must }).flatMap(([key, conditions]) =>
     Object.keys(typeof conditions === 'object' && conditions !== null ? conditions : {})
       .filter((column) => !table.fields.includes(column))
       .map((column) =>
-        createConfigIssue(
-          file,
-          [key, column],
-          `${name} has no column \`${column}\`; available columns: ${table.fields.join(', ')}`,
-        ),
+        createConfigIssue(file, [key, column], `${name} has no column \`${column}\`; ${hint}`),
       ),
   )
 }

@@ -36,9 +36,8 @@ export function createSqlTest({ name, query, message }: CustomSqlCheck): CheckTe
       const { tables = [], rows, unknownReason } = snapshot.getLoaded(runTestQueries).get(query)!
       const tableProblem = snapshot.explainUnknown(tables, hostname)
       if (tableProblem) return toUnknownOutcome(tableProblem)
-      const failed = (rows?.get(hostname) ?? []).map((what) =>
-        toFinding(message, what === '' ? {} : { what }),
-      )
+      const subjects = rows?.get(hostname) ?? []
+      const failed = subjects.map((what) => toFinding(message, what === '' ? {} : { what }))
       if (unknownReason === undefined) return { checked: Math.max(1, failed.length), findings: failed }
       return { checked: failed.length, findings: [...failed, toFinding({ unknown: unknownReason })] }
     },
@@ -60,12 +59,7 @@ async function runTestQueries(snapshot: CheckSnapshot, sources: QuerySources, te
   return results
 }
 
-const INCOMPLETE_HISTORY_CODES = new Set<Warning['code']>([
-  'past-begins',
-  'changes-unknown',
-  'forgotten',
-  'stale',
-])
+const HISTORY_GAP_CODES: Warning['code'][] = ['past-begins', 'changes-unknown', 'forgotten', 'stale']
 
 async function runTestQuery(
   sql: string,
@@ -81,7 +75,7 @@ async function runTestQuery(
   }
   const result = await runSqlInSandbox({ sql, views: customCheckFieldsByView }, load, { ...LIMITS, seconds })
   if (result.isTruncated || summary.isTruncated) return { unknownReason: 'query exceeded the row limit' }
-  const historyWarning = summary.warnings.find(({ code }) => INCOMPLETE_HISTORY_CODES.has(code))
+  const historyWarning = summary.warnings.find(({ code }) => HISTORY_GAP_CODES.includes(code))
   const historyProblem = historyWarning && queryWarnings.format(historyWarning)
   const unknownHost = snapshot.hostnames.find((hostname) => snapshot.explainUnknown(tables, hostname))
   if (result.comparesRows && historyProblem) return { unknownReason: historyProblem }

@@ -1,10 +1,9 @@
 import { toUnknownOutcome } from './row-tests.ts'
 import type { TestSelector } from './scope.ts'
 import type { CheckSnapshot } from './snapshot.ts'
-
 import type { CheckDefinition, CheckVerdict, SummaryCounter, TestFinding } from './types.ts'
 
-const NO_AGENT_REASON = 'no agent with this hostname'
+const NO_AGENT = 'no agent with this hostname'
 
 /** A finding with the host and the test that produced it. */
 export interface CheckFinding extends TestFinding {
@@ -60,9 +59,7 @@ export function evaluateCheck(
     if (!isSelected(number)) return { number, name: test.name, verdict: 'skipped', ...counts }
     const evaluateHost = test.createEvaluator(snapshot)
     for (const hostname of hostnames) {
-      const reason = snapshot.hasHost(hostname)
-        ? snapshot.explainUnknown(test.needs, hostname)
-        : NO_AGENT_REASON
+      const reason = snapshot.hasHost(hostname) ? snapshot.explainUnknown(test.needs, hostname) : NO_AGENT
       if (reason !== undefined) skippedHosts.add(hostname)
       const outcome = reason === undefined ? evaluateHost(hostname) : toUnknownOutcome(reason)
       counts.judged += outcome.checked
@@ -76,12 +73,8 @@ export function evaluateCheck(
         if (suppressedBy === undefined) counts[finding.verdict]++
       }
     }
-    return {
-      number,
-      name: test.name,
-      verdict: toVerdict(counts.judged, counts.failed, counts.unknown),
-      ...counts,
-    }
+    const verdict = toVerdict(counts.judged, counts.failed, counts.unknown)
+    return { number, name: test.name, verdict, ...counts }
   })
   const unknown = dedupeFindings(unknownByTest)
   const checkedByTest = tests.map(({ judged }) => judged)
@@ -100,9 +93,7 @@ export function evaluateCheck(
   return { verdict, hostnames, counts, failed, suppressed, unknown, unknownByTest, tests }
 }
 
-export const listFindingHosts = (findings: readonly CheckFinding[]) => [
-  ...new Set(findings.map((f) => f.hostname)),
-]
+export const listFindingHosts = (found: readonly CheckFinding[]) => [...new Set(found.map((f) => f.hostname))]
 
 /** A check that evaluated nothing has not passed. */
 function toVerdict(checked: number, failed: number, unknown: number): CheckVerdict {

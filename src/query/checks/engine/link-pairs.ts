@@ -5,13 +5,13 @@ import { toFinding } from './row-tests.ts'
 import type { CheckSnapshot } from './snapshot.ts'
 import type { CheckDefinition, CheckTest } from './types.ts'
 
-export const LINK_COLUMNS = [
-  ['Interface', 'interface'],
-  ['Peer Hostname', 'peerHostname'],
-  ['Peer Interface', 'peerInterface'],
-] as const
+export const LINK_COLUMNS = {
+  interface: 'Interface',
+  peerHostname: 'Peer Hostname',
+  peerInterface: 'Peer Interface',
+}
 
-export const LINK_SUMMARY_FIELDS: CheckDefinition['summary'] = [
+export const LINK_SUMMARY: CheckDefinition['summary'] = [
   ['Checked Nodes', 'checkedNodeCount', 'checkedNodes'],
   ['Checked Links', 'totalLinkCount', 'checkedItems'],
   ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
@@ -43,6 +43,13 @@ interface LinkComparison {
    * @param hosts the local and the remote hostname
    */
   findMismatch(local: Row, remote: Row, snapshot: CheckSnapshot, hosts: [string, string]): string | undefined
+}
+
+/** Compares a field that both ends report, with this type if given: `<label> (100G, 40G)`, local first. */
+export function compareField(field: string, label: string, type?: 'string' | 'number') {
+  const isSet = (value: unknown) => (type ? typeof value === type : value !== undefined && value !== null)
+  return ({ [field]: local }: Row, { [field]: remote }: Row) =>
+    isSet(local) && isSet(remote) && local !== remote ? `${label} (${local}, ${remote})` : undefined
 }
 
 type LinkEnd = Pick<StoredRow, 'row' | 'agentTime'>

@@ -21,9 +21,8 @@ export function evaluateRows(
 ): HostOutcome {
   const findings = rows.flatMap((stored): TestFinding | [] => {
     const problem = findProblem(stored)
-    return problem === undefined
-      ? []
-      : { ...toFinding(problem, toSubject(stored.row)), since: stored.agentTime }
+    if (problem === undefined) return []
+    return { ...toFinding(problem, toSubject(stored.row)), since: stored.agentTime }
   })
   return { checked: rows.length, findings }
 }
@@ -54,9 +53,7 @@ export function createIndexedRowTest(
     createEvaluator(snapshot) {
       const findProblem = prepare(snapshot)
       return (hostname) => {
-        const rows = (snapshot.rows(table, hostname) ?? []).filter(({ row }) =>
-          where(row, snapshot, hostname),
-        )
+        const rows = snapshot.rows(table, hostname)?.filter(({ row }) => where(row, snapshot, hostname)) ?? []
         return evaluateRows(rows, toSubject, ({ row }) => findProblem(row, hostname))
       }
     },

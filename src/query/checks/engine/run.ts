@@ -11,7 +11,6 @@ import {
   type QuerySources,
 } from '../../core/handler.ts'
 import { buildUnknownValueWarning } from '../../core/not-found-warnings.ts'
-
 import { type CheckResult, evaluateCheck } from './evaluate.ts'
 import { buildScopeWarnings, selectHosts, selectTests } from './scope.ts'
 import { CheckSnapshot } from './snapshot.ts'

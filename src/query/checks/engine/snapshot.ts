@@ -32,6 +32,7 @@ interface SnapshotData {
   readonly health: StoreHealth
   readonly at: number
   readonly matches: (stored: StoredRow) => boolean
+  /** Called for every table and host that is read. */
   readonly onRead?: (table: Table, hostname: string) => void
   readonly servers?: ClusterView
   /** The result of each test loader, keyed by the loader. */
@@ -116,13 +117,8 @@ export class CheckSnapshot {
     return new CheckSnapshot({ ...this.data, rows })
   }
 
-  /** Returns a copy that reports every table and host that is read. */
-  withReadListener(onRead: NonNullable<SnapshotData['onRead']>): CheckSnapshot {
-    return new CheckSnapshot({ ...this.data, onRead })
-  }
-
-  /** Returns a copy with data that does not come from tables. */
-  with(extra: Pick<SnapshotData, 'servers' | 'loaded'>): CheckSnapshot {
+  /** Returns a copy with data that does not come from tables, or with a read listener. */
+  with(extra: Pick<SnapshotData, 'servers' | 'loaded' | 'onRead'>): CheckSnapshot {
     return new CheckSnapshot({ ...this.data, ...extra })
   }
 
@@ -213,7 +209,7 @@ export class CheckSnapshot {
     return this.data.agents.get(hostname)?.info.leftOut ?? {}
   }
 
-  /** Explains cause the first unknown table of a host is unknown; undefined if all are current. */
+  /** Explains why the first unknown table of a host is unknown; undefined if all are current. */
   explainUnknown(tables: readonly Table[], hostname: string): string | undefined {
     const table = tables.find((candidate) => !this.rows(candidate, hostname))
     if (!table) return undefined

@@ -63,8 +63,8 @@ export interface CheckDefinition {
   readonly target?: 'servers'
   /** Includes the tables read on peers. */
   readonly reads: readonly Table[]
-  /** The columns between Hostname and Reason: the header, and the key in `about` and in JSON. */
-  readonly columns: readonly (readonly [header: string, key: string])[]
+  /** The headers of the columns between Hostname and Reason, by their key in `about` and in JSON. */
+  readonly columns: Readonly<Record<string, string>>
   /** The summary line: the NetQ 1.x label, the JSON key and the counter of each field. */
   readonly summary: readonly (readonly [label: string, key: string, counter: SummaryCounter])[]
   readonly tests: readonly CheckTest[]
@@ -78,14 +78,14 @@ export interface CheckDefinition {
   listExtraNodes?(hasAgent: (name: string) => boolean): readonly string[]
 }
 
-export const NODE_SUMMARY_FIELDS: CheckDefinition['summary'] = [
+export const NODE_SUMMARY: CheckDefinition['summary'] = [
   ['Total Nodes', 'checkedNodeCount', 'nodes'],
   ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
   ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
 ]
 
-export const SESSION_SUMMARY_FIELDS: CheckDefinition['summary'] = [
-  ...NODE_SUMMARY_FIELDS,
+export const SESSION_SUMMARY: CheckDefinition['summary'] = [
+  ...NODE_SUMMARY,
   ['Total Sessions', 'totalSessionCount', 'checkedItems'],
   ['Failed Sessions', 'failedSessionCount', 'failedItems'],
 ]
