@@ -56,12 +56,14 @@ const coversTest = (tests: string | undefined, test: number) =>
 
 type FailureMatcher = (failure: CheckFinding, test: number) => boolean
 
-function compileMatcher({ tests, hostname, about }: Suppression): FailureMatcher {
+function compileMatcher({ check, tests, hostname, about }: Suppression): FailureMatcher {
   const matchesHost = hostname === undefined ? () => true : createHostMatcher(hostname)
   const matchesSubject = about === undefined ? () => true : compileFailureMatcher(about)
+  // The reasons of custom checks are the operator's own words, which no release has reworded.
+  const hasLegacyWording = check !== 'own'
   return (failure, test) =>
     coversTest(tests, test) &&
     matchesHost(failure.hostname) &&
     (matchesSubject({ ...failure.about, reason: failure.reason }) ||
-      matchesSubject({ ...failure.about, reason: toLegacyReason(failure.reason) }))
+      (hasLegacyWording && matchesSubject({ ...failure.about, reason: toLegacyReason(failure.reason) })))
 }

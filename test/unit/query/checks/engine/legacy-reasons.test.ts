@@ -12,6 +12,19 @@ it.each([
     'its agent is Waiting: not heard for 5m:0s, but the servers could take data only for 3s',
   ],
   ['agent is Waiting: no history for that time', 'its agent is Waiting: nothing is known of that time'],
+  [
+    'cannot be read: its history is corrupt on this server',
+    'cannot be read: its past is damaged on this server',
+  ],
+  [
+    'cannot be read: history of table bgp before 2026-11-22T10:00:00Z was pruned (table retention limit)',
+    'cannot be read: nothing from before 2026-11-22T10:00:00Z is kept of the table bgp, as its limit says',
+  ],
+  [
+    'cannot be read: history of leaf01 before 2026-11-22T10:00:00Z was pruned (size limit reached; the host was among the largest)',
+    'cannot be read: nothing from before 2026-11-22T10:00:00Z is kept of leaf01, as it took most of the room',
+  ],
+  ['release 11 (other nodes: 12 (bookworm) LTS)', 'release 11, elsewhere 12 (bookworm) LTS'],
   ['duplicate address: also on leaf02 lo', 'leaf02 has it too, on lo'],
   [
     'address family mismatch: ipv4Unicast (local only), l2VpnEvpn (peer only)',

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import type { Suppression } from '../../../../../src/model/settings/suppression.ts'
+import { SuppressionFilter } from '../../../../../src/query/checks/engine/suppression.ts'
 import {
   agent,
   FakeReader,
@@ -107,4 +108,13 @@ it.each([
   const request = { question: 'check-bgp', args: { json: true } } as const
   const { body } = await show(request, shutDown, NOW, undefined, [rule({ about })])
   expect(JSON.parse(body).failedNodes).toHaveLength(failures)
+})
+
+it.each([
+  ['interfaces', 'maintenance'],
+  ['own', undefined],
+])('applies legacy wording only to built-in checks: %s', (name, suppressedBy) => {
+  const filter = new SuppressionFilter([rule({ check: name, about: 'it has no link' })], name, NOW)
+  const failure = { hostname: 'leaf01', test: 'Carrier', about: {}, reason: 'no carrier' }
+  expect(filter.findSuppression({ ...failure, verdict: 'failed' }, 0)).toBe(suppressedBy)
 })
