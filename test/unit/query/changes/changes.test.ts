@@ -144,7 +144,7 @@ describe('warnings about incomplete history', () => {
     const tableWarning =
       'FORGOTTEN: history of table bgp before 2026-11-23T14:40:00Z was pruned (table retention limit).'
     const hostWarning =
-      'FORGOTTEN: history of leaf02 before 2026-11-23T14:45:00Z was pruned (size limit reached; largest hosts pruned first).'
+      'FORGOTTEN: history of leaf02 before 2026-11-23T14:45:00Z was pruned (size limit reached; the host was among the largest).'
     const readWarnings = async (
       question: string,
       args: Readonly<Record<string, string | true>>,
