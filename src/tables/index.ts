@@ -27,7 +27,7 @@ export const tables: readonly Table[] = [
   ...[linkTable, portTable, addressTable, routeTable, ruleTable, neighborTable, macTable, stpTable],
   ...[clagTable, vlanTable, vxlanTable, lldpTable, bgpTable, bgpPrefixesTable, bgpDetailsTable, ospfTable],
   ...[bfdTable, evpnTable, servicesTable, sensorsTable, ntpTable, ...dockerTables, containerdTable],
-  ...[...inventoryTables],
+  ...inventoryTables,
 ]
 
 const byName = new Map(tables.map((table) => [table.name, table]))

@@ -21,15 +21,17 @@ export function formatCell(value: FieldValue | undefined): string {
   return String(value ?? '')
 }
 
-/** Creates one column per header, for the field of that name in camelCase: `Peer ASN` shows `peerAsn`. */
-export function fieldColumns(...headers: string[]): Column[] {
-  return headers.map((header) => fieldColumn(header, toFieldName(header)))
-}
+const COMMON_COLUMNS = new Map([hostnameColumn, lastChangedColumn].map((column) => [column.header, column]))
 
-/** Like `fieldColumns`, but shows `-` for an empty field. */
-export function optionalColumns(...headers: string[]): Column[] {
-  return headers.map((header) => fieldColumn(header, toFieldName(header), '-'))
+/**
+ * Builds a column list. A header stands for a common column or for the field of that name in camelCase:
+ * `Peer ASN` shows `peerAsn`. A trailing `?` marks an optional field, which shows `-` if it is empty.
+ */
+export function toColumns(...columns: readonly (string | Column)[]): Column[] {
+  return columns.map((column) => {
+    if (typeof column !== 'string') return column
+    const header = column.replace(/\?$/, '')
+    const field = header.toLowerCase().replace(/ (\w)/g, (_, letter: string) => letter.toUpperCase())
+    return COMMON_COLUMNS.get(header) ?? fieldColumn(header, field, header === column ? '' : '-')
+  })
 }
-
-const toFieldName = (header: string) =>
-  header.toLowerCase().replace(/ (\w)/g, (_, c: string) => c.toUpperCase())

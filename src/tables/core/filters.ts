@@ -1,9 +1,10 @@
-import { containsPrefix, hasHostBits, type IpPrefix, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
+import { type IpPrefix, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { compileGlob } from '../../text/parse/glob.ts'
-import type { QueryArguments, Table } from './table.ts'
+import type { QueryArguments, Table, TableQuerySpec } from './table.ts'
 
-/** The usage fragment for the time arguments that every table query accepts. */
-export const TIME_ARGS_USAGE = '[around <text-time>|changes [between <text-time> and <text-endtime>]]'
+/** The usage fragment for the arguments that every table query accepts. */
+export const COMMON_USAGE =
+  '[around <text-time>|changes [between <text-time> and <text-endtime>]] [count] [json]'
 
 /** Returns an argument's value, or undefined if it is absent or a bare keyword. */
 export function stringArgument(args: QueryArguments, name: string): string | undefined {
@@ -23,12 +24,8 @@ export function createNameFilter(args: QueryArguments, argument: string): (name:
     name === pattern || (typeof name === 'string' && name.length <= MAX_MATCHED_NAME_CHARS && matches(name))
 }
 
-interface ArgumentTarget {
-  /** The noun used in messages. */
-  readonly label: string
-  /** Candidate field names, which differ between tables. */
-  readonly fields: readonly string[]
-}
+/** `label` is the noun used in messages. `fields` are candidates, because names differ between tables. */
+type ArgumentTarget = { readonly label: string; readonly fields: readonly string[] }
 type ArgumentField = { label: string; field: string }
 const INTERFACE_TARGET: ArgumentTarget = { label: 'interface', fields: ['interface'] }
 
@@ -71,6 +68,14 @@ export function matchesFilter(wanted: string | number | undefined, value: unknow
   return wanted === undefined || wanted === value
 }
 
+/** Builds the row filter of a query whose only argument is a name or glob for `field`. */
+export function filterByName(argument: string, field: string): NonNullable<TableQuerySpec['filter']> {
+  return (args) => {
+    const matches = createNameFilter(args, argument)
+    return ({ row }) => matches(row[field])
+  }
+}
+
 /** Parses the `<ip>` or `<ip/prefixlen>` argument. Throws if it is invalid or of the other IP version. */
 export function parsePrefixArgument(args: QueryArguments, version: 4 | 6): IpPrefix | undefined {
   const text = stringArgument(args, 'ip') ?? stringArgument(args, 'ip/prefixlen')
@@ -82,16 +87,6 @@ export function parsePrefixArgument(args: QueryArguments, version: 4 | 6): IpPre
     throw new Error(`${text} is an IPv${prefix.version} address; use "show ${family} ..."`)
   }
   return prefix
-}
-
-/**
- * Matches an interface address against a filter. A bare address matches with any prefix length, an address
- * with a length must match both, and a network prefix matches every address in it.
- */
-export function matchesAddressFilter(wanted: IpPrefix | undefined, address: IpPrefix): boolean {
-  if (!wanted) return true
-  if (hasHostBits(wanted)) return wanted.bits === address.bits && wanted.length === address.length
-  return containsPrefix(wanted, { ...address, length: address.version === 4 ? 32 : 128 })
 }
 
 /** Returns the `<mac>` argument in lowercase, as the kernel prints it. Throws if it is invalid. */

@@ -1,5 +1,5 @@
-import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
-import { createNameFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { toColumns } from '../core/columns.ts'
+import { COMMON_USAGE, filterByName } from '../core/filters.ts'
 import type { Table } from '../core/table.ts'
 
 const keys = ['namespace', 'name']
@@ -15,19 +15,12 @@ export const containerdTable: Table = {
   shows: [
     {
       name: 'containerd',
-      usage: `show containerd [name <name>|image <image>|namespace <namespace>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show containerd [name <name>|image <image>|namespace <namespace>] ${COMMON_USAGE}`,
       summary: 'containerd containers, including Kubernetes containers',
-      columns: [
-        hostnameColumn,
-        ...fieldColumns('Namespace', 'Name'),
-        ...optionalColumns('State', 'Image'),
-        lastChangedColumn,
-      ],
+      columns: toColumns('Hostname', 'Namespace', 'Name', 'State?', 'Image?', 'Last Changed'),
       filter(args) {
-        const filters = ['name', 'image', 'namespace'].map(
-          (key) => [key, createNameFilter(args, key)] as const,
-        )
-        return ({ row }) => filters.every(([field, matches]) => matches(row[field]))
+        const filters = ['name', 'image', 'namespace'].map((field) => filterByName(field, field)(args))
+        return (stored) => filters.every((matches) => matches(stored))
       },
     },
   ],

@@ -1,12 +1,6 @@
-import {
-  fieldColumn,
-  fieldColumns,
-  hostnameColumn,
-  lastChangedColumn,
-  optionalColumns,
-} from '../core/columns.ts'
-import { createNameFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
-import type { QueryArguments, StoredRow, Table } from '../core/table.ts'
+import { fieldColumn, toColumns } from '../core/columns.ts'
+import { COMMON_USAGE, createNameFilter, filterByName, stringArgument } from '../core/filters.ts'
+import type { Table } from '../core/table.ts'
 
 /**
  * Docker containers, including stopped ones. `ip` lists the addresses in the container's networks; with host
@@ -20,16 +14,20 @@ export const dockerContainerTable: Table = {
   shows: [
     {
       name: 'docker-container',
-      usage: `show docker container [name <name>|image <image>|network <network>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show docker container [name <name>|image <image>|network <network>] ${COMMON_USAGE}`,
       summary: 'Docker containers with their addresses, networks and services',
-      columns: [
-        hostnameColumn,
-        ...fieldColumns('Name'),
-        ...optionalColumns('State', 'IP'),
-        ...fieldColumns('IP Masq'),
-        ...optionalColumns('Network', 'Service Name', 'Image', 'Ports'),
-        lastChangedColumn,
-      ],
+      columns: toColumns(
+        'Hostname',
+        'Name',
+        'State?',
+        'IP?',
+        'IP Masq',
+        'Network?',
+        'Service Name?',
+        'Image?',
+        'Ports?',
+        'Last Changed',
+      ),
       filter(args) {
         const name = createNameFilter(args, 'name')
         const image = createNameFilter(args, 'image')
@@ -51,24 +49,21 @@ export const dockerNetworkTable: Table = {
   shows: [
     {
       name: 'docker-network',
-      usage: `show docker network [<name>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show docker network [<name>] ${COMMON_USAGE}`,
       summary: 'Docker networks and the number of running containers in each',
-      columns: [
-        hostnameColumn,
-        ...fieldColumns('Name'),
-        ...optionalColumns('Driver', 'Scope', 'Subnets'),
-        ...fieldColumns('IP Masq'),
+      columns: toColumns(
+        'Hostname',
+        'Name',
+        'Driver?',
+        'Scope?',
+        'Subnets?',
+        'IP Masq',
         fieldColumn('Containers', 'containers', '0'),
-        lastChangedColumn,
-      ],
-      filter: buildNameFilter,
+        'Last Changed',
+      ),
+      filter: filterByName('name', 'name'),
     },
   ],
-}
-
-function buildNameFilter(args: QueryArguments): (stored: StoredRow) => boolean {
-  const name = createNameFilter(args, 'name')
-  return ({ row }) => name(row.name)
 }
 
 /** Swarm services, as reported by managers. `running` is null with older Docker versions. */
@@ -80,17 +75,18 @@ export const dockerServiceTable: Table = {
   shows: [
     {
       name: 'docker-service',
-      usage: `show docker service [<name>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show docker service [<name>] ${COMMON_USAGE}`,
       summary: 'Docker Swarm services with their running and desired replicas',
-      columns: [
-        hostnameColumn,
-        ...fieldColumns('Name'),
-        ...optionalColumns('Mode'),
+      columns: toColumns(
+        'Hostname',
+        'Name',
+        'Mode?',
         { header: 'Replicas', cell: ({ row }) => `${row.running ?? '?'}/${row.wanted ?? '?'}` },
-        ...optionalColumns('Image', 'Ports'),
-        lastChangedColumn,
-      ],
-      filter: buildNameFilter,
+        'Image?',
+        'Ports?',
+        'Last Changed',
+      ),
+      filter: filterByName('name', 'name'),
     },
   ],
 }
@@ -103,14 +99,17 @@ export const dockerSummaryTable: Table = {
   shows: [
     {
       name: 'docker-summary',
-      usage: `show docker summary ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show docker summary ${COMMON_USAGE}`,
       summary: 'Docker version and container counts per host',
-      columns: [
-        hostnameColumn,
-        ...fieldColumns('Version'),
-        ...optionalColumns('Installed', 'Running', 'Images', 'Swarm'),
-        lastChangedColumn,
-      ],
+      columns: toColumns(
+        'Hostname',
+        'Version',
+        'Installed?',
+        'Running?',
+        'Images?',
+        'Swarm?',
+        'Last Changed',
+      ),
     },
   ],
 }

@@ -1,7 +1,7 @@
 import { compileGlob } from '../../text/parse/glob.ts'
-import { hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
-import { matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
-import type { Column, QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'
+import { toColumns } from '../core/columns.ts'
+import { COMMON_USAGE, matchesFilter, stringArgument } from '../core/filters.ts'
+import type { QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'
 
 /** An inventory component. Each is a separate table, so that it has its own `Last Changed`. */
 interface InventoryComponent {
@@ -12,16 +12,17 @@ interface InventoryComponent {
   /** The filter arguments in the usage line. */
   readonly filterUsage?: string
   readonly summary: string
-  readonly columns: readonly Column[]
+  /** The columns after Hostname; see `toColumns`. */
+  readonly columns: readonly string[]
 }
 
 function defineComponent({ name, keys, fields, filterUsage, summary, columns }: InventoryComponent): Table {
   const keyword = name === 'inventory' ? 'brief' : name
   const query: TableQuerySpec = {
     name: `inventory-${keyword}`,
-    usage: `show inventory ${keyword}${filterUsage ? ` [${filterUsage}]` : ''} ${TIME_ARGS_USAGE} [count] [json]`,
+    usage: `show inventory ${keyword}${filterUsage ? ` [${filterUsage}]` : ''} ${COMMON_USAGE}`,
     summary,
-    columns: [hostnameColumn, ...columns],
+    columns: toColumns('Hostname', ...columns),
     filter: buildFilter,
   }
   return { name, title: 'inventory', fields, keys, shows: [query] }
@@ -62,7 +63,7 @@ export const osTable = defineComponent({
   fields: ['name', 'version'],
   filterUsage: 'version <version>|name <name>',
   summary: 'operating system name and version',
-  columns: [...optionalColumns('Name', 'Version'), lastChangedColumn],
+  columns: ['Name?', 'Version?', 'Last Changed'],
 })
 
 export const cpuTable = defineComponent({
@@ -71,7 +72,7 @@ export const cpuTable = defineComponent({
   fields: ['arch', 'model', 'freq', 'cores'],
   filterUsage: 'arch <arch>',
   summary: 'CPU architecture, model, frequency and core count',
-  columns: optionalColumns('Arch', 'Model', 'Freq', 'Cores'),
+  columns: ['Arch?', 'Model?', 'Freq?', 'Cores?'],
 })
 
 export const diskTable = defineComponent({
@@ -80,7 +81,7 @@ export const diskTable = defineComponent({
   fields: ['name', 'type', 'transport', 'size', 'vendor', 'model'],
   filterUsage: 'name <name>|transport <transport>|vendor <vendor>',
   summary: 'disks with their size, transport and vendor',
-  columns: optionalColumns('Name', 'Type', 'Transport', 'Size', 'Vendor', 'Model'),
+  columns: ['Name?', 'Type?', 'Transport?', 'Size?', 'Vendor?', 'Model?'],
 })
 
 export const memoryTable = defineComponent({
@@ -89,7 +90,7 @@ export const memoryTable = defineComponent({
   fields: ['name', 'type', 'size', 'speed', 'vendor', 'serialNo'],
   filterUsage: 'type <memory-type>|vendor <vendor>',
   summary: 'memory modules, or total memory if the host does not report modules',
-  columns: optionalColumns('Name', 'Type', 'Size', 'Speed', 'Vendor', 'Serial No'),
+  columns: ['Name?', 'Type?', 'Size?', 'Speed?', 'Vendor?', 'Serial No?'],
 })
 
 export const boardTable = defineComponent({
@@ -98,7 +99,7 @@ export const boardTable = defineComponent({
   fields: ['vendor', 'model', 'baseMac', 'serialNo', 'partNo', 'rev', 'mfgDate'],
   filterUsage: 'vendor <vendor>|model <model>',
   summary: 'board vendor, model and serial number',
-  columns: optionalColumns('Vendor', 'Model', 'Base MAC', 'Serial No', 'Part No', 'Rev', 'Mfg Date'),
+  columns: ['Vendor?', 'Model?', 'Base MAC?', 'Serial No?', 'Part No?', 'Rev?', 'Mfg Date?'],
 })
 
 export const asicTable = defineComponent({
@@ -107,7 +108,7 @@ export const asicTable = defineComponent({
   fields: ['vendor', 'model', 'modelId', 'ports'],
   filterUsage: 'vendor <vendor>|model <model>|model-id <model-id>',
   summary: 'switch ASICs (Broadcom and Mellanox)',
-  columns: optionalColumns('Vendor', 'Model', 'Model ID', 'Ports'),
+  columns: ['Vendor?', 'Model?', 'Model ID?', 'Ports?'],
 })
 
 const LICENSE_STATES = ['ok', 'missing', 'invalid']
@@ -118,7 +119,7 @@ export const licenseTable = defineComponent({
   fields: ['name', 'state'],
   filterUsage: `status (${LICENSE_STATES.join('|')})`,
   summary: 'license status of switches that require a license',
-  columns: [...optionalColumns('Name', 'State'), lastChangedColumn],
+  columns: ['Name?', 'State?', 'Last Changed'],
 })
 
 export const inventoryBriefTable = defineComponent({
@@ -126,7 +127,7 @@ export const inventoryBriefTable = defineComponent({
   keys: ['cpu'],
   fields: ['switch', 'os', 'cpu', 'asic', 'ports'],
   summary: 'switch model, OS, CPU and ASIC of each host',
-  columns: optionalColumns('Switch', 'OS', 'CPU', 'ASIC', 'Ports'),
+  columns: ['Switch?', 'OS?', 'CPU?', 'ASIC?', 'Ports?'],
 })
 
 /** The inventory tables, in help order. */

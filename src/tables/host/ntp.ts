@@ -1,7 +1,7 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumns, hostnameColumn, optionalColumns } from '../core/columns.ts'
+import { toColumns } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
-import { TIME_ARGS_USAGE } from '../core/filters.ts'
+import { COMMON_USAGE } from '../core/filters.ts'
 import type { EventDraft, Table, TableChange } from '../core/table.ts'
 
 /** Clock synchronization state: one row per host, or none if no time daemon is installed. */
@@ -13,14 +13,9 @@ export const ntpTable: Table = {
   shows: [
     {
       name: 'ntp',
-      usage: `show ntp [out-of-sync|in-sync] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show ntp [out-of-sync|in-sync] ${COMMON_USAGE}`,
       summary: 'NTP sync state and current time server',
-      columns: [
-        hostnameColumn,
-        ...fieldColumns('NTP Sync'),
-        ...optionalColumns('Current Server', 'Stratum'),
-        ...fieldColumns('NTP App'),
-      ],
+      columns: toColumns('Hostname', 'NTP Sync', 'Current Server?', 'Stratum?', 'NTP App'),
       filter: (args) => {
         const wanted = args['in-sync'] ? 'yes' : args['out-of-sync'] ? 'no' : undefined
         return ({ row }) => wanted === undefined || row.ntpSync === wanted
@@ -41,9 +36,7 @@ function toEvent(change: TableChange): EventDraft | undefined {
     const serverSuffix = server ? ` with ${server}` : ''
     return event('INFO', `sync state changed from out of sync to in sync${serverSuffix} (${app})`, true)
   }
-  return event(
-    'ERROR',
-    `sync state changed from in sync${previousServer ? ` with ${previousServer}` : ''} to out of sync (${app}): the clock will drift, ` +
-      'which skews the timestamps this host reports',
-  )
+  const previous = `in sync${previousServer ? ` with ${previousServer}` : ''}`
+  const effect = 'the clock will drift, which skews the timestamps this host reports'
+  return event('ERROR', `sync state changed from ${previous} to out of sync (${app}): ${effect}`)
 }

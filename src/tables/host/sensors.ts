@@ -1,7 +1,7 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
+import { toColumns } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
-import { createNameFilter, matchesFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { COMMON_USAGE, createNameFilter, matchesFilter } from '../core/filters.ts'
 import type { EventDraft, EventType, QueryArguments, StoredRow, Table, TableChange } from '../core/table.ts'
 
 const keys = ['type', 'name']
@@ -18,16 +18,9 @@ export const sensorsTable: Table = {
   shows: [
     {
       name: 'sensors',
-      usage: `show sensors all|psu|temp|fan [<name>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show sensors all|psu|temp|fan [<name>] ${COMMON_USAGE}`,
       summary: 'state of temperature sensors, fans and power supplies',
-      columns: [
-        hostnameColumn,
-        ...fieldColumns('Name'),
-        ...optionalColumns('Description'),
-        ...fieldColumns('State'),
-        ...optionalColumns('Message'),
-        lastChangedColumn,
-      ],
+      columns: toColumns('Hostname', 'Name', 'Description?', 'State', 'Message?', 'Last Changed'),
       filter: buildFilter,
     },
   ],

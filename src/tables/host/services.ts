@@ -1,11 +1,16 @@
 import { formatAge } from '../../text/format/duration.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
+import { toColumns } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText, formatVrfSuffix } from '../core/event-builder.ts'
-import { createNameFilter, matchesFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
-import type { EventDraft, QueryArguments, StoredRow, Table, TableChange } from '../core/table.ts'
+import { COMMON_USAGE, createNameFilter, matchesFilter } from '../core/filters.ts'
+import type { Column, EventDraft, QueryArguments, StoredRow, Table, TableChange } from '../core/table.ts'
 
 const keys = ['service', 'vrf']
+
+const uptime: Column = {
+  header: 'Uptime',
+  cell: ({ row }, now) => (typeof row.since === 'number' ? formatAge(now - row.since * 1000) : '-'),
+}
 
 /**
  * systemd services, FRR daemons and user-defined commands (named `service:key`).
@@ -23,19 +28,20 @@ export const servicesTable: Table = {
   shows: [
     {
       name: 'services',
-      usage: `show services [<name>] [vrf <vrf>] [active|monitored|status (ok|warning|error|fail)] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show services [<name>] [vrf <vrf>] [active|monitored|status (ok|warning|error|fail)] ${COMMON_USAGE}`,
       summary: 'services with their status and uptime',
-      columns: [
-        hostnameColumn,
-        ...fieldColumns('Service'),
-        ...optionalColumns('PID'),
-        ...fieldColumns('VRF', 'Enabled', 'Active', 'Monitored', 'Status'),
-        {
-          header: 'Uptime',
-          cell: ({ row }, now) => (typeof row.since === 'number' ? formatAge(now - row.since * 1000) : '-'),
-        },
-        lastChangedColumn,
-      ],
+      columns: toColumns(
+        'Hostname',
+        'Service',
+        'PID?',
+        'VRF',
+        'Enabled',
+        'Active',
+        'Monitored',
+        'Status',
+        uptime,
+        'Last Changed',
+      ),
       filter: buildFilter,
     },
   ],

@@ -1,8 +1,8 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { subtractList } from '../../text/parse/difference.ts'
-import { fieldColumn, fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { fieldColumn, hostnameColumn, toColumns } from '../core/columns.ts'
 import { createEventBuilder, type EventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
-import { TIME_ARGS_USAGE } from '../core/filters.ts'
+import { COMMON_USAGE } from '../core/filters.ts'
 import type { Column, EventDraft, Row, Table, TableChange, TableQuerySpec } from '../core/table.ts'
 
 /** Appends `(P)` to the name of the primary switch. */
@@ -36,69 +36,51 @@ export const clagTable: Table = {
 function createQuerySpec(name: string): TableQuerySpec {
   return {
     name,
-    usage: `show ${name} ${TIME_ARGS_USAGE} [count] [json]`,
+    usage: `show ${name} ${COMMON_USAGE}`,
     summary: 'MLAG pairs with their peer state and dual-connected bonds',
-    columns: [
+    columns: toColumns(
       localColumn,
       peer,
       fieldColumn('SysMac', 'sysMac'),
-      ...fieldColumns('State'),
+      'State',
       fieldColumn('Backup', 'backup', 'n/a'),
-      {
-        header: '#Bonds',
-        cell: ({ row }) => String(['dual', 'single', 'down'].flatMap(listGetter(row)).length),
-      },
-      { header: '#Dual', cell: ({ row }) => String(listGetter(row)('dual').length) },
-      lastChangedColumn,
-    ],
+      { header: '#Bonds', cell: ({ row }) => String(getList(row, 'dual', 'single', 'down').length) },
+      { header: '#Dual', cell: ({ row }) => String(getList(row, 'dual').length) },
+      'Last Changed',
+    ),
   }
 }
 
-const listGetter = (row: Row | undefined) => (field: string) => {
-  const value = row?.[field]
-  return Array.isArray(value) ? (value as readonly string[]) : []
+function getList(row: Row | undefined, ...fields: string[]): string[] {
+  return fields.flatMap((field) => (Array.isArray(row?.[field]) ? (row[field] as string[]) : []))
 }
 
 function toEvent(change: TableChange): EventDraft | undefined {
-  const host = truncatePrintable(change.hostname)
-  const event = (about: string) => createEventBuilder('ClagSession', `CLAG: ${host}`, about)
+  const prefix = `CLAG: ${truncatePrintable(change.hostname)}`
+  const event = createEventBuilder('ClagSession', prefix, 'peer')
   const previous = fieldText(change.before, 'state')
   if (previous === undefined) return undefined
   if (!change.after)
-    return event('peer')(
-      'WARNING',
-      `is no part of a pair any more: clagd does not run; its state was ${previous}`,
-    )
+    return event('WARNING', `is no part of a pair any more: clagd is not running; its state was ${previous}`)
   const state = fieldChange(change, 'state')
   const peerName = fieldText(change.after, 'peer') ?? fieldText(change.before, 'peer') ?? 'the peer'
-  if (state?.to === 'up') return event('peer')('INFO', `${peerName} is there again`, true)
-  if (state)
-    return event('peer')(
-      'ERROR',
-      `${peerName} is lost: no response on the peer link${
-        fieldText(change.after, 'backup') === 'up' ? ', but its backup IP is reachable' : ''
-      }`,
-    )
-  return toBondEvent(change, peerName, event('bonds'))
+  if (!state) return toBondEvent(change, peerName, createEventBuilder('ClagSession', prefix, 'bonds'))
+  if (state.to === 'up') return event('INFO', `${peerName} is there again`, true)
+  const backup = fieldText(change.after, 'backup') === 'up' ? ', but its backup IP is reachable' : ''
+  return event('ERROR', `${peerName} is lost: no response on the peer link${backup}`)
 }
 
 /** Reports bonds that become singly connected, and the return to all bonds being dual-connected. */
-function toBondEvent(
-  { before, after }: TableChange,
-  peer: string,
-  event: EventBuilder,
-): EventDraft | undefined {
-  const [previousDual, currentList] = [listGetter(before)('dual'), listGetter(after)]
-  const single = new Set(currentList('single'))
-  const lost = subtractList(previousDual, currentList('dual')).filter((name) => single.has(name))
+function toBondEvent(change: TableChange, peer: string, event: EventBuilder): EventDraft | undefined {
+  const { before, after } = change
+  const single = new Set(getList(after, 'single'))
+  const lost = subtractList(getList(before, 'dual'), getList(after, 'dual')).filter((name) =>
+    single.has(name),
+  )
+  const names = truncatePrintable(lost.join(' '))
   if (lost.length > 0)
-    return event(
-      'WARNING',
-      `${truncatePrintable(lost.join(' '))} is connected to this switch alone, and not to ${peer}`,
-    )
-  const countNotDual = (row: Row | undefined) =>
-    [...listGetter(row)('single'), ...listGetter(row)('down')].length
-  return countNotDual(before) > 0 && countNotDual(after) === 0
-    ? event('INFO', `every bond is connected to ${peer}, too`, true)
-    : undefined
+    return event('WARNING', `${names} is connected to this switch alone, and not to ${peer}`)
+  const isAllDual = (row: Row | undefined) => getList(row, 'single', 'down').length === 0
+  if (isAllDual(before) || !isAllDual(after)) return undefined
+  return event('INFO', `every bond is connected to ${peer}, too`, true)
 }

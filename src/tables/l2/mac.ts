@@ -1,10 +1,10 @@
-import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
+import { toColumns } from '../core/columns.ts'
 import {
+  COMMON_USAGE,
   createNameFilter,
   matchesFilter,
   parseMacArgument,
   parseVlanArgument,
-  TIME_ARGS_USAGE,
 } from '../core/filters.ts'
 import type { Column, Table } from '../core/table.ts'
 
@@ -27,16 +27,17 @@ export const macTable: Table = {
   shows: [
     {
       name: 'macs',
-      usage: `show macs [<mac>] [vlan <1-4096>] [egress-port <egress-port>] [origin] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show macs [<mac>] [vlan <1-4096>] [egress-port <egress-port>] [origin] ${COMMON_USAGE}`,
       summary: 'bridge MAC address tables; origin shows only the addresses that the host owns',
-      columns: [
-        ...fieldColumns('Origin', 'MAC Address'),
-        ...optionalColumns('VLAN'),
-        hostnameColumn,
+      columns: toColumns(
+        'Origin',
+        'MAC Address',
+        'VLAN?',
+        'Hostname',
         egressPortColumn,
-        ...fieldColumns('Remote'),
-        lastChangedColumn,
-      ],
+        'Remote',
+        'Last Changed',
+      ),
       filter: (args) => {
         const address = parseMacArgument(args)
         const vlan = parseVlanArgument(args)

@@ -1,7 +1,7 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
+import { toColumns } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
-import { TIME_ARGS_USAGE } from '../core/filters.ts'
+import { COMMON_USAGE } from '../core/filters.ts'
 import type { Column, EventDraft, Table, TableChange } from '../core/table.ts'
 
 const rootColumn: Column = {
@@ -25,16 +25,18 @@ export const stpTable: Table = {
   shows: [
     {
       name: 'stp-topology',
-      usage: `show stp topology ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show stp topology ${COMMON_USAGE}`,
       summary: 'spanning tree root, root port and blocked ports of each bridge',
-      columns: [
-        hostnameColumn,
-        ...fieldColumns('Bridge'),
-        ...optionalColumns('Protocol'),
+      columns: toColumns(
+        'Hostname',
+        'Bridge',
+        'Protocol?',
         rootColumn,
-        ...optionalColumns('Root Port', 'Forwarding', 'Blocked'),
-        lastChangedColumn,
-      ],
+        'Root Port?',
+        'Forwarding?',
+        'Blocked?',
+        'Last Changed',
+      ),
     },
   ],
   toEvent,
@@ -44,19 +46,16 @@ function toEvent(change: TableChange): EventDraft | undefined {
   const bridge = fieldText(change.after, 'bridge')
   if (bridge === undefined) return undefined
   const event = createEventBuilder('STP', `STP: ${truncatePrintable(change.hostname)} ${bridge}`, bridge)
-  const [rootChange, portChange] = [fieldChange(change, 'rootId'), fieldChange(change, 'rootPort')]
-  const port = fieldText(change.after, 'rootPort')
-  if (rootChange) {
-    const newRoot =
-      fieldText(change.after, 'bridgeId') === rootChange.to
-        ? 'this bridge'
-        : `${rootChange.to}${port ? ` by ${port}` : ''}`
-    return event('WARNING', `the root of the spanning tree changed from ${rootChange.from} to ${newRoot}`)
+  const [root, rootPort] = [fieldChange(change, 'rootId'), fieldChange(change, 'rootPort')]
+  if (root) {
+    const port = fieldText(change.after, 'rootPort')
+    const isRoot = fieldText(change.after, 'bridgeId') === root.to
+    const newRoot = isRoot ? 'this bridge' : `${root.to}${port ? ` by ${port}` : ''}`
+    return event('WARNING', `the root of the spanning tree changed from ${root.from} to ${newRoot}`)
   }
-  if (portChange)
-    return event(
-      'WARNING',
-      `the way to the root of the spanning tree changed from ${portChange.from} to ${portChange.to}`,
-    )
+  if (rootPort) {
+    const { from, to } = rootPort
+    return event('WARNING', `the way to the root of the spanning tree changed from ${from} to ${to}`)
+  }
   return fieldChange(change, 'topologyChanges') && event('INFO', 'the topology of the spanning tree changed')
 }

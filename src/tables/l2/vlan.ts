@@ -1,12 +1,6 @@
 import { isInRanges } from '../../text/parse/ranges.ts'
-import {
-  fieldColumn,
-  fieldColumns,
-  hostnameColumn,
-  lastChangedColumn,
-  optionalColumns,
-} from '../core/columns.ts'
-import { parseVlanArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { fieldColumn, toColumns } from '../core/columns.ts'
+import { COMMON_USAGE, parseVlanArgument } from '../core/filters.ts'
 import type { StoredRow, Table } from '../core/table.ts'
 
 /**
@@ -21,27 +15,22 @@ export const vlanTable: Table = {
   shows: [
     {
       name: 'vlan',
-      usage: `show vlan ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show vlan ${COMMON_USAGE}`,
       summary: 'VLANs and SVIs of each host',
-      columns: [
-        hostnameColumn,
-        ...fieldColumns('Interface', 'VLANs'),
-        ...optionalColumns('SVIs'),
-        lastChangedColumn,
-      ],
+      columns: toColumns('Hostname', 'Interface', 'VLANs', 'SVIs?', 'Last Changed'),
     },
     {
       name: 'vlan-ports',
-      usage: `show vlan <1-4096> ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show vlan <1-4096> ${COMMON_USAGE}`,
       summary: 'member ports of a VLAN',
-      columns: [
-        hostnameColumn,
-        ...fieldColumns('Interface'),
+      columns: toColumns(
+        'Hostname',
+        'Interface',
         fieldColumn('VLAN', 'vlans'),
-        ...optionalColumns('Ports'),
+        'Ports?',
         { header: 'SVI', cell: ({ row }) => ((row.svis as readonly string[]).length > 0 ? 'yes' : 'no') },
-        lastChangedColumn,
-      ],
+        'Last Changed',
+      ),
       filter: (args) => {
         const vlanId = parseVlanArgument(args)!
         return ({ row }) => isInRanges(row.vlans as readonly string[], vlanId)

@@ -1,5 +1,5 @@
-import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
-import { matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { toColumns } from '../core/columns.ts'
+import { COMMON_USAGE, matchesFilter, stringArgument } from '../core/filters.ts'
 import type { Table } from '../core/table.ts'
 
 /**
@@ -14,14 +14,17 @@ export const vxlanTable: Table = {
   shows: [
     {
       name: 'vxlan',
-      usage: `show vxlan [vni <text-vni>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show vxlan [vni <text-vni>] ${COMMON_USAGE}`,
       summary: 'VNIs with their VLAN and replication list',
-      columns: [
-        hostnameColumn,
-        ...fieldColumns('VNI', 'Protocol'),
-        ...optionalColumns('VTEP IP', 'VLAN', 'Replication List'),
-        lastChangedColumn,
-      ],
+      columns: toColumns(
+        'Hostname',
+        'VNI',
+        'Protocol',
+        'VTEP IP?',
+        'VLAN?',
+        'Replication List?',
+        'Last Changed',
+      ),
       filter: (args) => {
         const vni = stringArgument(args, 'text-vni')
         return ({ row }) => matchesFilter(vni, String(row.vni))

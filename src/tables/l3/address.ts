@@ -1,11 +1,6 @@
-import { type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
-import { fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
-import {
-  createNameFilter,
-  matchesAddressFilter,
-  parsePrefixArgument,
-  TIME_ARGS_USAGE,
-} from '../core/filters.ts'
+import { containsPrefix, hasHostBits, type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
+import { toColumns } from '../core/columns.ts'
+import { COMMON_USAGE, createNameFilter, parsePrefixArgument } from '../core/filters.ts'
 import type { QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'
 
 /** IPv4 and IPv6 interface addresses, excluding 127.0.0.0/8 and ::1. */
@@ -19,14 +14,9 @@ export const addressTable: Table = {
 function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-addresses`,
-    usage: `show ${family} addresses [<remote-interface>] [<ip>|<ip/prefixlen>] [vrf <vrf>] ${TIME_ARGS_USAGE} [count] [json]`,
+    usage: `show ${family} addresses [<remote-interface>] [<ip>|<ip/prefixlen>] [vrf <vrf>] ${COMMON_USAGE}`,
     summary: `IPv${version} interface addresses, optionally within a prefix`,
-    columns: [
-      ...fieldColumns('Address'),
-      hostnameColumn,
-      ...fieldColumns('Interface', 'VRF'),
-      lastChangedColumn,
-    ],
+    columns: toColumns('Address', 'Hostname', 'Interface', 'VRF', 'Last Changed'),
     filter: (args) => buildFilter(args, version),
   }
 }
@@ -40,10 +30,16 @@ function buildFilter(args: QueryArguments, version: 4 | 6): (stored: StoredRow) 
     String(row.address).includes(separator) &&
     name(row.interface) &&
     vrf(row.vrf) &&
-    matchesPrefix(prefix, String(row.address))
+    (!prefix || matchesPrefix(prefix, String(row.address)))
 }
 
-function matchesPrefix(prefix: IpPrefix | undefined, text: string): boolean {
-  const parsed = prefix && parsePrefix(text)
-  return !prefix || (parsed !== undefined && matchesAddressFilter(prefix, parsed))
+/**
+ * A bare address matches with any prefix length, an address with a length must match both, and a network
+ * prefix matches every address in it.
+ */
+function matchesPrefix(wanted: IpPrefix, text: string): boolean {
+  const address = parsePrefix(text)
+  if (!address) return false
+  if (hasHostBits(wanted)) return wanted.bits === address.bits && wanted.length === address.length
+  return containsPrefix(wanted, { ...address, length: address.version === 4 ? 32 : 128 })
 }

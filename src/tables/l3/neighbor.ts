@@ -1,11 +1,11 @@
 import { containsPrefix, parsePrefix } from '../../text/net/ip.ts'
-import { fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { toColumns } from '../core/columns.ts'
 import {
+  COMMON_USAGE,
   createNameFilter,
   matchesFilter,
   parseMacArgument,
   parsePrefixArgument,
-  TIME_ARGS_USAGE,
 } from '../core/filters.ts'
 import type { QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'
 
@@ -22,14 +22,9 @@ export const neighborTable: Table = {
 function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-neighbors`,
-    usage: `show ${family} neighbors [<remote-interface>] [<ip>] [vrf <vrf>] [<mac>] ${TIME_ARGS_USAGE} [count] [json]`,
+    usage: `show ${family} neighbors [<remote-interface>] [<ip>] [vrf <vrf>] [<mac>] ${COMMON_USAGE}`,
     summary: `IPv${version} neighbors with a resolved MAC address; Remote marks those learned from another switch`,
-    columns: [
-      ...fieldColumns('IP Address'),
-      hostnameColumn,
-      ...fieldColumns('Interface', 'MAC Address', 'VRF', 'Remote'),
-      lastChangedColumn,
-    ],
+    columns: toColumns('IP Address', 'Hostname', 'Interface', 'MAC Address', 'VRF', 'Remote', 'Last Changed'),
     filter: (args) => buildFilter(args, version),
   }
 }

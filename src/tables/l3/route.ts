@@ -1,7 +1,7 @@
 import { containsPrefix, type IpPrefix, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
-import { fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { toColumns } from '../core/columns.ts'
 import { formatVrfSuffix } from '../core/event-builder.ts'
-import { createNameFilter, parsePrefixArgument, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { COMMON_USAGE, createNameFilter, parsePrefixArgument, stringArgument } from '../core/filters.ts'
 import type { Column, QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'
 
 /** The Nexthops column text for routes that do not forward. */
@@ -86,9 +86,9 @@ export function parseNexthop(text: string): Nexthop | undefined {
 function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-routes`,
-    usage: `show ${family} routes [<ip>|<ip/prefixlen>] [vrf <vrf>] [origin] ${TIME_ARGS_USAGE} [count] [json]`,
+    usage: `show ${family} routes [<ip>|<ip/prefixlen>] [vrf <vrf>] [origin] ${COMMON_USAGE}`,
     summary: `IPv${version} routes that cover an address or match a prefix exactly; origin shows only local and connected routes`,
-    columns: [...fieldColumns('Origin', 'VRF', 'Prefix'), hostnameColumn, nexthops, lastChangedColumn],
+    columns: toColumns('Origin', 'VRF', 'Prefix', 'Hostname', nexthops, 'Last Changed'),
     filter: (args) => buildFilter(args, version),
   }
 }

@@ -1,5 +1,5 @@
-import { fieldColumn, fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
-import { TIME_ARGS_USAGE } from '../core/filters.ts'
+import { fieldColumn, toColumns } from '../core/columns.ts'
+import { COMMON_USAGE } from '../core/filters.ts'
 import type { Row, Table, TableQuerySpec } from '../core/table.ts'
 
 /** Policy routing rules. */
@@ -19,14 +19,15 @@ export function isDefaultRule({ packets, action }: Row): boolean {
 function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-rules`,
-    usage: `show ${family} rules ${TIME_ARGS_USAGE} [count] [json]`,
+    usage: `show ${family} rules ${COMMON_USAGE}`,
     summary: `IPv${version} policy routing rules`,
-    columns: [
+    columns: toColumns(
       fieldColumn('Priority', 'priority', '0'),
-      hostnameColumn,
-      ...fieldColumns('Packets', 'Action'),
-      lastChangedColumn,
-    ],
+      'Hostname',
+      'Packets',
+      'Action',
+      'Last Changed',
+    ),
     filter: () => (stored) => stored.row.version === version,
   }
 }

@@ -1,7 +1,7 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { toColumns } from '../core/columns.ts'
 import { createEventBuilder, type EventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
-import { createNameFilter, matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { COMMON_USAGE, createNameFilter, matchesFilter, stringArgument } from '../core/filters.ts'
 import type { Column, EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 
 const LINK_TYPES = [
@@ -12,12 +12,7 @@ const LINK_TYPES = [
 export const LINK_STATES: readonly string[] = ['up', 'down', 'testing', 'dormant']
 
 const detailsColumn: Column = { header: 'Details', cell: ({ row }) => formatDetails(row) }
-const columns: readonly Column[] = [
-  hostnameColumn,
-  ...fieldColumns('Interface', 'Type', 'State', 'VRF'),
-  detailsColumn,
-  lastChangedColumn,
-]
+const columns = toColumns('Hostname', 'Interface', 'Type', 'State', 'VRF', detailsColumn, 'Last Changed')
 
 /**
  * Interfaces of all kinds. `state` is the operational state and `adminState` the configured one. `kind` is
@@ -41,14 +36,14 @@ export const linkTable: Table = {
   shows: [
     {
       name: 'interfaces',
-      usage: `show interfaces [<remote-interface>] [state <state>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show interfaces [<remote-interface>] [state <state>] ${COMMON_USAGE}`,
       summary: 'interfaces with their type, state, VRF and settings',
       columns,
       filter: buildFilter,
     },
     {
       name: 'interfaces-type',
-      usage: `show interfaces type (${LINK_TYPES.join('|')}|<kind>) [state <state>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show interfaces type (${LINK_TYPES.join('|')}|<kind>) [state <state>] ${COMMON_USAGE}`,
       summary: 'interfaces of one type or Linux link kind',
       columns,
       filter: buildFilter,

@@ -1,5 +1,5 @@
-import { fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
-import { createNameFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { toColumns } from '../core/columns.ts'
+import { COMMON_USAGE, filterByName } from '../core/filters.ts'
 import type { Table } from '../core/table.ts'
 
 const keys = ['interface', 'peerHostname', 'peerInterface']
@@ -12,17 +12,10 @@ export const lldpTable: Table = {
   shows: [
     {
       name: 'lldp',
-      usage: `show lldp [<remote-physical-interface>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show lldp [<remote-physical-interface>] ${COMMON_USAGE}`,
       summary: 'LLDP neighbors',
-      columns: [
-        hostnameColumn,
-        ...fieldColumns('Interface', 'Peer Hostname', 'Peer Interface'),
-        lastChangedColumn,
-      ],
-      filter: (args) => {
-        const name = createNameFilter(args, 'remote-physical-interface')
-        return ({ row }) => name(row.interface)
-      },
+      columns: toColumns('Hostname', 'Interface', 'Peer Hostname', 'Peer Interface', 'Last Changed'),
+      filter: filterByName('remote-physical-interface', 'interface'),
     },
   ],
 }

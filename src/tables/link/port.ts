@@ -1,7 +1,7 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
+import { toColumns } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
-import { createNameFilter, matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { COMMON_USAGE, createNameFilter, matchesFilter, stringArgument } from '../core/filters.ts'
 import type { EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 import { lldpTable } from './lldp.ts'
 
@@ -16,32 +16,40 @@ export const portTable: Table = {
   shows: [
     {
       name: 'interfaces-physical',
-      usage: `show interfaces physical [<physical-port>] [empty|plugged] [peer|module] [vendor <vendor>|model <model>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show interfaces physical [<physical-port>] [empty|plugged] [peer|module] [vendor <vendor>|model <model>] ${COMMON_USAGE}`,
       summary: 'physical ports with their speed, transceiver modules and peers',
-      columns: [
-        hostnameColumn,
-        ...fieldColumns('Interface', 'State'),
-        ...optionalColumns('Speed', 'AutoNeg', 'Module', 'Vendor', 'Model'),
-        lastChangedColumn,
-      ],
+      columns: toColumns(
+        'Hostname',
+        'Interface',
+        'State',
+        'Speed?',
+        'AutoNeg?',
+        'Module?',
+        'Vendor?',
+        'Model?',
+        'Last Changed',
+      ),
       views: {
         peer: {
           joins: [lldpTable],
-          columns: [
-            hostnameColumn,
-            ...fieldColumns('Interface'),
-            ...optionalColumns('Peer Hostname', 'Peer Interface'),
-            ...fieldColumns('State'),
-            { header: 'Message', cell: ({ row }) => explainMissingPeer(row) },
-          ],
+          columns: toColumns('Hostname', 'Interface', 'Peer Hostname?', 'Peer Interface?', 'State', {
+            header: 'Message',
+            cell: ({ row }) => explainMissingPeer(row),
+          }),
         },
         module: {
-          columns: [
-            hostnameColumn,
-            ...fieldColumns('Interface'),
-            ...optionalColumns('Module', 'Vendor', 'Model', 'Serial', 'Transceiver', 'Connector', 'Length'),
-            lastChangedColumn,
-          ],
+          columns: toColumns(
+            'Hostname',
+            'Interface',
+            'Module?',
+            'Vendor?',
+            'Model?',
+            'Serial?',
+            'Transceiver?',
+            'Connector?',
+            'Length?',
+            'Last Changed',
+          ),
         },
       },
       filter: buildFilter,

@@ -1,10 +1,16 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
+import { toColumns } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText, formatVrfSuffix } from '../core/event-builder.ts'
-import { createNameFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
-import type { EventDraft, Row, Table, TableChange } from '../core/table.ts'
+import { COMMON_USAGE, createNameFilter } from '../core/filters.ts'
+import type { Column, EventDraft, Row, Table, TableChange } from '../core/table.ts'
 
 const ENDPOINT_FIELDS = ['vrf', 'interface', 'localAddress', 'peer']
+
+const stateColumn: Column = { header: 'State', cell: ({ row }) => formatState(row) }
+const detectionColumn: Column = {
+  header: 'Detection',
+  cell: ({ row }) => (row.detectionTime === null ? '-' : `${row.detectionTime} ms`),
+}
 
 /**
  * BFD sessions. `state` is `up`, `down`, `init` or `shutdown`. `diagnostic` and `peerDiagnostic` are the
@@ -25,20 +31,17 @@ export const bfdTable: Table = {
   shows: [
     {
       name: 'bfd',
-      usage: `show bfd [<bfd-peer>] [vrf <vrf>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show bfd [<bfd-peer>] [vrf <vrf>] ${COMMON_USAGE}`,
       summary: 'BFD sessions with their state, diagnostic and detection time',
-      columns: [
-        hostnameColumn,
-        ...fieldColumns('Peer'),
-        ...optionalColumns('Interface'),
-        ...fieldColumns('VRF'),
-        { header: 'State', cell: ({ row }) => formatState(row) },
-        {
-          header: 'Detection',
-          cell: ({ row }) => (row.detectionTime === null ? '-' : `${row.detectionTime} ms`),
-        },
-        lastChangedColumn,
-      ],
+      columns: toColumns(
+        'Hostname',
+        'Peer',
+        'Interface?',
+        'VRF',
+        stateColumn,
+        detectionColumn,
+        'Last Changed',
+      ),
       filter: (args) => {
         const peer = createNameFilter(args, 'bfd-peer')
         const vrf = createNameFilter(args, 'vrf')

@@ -1,8 +1,8 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumns, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { toColumns } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText, formatVrfSuffix } from '../core/event-builder.ts'
-import { createNameFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
-import type { Column, EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
+import { COMMON_USAGE, createNameFilter, stringArgument } from '../core/filters.ts'
+import type { EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 
 /** The address families in `pfxRx`, in order. A session can have others. */
 export const BGP_PFX_RX_FAMILIES = ['ipv4Unicast', 'ipv6Unicast', 'l2VpnEvpn']
@@ -10,11 +10,6 @@ export const BGP_PFX_RX_FAMILIES = ['ipv4Unicast', 'ipv6Unicast', 'l2VpnEvpn']
 /** The `state` of an administratively disabled session. */
 export const BGP_STATE_SHUT_DOWN = 'shut down'
 
-/** Returns the prefix counts of the address families that `pfxRx` does not cover. */
-function getExtraPrefixCounts(prefixes: unknown): string[] {
-  const entries = Array.isArray(prefixes) ? prefixes.map(String) : []
-  return entries.filter((count) => !BGP_PFX_RX_FAMILIES.includes(count.split(':')[0]!))
-}
 const keys = ['vrf', 'peerName']
 
 /**
@@ -43,11 +38,13 @@ export const bgpDetailsTable: Table = {
   shows: [],
 }
 
-const session: readonly Column[] = [
-  hostnameColumn,
+const session = toColumns(
+  'Hostname',
   { header: 'Neighbor', cell: ({ row }) => formatPeer(row) },
-  ...fieldColumns('VRF', 'ASN', 'Peer ASN'),
-]
+  'VRF',
+  'ASN',
+  'Peer ASN',
+)
 
 /**
  * Received prefix counts, joined into `bgp`. This is a separate table because the counts change with every
@@ -74,16 +71,16 @@ export const bgpTable: Table = {
   shows: [
     {
       name: 'bgp',
-      usage: `show bgp [<bgp-session>|asn <number-asn>] [vrf <vrf>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show bgp [<bgp-session>|asn <number-asn>] [vrf <vrf>] ${COMMON_USAGE}`,
       summary: 'BGP sessions: peers, AS numbers and received prefixes (IPv4/IPv6/EVPN)',
-      columns: [
+      columns: toColumns(
         ...session,
         {
           header: 'PfxRx',
           cell: ({ row }) => (row.state === 'established' ? formatPrefixCounts(row) : formatState(row)),
         },
-        lastChangedColumn,
-      ],
+        'Last Changed',
+      ),
       changeColumns: [...session, { header: 'State', cell: ({ row }) => formatState(row) }],
       joins: [bgpPrefixesTable, bgpDetailsTable],
       filter: buildFilter,
@@ -112,11 +109,11 @@ function formatPeer(row: Row): string {
 
 /** Formats IPv4, IPv6 and EVPN counts as `7/-/24`, followed by any other families, such as VPNs. */
 function formatPrefixCounts(row: Row): string {
-  const extraCounts = getExtraPrefixCounts(row.prefixes)
+  const counts = Array.isArray(row.prefixes) ? row.prefixes.map(String) : []
+  const extraCounts = counts.filter((count) => !BGP_PFX_RX_FAMILIES.includes(count.split(':')[0]!))
   const pfxRx = fieldText(row, 'pfxRx') ?? '-'
-  return extraCounts.length > 0 && /^[-/]+$/.test(pfxRx)
-    ? extraCounts.join(', ')
-    : [pfxRx, ...extraCounts].join(', ')
+  if (extraCounts.length > 0 && /^[-/]+$/.test(pfxRx)) return extraCounts.join(', ')
+  return [pfxRx, ...extraCounts].join(', ')
 }
 
 function formatState(row: Row): string {

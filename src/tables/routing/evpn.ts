@@ -1,13 +1,13 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { subtractList } from '../../text/parse/difference.ts'
-import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
+import { toColumns } from '../core/columns.ts'
 import { createEventBuilder, fieldText, formatEventList } from '../core/event-builder.ts'
-import { matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
-import type { Column, EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
+import { COMMON_USAGE, matchesFilter, stringArgument } from '../core/filters.ts'
+import type { EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 
 const keys = ['daemon', 'vni']
 
-const vniColumns: readonly Column[] = [hostnameColumn, ...fieldColumns('VNI')]
+const vniColumns = toColumns('Hostname', 'VNI')
 const buildFilter = (args: QueryArguments) => {
   const vni = stringArgument(args, 'text-vni')
   return ({ row }: StoredRow) => matchesFilter(vni, String(row.vni))
@@ -33,22 +33,16 @@ export const evpnTable: Table = {
   shows: [
     {
       name: 'evpn',
-      usage: `show evpn [vni <text-vni>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show evpn [vni <text-vni>] ${COMMON_USAGE}`,
       summary: 'EVPN VNIs with their route targets and kernel state',
-      columns: [
-        ...vniColumns,
-        ...optionalColumns('VTEP IP'),
-        ...fieldColumns('In Kernel'),
-        ...optionalColumns('Export RT', 'Import RT'),
-        lastChangedColumn,
-      ],
+      columns: toColumns(...vniColumns, 'VTEP IP?', 'In Kernel', 'Export RT?', 'Import RT?', 'Last Changed'),
       filter: buildFilter,
     },
     {
       name: 'evpn-duplicates',
-      usage: `show evpn duplicates [vni <text-vni>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show evpn duplicates [vni <text-vni>] ${COMMON_USAGE}`,
       summary: 'MAC and IP addresses flagged by EVPN duplicate address detection',
-      columns: [...vniColumns, ...optionalColumns('VRF'), ...fieldColumns('Duplicates'), lastChangedColumn],
+      columns: toColumns(...vniColumns, 'VRF?', 'Duplicates', 'Last Changed'),
       filter: (args) => {
         const matches = buildFilter(args)
         return (stored) => matches(stored) && getList(stored.row, 'duplicates').length > 0

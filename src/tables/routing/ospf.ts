@@ -1,18 +1,18 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { fieldColumns, hostnameColumn, lastChangedColumn, optionalColumns } from '../core/columns.ts'
+import { toColumns } from '../core/columns.ts'
 import { createEventBuilder, fieldChange, fieldText, formatEventList } from '../core/event-builder.ts'
-import { createNameFilter, matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
-import type { Column, EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
+import { COMMON_USAGE, createNameFilter, matchesFilter, stringArgument } from '../core/filters.ts'
+import type { EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 
 const keys = ['interface', 'daemon']
 
-const localColumns: readonly Column[] = [
-  hostnameColumn,
-  ...fieldColumns('Interface'),
-  ...optionalColumns('Area'),
-  { header: 'Type', cell: ({ row }) => `${row.type}${isVersion3(row) ? ' (v3)' : ''}` },
-  ...fieldColumns('State'),
-]
+const localColumns = toColumns(
+  'Hostname',
+  'Interface',
+  'Area?',
+  { header: 'Type', cell: ({ row }) => `${row.type}${getOspfVersion(row) === 3 ? ' (v3)' : ''}` },
+  'State',
+)
 
 /**
  * OSPF interfaces and their neighbors. `daemon` is ospfd, an instance such as `ospfd-1`, or ospf6d for
@@ -34,9 +34,9 @@ export const ospfTable: Table = {
   shows: [
     {
       name: 'ospf',
-      usage: `show ospf [<remote-interface>] [area <area-id>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show ospf [<remote-interface>] [area <area-id>] ${COMMON_USAGE}`,
       summary: 'OSPF and OSPFv3: interfaces, areas and neighbors',
-      columns: [...localColumns, ...optionalColumns('Peer Hostname', 'Peer Interface'), lastChangedColumn],
+      columns: toColumns(...localColumns, 'Peer Hostname?', 'Peer Interface?', 'Last Changed'),
       changeColumns: localColumns,
       derived: { fields: ['peerHostname', 'peerInterface'], compute: createPeerResolver },
       filter: buildFilter,
@@ -45,7 +45,7 @@ export const ospfTable: Table = {
   toEvent,
 }
 
-const isVersion3 = ({ daemon }: Row) => String(daemon).endsWith('ospf6d')
+const getOspfVersion = ({ daemon }: Row) => (String(daemon).endsWith('ospf6d') ? 3 : 2)
 
 function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const name = createNameFilter(args, 'remote-interface')
@@ -90,9 +90,8 @@ function toEvent(change: TableChange): EventDraft | undefined {
     return event('ERROR', `neighbor lost: ${formatEventList(states)}${down}`)
   }
   const gained = [...current.keys()].filter((id) => current.get(id) === FULL && before.get(id) !== FULL)
-  return gained.length > 0
-    ? event('INFO', `neighbor is ${FULL}: ${formatEventList(gained)}`, true)
-    : undefined
+  if (gained.length === 0) return undefined
+  return event('INFO', `neighbor is ${FULL}: ${formatEventList(gained)}`, true)
 }
 
 /** Returns the neighbor states keyed by router ID. */
@@ -148,10 +147,7 @@ function createPeerLookup(allRows: readonly StoredRow[], getKey: (stored: Stored
   }
 }
 
-const getOspfVersion = ({ daemon }: Row) => (String(daemon).endsWith('ospf6d') ? 3 : 2)
-
 /** Returns the common value if all values are equal. */
 function getUniqueValue(names: readonly string[]): string | undefined {
-  const unique = new Set(names)
-  return unique.size === 1 ? names[0] : undefined
+  return new Set(names).size === 1 ? names[0] : undefined
 }

@@ -201,7 +201,7 @@ describe('MLAG pairs', () => {
       'removed',
       pair,
       undefined,
-      'WARNING CLAG: leaf01: is no part of a pair any more: clagd does not run; its state was up',
+      'WARNING CLAG: leaf01: is no part of a pair any more: clagd is not running; its state was up',
     ],
     ['new', undefined, pair, undefined],
     ['bond added', pair, { ...pair, dual: ['bond1', 'bond2', 'bond3'] }, undefined],

@@ -31,6 +31,6 @@ export function isJsonObject(value: unknown): value is JsonObject {
 }
 
 /** Returns the entries whose value is an object. */
-export function getObjectEntries(item: JsonObject): [string, JsonObject][] {
+export function getChildren(item: JsonObject): [string, JsonObject][] {
   return Object.entries(item).filter((entry): entry is [string, JsonObject] => isJsonObject(entry[1]))
 }

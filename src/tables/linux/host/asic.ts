@@ -43,11 +43,8 @@ export function detectAsic(devices: readonly string[]): Asic | undefined {
       const model = BROADCOM_FAMILIES[`56${digits.slice(0, 2)}`]
       return { vendor: 'Broadcom', ...(model === undefined ? {} : { model }), modelId: `BCM56${digits}` }
     }
-    const model =
-      vendor === BROADCOM_VENDOR_ID || !Object.hasOwn(MELLANOX_MODELS, device)
-        ? undefined
-        : MELLANOX_MODELS[device]
-    if (model !== undefined) return { vendor: 'Mellanox', model }
+    if (vendor !== BROADCOM_VENDOR_ID && Object.hasOwn(MELLANOX_MODELS, device))
+      return { vendor: 'Mellanox', model: MELLANOX_MODELS[device]! }
   }
   return undefined
 }
@@ -64,12 +61,11 @@ export function summarizePorts(lines: readonly string[]): string | undefined {
     if (kind === undefined) return undefined
     counts.set(kind, (counts.get(kind) ?? 0) + 1)
   }
-  const sorted = [...counts].sort(([a], [b]) => naturalCompare(a, b))
-  return sorted.length === 0
-    ? undefined
-    : sorted
-        .map(([kind, count]) => (kind === 'disabled' ? `${count} disabled` : `${count} x ${kind}`))
-        .join(' & ')
+  if (counts.size === 0) return undefined
+  return [...counts]
+    .sort(([a], [b]) => naturalCompare(a, b))
+    .map(([kind, count]) => (kind === 'disabled' ? `${count} disabled` : `${count} x ${kind}`))
+    .join(' & ')
 }
 
 function parsePortSpeed(line: string): string | undefined {

@@ -5,9 +5,9 @@ import {
   dockerServiceTable,
   dockerSummaryTable,
 } from '../../host/docker.ts'
-import { getNumber, getObject, getObjects, getString, getStrings } from '../core/fields.ts'
+import { getNumber, getObject, getObjects, getString, getStrings, isJsonObject } from '../core/fields.ts'
 import { parseJsonObjects, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
-import { defineLinuxTable, type LinuxTable } from '../core/linux-table.ts'
+import { defineLinuxTable } from '../core/linux-table.ts'
 
 /** Excludes exec events, which health checks cause every few seconds. */
 const EVENT_FILTERS = {
@@ -51,7 +51,7 @@ const containerTable = defineLinuxTable(dockerContainerTable, {
   sources: [containerSource, networkSource],
   parse([containers, networks]) {
     const byName = new Map(parseNetworks(networks).map((entry) => [getString(entry, 'Name')!, entry]))
-    const rows = parseList(containers, containerSource, 'Id').map((item) => {
+    return parseList(containers, containerSource, 'Id').map((item) => {
       const attached = getAttachments(item)
       // Skip `--link` aliases such as `/app/db`.
       const primaryName = getStrings(item, 'Names').find((name) => name.lastIndexOf('/') <= 0)
@@ -66,7 +66,6 @@ const containerTable = defineLinuxTable(dockerContainerTable, {
         ports: [...new Set(getObjects(item, 'Ports').flatMap(formatPort))].sort(),
       }
     })
-    return rows
   },
 })
 
@@ -91,7 +90,7 @@ const networkTable = defineLinuxTable(dockerNetworkTable, {
   parse([networks, containers]) {
     const running = parseList(containers, containerSource, 'Id').filter(({ State }) => State === 'running')
     const attachedNetworks = running.flatMap((entry) => getAttachments(entry).map(([name]) => name))
-    const rows = parseNetworks(networks).map((item) => ({
+    return parseNetworks(networks).map((item) => ({
       name: getString(item, 'Name')!,
       driver: getString(item, 'Driver') ?? null,
       scope: getString(item, 'Scope') ?? null,
@@ -99,7 +98,6 @@ const networkTable = defineLinuxTable(dockerNetworkTable, {
       ipMasq: isMasqueraded(item),
       containers: attachedNetworks.filter((name) => name === getString(item, 'Name')).length,
     }))
-    return rows
   },
 })
 
@@ -107,38 +105,33 @@ const serviceTable = defineLinuxTable(dockerServiceTable, {
   sources: [serviceSource],
   parse([services]) {
     if (!services || isNotManagerResponse(services)) return []
-    const rows = parseJsonObjects(services, serviceSource, ['ID']).map((item) => {
+    return parseJsonObjects(services, serviceSource, ['ID']).map((item) => {
       const spec = getObject(item, 'Spec')
       const status = getObject(item, 'ServiceStatus')
       const [mode = null] = Object.keys(getObject(spec, 'Mode'))
       const replicas = getNumber(getObject(getObject(spec, 'Mode'), 'Replicated'), 'Replicas')
+      const image = getString(getObject(getObject(spec, 'TaskTemplate'), 'ContainerSpec'), 'Image')
       const ports = getObjects(getObject(item, 'Endpoint'), 'Ports').flatMap((port) => {
         const [targetPort, publicPort] = [getNumber(port, 'TargetPort'), getNumber(port, 'PublishedPort')]
-        return targetPort === undefined
-          ? []
-          : [`${publicPort ?? ''}->${targetPort}/${getString(port, 'Protocol') ?? 'tcp'}`]
+        if (targetPort === undefined) return []
+        return [`${publicPort ?? ''}->${targetPort}/${getString(port, 'Protocol') ?? 'tcp'}`]
       })
       return {
         name: getString(spec, 'Name') ?? getString(item, 'ID')!,
         mode: mode?.toLowerCase() ?? null,
         running: getNumber(status, 'RunningTasks') ?? null,
         wanted: getNumber(status, 'DesiredTasks') ?? replicas ?? null,
-        image:
-          getString(getObject(getObject(spec, 'TaskTemplate'), 'ContainerSpec'), 'Image')?.split('@')[0] ??
-          null,
+        image: image?.split('@')[0] ?? null,
         ports: ports.sort(),
       }
     })
-    return rows
   },
 })
 
 /** A node that is not a swarm manager returns an error message instead of a list. */
 function isNotManagerResponse(output: string): boolean {
   const response = parseJsonOutput(output, serviceSource)
-  const message =
-    typeof response === 'object' && response !== null && 'message' in response && response.message
-  return typeof message === 'string' && message.includes('swarm manager')
+  return isJsonObject(response) && (getString(response, 'message') ?? '').includes('swarm manager')
 }
 
 const summaryTable = defineLinuxTable(dockerSummaryTable, {
@@ -163,9 +156,4 @@ const summaryTable = defineLinuxTable(dockerSummaryTable, {
   },
 })
 
-export const linuxDockerTables: readonly LinuxTable[] = [
-  summaryTable,
-  containerTable,
-  networkTable,
-  serviceTable,
-]
+export const linuxDockerTables = [summaryTable, containerTable, networkTable, serviceTable]

@@ -1,15 +1,6 @@
 import { scriptSource, type TableSource } from '../../core/source.ts'
 import type { Table } from '../../core/table.ts'
-import {
-  asicTable,
-  boardTable,
-  cpuTable,
-  diskTable,
-  inventoryBriefTable,
-  licenseTable,
-  memoryTable,
-  osTable,
-} from '../../host/inventory.ts'
+import * as inventory from '../../host/inventory.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable, type LinuxTable } from '../core/linux-table.ts'
 import { detectAsic, summarizePorts } from './asic.ts'
@@ -61,7 +52,7 @@ function parseSections(output: string, sectionNames: readonly string[]): Section
   for (const line of output.split('\n').filter((text) => text !== '')) {
     const [, name = '', rest = ''] = /^(\S+) ?(.*)$/.exec(line) ?? []
     const lines = byName.get(name)
-    if (!lines) throw unexpectedOutputError('the inventory', `unknown line "${line.slice(0, 60)}"`)
+    if (!lines) throw unexpectedOutputError('inventory', `unknown line "${line.slice(0, 60)}"`)
     lines.push(rest)
   }
   return (name) => byName.get(name)!
@@ -113,7 +104,7 @@ function dropPlaceholder(text: string | undefined): string | undefined {
   return trimmed === undefined || PLACEHOLDER_VALUE.test(trimmed) ? undefined : trimmed
 }
 
-const os = collectComponent(osTable, software, (lines) =>
+const os = collectComponent(inventory.osTable, software, (lines) =>
   [parseOs(lines)].filter(({ name }) => name !== undefined),
 )
 
@@ -129,7 +120,7 @@ function parseOs(lines: SectionLines): { name?: string | undefined; version?: st
   return { name: setting('NAME'), version: hasPointRelease ? debian : (version ?? setting('VERSION')) }
 }
 
-const cpu = collectComponent(cpuTable, software, (lines) =>
+const cpu = collectComponent(inventory.cpuTable, software, (lines) =>
   lines('arch').map((arch) => ({ arch, ...parseCpu(lines('cpu')) })),
 )
 
@@ -146,7 +137,7 @@ function parseCpu(lines: readonly string[]) {
   }
 }
 
-const disk = collectComponent(diskTable, software, (lines) =>
+const disk = collectComponent(inventory.diskTable, software, (lines) =>
   lines('disk')
     .map(parseDisk)
     .filter(({ name, type, size }) => isDisk(name, type, size)),
@@ -176,7 +167,7 @@ function isDisk(name?: string, type?: string, size?: string): boolean {
   return !/^(zram|ram|nbd|fd)\d/.test(name) && !/^0B?$/.test(size ?? '0')
 }
 
-const memory = collectComponent(memoryTable, hardware, (lines) => {
+const memory = collectComponent(inventory.memoryTable, hardware, (lines) => {
   const modules = parseMemoryModules(lines('memory'))
   return modules.length > 0
     ? modules
@@ -215,7 +206,7 @@ function parseMemoryModules(lines: readonly string[]) {
     })
 }
 
-const board = collectComponent(boardTable, hardware, (lines) =>
+const board = collectComponent(inventory.boardTable, hardware, (lines) =>
   [parseBoard(lines)].filter(({ vendor, model }) => vendor !== undefined || model !== undefined),
 )
 
@@ -239,12 +230,12 @@ function parseBoard(lines: SectionLines) {
   }
 }
 
-const asic = collectComponent(asicTable, software, (lines) => {
+const asic = collectComponent(inventory.asicTable, software, (lines) => {
   const found = detectAsic(lines('pci'))
   return found ? [{ ...found, ports: summarizePorts(lines('port')) }] : []
 })
 
-const license = collectComponent(licenseTable, software, (lines) =>
+const license = collectComponent(inventory.licenseTable, software, (lines) =>
   lines('license').map((code) => {
     // A virtual switch has no ASIC and needs no license.
     const missing = detectAsic(lines('pci')) ? 'missing' : undefined
@@ -253,7 +244,7 @@ const license = collectComponent(licenseTable, software, (lines) =>
   }),
 )
 
-const brief = collectComponent(inventoryBriefTable, [...software, ...hardware], (lines) => {
+const brief = collectComponent(inventory.inventoryBriefTable, [...software, ...hardware], (lines) => {
   const found = detectAsic(lines('pci'))
   const isSwitch = found !== undefined || lines('eeprom').length > 0
   return lines('arch').map((cpu) => ({
@@ -265,13 +256,4 @@ const brief = collectComponent(inventoryBriefTable, [...software, ...hardware], 
   }))
 })
 
-export const linuxInventoryTables: readonly LinuxTable[] = [
-  brief,
-  asic,
-  board,
-  cpu,
-  disk,
-  license,
-  memory,
-  os,
-]
+export const linuxInventoryTables = [brief, asic, board, cpu, disk, license, memory, os]

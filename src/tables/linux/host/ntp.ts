@@ -32,7 +32,6 @@ has chronyc && answer chrony ''
 has ntpq && answer ntp ''
 echo none`
 const source = scriptSource('ntp', script, EVERY_SECOND_POLL)
-const LABEL = 'the time daemon'
 
 export const linuxNtpTable = defineLinuxTable(ntpTable, {
   sources: [source],
@@ -46,7 +45,7 @@ function parseNtpStatus(output: string): Row[] {
   if (app === 'chrony') return [toRow(app, parseChronyTracking(text))]
   if (app === 'ntp') return [toRow(app, parseNtpqPeers(text))]
   if (app === 'timesyncd') return [toRow(app, parseTimesyncd(text))]
-  throw unexpectedOutputError(LABEL, `unknown time daemon "${app.slice(0, 40)}"`)
+  throw unexpectedOutputError(source, `unknown time daemon "${app.slice(0, 40)}"`)
 }
 
 /** The server that the clock is synchronized to. */
@@ -88,7 +87,7 @@ function parseChronyTracking(text: string): SyncSource | undefined {
   const fields = tracking.split(',')
   const [, server = '', stratum, setAt] = fields
   if (fields.length < 14 || !Number.isInteger(Number(stratum)))
-    throw unexpectedOutputError(LABEL, `expected chrony tracking data, got "${text.slice(0, 60)}"`)
+    throw unexpectedOutputError(source, `expected chrony tracking data, got "${text.slice(0, 60)}"`)
   // A clock that uses its local reference (127.127.1.1) is not synchronized.
   const isLocalClock = server === '' || server.startsWith('127.127.')
   const age = Number(now?.replace('now ', '')) - Number(setAt)
@@ -103,7 +102,7 @@ function parseChronyTracking(text: string): SyncSource | undefined {
  */
 function parseNtpqPeers(text: string): SyncSource | undefined {
   if (text !== '' && !/^\s*remote\s+refid\s+st\s/m.test(text))
-    throw unexpectedOutputError(LABEL, `expected the ntpd peer list, got "${text.slice(0, 60)}"`)
+    throw unexpectedOutputError(source, `expected the ntpd peer list, got "${text.slice(0, 60)}"`)
   const peer = /^[*o](\S+)\s+(\S+)\s+(\d+)\s+\S+\s+\S+\s+\S+\s+(\d+)\s/m.exec(text)
   if (!peer) return undefined
   const [, server = '', refid = '', stratum, reach] = peer

@@ -28,8 +28,7 @@ function parseSensors(output: string): Row[] {
   const devices = new Map<string, Map<string, string>>()
   for (const line of output.split('\n').filter((text) => text !== '')) {
     const match = /^((?:hwmon|power_supply)\/[^/]+)\/(\w+):(.*)$/.exec(line)
-    if (!match)
-      throw unexpectedOutputError('the sensors', `expected a sensor value, got "${line.slice(0, 60)}"`)
+    if (!match) throw unexpectedOutputError(source, `expected a sensor value, got "${line.slice(0, 60)}"`)
     const values = devices.get(match[1]!) ?? new Map<string, string>()
     devices.set(match[1]!, values.set(match[2]!, match[3]!.trim()))
   }
@@ -72,8 +71,7 @@ interface SensorState {
 
 function evaluateTemperature(attribute: AttributeReader): SensorState {
   const input = attribute('input')
-  const [max, crit] = ['max', 'crit'].map((name) => toLimit(attribute(name)))
-  const emergency = toLimit(attribute('emergency'))
+  const [max, crit, emergency] = ['max', 'crit', 'emergency'].map((name) => toLimit(attribute(name)))
   const isOn = (...alarms: string[]) => alarms.some((alarm) => attribute(alarm) === 1)
   const limits = [
     ...(max === undefined ? [] : [`max ${max / 1000} C`]),
@@ -86,12 +84,9 @@ function evaluateTemperature(attribute: AttributeReader): SensorState {
     return { state: 'crit', message }
   if (isOn('max_alarm') || isOver(input, max)) return { state: 'high', message }
   if (isOn('min_alarm', 'lcrit_alarm')) return { state: 'bad', message: 'it is too cold' }
-  if (isOn('alarm')) return { state: 'bad', message: appendLimits('the sensor reports an alarm', message) }
+  if (isOn('alarm'))
+    return { state: 'bad', message: `the sensor reports an alarm${limits && ` (${limits})`}` }
   return { state: 'ok', message }
-}
-
-function appendLimits(attribute: string, limits: string | null): string {
-  return limits ? `${attribute} (${limits})` : attribute
 }
 
 /** Many drivers report an unset limit as 0. */
@@ -114,36 +109,31 @@ function evaluateFan(attribute: AttributeReader): SensorState {
   return { state: 'ok', message }
 }
 
+const SUPPLY_ALARM = /^(in|curr|power)\d+_(\w+_)?alarm$/
+
+function toSupplyRow(name: string, state: string, message: string | null): Row {
+  return { type: 'psu', name, description: null, state, message }
+}
+
 function toPmbusSupplyRow(chip: string, values: SysfsValues): Row {
   const input = getInteger(values, 'in1_input')
-  const alarms = [...values].filter(
-    ([file, on]) => /^(in|curr|power)\d+_(\w+_)?alarm$/.test(file) && on === '1',
-  )
-  const low = alarms.some(([file]) => /^in1_(lcrit|min)_alarm$/.test(file))
-  const [state, message] =
-    input === undefined
-      ? ['absent', 'the supply cannot be read']
-      : input <= 0 || low
-        ? ['bad', 'no or too little voltage comes in']
-        : alarms.length > 0
-          ? ['bad', `it reports ${alarms.map(([file]) => file).join(', ')}`]
-          : ['ok', null]
-  return { type: 'psu', name: chip, description: null, state: state!, message: message ?? null }
+  const alarms = [...values.keys()].filter((file) => SUPPLY_ALARM.test(file) && values.get(file) === '1')
+  if (input === undefined) return toSupplyRow(chip, 'absent', 'the supply cannot be read')
+  if (input <= 0 || alarms.some((file) => /^in1_(lcrit|min)_alarm$/.test(file)))
+    return toSupplyRow(chip, 'bad', 'no or too little voltage comes in')
+  if (alarms.length > 0) return toSupplyRow(chip, 'bad', `it reports ${alarms.join(', ')}`)
+  return toSupplyRow(chip, 'ok', null)
 }
 
 /** Reports only mains supplies, because an offline battery or USB port is not a fault. */
 function toPowerSupplyRows(name: string, values: SysfsValues): Row[] {
   if (values.get('type') !== 'Mains') return []
   const health = values.get('health') ?? 'Good'
-  const [state, message] =
-    values.get('present') === '0'
-      ? ['absent', 'not plugged in']
-      : values.get('online') === '0'
-        ? ['bad', 'no power comes in']
-        : health !== 'Good' && health !== 'Unknown'
-          ? ['bad', `its health is "${health}"`]
-          : ['ok', null]
-  return [{ type: 'psu', name, description: null, state: state!, message: message ?? null }]
+  if (values.get('present') === '0') return [toSupplyRow(name, 'absent', 'not plugged in')]
+  if (values.get('online') === '0') return [toSupplyRow(name, 'bad', 'no power comes in')]
+  if (health !== 'Good' && health !== 'Unknown')
+    return [toSupplyRow(name, 'bad', `its health is "${health}"`)]
+  return [toSupplyRow(name, 'ok', null)]
 }
 
 function getInteger(values: SysfsValues, file: string): number | undefined {

@@ -62,7 +62,7 @@ exec systemctl show --no-pager -p ${UNIT_PROPERTIES} "$@"`,
  * subdirectory.
  */
 const frrSource = scriptSource(
-  'daemons of frr',
+  'FRR daemons',
   `began() { shift 19; echo "start $name $1"; }
 for file in /run/frr/*.pid /run/frr/*/*.pid; do
   [ -e "$file" ] || continue
@@ -106,18 +106,16 @@ function parseUserCommands(output: string): Row[] {
     const [service, key, status] = ['service', 'key', 'status'].map((field) => getString(entry, field))
     if (!service || !key || !status) return []
     const succeeds = status === 'ok'
-    return [
-      {
-        service: `${service}:${key}`,
-        vrf: 'default',
-        pid: null,
-        enabled: true,
-        active: succeeds,
-        monitored: false,
-        status: succeeds ? 'ok' : 'error',
-        since: succeeds ? (getNumber(entry, 'since') ?? null) : null,
-      },
-    ]
+    return {
+      service: `${service}:${key}`,
+      vrf: 'default',
+      pid: null,
+      enabled: true,
+      active: succeeds,
+      monitored: false,
+      status: succeeds ? 'ok' : 'error',
+      since: succeeds ? (getNumber(entry, 'since') ?? null) : null,
+    }
   })
 }
 
@@ -138,19 +136,17 @@ function parseSystemdUnits(output: string): Row[] {
     const instance = id[2] !== undefined
     const enabled =
       instance || /^(enabled|static|generated|alias|indirect|linked)/.test(property('UnitFileState'))
-    return [
-      {
-        service: id[1]!,
-        // On switches, the instance name of a template unit is its VRF.
-        vrf: id[2] || 'default',
-        pid: Number(property('MainPID')) || null,
-        enabled,
-        active,
-        monitored: property('Restart') !== '' && property('Restart') !== 'no',
-        status: getUnitStatus(property, enabled && (instance || !isStartedOnDemand(property))),
-        since: active ? getStartTime(property, boot) : null,
-      },
-    ]
+    return {
+      service: id[1]!,
+      // On switches, the instance name of a template unit is its VRF.
+      vrf: id[2] || 'default',
+      pid: Number(property('MainPID')) || null,
+      enabled,
+      active,
+      monitored: property('Restart') !== '' && property('Restart') !== 'no',
+      status: getUnitStatus(property, enabled && (instance || !isStartedOnDemand(property))),
+      since: active ? getStartTime(property, boot) : null,
+    }
   })
 }
 
@@ -222,8 +218,7 @@ function parseFrrDaemons(output: string): Row[] {
     else if (instanceList) instances.set(instanceList[1]!, instanceList[2]!.match(/\d+/g) ?? [])
     else if (daemon?.[1] === 'BootTime') boot = Number(daemon[2])
     else if (daemon) configured.set(daemon[1]!, /^"?yes/.test(daemon[2]!))
-    else
-      throw unexpectedOutputError('the daemons of FRR', `expected a daemon entry, got "${line.slice(0, 60)}"`)
+    else throw unexpectedOutputError(frrSource, `expected a daemon entry, got "${line.slice(0, 60)}"`)
   }
   const multiInstance = new Set([...files.keys()].map(stripInstance))
   const wanted = [...configured].flatMap(([name, isEnabled]) => {
@@ -242,6 +237,7 @@ function parseFrrDaemons(output: string): Row[] {
     const enabled = configured.get(name) ?? configured.get(stripInstance(name)) ?? true
     const stoppedStatus = files.has(name) ? 'fail' : enabled ? 'error' : 'ok'
     const isClockStepped = since !== undefined && start !== undefined && isBeforeBoot(since, boot)
+    const startedAt = isClockStepped ? boot + Math.floor(start / CLOCK_TICKS_PER_SECOND) : since
     return {
       service,
       vrf: pathspace ?? 'default',
@@ -251,12 +247,7 @@ function parseFrrDaemons(output: string): Row[] {
       monitored: pids.has(pathspace ? `${pathspace}/watchfrr` : 'watchfrr') && service !== 'watchfrr',
       // A daemon removes its PID file on a clean exit and leaves it behind on a crash.
       status: pid === undefined ? stoppedStatus : 'ok',
-      since:
-        pid === undefined
-          ? null
-          : isClockStepped
-            ? boot + Math.floor(start / CLOCK_TICKS_PER_SECOND)
-            : (since ?? null),
+      since: pid === undefined ? null : (startedAt ?? null),
     }
   })
 }

@@ -2,7 +2,7 @@ import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { type JsonObject, scriptSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { clagTable } from '../../l2/clag.ts'
-import { getObject, getString } from '../core/fields.ts'
+import { getObject, getString, isJsonObject } from '../core/fields.ts'
 import { parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
@@ -34,15 +34,14 @@ function parseClagStatus(output: string): Row[] {
   const lines = output.split('\n')
   const isExtraLine = (line: string) => BOND_MEMBERS_LINE.test(line) || LLDP_NEIGHBOR_LINE.test(line)
   const response = parseJsonOutput(lines.filter((line) => !isExtraLine(line)).join('\n'), source)
-  if (typeof response !== 'object' || response === null || Array.isArray(response))
-    throw unexpectedOutputError(source, 'expected a JSON object')
-  const status = getObject(response as JsonObject, 'status')
+  if (!isJsonObject(response)) throw unexpectedOutputError(source, 'expected a JSON object')
+  const status = getObject(response, 'status')
   const sysMac = getString(status, 'sysMac')
   if (sysMac === undefined) {
     if (Object.keys(response).length === 0) return []
     throw unexpectedOutputError(source, 'missing "sysMac" in the status')
   }
-  const ports = Object.entries(getObject(response as JsonObject, 'clagIntfs'))
+  const ports = Object.entries(getObject(response, 'clagIntfs'))
     .map(([name, port]) => ({ name, state: getString({ ...(port as JsonObject) }, 'status') }))
     .sort((a, b) => naturalCompare(a.name, b.name))
   const portsWhere = (matches: (state: string | undefined) => boolean) =>

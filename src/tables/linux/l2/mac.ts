@@ -3,17 +3,12 @@ import type { Row } from '../../core/table.ts'
 import { macTable } from '../../l2/mac.ts'
 import { getNumber, getString, getStrings } from '../core/fields.ts'
 import { defineIncrementalTable, type IncrementalSpec, uniqueRows } from '../core/linux-table.ts'
-import {
-  expandNexthopGroup,
-  indexNexthopObjects,
-  type NexthopObjects,
-  nexthopSource,
-} from '../l3/nexthops.ts'
+import { expandNexthopGroup, indexNexthops, type NexthopObjects, nexthopSource } from '../l3/nexthops.ts'
 import {
   createVlanAwareLookup,
   interfaceSource,
   isMacAddress,
-  type LinuxInterface,
+  type LinuxLink,
   parseInterfaces,
 } from '../link/ip-link.ts'
 import { createVlanByVniLookup, type VlanByVniLookup, vlanTunnelSource } from './vni-map.ts'
@@ -42,7 +37,7 @@ const incremental: IncrementalSpec = {
     const isVlanAware = createVlanAwareLookup(interfaces)
     const vlanByVni = createVlanByVniLookup(outputs[2], isVlanAware)
     const vxlans = new Map(interfaces.filter(({ kind }) => kind === 'vxlan').map((link) => [link.name, link]))
-    const nexthops = indexNexthopObjects([], outputs[3])
+    const nexthops = indexNexthops([], outputs[3])
     return (_, items) => toMacRows(items, { isVlanAware, vlanByVni, vxlans, nexthops })
   },
 }
@@ -77,7 +72,7 @@ interface FdbEntry {
 interface BridgeContext {
   readonly isVlanAware: (port: string) => boolean
   readonly vlanByVni: VlanByVniLookup
-  readonly vxlans: ReadonlyMap<string, LinuxInterface>
+  readonly vxlans: ReadonlyMap<string, LinuxLink>
   readonly nexthops: NexthopObjects
 }
 
@@ -163,9 +158,8 @@ function inferVlans(vnis: readonly number[], bridged: readonly FdbEntry[]): Map<
     const candidates = bridged.filter(({ vlan }) => vlan !== null && String(vni).endsWith(String(vlan)))
     if (candidates.length === 1) vlanByVni.set(vni, candidates[0]!.vlan!)
   }
-  return vlanByVni.size === vnis.length && new Set(vlanByVni.values()).size === vlanByVni.size
-    ? vlanByVni
-    : new Map()
+  const isUnambiguous = vlanByVni.size === vnis.length && new Set(vlanByVni.values()).size === vlanByVni.size
+  return isUnambiguous ? vlanByVni : new Map()
 }
 
 /** Collects VTEP addresses from the VXLAN device's entries. The bridge entry names only the device. */

@@ -5,7 +5,7 @@ import { stpTable } from '../../l2/stp.ts'
 import { getNumber, getString } from '../core/fields.ts'
 import { parseJsonObjects } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
-import { interfaceSource, type LinuxInterface, parseInterfaces } from '../link/ip-link.ts'
+import { interfaceSource, type LinuxLink, parseInterfaces } from '../link/ip-link.ts'
 
 /**
  * Queries mstpd, which runs RSTP and MSTP in user space; the kernel then knows only the port states. Only
@@ -26,7 +26,7 @@ export const linuxStpTable = defineLinuxTable(stpTable, {
     interfaces === undefined ? [] : toStpRows(parseInterfaces(interfaces), mstp ?? ''),
 })
 
-function toStpRows(interfaces: readonly LinuxInterface[], output: string): Row[] {
+function toStpRows(interfaces: readonly LinuxLink[], output: string): Row[] {
   const mstpBridges = output.trim() ? parseJsonObjects(output, mstpSource, ['bridge']) : []
   const trees = new Map(mstpBridges.map((tree) => [tree.bridge, tree]))
   return interfaces
@@ -49,7 +49,7 @@ function toStpRows(interfaces: readonly LinuxInterface[], output: string): Row[]
 }
 
 /** Takes the root ID from the root port: iproute2 before 6.6 prints the bridge's own ID as the root's. */
-function getKernelTree(data: JsonObject, ports: readonly LinuxInterface[]): Row {
+function getKernelTree(data: JsonObject, ports: readonly LinuxLink[]): Row {
   const rootPortNumber = getNumber(data, 'root_port') ?? 0
   const port = ports.find(
     ({ port }) => rootPortNumber !== 0 && Number(getString(port, 'no')) === rootPortNumber,

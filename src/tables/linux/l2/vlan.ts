@@ -3,22 +3,15 @@ import { vlanTable } from '../../l2/vlan.ts'
 import { getNumber } from '../core/fields.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { bridgeVlanSource, mergeVlanRanges, type PortVlans, parsePortVlans } from '../link/bridge-vlans.ts'
-import {
-  createVlanAwareLookup,
-  interfaceSource,
-  type LinuxInterface,
-  parseInterfaces,
-} from '../link/ip-link.ts'
+import { createVlanAwareLookup, interfaceSource, type LinuxLink, parseInterfaces } from '../link/ip-link.ts'
 
 export const linuxVlanTable = defineLinuxTable(vlanTable, {
   sources: [interfaceSource, bridgeVlanSource],
   parse: ([interfaces, vlans]) =>
-    interfaces === undefined
-      ? []
-      : toVlanRows(parseInterfaces(interfaces), vlans === undefined ? new Map() : parsePortVlans(vlans)),
+    interfaces === undefined ? [] : toVlanRows(parseInterfaces(interfaces), parsePortVlans(vlans)),
 })
 
-function toVlanRows(interfaces: readonly LinuxInterface[], portVlans: ReadonlyMap<string, PortVlans>): Row[] {
+function toVlanRows(interfaces: readonly LinuxLink[], portVlans: ReadonlyMap<string, PortVlans>): Row[] {
   const isVlanAware = createVlanAwareLookup(interfaces)
   const parents = Map.groupBy(
     interfaces.filter(({ kind }) => kind === 'vlan'),

@@ -6,12 +6,7 @@ import { getNumber, getObjects, getString } from '../core/fields.ts'
 import { parseJsonObjects, unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { bridgeVlanSource, parsePortVlans } from '../link/bridge-vlans.ts'
-import {
-  createVlanAwareLookup,
-  interfaceSource,
-  type LinuxInterface,
-  parseInterfaces,
-} from '../link/ip-link.ts'
+import { createVlanAwareLookup, interfaceSource, type LinuxLink, parseInterfaces } from '../link/ip-link.ts'
 import { parseVlanVniRanges, vlanTunnelSource } from './vni-map.ts'
 
 /**
@@ -19,7 +14,7 @@ import { parseVlanVniRanges, vlanTunnelSource } from './vni-map.ts'
  * whole FDB, so it has no triggers and exits early if the host has no VXLAN device.
  */
 const floodSource = scriptSource(
-  'flooding lists',
+  'flood lists',
   `for port in /sys/class/net/*/uevent; do
   read -r type 2>/dev/null <"$port" && [ "$type" = DEVTYPE=vxlan ] && break
 done
@@ -36,9 +31,9 @@ export const linuxVxlanTable = defineLinuxTable(vxlanTable, {
 
 type VxlanOutputs = Readonly<Record<'vlans' | 'tunnels' | 'flooding', string | undefined>>
 
-function toVxlanRows(interfaces: LinuxInterface[], { vlans, tunnels, flooding }: VxlanOutputs): Row[] {
+function toVxlanRows(interfaces: LinuxLink[], { vlans, tunnels, flooding }: VxlanOutputs): Row[] {
   const isVlanAware = createVlanAwareLookup(interfaces)
-  const ports = vlans === undefined ? new Map() : parsePortVlans(vlans)
+  const ports = parsePortVlans(vlans)
   const ranges = parseVlanVniRanges(tunnels)
   const { lists, vnis } = parseFloodLists(flooding ?? '')
   return interfaces
@@ -74,11 +69,11 @@ function expandRange({ vni, last, vlan }: { vni: number; last: number; vlan: num
 }
 
 /** Returns the remote VTEP or multicast group configured on the device. */
-function getStaticRemotes({ data }: LinuxInterface): string[] {
+function getStaticRemotes({ data }: LinuxLink): string[] {
   return ['remote', 'remote6', 'group', 'group6'].flatMap((field) => getString(data, field) ?? [])
 }
 
-function getProtocol({ data, port, masterKind }: LinuxInterface): string {
+function getProtocol({ data, port, masterKind }: LinuxLink): string {
   if ('group' in data || 'group6' in data) return 'multicast'
   // iproute2 5 prints only `external` for a single VXLAN device, so fall back to the bridge port's flag.
   return (data.learning ?? port.learning) === false && masterKind === 'bridge' ? 'EVPN' : 'static'

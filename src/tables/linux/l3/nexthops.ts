@@ -19,7 +19,7 @@ ip -j nexthop show $only 2>/dev/null || :`,
 export type NexthopObjects = ReadonlyMap<number, JsonObject>
 
 /** Combines the `nh_info` of the routes with the output of `nexthopSource`. */
-export function indexNexthopObjects(routes: readonly JsonObject[], output?: string): NexthopObjects {
+export function indexNexthops(routes: readonly JsonObject[], output?: string): NexthopObjects {
   const listed = output?.trim() ? parseJsonObjects(output, nexthopSource, []) : []
   return new Map(
     [...routes.map((item) => getObject(item, 'nh_info')), ...listed].flatMap((object) => {

@@ -5,7 +5,7 @@ import { DISCARD_ROUTE_LABELS, isLoopbackOrLinkLocal, routeTable } from '../../l
 import { getNumber, getObject, getObjects, getString, getStrings } from '../core/fields.ts'
 import { defineIncrementalTable, type IncrementalSpec } from '../core/linux-table.ts'
 import { createRouteTableVrfLookup, interfaceSource, parseInterfaces } from '../link/ip-link.ts'
-import { expandNexthopGroup, indexNexthopObjects, type NexthopObjects, nexthopSource } from './nexthops.ts'
+import { expandNexthopGroup, indexNexthops, type NexthopObjects, nexthopSource } from './nexthops.ts'
 
 // Dump each family separately, because `table all` otherwise includes MPLS and other non-IP routes. The
 // kernel sends no event for IPv4 routes removed with their link or address, so those changes trigger a dump.
@@ -33,7 +33,7 @@ const incremental: IncrementalSpec = {
   applyEvent: applyRouteEvent,
   createRowBuilder: ([, , interfaces, nexthops], allRoutes) => {
     const vrf = createRouteTableVrfLookup(parseInterfaces(interfaces ?? '[]'))
-    const objects = indexNexthopObjects(allRoutes, nexthops)
+    const objects = indexNexthops(allRoutes, nexthops)
     return (prefix, items) => mergeRows(items.map((item) => toRouteRow(item, { prefix, vrf, objects })))
   },
 }
@@ -120,7 +120,7 @@ function getHops(item: JsonObject, objects: NexthopObjects): JsonObject[] {
   if (multipath.length > 0) return multipath
   const id = getNumber(item, 'nhid')
   if (id === undefined || 'dev' in item || hasGateway(item)) return [item]
-  return expandNexthopGroup(id, objects.has(id) ? objects : indexNexthopObjects([item], undefined))
+  return expandNexthopGroup(id, objects.has(id) ? objects : indexNexthops([item], undefined))
 }
 
 /** Formats a hop as `10.9.2.2: swp2` or `swp2`, followed by any attributes, e.g. `(linkdown)`. */

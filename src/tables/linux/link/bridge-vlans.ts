@@ -1,5 +1,5 @@
 import { execSource, type JsonObject } from '../../core/source.ts'
-import { getNumber, getObjects, getString, getStrings } from '../core/fields.ts'
+import { getNumber, getObjects, getString, getStrings, isJsonObject } from '../core/fields.ts'
 import { parseJsonObjects, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
 
 /** `-compressvlans` prints ranges, so a trunk with 4,094 VLANs is one object instead of 4,094. */
@@ -16,7 +16,8 @@ export interface PortVlans {
 }
 
 /** Parses the output of `bridgeVlanSource` into a map keyed by interface name. */
-export function parsePortVlans(output: string): Map<string, PortVlans> {
+export function parsePortVlans(output: string | undefined): Map<string, PortVlans> {
+  if (output === undefined) return new Map()
   const ports = parsePorts(output).map((port): [string, PortVlans] => {
     const entries = getObjects(port, 'vlans')
       .map((entry) => ({
@@ -35,9 +36,8 @@ export function parsePortVlans(output: string): Map<string, PortVlans> {
 /** iproute2 before 4.20 prints a single object that maps each port to its VLANs. */
 function parsePorts(output: string): JsonObject[] {
   const response = parseJsonOutput(output, bridgeVlanSource)
-  if (typeof response !== 'object' || response === null || Array.isArray(response))
-    return parseJsonObjects(output, bridgeVlanSource, ['ifname'])
-  const ports = Object.entries(response).map(([ifname, vlans]) => ({ ifname, vlans: vlans as unknown }))
+  if (!isJsonObject(response)) return parseJsonObjects(output, bridgeVlanSource, ['ifname'])
+  const ports = Object.entries(response).map(([ifname, vlans]) => ({ ifname, vlans }))
   if (!ports.every(({ vlans }) => Array.isArray(vlans)))
     throw unexpectedOutputError(bridgeVlanSource, 'expected a JSON array of objects')
   return ports

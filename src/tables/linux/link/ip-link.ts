@@ -7,7 +7,7 @@ export const interfaceSource = execSource(['ip', '-d', '-j', 'addr', 'show'], {
   triggers: ['link', 'address'],
 })
 
-export interface LinuxInterface {
+export interface LinuxLink {
   readonly name: string
   /** The link kind of a virtual interface, such as `bridge`. Undefined for a physical interface. */
   readonly kind: string | undefined
@@ -30,7 +30,7 @@ export interface LinuxInterface {
 }
 
 /** Parses the output of `interfaceSource`. */
-export function parseInterfaces(output: string): LinuxInterface[] {
+export function parseInterfaces(output: string): LinuxLink[] {
   return parseJsonObjects(output, interfaceSource, ['ifname']).map((item) => {
     const info = getObject(item, 'linkinfo')
     const linkType = getString(item, 'link_type')
@@ -56,7 +56,7 @@ export function parseInterfaces(output: string): LinuxInterface[] {
  * Creates a predicate for VLAN-aware bridges and their ports. Without VLAN filtering, the kernel still lists
  * VLAN 1 on every port, which must not be shown.
  */
-export function createVlanAwareLookup(interfaces: readonly LinuxInterface[]): (name: string) => boolean {
+export function createVlanAwareLookup(interfaces: readonly LinuxLink[]): (name: string) => boolean {
   const byName = new Map(interfaces.map((link) => [link.name, link]))
   return (name) => {
     const bridge = byName.get(name)?.kind === 'bridge' ? name : byName.get(name)?.master
@@ -65,7 +65,7 @@ export function createVlanAwareLookup(interfaces: readonly LinuxInterface[]): (n
 }
 
 /** Creates a lookup from interface to VRF. A VRF device holds loopback addresses and is in its own VRF. */
-export function createInterfaceVrfLookup(interfaces: readonly LinuxInterface[]): (name: string) => string {
+export function createInterfaceVrfLookup(interfaces: readonly LinuxLink[]): (name: string) => string {
   const vrfs = new Map<string, string>()
   for (const { name, kind, master, masterKind } of interfaces) {
     if (kind === 'vrf') vrfs.set(name, name)
@@ -79,7 +79,7 @@ export function createInterfaceVrfLookup(interfaces: readonly LinuxInterface[]):
  * tools leave the number. A policy routing table maps to `table-<name>`, to keep its routes out of the
  * default VRF.
  */
-export function createRouteTableVrfLookup(interfaces: readonly LinuxInterface[]): (table: string) => string {
+export function createRouteTableVrfLookup(interfaces: readonly LinuxLink[]): (table: string) => string {
   const vrfs = new Map(['main', 'local'].map((table) => [table, 'default']))
   for (const { name, kind, data } of interfaces) {
     if (kind !== 'vrf') continue

@@ -9,7 +9,7 @@ import {
   createInterfaceVrfLookup,
   createVlanAwareLookup,
   interfaceSource,
-  type LinuxInterface,
+  type LinuxLink,
   parseInterfaces,
 } from './ip-link.ts'
 
@@ -20,20 +20,18 @@ const OVERLAY_KINDS: readonly unknown[] = ['vxlan', 'geneve']
 
 export const linuxLinkTable = defineLinuxTable(linkTable, {
   sources: [interfaceSource, bridgeVlanSource],
-  parse: ([interfaces, vlans]) => {
-    if (interfaces === undefined) return []
-    return toLinkRows(parseInterfaces(interfaces), vlans === undefined ? new Map() : parsePortVlans(vlans))
-  },
+  parse: ([interfaces, vlans]) =>
+    interfaces === undefined ? [] : toLinkRows(parseInterfaces(interfaces), parsePortVlans(vlans)),
 })
 
-function toLinkRows(interfaces: readonly LinuxInterface[], ports: ReadonlyMap<string, PortVlans>): Row[] {
+function toLinkRows(interfaces: readonly LinuxLink[], ports: ReadonlyMap<string, PortVlans>): Row[] {
   const vrf = createInterfaceVrfLookup(interfaces)
-  const members = indexMembers(interfaces)
+  const members = Map.groupBy(interfaces, ({ master }) => master || null)
   const isVlanAware = createVlanAwareLookup(interfaces)
   const byName = new Map(interfaces.map((device) => [device.name, device]))
   return interfaces.map((device) => {
     const port = isVlanAware(device.name) ? ports.get(device.name) : undefined
-    const memberNames = members.get(device.name) ?? []
+    const memberNames = (members.get(device.name) ?? []).map(({ name }) => name).sort(naturalCompare)
     const id = getNumber(device.data, 'id')
     return {
       interface: device.name,
@@ -67,15 +65,6 @@ function toLinkRows(interfaces: readonly LinuxInterface[], ports: ReadonlyMap<st
   })
 }
 
-function indexMembers(interfaces: readonly LinuxInterface[]): Map<string, string[]> {
-  const members = new Map<string, string[]>()
-  for (const { name, master } of interfaces) {
-    if (master) members.set(master, [...(members.get(master) ?? []), name])
-  }
-  for (const names of members.values()) names.sort(naturalCompare)
-  return members
-}
-
 /** Returns the tunnel address in the first of `fields` that is set, or null for `any`. */
 function getTunnelAddress(data: JsonObject, ...fields: readonly string[]): string | null {
   const address = fields.map((field) => getString(data, field)).find((text) => text !== undefined)
@@ -83,7 +72,7 @@ function getTunnelAddress(data: JsonObject, ...fields: readonly string[]): strin
 }
 
 /** Returns the link kind, except for interfaces named like ports, which are virtual inside a container. */
-function getLinkType({ name, kind, linkType }: LinuxInterface): string {
+function getLinkType({ name, kind, linkType }: LinuxLink): string {
   if (linkType === 'loopback') return 'loopback'
   if (kind !== undefined && (NON_PORT_KINDS.has(kind) || linkType !== 'ether' || !isPhysicalPortName(name)))
     return kind
@@ -91,7 +80,7 @@ function getLinkType({ name, kind, linkType }: LinuxInterface): string {
 }
 
 /** Drivers without carrier detection (loopback, VXLAN) report UNKNOWN, so LOWER_UP decides. */
-function getLinkState({ operstate, flags }: LinuxInterface): string {
+function getLinkState({ operstate, flags }: LinuxLink): string {
   if (operstate === 'UP') return 'up'
   if (operstate === 'UNKNOWN') return flags.includes('LOWER_UP') ? 'up' : 'down'
   return operstate === 'TESTING' || operstate === 'DORMANT' ? operstate.toLowerCase() : 'down'
@@ -105,7 +94,7 @@ const LACP_DEFAULTED_BIT = 0x40
  * Returns `up` if both ends of a bond member forward traffic, otherwise the reason, or null without LACP.
  * Link state is checked first, because the kernel keeps the last LACP bits of a link that is down.
  */
-function getLacpState(member: LinuxInterface, bond: LinuxInterface | undefined): string | null {
+function getLacpState(member: LinuxLink, bond: LinuxLink | undefined): string | null {
   const actor = getNumber(member.port, 'ad_actor_oper_port_state')
   if (actor === undefined || !bond || getString(bond.data, 'mode') !== '802.3ad') return null
   if (!isUp(member)) return 'down'
@@ -119,11 +108,11 @@ function getLacpState(member: LinuxInterface, bond: LinuxInterface | undefined):
 }
 
 /** Returns true if the member carries traffic. Without any LACP partner, the kernel still uses one member. */
-function isActiveBondMember(member: LinuxInterface): boolean {
+function isActiveBondMember(member: LinuxLink): boolean {
   return isUp(member) && getString(member.port, 'state') !== 'BACKUP'
 }
 
-function isUp({ port, flags }: LinuxInterface): boolean {
+function isUp({ port, flags }: LinuxLink): boolean {
   const state = getString(port, 'mii_status')
   return state === undefined ? flags.includes('LOWER_UP') : state === 'UP'
 }

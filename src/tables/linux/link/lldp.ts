@@ -1,7 +1,7 @@
 import { EVERY_SECOND_POLL, type JsonObject, scriptSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { lldpTable } from '../../link/lldp.ts'
-import { getObjects, getString } from '../core/fields.ts'
+import { getString, isJsonObject } from '../core/fields.ts'
 import { parseJsonOutput, sampleOutput, unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
@@ -34,28 +34,21 @@ export const linuxLldpTable = defineLinuxTable(lldpTable, {
 
 function parseLldpNeighbors(output: string): Row[] {
   const response = parseJsonOutput(output, LABEL)
-  if (typeof response !== 'object' || response === null || !('lldp' in response))
+  if (!isJsonObject(response) || !('lldp' in response))
     throw unexpectedOutputError(LABEL, 'missing the "lldp" key')
   const interfaces = toObjects(response.lldp).flatMap((part) => toNamedObjects(part.interface, 'port'))
   const rows = interfaces.flatMap((neighbor) => {
     const name = toText(neighbor.name)
     const chassis = toNamedObjects(neighbor.chassis, 'id')[0] ?? {}
-    const peerName = getPeerHostname(chassis)
+    // The system name is optional in LLDP; the chassis ID is mandatory.
+    const peerName = toText(chassis.name) || toText(chassis.id)
     if (name === '' || peerName === '') return []
     const peerInterface = getPeerInterface(toObject(neighbor.port))
     return [{ interface: name, peerHostname: peerName, peerInterface }]
   })
-  if (rows.length === 0 && interfaces.length > 0)
-    throw unexpectedOutputError(
-      LABEL,
-      `missing the name or chassis in ${sampleOutput(JSON.stringify(interfaces[0]))}`,
-    )
-  return rows
-}
-
-/** The system name is optional in LLDP; the chassis ID is mandatory. */
-function getPeerHostname(chassis: JsonObject): string {
-  return toText(chassis.name) || toText(chassis.id)
+  if (rows.length > 0 || interfaces.length === 0) return rows
+  const sample = sampleOutput(JSON.stringify(interfaces[0]))
+  throw unexpectedOutputError(LABEL, `missing the name or chassis in ${sample}`)
 }
 
 /**
@@ -72,8 +65,7 @@ function getPeerInterface(port: JsonObject): string {
 
 /** Normalizes a value to a list: `json0` always prints lists, while `json` unwraps a single element. */
 function toObjects(value: unknown): JsonObject[] {
-  const list: unknown[] = Array.isArray(value) ? value : [value]
-  return getObjects({ list }, 'list')
+  return [value].flat().filter(isJsonObject)
 }
 
 function toObject(value: unknown): JsonObject {

@@ -46,7 +46,7 @@ function parsePorts(links: string, modules: string): Row[] {
   const ports = new Map<string, Map<string, string>>()
   for (const line of splitLines(links)) {
     const match = /^([^/\s]+)\/(operstate|carrier|speed):(.*)$/.exec(line)
-    if (!match) throw unexpectedOutputError('the ports', `expected a port state, got "${line.slice(0, 60)}"`)
+    if (!match) throw unexpectedOutputError(linkSource, `expected a port state, got "${line.slice(0, 60)}"`)
     const values = ports.get(match[1]!) ?? new Map<string, string>()
     ports.set(match[1]!, values.set(match[2]!, match[3]!))
   }

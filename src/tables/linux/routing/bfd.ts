@@ -1,7 +1,7 @@
 import { AFTER_LINK_CHANGE, type JsonObject, vtySource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { bfdTable } from '../../routing/bfd.ts'
-import { getNumber, getObjects, getString } from '../core/fields.ts'
+import { getNumber, getString, isJsonObject } from '../core/fields.ts'
 import { parseFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
@@ -14,7 +14,7 @@ export const linuxBfdTable = defineLinuxTable(bfdTable, {
     parseFrrResponses(output, source).flatMap((response) => {
       if (!Array.isArray(response.value))
         throw unexpectedOutputError(source, 'expected a JSON array of peers')
-      return getObjects({ peers: response.value }, 'peers').flatMap((item) => {
+      return response.value.filter(isJsonObject).flatMap((item) => {
         const peer = getString(item, 'peer')
         const vrf = response.qualifyVrf(getString(item, 'vrf') ?? 'default')
         return peer ? [{ vrf, ...toSessionRow(peer, item) }] : []

@@ -7,7 +7,7 @@ import {
   bgpPrefixesTable,
   bgpTable,
 } from '../../routing/bgp.ts'
-import { getNumber, getObject, getObjectEntries, getString, isJsonObject } from '../core/fields.ts'
+import { getChildren, getNumber, getObject, getString, isJsonObject } from '../core/fields.ts'
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
@@ -36,7 +36,7 @@ function parseSessions(output: string | undefined): BgpSession[] {
   if (output?.trim() === '') throw unexpectedOutputError(bgpSummarySource, 'empty output')
   return parseFrrResponses(output, bgpSummarySource).flatMap((response) => {
     const vrfs = getVrfSummaries(response)
-    const [populated] = getObjectEntries(response.value as JsonObject).find(([, vrf]) => hasFields(vrf)) ?? []
+    const [populated] = getChildren(response.value as JsonObject).find(([, vrf]) => hasFields(vrf)) ?? []
     if (populated !== undefined && !vrfs.some(({ families }) => families.size > 0))
       throw unexpectedOutputError(bgpSummarySource, `VRF "${populated.slice(0, 30)}" has no address families`)
     return vrfs.flatMap(({ vrf, families }) => {
@@ -51,7 +51,7 @@ function parseFailureReasons(output?: string): (vrf: string, peerName: string) =
   const reasons = new Map<string, string>()
   for (const { vrf, families } of parseOptionalFrrResponses(output, failedSource).flatMap(getVrfSummaries)) {
     for (const peers of [...families.values()].map((family) => getObject(family, 'peers'))) {
-      for (const [name, peer] of getObjectEntries(peers)) {
+      for (const [name, peer] of getChildren(peers)) {
         const reason = getResetReason(peer)
         if (reason !== undefined) reasons.set(`${vrf} ${name}`, reason)
       }
@@ -145,7 +145,7 @@ export const linuxBgpDetailsTable = defineLinuxTable(bgpDetailsTable, {
       return Object.keys(vrfs).flatMap((name) => {
         const neighbors = getObject(vrfs, name)
         const vrf = response.qualifyVrf(name)
-        return getObjectEntries(neighbors).map(([peerName, peer]) => ({
+        return getChildren(neighbors).map(([peerName, peer]) => ({
           vrf,
           peerName,
           ...toDetailsRow(peer, at),

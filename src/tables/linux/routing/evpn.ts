@@ -1,14 +1,7 @@
 import { EVERY_SECOND_POLL, type JsonObject, type TableSource, vtySource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { evpnTable } from '../../routing/evpn.ts'
-import {
-  getNumber,
-  getObjectEntries,
-  getObjects,
-  getString,
-  getStrings,
-  isJsonObject,
-} from '../core/fields.ts'
+import { getChildren, getNumber, getObjects, getString, getStrings, isJsonObject } from '../core/fields.ts'
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
@@ -30,7 +23,7 @@ export const linuxEvpnTable = defineLinuxTable(evpnTable, {
       const entries =
         isJsonObject(response.value) && Object.keys(response.value).length === 0 ? [] : response.value
       if (!Array.isArray(entries)) throw unexpectedOutputError(zebraSource, 'expected a JSON array of VNIs')
-      return getObjects({ all: entries }, 'all').flatMap((item) => {
+      return entries.filter(isJsonObject).flatMap((item) => {
         const vni = getNumber(item, 'vni')
         return vni === undefined ? [] : [{ daemon, vni, response, item }]
       })
@@ -111,7 +104,7 @@ function parseBgpVnis(output: string | undefined): BgpVni[] {
     if (!isJsonObject(entries)) throw unexpectedOutputError(bgpSource, 'expected a JSON object of VNIs')
     const daemon = response.qualifyDaemon('zebra')
     const advertiseAll = parseFlag(getString(entries, 'advertiseAllVnis'))
-    return getObjectEntries(entries).flatMap(([, item]) => {
+    return getChildren(entries).flatMap(([, item]) => {
       const vni = getNumber(item, 'vni')
       return vni === undefined ? [] : [{ daemon, vni, response, item, advertiseAll }]
     })
@@ -122,10 +115,10 @@ function parseBgpVnis(output: string | undefined): BgpVni[] {
 function parseDuplicates(output: string | undefined, source: TableSource) {
   return parseOptionalFrrResponses(output, source).flatMap((response) => {
     const vnis = isJsonObject(response.value) ? response.value : {}
-    return getObjectEntries(vnis).flatMap(([name, vni]) => {
+    return getChildren(vnis).flatMap(([name, vni]) => {
       const entries = isJsonObject(vni.macs) ? vni.macs : vni
       const daemon = response.qualifyDaemon('zebra')
-      return getObjectEntries(entries).map(([address]) => ({ daemon, vni: Number(name), address }))
+      return getChildren(entries).map(([address]) => ({ daemon, vni: Number(name), address }))
     })
   })
 }

@@ -1,14 +1,7 @@
 import { AFTER_LINK_CHANGE, type JsonObject, type TableSource, vtySource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { ospfTable } from '../../routing/ospf.ts'
-import {
-  getNumber,
-  getObject,
-  getObjectEntries,
-  getObjects,
-  getString,
-  isJsonObject,
-} from '../core/fields.ts'
+import { getChildren, getNumber, getObject, getObjects, getString, isJsonObject } from '../core/fields.ts'
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
@@ -34,8 +27,7 @@ interface OspfNeighbor {
 function parseOspfv2Interfaces(interfaces: string | undefined, neighbors: string | undefined): Row[] {
   const parsedNeighbors = parseOspfv2Neighbors(neighbors)
   return parseVrfs(interfaces, ospfSources.interfaces).flatMap(({ daemon, vrf, value }) => {
-    const entries = getObject(value, 'interfaces')
-    return getObjectEntries(entries)
+    return getChildren(getObject(value, 'interfaces'))
       .filter(([, item]) => item.ospfEnabled === true)
       .map(([name, item]) =>
         toOspfRow(daemon, name, parsedNeighbors, {
@@ -60,8 +52,7 @@ function parseOspfv2Interfaces(interfaces: string | undefined, neighbors: string
 function parseOspfv3Interfaces(interfaces: string | undefined, neighbors: string | undefined): Row[] {
   const parsedNeighbors = parseOspfv3Neighbors(neighbors)
   return parseOptionalFrrResponses(interfaces, ospfSources.interfaces6).flatMap((response) => {
-    const entries = requireObject(response, ospfSources.interfaces6)
-    return getObjectEntries(entries)
+    return getChildren(requireObject(response, ospfSources.interfaces6))
       .filter(([, item]) => item.attachedToArea === true)
       .map(([name, item]) =>
         toOspfRow(response.qualifyDaemon('ospf6d'), name, parsedNeighbors, {
@@ -141,8 +132,7 @@ const OSPFV2_STATE_NAMES = new Map([
 
 function parseOspfv3Neighbors(output: string | undefined): OspfNeighbor[] {
   return parseOptionalFrrResponses(output, ospfSources.neighbors6).flatMap((response) => {
-    const entries = requireObject(response, ospfSources.neighbors6)
-    return getObjectEntries(entries).flatMap(([key, item]) => {
+    return getChildren(requireObject(response, ospfSources.neighbors6)).flatMap(([key, item]) => {
       const [name, state] = [getString(item, 'interface'), getString(item, 'neighborState')]
       if (!name || !state) return []
       const interfaceKey = `${response.qualifyDaemon('ospf6d')} ${name}`
@@ -159,7 +149,7 @@ function parseVrfs(output: string | undefined, source: TableSource) {
     const entries = requireObject(response, source)
     const instance = getNumber(entries, 'ospfInstance')
     const daemon = response.qualifyDaemon(instance ? `ospfd-${instance}` : 'ospfd')
-    return getObjectEntries(entries).map(([name, value]) => ({
+    return getChildren(entries).map(([name, value]) => ({
       daemon,
       vrf: response.qualifyVrf(name),
       value,

@@ -52,6 +52,6 @@ describe('NTP', () => {
 
   it('throws on unexpected output', () => {
     for (const wrong of ['', 'sundial\n', 'chrony\nwhat?\n', 'ntp\nwhat?\n'])
-      expect(() => linuxNtpTable.parse([wrong])).toThrow(/^cannot parse the output of "the time daemon": .+$/)
+      expect(() => linuxNtpTable.parse([wrong])).toThrow(/^cannot parse the output of the script "ntp": .+$/)
   })
 })

@@ -76,7 +76,7 @@ describe('sensors', () => {
 
   it('throws on unexpected output', () => {
     expect(() => linuxSensorsTable.parse(['no such thing\n'])).toThrow(
-      /^cannot parse the output of "the sensors": expected a sensor value, got .+$/,
+      /^cannot parse the output of the script "sensors": expected a sensor value, got .+$/,
     )
   })
 })

@@ -105,7 +105,7 @@ describe('services', () => {
       /^cannot parse the output of "systemctl show": expected a systemd unit/,
     )
     expect(() => linuxServicesTable.parse(['', 'what?\n'])).toThrow(
-      /^cannot parse the output of "the daemons of FRR": expected a daemon entry/,
+      /^cannot parse the output of the script "FRR daemons": expected a daemon entry/,
     )
   })
 })

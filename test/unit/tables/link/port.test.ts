@@ -49,7 +49,7 @@ describe('ports', () => {
 
   it('throws on unexpected output', () => {
     expect(() => linuxPortTable.parse(['what?\n', ''])).toThrow(
-      /^cannot parse the output of "the ports": expected a port state, got .+$/,
+      /^cannot parse the output of the script "ports": expected a port state, got .+$/,
     )
     expect(() => linuxPortTable.parse(['', 'what?\n'])).toThrow(
       /^cannot parse the output of "ethtool": expected a port name, got .+$/,
