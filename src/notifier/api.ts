@@ -27,8 +27,7 @@ import { type NotifierSections, parseNotifierSections } from './config/parse.ts'
 import { explainRouting } from './dispatch/routing.ts'
 import { formatNotifierOverview, toRedactedOverview } from './render.ts'
 import { readNotifierStatus } from './status.ts'
-import type { NotifierConnections } from './store/notifier-store.ts'
-import { type MasterStore, VersionConflictError } from './store/notifier-store.ts'
+import { type MasterStore, type NotifierConnections, VersionConflictError } from './store/notifier-store.ts'
 import { type NotifierSettingsSync, readNotifierSettings, serializeSections } from './store/settings-sync.ts'
 
 export interface NotifierApiDeps {
@@ -42,13 +41,15 @@ export interface NotifierApiDeps {
   master(view: ClusterView): Promise<MasterStore>
 }
 
+type JsonRoute<Body> = { Body: Body & JsonRequest }
+
 const TEST_TIMEOUT_MS = 10_000
 
 /** Registers the cts-auth routes behind `netq config ts ... notifier ...`. */
 export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierApiDeps): void {
   const { paths, services, local, log } = deps
   const text = 'text/plain'
-  server.post<{ Body: NotifierEdit & JsonRequest }>('/v1/notifier/edit', async (request, reply) => {
+  server.post<JsonRoute<NotifierEdit>>('/v1/notifier/edit', async (request, reply) => {
     return reply.type(text).send(formatCommandResults(request.body, await editSettings(deps, request.body)))
   })
   server.post<{ Body: JsonRequest }>('/v1/notifier/show', async (request, reply) => {
@@ -58,12 +59,13 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
     const status = running ? readNotifierStatus(paths) : undefined
     const { errors } = deps.settingsSync
     const names = listReceivers(settings).map(({ name }) => name)
-    const lags = await Promise.all(names.map(async (name) => ({ behindMs: await store.behindMs(name) })))
-    const behind = Object.fromEntries(names.map((name, index) => [name, lags[index]!]))
+    const lags = await Promise.all(
+      names.map(async (name) => [name, { behindMs: await store.behindMs(name) }]),
+    )
+    const behind = Object.fromEntries(lags)
     const master = await store.isMaster()
-    const masterServer = master
-      ? undefined
-      : (await deps.view()).servers.find(({ role }) => role === 'master')
+    const servers = master ? [] : (await deps.view()).servers
+    const masterServer = servers.find(({ role }) => role === 'master')
     const overview = {
       ...{ running: running !== undefined, master, masterSilentSeconds: masterServer?.notifierSilentSeconds },
       ...{ status, settings, behind, mistakes: errors },
@@ -84,20 +86,16 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
       silence: toNames(silences),
     }
   })
-  server.post<{ Body: NotifierTestRequest & JsonRequest }>('/v1/notifier/test', async (request, reply) => {
-    return reply
-      .type(text)
-      .send(formatCommandResults(request.body, [await sendTestNotification(deps, request.body.integration)]))
+  server.post<JsonRoute<NotifierTestRequest>>('/v1/notifier/test', async (request, reply) => {
+    const result = await sendTestNotification(deps, request.body.integration)
+    return reply.type(text).send(formatCommandResults(request.body, [result]))
   })
-  server.post<{ Body: NotifierExplainRequest & JsonRequest }>(
-    '/v1/notifier/explain',
-    async (request, reply) => {
-      const settings = await readNotifierSettings(await local.store())
-      const explanation = explainRouting(createExampleEvent(request.body?.event ?? {}), settings)
-      if (request.body?.json) return explanation
-      return reply.type(text).send(explanation.lines.map((line) => `${line}\n`).join(''))
-    },
-  )
+  server.post<JsonRoute<NotifierExplainRequest>>('/v1/notifier/explain', async (request, reply) => {
+    const settings = await readNotifierSettings(await local.store())
+    const explanation = explainRouting(createExampleEvent(request.body?.event ?? {}), settings)
+    if (request.body?.json) return explanation
+    return reply.type(text).send(explanation.lines.map((line) => `${line}\n`).join(''))
+  })
   // The local notifier calls this to have the master record notifications sent during a write outage.
   server.post('/v1/notifier/record', { bodyLimit: MAX_NOTIFIER_BODY_BYTES }, async (request) => {
     const schema = peerRequestSchemas.notifier.options[2]
@@ -105,29 +103,26 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
     await (await deps.master(await deps.view())).record(records)
     return {}
   })
-  server.post<{ Body: NotifierServiceRequest & JsonRequest }>(
-    '/v1/notifier/service',
-    async (request, reply) => {
-      const name = 'netq-notifier'
-      const { do: action } = request.body
-      const running = await services.running(name)
-      const exit = action === 'status' && !running ? EXIT.negative : EXIT.success
-      const respond = (result: CommandResult) =>
-        reply
-          .header(EXIT_HEADER, exit)
-          .type(text)
-          .send(formatCommandResults(request.body, [result], exit))
-      if (running && action === 'status')
-        return respond(commandResults.create('notifier-runs', { pid: running.pid }))
-      if (running && action === 'start')
-        return respond(commandResults.create('notifier-ran-already', { pid: running.pid }))
-      if (action === 'status' || (action === 'stop' && !running))
-        return respond(commandResults.create('notifier-stopped'))
-      log.info(`received a request to ${action} netq-notifier`)
-      await services[action](name)
-      return respond(commandResults.create('notifier-told', { do: action }))
-    },
-  )
+  server.post<JsonRoute<NotifierServiceRequest>>('/v1/notifier/service', async (request, reply) => {
+    const name = 'netq-notifier'
+    const { do: action } = request.body
+    const running = await services.running(name)
+    const exit = action === 'status' && !running ? EXIT.negative : EXIT.success
+    const respond = (result: CommandResult) =>
+      reply
+        .header(EXIT_HEADER, exit)
+        .type(text)
+        .send(formatCommandResults(request.body, [result], exit))
+    if (running && action === 'status')
+      return respond(commandResults.create('notifier-runs', { pid: running.pid }))
+    if (running && action === 'start')
+      return respond(commandResults.create('notifier-ran-already', { pid: running.pid }))
+    if (action === 'status' || (action === 'stop' && !running))
+      return respond(commandResults.create('notifier-stopped'))
+    log.info(`received a request to ${action} netq-notifier`)
+    await services[action](name)
+    return respond(commandResults.create('notifier-told', { do: action }))
+  })
 }
 
 /** Applies an edit to the cluster-wide settings, after syncing any manual change to the local netq.yml. */
@@ -166,12 +161,9 @@ async function validateSections(sections: EditableSections): Promise<string> {
   }
 }
 
-async function sendTestNotification(
-  { paths, local, log }: NotifierApiDeps,
-  name: string,
-): Promise<CommandResult> {
-  const settings = await readNotifierSettings(await local.store())
-  const receivers = listReceivers(settings)
+async function sendTestNotification(deps: NotifierApiDeps, name: string): Promise<CommandResult> {
+  const { paths, local, log } = deps
+  const receivers = listReceivers(await readNotifierSettings(await local.store()))
   const receiver = receivers.find((candidate) => candidate.name === name)
   if (!receiver) {
     const known = receivers.map((candidate) => candidate.name)

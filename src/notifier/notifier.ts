@@ -12,12 +12,7 @@ import { type AgentStatusGetter, ClusterObserver, type UnreadableTableLister } f
 import type { NotifierStatus } from './status.ts'
 import { NotifierConnections } from './store/notifier-store.ts'
 import { readNotifierSettings } from './store/settings-sync.ts'
-import {
-  findResponsiveMaster,
-  getWriteOutageReason,
-  type WriteOutage,
-  WriteOutageAlarm,
-} from './write-outage.ts'
+import { findLiveMaster, getWriteOutageReason, type WriteOutage, WriteOutageAlarm } from './write-outage.ts'
 
 /** The interval for polling the servers, the agents and the settings. */
 const POLL_INTERVAL_MS = 2000
@@ -40,25 +35,18 @@ export interface NotifierDeps {
  */
 export class Notifier {
   private readonly deps: NotifierDeps
-  private readonly paths: Paths
   private readonly local: NotifierConnections
   private readonly observer: ClusterObserver
-  private alarm = new WriteOutageAlarm(undefined)
+  private alarm = new WriteOutageAlarm()
   private readonly dispatcher: NotificationDispatcher
   private readonly pendingRecords: PendingRecords
-  private readonly log: Log
-  private readonly checkScheduler: CheckScheduler
-  private pollLoop: BackgroundLoop | undefined
-  private checkLoop: BackgroundLoop | undefined
+  private loops: readonly BackgroundLoop[] = []
   /** The time of the latest master heartbeat seen here, in milliseconds since the epoch. */
   private lastHeartbeatMs = 0
 
   constructor(deps: NotifierDeps) {
     this.deps = deps
-    this.paths = deps.paths
-    this.log = deps.log
     this.local = new NotifierConnections(deps.paths)
-    this.checkScheduler = new CheckScheduler(deps.paths, this.local, deps.log)
     this.observer = new ClusterObserver(deps.getAgentStatus, deps.listUnreadableTables)
     this.pendingRecords = new PendingRecords(deps.paths.notifierUnrecorded, deps.log)
     this.dispatcher = new NotificationDispatcher(this.local, deps.log, deps.paths.notifierLog, (records) =>
@@ -69,18 +57,20 @@ export class Notifier {
   start(): void {
     this.alarm = new WriteOutageAlarm(this.readReportedOutage())
     this.pendingRecords.load()
+    const { paths, log } = this.deps
+    const checks = new CheckScheduler(paths, this.local, log)
     const step = async () => {
       await this.poll()
       return POLL_INTERVAL_MS
     }
-    this.pollLoop = new BackgroundLoop('cluster poll', this.log, step, () => this.deps.onPollEnd())
-    this.checkLoop = new BackgroundLoop('scheduled checks', this.log, () =>
-      this.checkScheduler.runDueChecks(),
-    )
+    this.loops = [
+      new BackgroundLoop('cluster poll', log, step, () => this.deps.onPollEnd()),
+      new BackgroundLoop('scheduled checks', log, () => checks.runDueChecks()),
+    ]
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.pollLoop?.stop(), this.checkLoop?.stop()])
+    await Promise.all(this.loops.map((loop) => loop.stop()))
     await this.dispatcher.close()
     this.local.close()
   }
@@ -88,7 +78,7 @@ export class Notifier {
   /** Polls the state that is not in the change log. */
   private async poll(): Promise<void> {
     const options = { schema: clusterViewSchema }
-    const view = await callDaemon(this.paths.ctsAuthSocket, '/v1/view', {}, undefined, options)
+    const view = await callDaemon(this.deps.paths.ctsAuthSocket, '/v1/view', {}, undefined, options)
     const { store, reader, health, master } = await this.readLocalState().catch((error: unknown) => {
       // Without local Redis, this server is not the master, but it may still have to report that there is
       // none. That needs receivers from an earlier poll.
@@ -103,7 +93,7 @@ export class Notifier {
     this.checkWriteOutage(view, master)
     if (getWriteOutageReason(view) !== undefined) return
     await this.pendingRecords.flush((records) =>
-      callDaemon(this.paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records }),
+      callDaemon(this.deps.paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records }),
     )
     if (!master) return
     const observed = await store.readObservations()
@@ -120,22 +110,22 @@ export class Notifier {
 
   /** Reports a write outage or its end. The master does so if it responds; otherwise every server does. */
   private checkWriteOutage(view: ClusterView, master: boolean): void {
-    const reason = master || !findResponsiveMaster(view) ? getWriteOutageReason(view) : undefined
+    const reason = master || !findLiveMaster(view) ? getWriteOutageReason(view) : undefined
     const event = this.alarm.evaluate(reason, this.lastHeartbeatMs, Date.now())
     if (!event) return
     this.dispatcher.sendDirect(event)
-    replaceFile(this.paths.notifierAlarm, JSON.stringify(this.alarm.reported ?? null))
+    replaceFile(this.deps.paths.notifierAlarm, JSON.stringify(this.alarm.reported ?? null))
   }
 
   private writeStatus(sends: boolean): void {
     const lanes = this.dispatcher.status()
     const status: NotifierStatus = { pid: process.pid, updated: Date.now(), sends, lanes }
-    replaceFile(this.paths.notifierStatus, JSON.stringify(status))
+    replaceFile(this.deps.paths.notifierStatus, JSON.stringify(status))
   }
 
   private readReportedOutage(): WriteOutage | undefined {
     try {
-      return JSON.parse(readFileIfExists(this.paths.notifierAlarm) ?? 'null') ?? undefined
+      return JSON.parse(readFileIfExists(this.deps.paths.notifierAlarm) ?? 'null') ?? undefined
     } catch {
       return undefined
     }

@@ -29,7 +29,7 @@ export interface ObserverSnapshot {
 }
 
 /** Rows as JSON, keyed by `<table>\t<host>\t<key>`. */
-type StoredObservations = Readonly<Record<string, string>>
+type StoredRows = Readonly<Record<string, string>>
 type ObservedRow = Readonly<Record<string, unknown>>
 type AgentObservation = Omit<Observation, 'table'>
 
@@ -62,7 +62,7 @@ export class ClusterObserver {
     this.listUnreadableTables = listUnreadableTables
   }
 
-  findChanges(snapshot: ObserverSnapshot, observed: StoredObservations): Observation[] {
+  findChanges(snapshot: ObserverSnapshot, observed: StoredRows): Observation[] {
     const desired = new Map<string, Observation>()
     const put = (table: string, host: string, key: string, row: object | undefined) =>
       desired.set(`${table}\t${host}\t${key}`, { table, host, key, row })
@@ -97,21 +97,16 @@ export class ClusterObserver {
     // Do not rewrite a recorded master change: its write gap becomes inexact once the log is trimmed.
     if (lastChange && known(CLUSTER_PSEUDO_HOST, 'master')?.at !== lastChange.time) {
       const { time, to, why, gap, exact, stopped } = lastChange
-      const known = gap === undefined ? {} : { gapMs: gap, exact, stopped }
-      put('cluster', CLUSTER_PSEUDO_HOST, 'master', { master: to, why, gapMs: null, ...known, at: time })
+      const writeGap = gap === undefined ? {} : { gapMs: gap, exact, stopped }
+      put('cluster', CLUSTER_PSEUDO_HOST, 'master', { master: to, why, gapMs: null, ...writeGap, at: time })
     }
-    return [...this.findRemovedRows(snapshot, observed), ...desired.values()].filter(
-      ({ table, host, key, row }) => {
-        return (observed[`${table}\t${host}\t${key}`] ?? '') !== (row ? JSON.stringify(row) : '')
-      },
-    )
+    const isChanged = ({ table, host, key, row }: Observation) =>
+      (observed[`${table}\t${host}\t${key}`] ?? '') !== (row ? JSON.stringify(row) : '')
+    return [...this.findRemovedRows(snapshot, observed), ...desired.values()].filter(isChanged)
   }
 
   /** Returns the tables that became unreadable or recovered. */
-  private findCollectionChanges(
-    snapshot: ObserverSnapshot,
-    observed: StoredObservations,
-  ): AgentObservation[] {
+  private findCollectionChanges(snapshot: ObserverSnapshot, observed: StoredRows): AgentObservation[] {
     const unreadable = this.listUnreadableTables(snapshot.agents)
     const toKey = (table: string) => `${UNREADABLE_KEY_PREFIX}${table}`
     const isReported = (host: string, key: string) =>
@@ -165,7 +160,7 @@ export class ClusterObserver {
   }
 
   /** Returns deletions for the rows of removed agents and replaced servers. */
-  private findRemovedRows({ agents, view }: ObserverSnapshot, observed: StoredObservations): Observation[] {
+  private findRemovedRows({ agents, view }: ObserverSnapshot, observed: StoredRows): Observation[] {
     const hosts = new Set(agents.map(({ hostname }) => hostname))
     const servers = new Set(view.servers.map(({ server }) => server))
     return Object.keys(observed).flatMap((field) => {
@@ -192,11 +187,7 @@ function groupPendingAgents({ asking, agents, now }: ObserverSnapshot): { key: s
  * Builds one row for a whole list of hosts, because an attacker can claim every hostname or use many
  * addresses. The list is frozen when the condition begins.
  */
-function toHostListRow(
-  activeState: 'asked' | 'held',
-  hosts: readonly string[],
-  previous?: ObservedRow,
-): object {
+function toHostListRow(activeState: 'asked' | 'held', hosts: readonly string[], previous?: ObservedRow) {
   const state = hosts.length > 0 ? activeState : 'quiet'
   if (previous?.state === state) return previous
   const overflow = hosts.length > MAX_LISTED_HOSTS ? [`${hosts.length - MAX_LISTED_HOSTS} more`] : []
@@ -204,18 +195,12 @@ function toHostListRow(
 }
 
 /** Returns a host's quota state, or undefined if it has never reached a limit. */
-function toLimitRow(
-  limited: QuotaViolation | undefined,
-  now: number,
-  previous?: ObservedRow,
-): object | undefined {
+function toLimitRow(limited: QuotaViolation | undefined, now: number, previous?: ObservedRow) {
   const isLimited = limited !== undefined && now - limited.last < LIMIT_ACTIVE_MS
+  if (!isLimited) return previous && { state: 'free' }
   // The limit that was hit can change with every batch, so keep the first reason.
-  if (isLimited)
-    return previous?.state === 'limited'
-      ? previous
-      : { state: 'limited', why: quotaReasons.format(limited.limitation) }
-  return previous ? { state: 'free' } : undefined
+  if (previous?.state === 'limited') return previous
+  return { state: 'limited', why: quotaReasons.format(limited.limitation) }
 }
 
 function toCapacityRow(free: number, previous?: ObservedRow): object {
@@ -224,7 +209,7 @@ function toCapacityRow(free: number, previous?: ObservedRow): object {
   return { state: low ? 'low' : 'ok', detail: `${Math.max(0, Math.round(free * 100))} % free` }
 }
 
-function parseObservedRow(observed: StoredObservations, field: string): ObservedRow | undefined {
+function parseObservedRow(observed: StoredRows, field: string): ObservedRow | undefined {
   const text = observed[field]
   return text === undefined ? undefined : (JSON.parse(text) as ObservedRow)
 }

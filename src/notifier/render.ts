@@ -1,9 +1,10 @@
 import { formatAge } from '../text/format/duration.ts'
 import { convertTimesToSeconds } from '../text/format/json.ts'
 import { formatTable } from '../text/format/table.ts'
-import { listReceivers, redactIntegration } from './channels/index.ts'
+import { listReceivers, type Receiver, redactIntegration } from './channels/index.ts'
 import { formatSyslogUrl } from './channels/syslog.ts'
-import type { FilterRule, NotifierSettings } from './config/parse.ts'
+import type { NotifierSettings } from './config/parse.ts'
+import type { FilterRule } from './config/schema.ts'
 import type { ReceiverStatus } from './dispatch/receiver-queue.ts'
 import type { NotifierStatus } from './status.ts'
 
@@ -44,18 +45,16 @@ export function formatNotifierOverview(overview: NotifierOverview, logFile: stri
   const isMasterSending = !master && masterSilentSeconds === undefined
   const { filters, silences, logLevel } = settings
   const receivers = listReceivers(settings).map((receiver) => {
-    const overview: Record<string, string> =
-      receiver.type === 'syslog'
-        ? { file: logFile }
-        : receiver.type === 'syslog-server'
-          ? { server: formatSyslogUrl(receiver.server) }
-          : redactIntegration(receiver)
-    const { name, type, severity, ...rest } = overview
+    const { name, type, severity, ...rest } = describeReceiver(receiver, logFile)
     const details = Object.entries(rest).map(([key, value]) => `${key}: ${value}`)
     const receiverStatus = status?.sends
       ? formatReceiverStatus(status.lanes[receiver.name], now)
       : formatLag(behind[receiver.name]?.behindMs, isMasterSending)
     return [name ?? receiver.name, type ?? receiver.type, severity ?? '-', details.join(', '), receiverStatus]
+  })
+  const filterRows = filters.map(({ name, rule, output, terminateOnMatch }) => {
+    const outputs = typeof output === 'string' ? output : output.join(', ') || 'syslog only'
+    return [name, formatRule(rule), terminateOnMatch ? outputs : `${outputs} (continue)`]
   })
   const sections = [
     `${formatState(overview)}\nLog level: ${logLevel}\n`,
@@ -64,14 +63,7 @@ export function formatNotifierOverview(overview: NotifierOverview, logFile: stri
       : []),
     ...errors.map((error) => `${error}\n`),
     `\n${formatTable(['Integration', 'Type', 'Severity', 'Details', 'Status'], receivers)}`,
-    `\n${formatTable(
-      ['Filter', 'Rule', 'Output'],
-      filters.map(({ name, rule, output, terminateOnMatch }) => [
-        name,
-        formatRule(rule),
-        `${typeof output === 'string' ? output : output.join(', ') || 'syslog only'}${terminateOnMatch ? '' : ' (continue)'}`,
-      ]),
-    )}`,
+    `\n${formatTable(['Filter', 'Rule', 'Output'], filterRows)}`,
   ]
   const active = silences.filter(({ until }) => until > now)
   if (active.length > 0) {
@@ -79,6 +71,12 @@ export function formatNotifierOverview(overview: NotifierOverview, logFile: stri
     sections.push(`\n${formatTable(['Silence', 'Rule', 'Ends In'], rows)}`)
   }
   return sections.join('')
+}
+
+function describeReceiver(receiver: Receiver, logFile: string): Record<string, string> {
+  if (receiver.type === 'syslog') return { file: logFile }
+  if (receiver.type === 'syslog-server') return { server: formatSyslogUrl(receiver.server) }
+  return redactIntegration(receiver)
 }
 
 function formatState(overview: NotifierOverview): string {
@@ -98,14 +96,11 @@ function formatState(overview: NotifierOverview): string {
 
 function formatReceiverStatus(receiverStatus: ReceiverStatus | undefined, now: number): string {
   if (!receiverStatus) return '-'
-  if (receiverStatus.trouble)
-    return `failing for ${formatAge(now - receiverStatus.trouble.since)}: ${receiverStatus.trouble.problem}`
-  const { refused } = receiverStatus
-  if (refused && (receiverStatus.lastSent ?? 0) <= refused.time)
+  const { trouble, refused, lastSent } = receiverStatus
+  if (trouble) return `failing for ${formatAge(now - trouble.since)}: ${trouble.problem}`
+  if (refused && (lastSent ?? 0) <= refused.time)
     return `last notification rejected ${formatAge(now - refused.time)} ago: ${refused.problem}`
-  return receiverStatus.lastSent === undefined
-    ? 'nothing sent yet'
-    : `ok, last sent ${formatAge(now - receiverStatus.lastSent)} ago`
+  return lastSent === undefined ? 'nothing sent yet' : `ok, last sent ${formatAge(now - lastSent)} ago`
 }
 
 /** Describes a receiver by its cursor lag. On a standby server, this reveals a hung master notifier. */
@@ -116,6 +111,6 @@ function formatLag(behindMs: number | undefined, isMasterSending: boolean): stri
 }
 
 function formatRule(rule: FilterRule): string {
-  const sections = Object.entries(rule).map(([key, value]) => `${key}: ${value}`)
-  return sections.join(', ') || '(everything)'
+  const conditions = Object.entries(rule).map(([key, value]) => `${key}: ${value}`)
+  return conditions.join(', ') || '(everything)'
 }

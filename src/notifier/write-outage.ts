@@ -56,7 +56,7 @@ export class WriteOutageAlarm {
   }
 }
 
-export function findResponsiveMaster(view: ClusterView): ClusterView['servers'][number] | undefined {
+export function findLiveMaster(view: ClusterView): ClusterView['servers'][number] | undefined {
   const { servers, formed, self } = view
   // Before the cluster is formed, or with HA off, agents write to this server.
   const members = formed ? servers : servers.filter(({ server }) => server === self)
@@ -65,7 +65,7 @@ export function findResponsiveMaster(view: ClusterView): ClusterView['servers'][
 
 /** Returns undefined if the view has a master that accepts writes. */
 export function getWriteOutageReason(view: ClusterView): string | undefined {
-  const master = findResponsiveMaster(view)
+  const master = findLiveMaster(view)
   if (!master) return 'the cluster has no master, or the master is not responding'
   return isWriteOutage(master.status)
     ? `${master.server}: ${serverStatuses.format(master.status)}`

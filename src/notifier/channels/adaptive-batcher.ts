@@ -1,4 +1,4 @@
-import type { Notification, SendResult } from './types.ts'
+import type { Channel, Notification, SendResult } from './types.ts'
 
 /** The result of sending one message. `problem` never contains secrets. */
 export type DeliveryResult =
@@ -42,5 +42,17 @@ export class AdaptiveBatcher {
       }
     }
     return { accepted }
+  }
+}
+
+/** Creates a channel that combines up to 500 notifications into each message. */
+export function createBatchingChannel(
+  deliver: (batch: readonly Notification[], signal: AbortSignal) => Promise<DeliveryResult>,
+  close: Channel['close'] = async () => {},
+): Channel {
+  const batcher = new AdaptiveBatcher(500)
+  return {
+    send: (notifications, signal) => batcher.send(notifications, (batch) => deliver(batch, signal)),
+    close,
   }
 }

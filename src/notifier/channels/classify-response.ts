@@ -40,11 +40,8 @@ export function classifyResponse(status: number, body: string): ReceiverResponse
     const upstreamStatus = /\breturned HTTP error (\d{3})/i.exec(body)?.[1]
     if (upstreamStatus !== undefined) return classifyResponse(Number(upstreamStatus), '')
     const reason = extractReason(body, parsed)
-    return BAD_MESSAGE_PATTERN.test(reason)
-      ? 'bad-message'
-      : BAD_CREDENTIALS_PATTERN.test(reason)
-        ? 'bad-credentials'
-        : 'retry'
+    if (BAD_MESSAGE_PATTERN.test(reason)) return 'bad-message'
+    return BAD_CREDENTIALS_PATTERN.test(reason) ? 'bad-credentials' : 'retry'
   }
   if (!BAD_MESSAGE_STATUSES.includes(status)) return 'retry'
   return AMBIGUOUS_STATUSES.includes(status) && BAD_CREDENTIALS_PATTERN.test(extractReason(body, parsed))

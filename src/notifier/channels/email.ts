@@ -1,18 +1,15 @@
 import { createHash } from 'node:crypto'
 import { isIP } from 'node:net'
 import type { z } from 'zod'
-import { isProgrammingError, type Log } from '../../platform/log.ts'
-import type { DeliveryResult } from './adaptive-batcher.ts'
-import { AdaptiveBatcher } from './adaptive-batcher.ts'
+import { isProgrammingError } from '../../platform/log.ts'
+import { createBatchingChannel, type DeliveryResult } from './adaptive-batcher.ts'
+import { formatEventTime, formatSeverities, summarizeBatch, toSingleLine, truncateMessage } from './format.ts'
 import {
-  formatEventTime,
-  formatSeverityCounts,
-  formatTypeCounts,
-  toSingleLine,
-  truncateMessage,
-} from './format.ts'
-import type { ChannelContext } from './integration-type.ts'
-import { defineIntegrationType, integrationEntrySchema, requiredStringSchema } from './integration-type.ts'
+  type ChannelContext,
+  defineIntegration,
+  integrationEntrySchema,
+  textSchema,
+} from './integration-type.ts'
 import type { Notification } from './types.ts'
 
 const SECURITY_MODES = ['starttls', 'tls', 'none'] as const
@@ -21,12 +18,12 @@ function emailSchema(zod: typeof z) {
   const { array, literal } = zod
   const security = literal(SECURITY_MODES, `\`security\` must be one of ${SECURITY_MODES.join(', ')}`)
   return integrationEntrySchema(zod, 'email', {
-    server: requiredStringSchema(zod, 'server'),
+    server: textSchema(zod, 'server'),
     port: portSchema(zod),
     /** `starttls` upgrades the connection (ports 25 and 587); `tls` encrypts from the start (465). */
     security: security.default('starttls'),
-    user: requiredStringSchema(zod, 'user').optional(),
-    password: requiredStringSchema(zod, 'password').optional(),
+    user: textSchema(zod, 'user').optional(),
+    password: textSchema(zod, 'password').optional(),
     from: addressSchema(zod, 'from'),
     to: array(addressSchema(zod, 'to'), '`to` must be a list of email addresses')
       .min(1, '`to` must be a list of email addresses')
@@ -49,7 +46,7 @@ function portSchema({ number }: typeof z) {
 }
 
 function addressSchema(zod: typeof z, key: string) {
-  return requiredStringSchema(zod, key).regex(/^[^\s<>,;:@"()[\]\\]+@[^\s<>,;:@"()[\]\\]+$/, {
+  return textSchema(zod, key).regex(/^[^\s<>,;:@"()[\]\\]+@[^\s<>,;:@"()[\]\\]+$/, {
     error: `\`${key}\` has an invalid email address: expected a value such as noc@example.net`,
   })
 }
@@ -62,27 +59,24 @@ type Transport = Awaited<ReturnType<typeof connect>>
 /** Sends mail over one SMTP connection, which is reused until the server closes it. */
 class Mailer {
   private readonly settings: EmailSettings
-  private readonly server: string
-  private readonly log: Log
-  private readonly timeoutMs: number
+  private readonly context: ChannelContext
   private transport: Promise<Transport> | undefined
 
-  constructor(settings: EmailSettings, { server, log, timeoutMs }: ChannelContext) {
+  constructor(settings: EmailSettings, context: ChannelContext) {
     this.settings = settings
-    this.server = server
-    this.log = log
-    this.timeoutMs = timeoutMs
+    this.context = context
   }
 
   /** Sends the notifications as one message. */
   async deliver(notifications: readonly Notification[], signal: AbortSignal): Promise<DeliveryResult> {
     const { server, port, from, to } = this.settings
-    const timeout = AbortSignal.timeout(this.timeoutMs)
+    const { log, timeoutMs } = this.context
+    const timeout = AbortSignal.timeout(timeoutMs)
     try {
-      this.transport ??= connect(this.settings, this.timeoutMs)
+      this.transport ??= connect(this.settings, timeoutMs)
       const transport = await this.transport
       const { rejected } = await transport.sendMail({
-        from: { name: `netq on ${this.server}`, address: from },
+        from: { name: `netq on ${this.context.server}`, address: from },
         to: [...to],
         subject: formatSubject(notifications),
         text: formatBody(notifications),
@@ -92,16 +86,13 @@ class Mailer {
         disableFileAccess: true,
         disableUrlAccess: true,
       })
-      if (rejected.length > 0) {
-        this.log.warning(
-          `${server} rejected mail to ${rejected.join(', ')}; the other recipients were accepted`,
-        )
-      }
+      if (rejected.length > 0)
+        log.warning(`${server} rejected mail to ${rejected.join(', ')}; the other recipients were accepted`)
       return { outcome: 'accepted' }
     } catch (error) {
       if (signal.aborted) return { outcome: 'retry', problem: `sending mail through ${server} was canceled` }
       if (timeout.aborted) {
-        const problem = `${server}:${port} did not accept the mail within ${this.timeoutMs / 1000} s`
+        const problem = `${server}:${port} did not accept the mail within ${timeoutMs / 1000} s`
         return { outcome: 'retry', problem }
       }
       if (isProgrammingError(error)) throw error
@@ -136,17 +127,15 @@ async function connect({ server, port, security, user, password }: EmailSettings
   })
 }
 
+type SmtpError = { originalCode?: string; code?: string; responseCode?: number }
+
 /**
  * Only a 5xx reply to the sender, recipients or content is permanent. A wrong password or certificate is
  * retried, because an operator can fix it. The server's text is omitted, because it can include the username.
  */
 function classifySmtpError(error: unknown, endpoint: string): DeliveryResult {
   // Prefer the system error code, which operators know, to nodemailer's (ESOCKET, EDNS).
-  const { originalCode, code, responseCode } = error as {
-    originalCode?: string
-    code?: string
-    responseCode?: number
-  }
+  const { originalCode, code, responseCode } = error as SmtpError
   const problem =
     responseCode === undefined
       ? `cannot send mail through ${endpoint} (${originalCode ?? code ?? 'network error'})`
@@ -169,29 +158,27 @@ function formatSubject(notifications: readonly Notification[]): string {
   if (first && notifications.length === 1) {
     return truncateMessage(`netq: ${first.event.severity}: ${toSingleLine(first.event.message)}`, 200)
   }
-  return `netq: ${notifications.length} events: ${formatSeverityCounts(notifications)}`
+  return `netq: ${notifications.length} events: ${formatSeverities(notifications)}`
 }
 
 function formatBody(notifications: readonly Notification[]): string {
   const lines = notifications.map(
     ({ event }) => `${formatEventTime(event)} ${event.severity} ${toSingleLine(event.message)} [${event.id}]`,
   )
-  const counts = `${formatSeverityCounts(notifications)} (${formatTypeCounts(notifications)})`
-  const summary = lines.length === 1 ? [] : [`${lines.length} events: ${counts}`, '']
+  const summary = lines.length === 1 ? [] : [summarizeBatch(notifications), '']
   return `${[...summary, ...lines].join('\n')}\n`
 }
 
 /** Sends email through an SMTP server, with all pending notifications in one message. */
-export const emailIntegration = defineIntegrationType({
+export const emailIntegration = defineIntegration({
   type: 'email',
   secrets: ['password'],
   schema: emailSchema,
   createChannel(settings, context) {
     const mailer = new Mailer(settings, context)
-    const batcher = new AdaptiveBatcher(500)
-    return {
-      send: (notifications, signal) => batcher.send(notifications, (batch) => mailer.deliver(batch, signal)),
-      close: () => mailer.close(),
-    }
+    return createBatchingChannel(
+      (batch, signal) => mailer.deliver(batch, signal),
+      () => mailer.close(),
+    )
   },
 })

@@ -1,6 +1,5 @@
 import { toPrintable } from '../../text/format/table.ts'
-import type { Event, Notification, Severity } from './types.ts'
-import { SEVERITIES } from './types.ts'
+import { type Event, type Notification, SEVERITIES } from './types.ts'
 
 /** Formats the event time in UTC, e.g. `2017-08-28T22:43:32Z`. */
 export function formatEventTime({ time }: Event): string {
@@ -25,19 +24,14 @@ export function truncateMessage(text: string, maxLength: number): string {
 }
 
 /** Returns e.g. `2 CRITICAL, 35 INFO`, most severe first. */
-export function formatSeverityCounts(notifications: readonly Notification[]): string {
+export function formatSeverities(notifications: readonly Notification[]): string {
   const counts = Map.groupBy(notifications, ({ event }) => event.severity)
-  return [...SEVERITIES]
-    .reverse()
-    .flatMap((severity) => {
-      const group = counts.get(severity)
-      return group ? [`${group.length} ${severity}`] : []
-    })
-    .join(', ')
+  const present = SEVERITIES.filter((severity) => counts.has(severity)).reverse()
+  return present.map((severity) => `${counts.get(severity)!.length} ${severity}`).join(', ')
 }
 
 /** Returns e.g. `30 Link, 7 BgpSession`, most frequent first. */
-export function formatTypeCounts(notifications: readonly Notification[]): string {
+export function formatTypes(notifications: readonly Notification[]): string {
   const counts = Map.groupBy(notifications, ({ event }) => event.type)
   return [...counts]
     .sort(([a, group], [b, otherGroup]) => otherGroup.length - group.length || (a < b ? -1 : 1))
@@ -45,7 +39,7 @@ export function formatTypeCounts(notifications: readonly Notification[]): string
     .join(', ')
 }
 
-export function getHighestSeverity(notifications: readonly Notification[]): Severity {
-  const ranks = notifications.map(({ event }) => SEVERITIES.indexOf(event.severity))
-  return SEVERITIES[ranks.reduce((a, b) => Math.max(a, b), 0)] ?? 'INFO'
+/** Returns e.g. `37 events: 2 CRITICAL, 35 INFO (30 Link, 7 BgpSession)`. */
+export function summarizeBatch(batch: readonly Notification[]): string {
+  return `${batch.length} events: ${formatSeverities(batch)} (${formatTypes(batch)})`
 }

@@ -66,28 +66,20 @@ function toDeliveryResult(host: string, { status, retryAfter, text }: ReceiverRe
   const summary = `${host} returned HTTP ${status}${statusText === undefined ? '' : ` (${statusText})`}`
   const responseClass = classifyResponse(status, text)
   if (responseClass === 'accepted') return { outcome: 'accepted' }
+  const retry = (detail: string) => ({ outcome: 'retry', problem: summary + detail }) as const
   if (status >= 300 && status < 400)
-    return {
-      outcome: 'retry',
-      problem: `${summary}: redirects are not followed; set the final URL in netq.yml`,
-    }
+    return retry(': redirects are not followed; set the final URL in netq.yml')
   const isOk = status < 300
   if (responseClass === 'bad-message') {
     const detail = isOk ? ', but the response body says that the message is invalid' : ''
     return { outcome: 'refused', problem: summary + detail }
   }
-  const retryAfterMs = parseRetryAfter(retryAfter)
-  const detail =
+  const result =
     responseClass === 'bad-credentials'
-      ? ': the key or URL in netq.yml was rejected'
-      : isOk
-        ? ', but the response body reports an error'
-        : ''
-  return {
-    outcome: 'retry',
-    problem: summary + detail,
-    ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
-  }
+      ? retry(': the key or URL in netq.yml was rejected')
+      : retry(isOk ? ', but the response body reports an error' : '')
+  const retryAfterMs = parseRetryAfter(retryAfter)
+  return retryAfterMs === undefined ? result : { ...result, retryAfterMs }
 }
 
 /** Converts Retry-After, in seconds or as a date, to a delay in milliseconds. */

@@ -4,8 +4,7 @@ import type { ChannelContext, IntegrationType } from './integration-type.ts'
 import { LogFileChannel } from './log-file.ts'
 import { pagerDutyIntegration } from './pagerduty.ts'
 import { slackIntegration } from './slack.ts'
-import type { SyslogServer } from './syslog.ts'
-import { createSyslogChannel } from './syslog.ts'
+import { createSyslogChannel, type SyslogServer } from './syslog.ts'
 import { type Channel, type Event, SEVERITIES } from './types.ts'
 import { webhookIntegration } from './webhook.ts'
 
@@ -61,10 +60,9 @@ export function meetsMinSeverity({ severity, recovers }: Event, integration: Int
 
 /** Applies the global proxy to an HTTP integration that does not set its own. */
 export function applyDefaultProxy(integration: Integration, proxy: string | undefined): Integration {
-  const usesHttp = integration.type !== 'email'
-  return usesHttp && proxy !== undefined && integration.proxy === undefined
-    ? { ...integration, proxy }
-    : integration
+  if (integration.type === 'email' || proxy === undefined || integration.proxy !== undefined)
+    return integration
+  return { ...integration, proxy }
 }
 
 /** Matches the credentials in a proxy URL. */
@@ -73,18 +71,15 @@ const URL_CREDENTIALS = /(?<=^http:\/\/)[^@]*(?=@)/
 /** Returns an integration's settings as strings, with secrets hidden. */
 export function redactIntegration(integration: Integration): Record<string, string> {
   const { secrets } = getIntegrationType(integration)
-  return Object.fromEntries(
-    Object.entries(integration).map(([key, value]) => [
-      key,
-      secrets.includes(key as never)
-        ? '(hidden)'
-        : [value].flat().join(', ').replace(URL_CREDENTIALS, '(hidden)'),
-    ]),
-  )
+  const redact = (key: string, value: unknown) =>
+    secrets.includes(key as never)
+      ? '(hidden)'
+      : [value].flat().join(', ').replace(URL_CREDENTIALS, '(hidden)')
+  return Object.fromEntries(Object.entries(integration).map(([key, value]) => [key, redact(key, value)]))
 }
 
-function getIntegrationType(
-  integration: Integration,
-): IntegrationType<string, z.ZodType<Integration> & z.ZodObject> {
-  return INTEGRATION_TYPES.find(({ type }) => type === integration.type) as never
+type AnyIntegrationType = IntegrationType<string, z.ZodType<Integration> & z.ZodObject>
+
+function getIntegrationType({ type }: Integration): AnyIntegrationType {
+  return INTEGRATION_TYPES.find((candidate) => candidate.type === type) as never
 }

@@ -1,8 +1,7 @@
 import type { z } from 'zod'
 import { sectionSchema } from '../../config/yml-file.ts'
 import type { Log } from '../../platform/log.ts'
-import type { Channel } from './types.ts'
-import { SEVERITIES, type Severity } from './types.ts'
+import { type Channel, SEVERITIES, type Severity } from './types.ts'
 
 export interface ChannelContext {
   /** The hostname of this telemetry server. */
@@ -29,7 +28,7 @@ export interface IntegrationType<Type extends string, Schema extends z.ZodObject
 }
 
 /** Returns its argument. It exists only to infer the type parameters. */
-export function defineIntegrationType<const Type extends string, Schema extends z.ZodObject>(
+export function defineIntegration<const Type extends string, Schema extends z.ZodObject>(
   definition: IntegrationType<Type, Schema>,
 ): IntegrationType<Type, Schema> {
   return definition
@@ -68,7 +67,7 @@ function severitySchema({ string }: typeof z) {
 }
 
 /** A required single-line string of up to 1,000 characters. */
-export function requiredStringSchema({ string }: typeof z, key: string, minLength = 1) {
+export function textSchema({ string }: typeof z, key: string, minLength = 1) {
   const lengthHint = minLength > 1 ? ` of at least ${minLength} characters` : ''
   const message = `\`${key}\` is required and must be a string${lengthHint} (quote it if it is all digits)`
   return string(message)
@@ -79,7 +78,7 @@ export function requiredStringSchema({ string }: typeof z, key: string, minLengt
 
 /** Rejects URLs with credentials, which Node's fetch would refuse at send time. */
 export function httpUrlSchema(zod: typeof z, key: string) {
-  return requiredStringSchema(zod, key).refine(isHttpUrl, {
+  return textSchema(zod, key).refine(isHttpUrl, {
     error: `\`${key}\` must be an https:// or http:// URL without a username or password`,
   })
 }

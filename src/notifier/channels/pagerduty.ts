@@ -1,22 +1,10 @@
 import { createHash } from 'node:crypto'
 import { AdaptiveBatcher, type DeliveryResult } from './adaptive-batcher.ts'
-import {
-  formatIsoTimeOrEpoch,
-  formatSeverityCounts,
-  formatTypeCounts,
-  getHighestSeverity,
-  toSingleLine,
-  truncateMessage,
-} from './format.ts'
+import { formatIsoTimeOrEpoch, summarizeBatch, toSingleLine, truncateMessage } from './format.ts'
 import { postToReceiver } from './http.ts'
-import {
-  defineIntegrationType,
-  httpUrlSchema,
-  integrationEntrySchema,
-  requiredStringSchema,
-} from './integration-type.ts'
+import { defineIntegration, httpUrlSchema, integrationEntrySchema, textSchema } from './integration-type.ts'
 import { proxySchema } from './proxy.ts'
-import type { Notification, SendResult } from './types.ts'
+import { type Notification, SEVERITIES, type SendResult } from './types.ts'
 
 /** PagerDuty accepts 512 KB per event. The rest is reserved for the fields around the event list. */
 const MAX_BURST_BYTES = 500 * 1024
@@ -54,15 +42,14 @@ function toPagerDutyBurst(notifications: readonly Notification[], server: string
     events.push(line)
   }
   const included = notifications.slice(0, events.length)
+  const highest = SEVERITIES.findLast((severity) => included.some(({ event }) => event.severity === severity))
   const incident = {
     event_action: 'trigger',
     dedup_key: toDedupKey(`netq burst ${included[0]?.event.id}`),
     payload: {
-      summary: formatSummary(
-        `${included.length} events: ${formatSeverityCounts(included)} (${formatTypeCounts(included)})`,
-      ),
+      summary: formatSummary(summarizeBatch(included)),
       source: server,
-      severity: getHighestSeverity(included).toLowerCase(),
+      severity: (highest ?? 'INFO').toLowerCase(),
       timestamp: formatIsoTimeOrEpoch(included[0]?.event.time ?? 0),
       class: 'burst',
       custom_details: { events },
@@ -91,16 +78,16 @@ const MAX_INDIVIDUAL_EVENTS = 50
  * because an earlier incident may be open for each. The burst incident goes last and is keyed by the first
  * pending event's ID, so that a retry never opens a second one.
  */
-export const pagerDutyIntegration = defineIntegrationType({
+export const pagerDutyIntegration = defineIntegration({
   type: 'pagerduty',
   tracksIncidents: true,
   secrets: ['api_access_key', 'api_integration_key'],
   schema: (zod) =>
     integrationEntrySchema(zod, 'pagerduty', {
       /** The routing key, which selects the PagerDuty service. */
-      api_integration_key: requiredStringSchema(zod, 'api_integration_key'),
+      api_integration_key: textSchema(zod, 'api_integration_key'),
       /** Accepted for compatibility with NetQ files and never sent: API v2 needs only the integration key. */
-      api_access_key: requiredStringSchema(zod, 'api_access_key').optional(),
+      api_access_key: textSchema(zod, 'api_access_key').optional(),
       url: httpUrlSchema(zod, 'url').default('https://events.pagerduty.com/v2/enqueue'),
       proxy: proxySchema(zod).optional(),
     }),

@@ -4,11 +4,11 @@ import { BlockList, isIP, type Socket } from 'node:net'
 import { unescape as percentDecode } from 'node:querystring'
 import { connect } from 'node:tls'
 import type { z } from 'zod'
-import { requiredStringSchema } from './integration-type.ts'
+import { textSchema } from './integration-type.ts'
 
 /** The `proxy` setting: an HTTP proxy URL, or `none` to connect directly. */
 export function proxySchema(zod: typeof z) {
-  return requiredStringSchema(zod, 'proxy').refine((value) => value === 'none' || isProxyUrl(value), {
+  return textSchema(zod, 'proxy').refine((value) => value === 'none' || isProxyUrl(value), {
     error: '`proxy` must be an HTTP proxy URL such as http://10.0.0.1:3128, or none',
   })
 }
@@ -84,14 +84,7 @@ export async function postViaProxy(post: ProxiedRequest): Promise<IncomingMessag
   const { url, proxy, body, headers, signal } = post
   const allHeaders = { ...headers, 'content-length': String(Buffer.byteLength(body)) }
   if (url.protocol === 'http:') {
-    const outgoing = request({
-      ...toHostAndPort(proxy),
-      method: 'POST',
-      path: url.href,
-      headers: { ...allHeaders, host: url.host, ...toAuthHeaders(proxy) },
-      agent: false,
-      signal,
-    })
+    const outgoing = requestFromProxy(post, 'POST', url.href, { ...allHeaders, host: url.host })
     return awaitResponse(outgoing, body).catch((error: NodeJS.ErrnoException) => {
       throw unreachableError(proxy, error)
     })
@@ -110,23 +103,15 @@ export async function postViaProxy(post: ProxiedRequest): Promise<IncomingMessag
   )
 }
 
-function openTunnel({ url, proxy, signal }: ProxiedRequest): Promise<Socket> {
+function openTunnel(post: ProxiedRequest): Promise<Socket> {
+  const { url, proxy } = post
   const authority = `${url.hostname}:${url.port || 443}`
-  const outgoing = request({
-    ...toHostAndPort(proxy),
-    method: 'CONNECT',
-    path: authority,
-    headers: { host: authority, ...toAuthHeaders(proxy) },
-    agent: false,
-    signal,
-  })
+  const outgoing = requestFromProxy(post, 'CONNECT', authority, { host: authority })
   return new Promise((resolve, reject) => {
     outgoing.on('connect', ({ statusCode }, socket: Socket) => {
-      if (statusCode === 200) resolve(socket)
-      else {
-        socket.destroy()
-        reject(connectRejectedError(proxy, statusCode))
-      }
+      if (statusCode === 200) return resolve(socket)
+      socket.destroy()
+      reject(connectRejectedError(proxy, statusCode))
     })
     outgoing.on('response', ({ statusCode }) => {
       outgoing.destroy()
@@ -154,8 +139,10 @@ function awaitResponse(outgoing: ClientRequest, body: string): Promise<IncomingM
   })
 }
 
-function toHostAndPort({ hostname, port }: URL) {
-  return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 80) }
+function requestFromProxy({ proxy, signal }: ProxiedRequest, method: string, path: string, headers: object) {
+  const address = { host: proxy.hostname.replace(/^\[|\]$/g, ''), port: Number(proxy.port || 80) }
+  const allHeaders = { ...headers, ...toAuthHeaders(proxy) }
+  return request({ ...address, method, path, headers: allHeaders, agent: false, signal })
 }
 
 function toAuthHeaders({ username, password }: URL): Record<string, string> {

@@ -1,18 +1,7 @@
-import { AdaptiveBatcher, type DeliveryResult } from './adaptive-batcher.ts'
-import {
-  formatEventTime,
-  formatSeverityCounts,
-  formatTypeCounts,
-  toSingleLine,
-  truncateMessage,
-} from './format.ts'
+import { createBatchingChannel } from './adaptive-batcher.ts'
+import { formatEventTime, formatSeverities, formatTypes, toSingleLine, truncateMessage } from './format.ts'
 import { postToReceiver } from './http.ts'
-import {
-  defineIntegrationType,
-  httpUrlSchema,
-  integrationEntrySchema,
-  requiredStringSchema,
-} from './integration-type.ts'
+import { defineIntegration, httpUrlSchema, integrationEntrySchema, textSchema } from './integration-type.ts'
 import { proxySchema } from './proxy.ts'
 import type { Notification } from './types.ts'
 
@@ -28,7 +17,7 @@ export function formatSlackMessage(notifications: readonly Notification[], tag: 
   const lines = notifications.map(formatEventLine)
   const footer = tag === undefined ? [] : [tag]
   if (lines.length <= MAX_LINES_WITHOUT_SUMMARY) return [...lines, ...footer].join('\n')
-  const summary = `*${lines.length} events*: ${formatSeverityCounts(notifications)} (${escapeSlackText(truncateMessage(formatTypeCounts(notifications), 1000))})`
+  const summary = `*${lines.length} events*: ${formatSeverities(notifications)} (${escapeSlackText(truncateMessage(formatTypes(notifications), 1000))})`
   let remainingChars = MAX_MESSAGE_CHARS - summary.length - 200 - (tag?.length ?? 0)
   const included: string[] = []
   for (const line of lines) {
@@ -53,31 +42,23 @@ const escapeSlackText = (text: string) =>
   text.replace(/&/g, '&amp;').replace(/</g, '&lt;').replace(/>/g, '&gt;')
 
 /** Sends all pending events as one message, because a Slack webhook accepts about one per second. */
-export const slackIntegration = defineIntegrationType({
+export const slackIntegration = defineIntegration({
   type: 'slack',
   secrets: ['webhook', 'url'],
   schema: (zod) =>
     integrationEntrySchema(zod, 'slack', {
       webhook: httpUrlSchema(zod, 'webhook'),
       /** Appended verbatim to every message, e.g. `<@netops>` or `@netops`. */
-      tag: requiredStringSchema(zod, 'tag').optional(),
+      tag: textSchema(zod, 'tag').optional(),
       /** Overrides `webhook` as the destination, e.g. to use a relay. */
       url: httpUrlSchema(zod, 'url').optional(),
       proxy: proxySchema(zod).optional(),
     }),
-  createChannel({ webhook, url, tag, proxy }, { timeoutMs }) {
-    const batcher = new AdaptiveBatcher(500)
-    return {
-      send: (notifications, signal) =>
-        batcher.send(notifications, (batch): Promise<DeliveryResult> => {
-          const body = JSON.stringify({
-            text: formatSlackMessage(batch, tag),
-            // Turns `@name` in the tag into a mention.
-            ...(tag === undefined ? {} : { link_names: true }),
-          })
-          return postToReceiver({ url: url ?? webhook, body, proxy, signal, timeoutMs })
-        }),
-      close: async () => {},
-    }
-  },
+  createChannel: ({ webhook, url, tag, proxy }, { timeoutMs }) =>
+    createBatchingChannel((batch, signal) => {
+      // `link_names` turns `@name` in the tag into a mention.
+      const options = tag === undefined ? {} : { link_names: true }
+      const body = JSON.stringify({ text: formatSlackMessage(batch, tag), ...options })
+      return postToReceiver({ url: url ?? webhook, body, proxy, signal, timeoutMs })
+    }),
 })

@@ -1,14 +1,9 @@
 import { createHmac } from 'node:crypto'
 import { toSafeJson } from '../../text/format/json.ts'
-import { AdaptiveBatcher } from './adaptive-batcher.ts'
+import { createBatchingChannel } from './adaptive-batcher.ts'
 import { formatIsoTimeOrEpoch } from './format.ts'
 import { postToReceiver } from './http.ts'
-import {
-  defineIntegrationType,
-  httpUrlSchema,
-  integrationEntrySchema,
-  requiredStringSchema,
-} from './integration-type.ts'
+import { defineIntegration, httpUrlSchema, integrationEntrySchema, textSchema } from './integration-type.ts'
 import { proxySchema } from './proxy.ts'
 import type { Notification } from './types.ts'
 
@@ -22,30 +17,24 @@ import type { Notification } from './types.ts'
  * An event can arrive twice, after a lost response or a failover, so receivers should deduplicate by `id`.
  * Any 2xx status accepts all events unless the body reports an error (see `classifyResponse`).
  */
-export const webhookIntegration = defineIntegrationType({
+export const webhookIntegration = defineIntegration({
   type: 'webhook',
   secrets: ['url', 'secret'],
   schema: (zod) =>
     integrationEntrySchema(zod, 'webhook', {
       url: httpUrlSchema(zod, 'url'),
       /** The HMAC key. */
-      secret: requiredStringSchema(zod, 'secret', 16),
+      secret: textSchema(zod, 'secret', 16),
       proxy: proxySchema(zod).optional(),
     }),
-  createChannel({ url, secret, proxy }, { server, timeoutMs }) {
-    const batcher = new AdaptiveBatcher(500)
-    return {
-      send: (notifications, signal) =>
-        batcher.send(notifications, (batch) => {
-          const body = toSafeJson({ version: 1, server, events: batch.map(toWebhookEvent) })
-          const timestamp = String(Math.floor(Date.now() / 1000))
-          const signature = signBody(secret, timestamp, body)
-          const headers = { 'x-netq-timestamp': timestamp, 'x-netq-signature': signature }
-          return postToReceiver({ url, body, headers, proxy, signal, timeoutMs })
-        }),
-      close: async () => {},
-    }
-  },
+  createChannel: ({ url, secret, proxy }, { server, timeoutMs }) =>
+    createBatchingChannel((batch, signal) => {
+      const body = toSafeJson({ version: 1, server, events: batch.map(toWebhookEvent) })
+      const timestamp = String(Math.floor(Date.now() / 1000))
+      const signature = signBody(secret, timestamp, body)
+      const headers = { 'x-netq-timestamp': timestamp, 'x-netq-signature': signature }
+      return postToReceiver({ url, body, headers, proxy, signal, timeoutMs })
+    }),
 })
 
 function toWebhookEvent({ event, filter }: Notification) {

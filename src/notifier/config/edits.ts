@@ -35,23 +35,18 @@ export function applyNotifierEdit(
       setKey(sections, 'log_level', edit.level)
       return commandResults.create('log-level-set', { level: edit.level })
     case 'del-loglevel':
-      return setKey(sections, 'log_level', undefined)
-        ? commandResults.create('log-level-deleted')
-        : throwNotSet('no-log-level')
+      if (!setKey(sections, 'log_level', undefined)) throw new ApiError(apiErrors.create('no-log-level'))
+      return commandResults.create('log-level-deleted')
     case 'set-syslog':
       setKey(sections, 'syslog_server', edit.server)
       return commandResults.create('syslog-set', { server: edit.server })
     case 'del-syslog':
-      return setKey(sections, 'syslog_server', undefined)
-        ? commandResults.create('syslog-deleted')
-        : throwNotSet('no-syslog-server')
+      if (!setKey(sections, 'syslog_server', undefined))
+        throw new ApiError(apiErrors.create('no-syslog-server'))
+      return commandResults.create('syslog-deleted')
     case 'del':
       return remove(sections, edit)
   }
-}
-
-function throwNotSet(code: 'no-log-level' | 'no-syslog-server'): never {
-  throw new ApiError(apiErrors.create(code))
 }
 
 /** Sets or deletes a key in the `netq-notifier` section. Returns true if the key existed. */
@@ -63,10 +58,10 @@ function setKey(sections: EditableSections, key: string, value: string | undefin
   return previous !== undefined
 }
 
-type EditCommand<Action extends NotifierEdit['do']> = Extract<NotifierEdit, { do: Action }>
+type Edit<Action extends NotifierEdit['do']> = Extract<NotifierEdit, { do: Action }>
 
 /** Adding an existing name replaces all keys of that integration. */
-function addIntegration(sections: EditableSections, edit: EditCommand<'add-integration'>): CommandResult {
+function addIntegration(sections: EditableSections, edit: Edit<'add-integration'>): CommandResult {
   const { type, name, keys } = edit
   const items = sections['notifier-integrations'] ?? []
   sections['notifier-integrations'] = items
@@ -83,7 +78,7 @@ function addIntegration(sections: EditableSections, edit: EditCommand<'add-integ
 }
 
 /** Adding an existing name adds a rule or an output to that filter, or moves it. */
-function addFilter(sections: EditableSections, edit: EditCommand<'add-filter'>): CommandResult {
+function addFilter(sections: EditableSections, edit: Edit<'add-filter'>): CommandResult {
   const items = sections['notifier-filters'] ?? []
   sections['notifier-filters'] = items
   if (items.length === 0 && edit.name !== DEFAULT_FILTER.name) items.push({ ...DEFAULT_FILTER })
@@ -103,7 +98,7 @@ function addFilter(sections: EditableSections, edit: EditCommand<'add-filter'>):
 }
 
 /** By default, a new filter goes before the default filter, because nothing after that one matches. */
-function findFilterPosition(others: SectionEntry[], { before, after }: EditCommand<'add-filter'>): number {
+function findFilterPosition(others: SectionEntry[], { before, after }: Edit<'add-filter'>): number {
   const anchor = before ?? after ?? DEFAULT_FILTER.name
   const at = others.findIndex(({ name }) => name === anchor)
   if (at >= 0) return after === undefined ? at : at + 1
@@ -124,11 +119,7 @@ const isAllOrNone = (word: unknown) => /^(none|all)$/i.test(String(word))
 /** Use a filter to drop events permanently. */
 const MAX_SILENCE_MS = 366 * 24 * 3600 * 1000
 
-function addSilence(
-  sections: EditableSections,
-  edit: EditCommand<'add-silence'>,
-  now: number,
-): CommandResult {
+function addSilence(sections: EditableSections, edit: Edit<'add-silence'>, now: number): CommandResult {
   const { until: end, forMs = 0 } = edit
   const [key, value] = edit.rule
   const at = end ?? now + forMs
@@ -145,7 +136,7 @@ function addSilence(
   return commandResults.create('silence-added', { name, key, value, until })
 }
 
-function remove(sections: EditableSections, { what, name }: EditCommand<'del'>): CommandResult {
+function remove(sections: EditableSections, { what, name }: Edit<'del'>): CommandResult {
   const section =
     what === 'filter' || what === 'silence' ? (`notifier-${what}s` as const) : 'notifier-integrations'
   const items = sections[section] ?? []

@@ -13,8 +13,6 @@ import { applyDefaultProxy, type Integration } from '../channels/index.ts'
 import type { SyslogServer } from '../channels/syslog.ts'
 import type { FilterRule, NotifierFile } from './schema.ts'
 
-export type { FilterRule } from './schema.ts'
-
 /** The notifier's sections of netq.yml, validated and with defaults applied. JSON-serializable. */
 export interface NotifierSettings {
   readonly logLevel: LogLevel
@@ -59,7 +57,8 @@ export async function parseNotifierSections(
   const result = notifierFileSchema(z).safeParse(file.value)
   const schemaErrors = (result.error?.issues ?? []).flatMap((issue) => toConfigIssues(issue, file))
   const errors = [...schemaErrors, ...validateNames(file)]
-  if (!result.success || errors.length > 0) throw new ConfigError(sortByLine(errors))
+  if (!result.success || errors.length > 0)
+    throw new ConfigError(errors.sort((a, b) => (a.line ?? 0) - (b.line ?? 0)))
   const sections = Object.entries(file.value).filter(([name]) => isNotifierSection(name))
   return { sections: Object.fromEntries(sections), settings: toSettings(result.data) }
 }
@@ -86,19 +85,15 @@ export async function replaceNotifierSections(text: string, sections: NotifierSe
 
 function toSettings(file: NotifierFile): NotifierSettings {
   const notifier = file['netq-notifier']
+  const integrations = file['notifier-integrations'] ?? []
   const filters = file['notifier-filters'] ?? []
+  const silences = file['notifier-silences'] ?? []
   return {
     logLevel: notifier?.log_level ?? 'info',
     ...(notifier?.syslog_server ? { syslogServer: notifier.syslog_server } : {}),
-    integrations: (file['notifier-integrations'] ?? []).map((entry) =>
-      applyDefaultProxy(entry, notifier?.proxy),
-    ),
+    integrations: integrations.map((entry) => applyDefaultProxy(entry, notifier?.proxy)),
     filters: filters.length > 0 ? filters.map(toFilter) : [DEFAULT_FILTER],
-    silences: (file['notifier-silences'] ?? []).map(({ name, rule, until }) => ({
-      name,
-      rule: (rule ?? {}) as FilterRule,
-      until,
-    })),
+    silences: silences.map(({ name, rule, until }) => ({ name, rule: (rule ?? {}) as FilterRule, until })),
   }
 }
 
@@ -156,8 +151,4 @@ function getEntries({ value }: ParsedYamlFile, section: string): [number, Record
   const list = value[section]
   if (!Array.isArray(list)) return []
   return [...list.entries()].filter(([, entry]) => entry !== null && typeof entry === 'object')
-}
-
-function sortByLine(errors: readonly ConfigIssue[]): ConfigIssue[] {
-  return errors.toSorted((a, b) => (a.line ?? 0) - (b.line ?? 0))
 }

@@ -1,5 +1,3 @@
-import { parseEntryTime } from '../../model/protocol/entry-id.ts'
-
 /** A receiver's position in the change log: the last line of the last entry that was processed. */
 export interface ReceiverCursor {
   readonly entry: string
@@ -25,11 +23,4 @@ export function formatCursor(cursor: ReceiverCursor): string {
 export function parseCursor(text: string | undefined): ReceiverCursor | undefined {
   const [, entry, line] = /^(\d+-\d+)(?:\.(\d+))?$/.exec(text ?? '') ?? []
   return entry === undefined ? undefined : { entry, line: line === undefined ? END_OF_ENTRY : Number(line) }
-}
-
-/** The interval, in log time, at which the cursor of an idle queue is saved. */
-const IDLE_SAVE_INTERVAL_MS = 10_000
-
-export function isCursorSaveDue(end: ReceiverCursor, cursor: ReceiverCursor): boolean {
-  return parseEntryTime(end.entry) - parseEntryTime(cursor.entry) > IDLE_SAVE_INTERVAL_MS
 }

@@ -5,7 +5,6 @@ import { createChannel, listReceivers, type Receiver } from '../channels/index.t
 import type { Event } from '../channels/types.ts'
 import type { NotifierSettings } from '../config/parse.ts'
 import type { NotifierConnections } from '../store/notifier-store.ts'
-import { FlapDetector } from './flap-detector.ts'
 import { ReceiverQueue, type ReceiverQueueDeps, type ReceiverStatus } from './receiver-queue.ts'
 import { routeEvent } from './routing.ts'
 
@@ -26,7 +25,6 @@ export class NotificationDispatcher {
   private readonly logFile: string
   private readonly running = new Map<string, RunningQueue>()
   private settings: NotifierSettings | undefined
-
   private readonly record: ReceiverQueueDeps['record']
 
   constructor(local: NotifierConnections, log: Log, logFile: string, record: ReceiverQueueDeps['record']) {
@@ -70,7 +68,6 @@ export class NotificationDispatcher {
       integration: receiver.name,
       channel,
       route: (event) => routeEvent(event, this.settings!).get(receiver.name),
-      flapDetector: new FlapDetector(),
       log,
       record: this.record,
     })

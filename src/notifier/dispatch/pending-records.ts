@@ -19,7 +19,11 @@ export class PendingRecords {
 
   /** Loads the records left by the previous process. */
   load(): void {
-    this.records = readRecords(this.path)
+    try {
+      this.records = JSON.parse(readFileIfExists(this.path) ?? '[]') as DeliveryRecord[]
+    } catch {
+      this.records = []
+    }
   }
 
   add(records: readonly DeliveryRecord[]): void {
@@ -51,13 +55,5 @@ export class PendingRecords {
     } catch (error) {
       this.log.warning(`cannot save pending records, keeping them in memory: ${describeError(error)}`)
     }
-  }
-}
-
-function readRecords(path: string): DeliveryRecord[] {
-  try {
-    return JSON.parse(readFileIfExists(path) ?? '[]') as DeliveryRecord[]
-  } catch {
-    return []
   }
 }

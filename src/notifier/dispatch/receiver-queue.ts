@@ -4,17 +4,11 @@ import { describeUnexpectedError, isProgrammingError, type Log } from '../../pla
 import { AdaptivePageSize } from '../../store/client/paging.ts'
 import type { Channel, Event, Notification, SendResult } from '../channels/types.ts'
 import type { NotifierStore } from '../store/notifier-store.ts'
-import {
-  formatCursor,
-  isAtEntryEnd,
-  isCursorSaveDue,
-  parseCursor,
-  type ReceiverCursor,
-  toEntryEndCursor,
-} from './cursor.ts'
+import { formatCursor, isAtEntryEnd, parseCursor, type ReceiverCursor, toEntryEndCursor } from './cursor.ts'
 import { extractEvents, type PositionedEvent } from './events.ts'
-import type { FlapDetector } from './flap-detector.ts'
+import { FlapDetector } from './flap-detector.ts'
 import { HostRateLimiter } from './host-rate-limit.ts'
+import type { ReceiverRoute } from './routing.ts'
 
 const MAX_ENTRIES_PER_READ = 500
 const MAX_BATCH_SIZE = 500
@@ -22,6 +16,8 @@ const MAX_BATCH_SIZE = 500
 const GROUP_WAIT_MS = 300
 /** The log always covers at least this long, so a newer cursor cannot have missed entries. */
 const MIN_LOG_RETENTION_MS = 60_000
+/** The interval, in log time, at which the cursor of an idle queue is saved. */
+const IDLE_SAVE_INTERVAL_MS = 10_000
 /** The bounds of the exponential backoff. */
 const INITIAL_RETRY_MS = 1000
 const MAX_RETRY_MS = 60_000
@@ -36,7 +32,7 @@ export interface ReceiverStatus {
 }
 
 /** Returns the route of an event to this receiver, if any. A silenced event is recorded but not sent. */
-export type EventRouter = (event: Event) => { readonly filter: string; readonly silenced?: true } | undefined
+export type EventRouter = (event: Event) => ReceiverRoute | undefined
 
 type EventPage = { events: PositionedEvent[]; end: ReceiverCursor; hasMore: boolean }
 
@@ -45,7 +41,6 @@ export interface ReceiverQueueDeps {
   readonly channel: Channel
   /** Called for every event, because the settings can change. */
   readonly route: EventRouter
-  readonly flapDetector: FlapDetector
   readonly log: Log
   /** Receives the records of direct events, which the queue cannot store itself. */
   record(records: readonly DeliveryRecord[]): void
@@ -62,6 +57,7 @@ export class ReceiverQueue {
   private readonly deps: ReceiverQueueDeps
   private readonly direct: Notification[] = []
   private readonly pageSize = new AdaptivePageSize(MAX_ENTRIES_PER_READ)
+  private readonly flapDetector = new FlapDetector()
   private readonly rateLimiter = new HostRateLimiter()
   /** The position processed so far. The store has `savedCursor`, which can lag. */
   private cursor: ReceiverCursor | undefined
@@ -128,7 +124,8 @@ export class ReceiverQueue {
     const { events, end, hasMore } = await this.read(store, this.cursor)
     if (events.length === 0) {
       // Save an idle queue's cursor only occasionally, to avoid a write per log entry.
-      if (isCursorSaveDue(end, this.savedCursor ?? this.cursor)) await this.advanceCursor(store, end, [])
+      const unsavedMs = parseEntryTime(end.entry) - parseEntryTime((this.savedCursor ?? this.cursor).entry)
+      if (unsavedMs > IDLE_SAVE_INTERVAL_MS) await this.advanceCursor(store, end, [])
       this.cursor = end
       return hasMore
     }
@@ -183,7 +180,7 @@ export class ReceiverQueue {
   }
 
   private selectEvents(events: readonly PositionedEvent[]): PositionedEvent[] {
-    return this.deps.flapDetector
+    return this.flapDetector
       .annotate(this.rateLimiter.limit(events))
       .filter(({ event }) => this.deps.route(event))
   }

@@ -82,7 +82,8 @@ function explainFilters(event: Event, settings: NotifierSettings): string[] {
     }
     matched = true
     if (filter.terminateOnMatch) terminatedBy = filter.name
-    lines.push(`Filter ${filter.name}: matches ${formatRuleKeys(filter.rule)}, ${formatOutput(filter)}`)
+    const keys = Object.keys(filter.rule).join(', ') || 'empty rule'
+    lines.push(`Filter ${filter.name}: matches (${keys}), ${formatOutput(filter)}`)
     for (const name of listFilterReceivers(filter, settings)) {
       const minSeverity = getUnmetSeverity(event, name, settings)
       if (minSeverity)
@@ -91,11 +92,6 @@ function explainFilters(event: Event, settings: NotifierSettings): string[] {
   }
   if (!matched) lines.push('No filter matches')
   return lines
-}
-
-const formatRuleKeys = (rule: FilterRule) => {
-  const keys = Object.keys(rule)
-  return keys.length === 0 ? '(empty rule)' : `(${keys.join(', ')})`
 }
 
 function formatOutput({ output, terminateOnMatch }: NotifierFilter): string {
@@ -125,9 +121,8 @@ function findMismatches(rule: FilterRule, event: Event): string[] {
     if (key === 'severity') {
       const minSeverity = SEVERITIES.indexOf(expected.toUpperCase() as Severity)
       if (minSeverity >= 0) {
-        return SEVERITIES.indexOf(event.severity) >= minSeverity
-          ? []
-          : [`severity ${value} is below ${expected}`]
+        const isMet = SEVERITIES.indexOf(event.severity) >= minSeverity
+        return isMet ? [] : [`severity ${value} is below ${expected}`]
       }
     }
     // Hostnames are stored in lowercase, but filters written for build f0105f5 may use the original case.

@@ -3,8 +3,7 @@ import { requireServiceSecrets } from '../../config/secrets.ts'
 import type { DeliveryRecord } from '../../model/events/notifications.ts'
 import { type LogEntry, parseLogEntry, type RawStreamEntry } from '../../model/protocol/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../model/protocol/entry-id.ts'
-import type { Validation } from '../../model/settings/validation.ts'
-import { validationSetting } from '../../model/settings/validation.ts'
+import { type Validation, validationSetting } from '../../model/settings/validation.ts'
 import type { Paths } from '../../platform/paths.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
@@ -67,14 +66,8 @@ export class NotifierStore {
 
   /** Returns the log entries after `id`, oldest first. */
   async entriesAfter(id: string, count: number): Promise<LogEntry[]> {
-    const entries = (await this.redis.xrange(
-      this.keys.log,
-      `(${id}`,
-      '+',
-      'COUNT',
-      count,
-    )) as RawStreamEntry[]
-    return entries.map(parseLogEntry)
+    const entries = await this.redis.xrange(this.keys.log, `(${id}`, '+', 'COUNT', count)
+    return (entries as RawStreamEntry[]).map(parseLogEntry)
   }
 
   /** Returns undefined if the entry does not exist or was trimmed. */
@@ -118,9 +111,7 @@ export class NotifierStore {
     await this.waitForReplica()
   }
 
-  /**
-   * Records notifications sent during a write outage, once per event and receiver. Rejects like `saveCursor`.
-   */
+  /** Records notifications from a write outage, once per event and receiver. Rejects like `saveCursor`. */
   async record(records: readonly DeliveryRecord[]): Promise<void> {
     const args = records.flatMap((record) => [record.integration, record.event.id, JSON.stringify(record)])
     await this.redis.call('FCALL', 'netq_record', 0, ...args)
@@ -152,17 +143,14 @@ export class NotifierStore {
   }
 
   /**
-   * Publishes settings based on `version`. Rejects with VersionConflictError if that is not the latest
-   * version.
+   * Publishes settings based on `version`. Rejects with VersionConflictError if a newer one exists.
    * @param integrations the names of all receivers; new ones start at the current end of the log
    */
   async publish(version: number, text: string, integrations: readonly string[]): Promise<number> {
     try {
-      const newVersion = Number(
-        await this.redis.call('FCALL', 'netq_settings', 0, String(version), text, ...integrations),
-      )
+      const reply = await this.redis.call('FCALL', 'netq_settings', 0, String(version), text, ...integrations)
       await this.waitForReplica()
-      return newVersion
+      return Number(reply)
     } catch (error) {
       if (error instanceof Error && error.message.startsWith('STALE '))
         throw new VersionConflictError(error.message.slice(6), { cause: error })

@@ -63,7 +63,6 @@ function createQueue(receiver: FakeChannel, integration: string, route: EventRou
     integration,
     channel: receiver,
     route,
-    flapDetector: new FlapDetector(),
     log: createLog('test', 'error'),
     record: (newRecords) => pendingRecords.add(newRecords),
   })
@@ -440,7 +439,6 @@ test('a bug in a channel is logged once with its stack, shown as an internal err
     integration: 'buggy',
     channel,
     route: toAll,
-    flapDetector: new FlapDetector(),
     log: { ...createLog('test', 'error'), error: (line) => void errors.push(line) },
     record: () => {},
   })
