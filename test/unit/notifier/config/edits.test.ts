@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { notifierCommands } from '../../../../src/cli/commands/notifier.ts'
+import { toAdminCommands } from '../../../../src/cli/core/command.ts'
 import { commandResults } from '../../../../src/model/messages/results.ts'
 import type { NotifierEdit } from '../../../../src/model/protocol/local-api.ts'
 import { applyNotifierEdit, type EditableSections } from '../../../../src/notifier/config/edits.ts'
@@ -108,7 +109,7 @@ describe('the remote syslog server', () => {
 describe('CLI arguments to edits', () => {
   /** Returns the request body that the matching command builds from the arguments. */
   function edit(usagePrefix: string, args: QueryArguments): NotifierEdit {
-    const command = notifierCommands.find(({ usage }) =>
+    const command = toAdminCommands(notifierCommands).find(({ usage }) =>
       usage.startsWith(`config ts add notifier ${usagePrefix}`),
     )
     if (!command || !('request' in command)) throw new Error(`there is no ${usagePrefix}`)
