@@ -216,7 +216,7 @@ export class ReceiverQueue {
     return done < events.length && sent.problem === undefined
   }
 
-  /** Sends a batch. A bug in the channel is logged with its stack, then shown and retried like any failure. */
+  /** Sends a batch. A channel bug is logged with its stack, then shown and retried like any failure. */
   private async deliver(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
     try {
       return await this.deps.channel.send(notifications, signal)

@@ -16,7 +16,7 @@ export interface KernelEvent {
 /** A subprocess to run. */
 export interface ExecCommand {
   readonly argv: readonly string[]
-  /** Set for a shell script. It names the script in messages, and makes exit status 127 mean "not installed". */
+  /** Names a shell script in messages, and makes its exit status 127 mean "not installed". */
   readonly scriptName?: string
 }
 
@@ -40,7 +40,7 @@ export interface SocketEndpoint {
 interface PollSchedule {
   /** The kernel changes that trigger a poll: link, address, route, neigh, fdb, nexthop or rule. */
   readonly triggers: readonly string[]
-  /** Set if `triggers` cover every change. While netlink works, the periodic poll then runs every 5 minutes. */
+  /** Set if `triggers` cover every change. While netlink works, the source is polled every 5 minutes. */
   readonly isEventDriven?: true
   /**
    * Polls the source `ms` after a change in `table`, the time the daemon needs to react. A session that fails

@@ -127,7 +127,7 @@ export interface Table {
   readonly types?: Readonly<Partial<Record<Exclude<FieldType, 'text'>, readonly string[]>>>
   /** The fields that identify a row on its host. */
   readonly keys: readonly string[]
-  /** Set for a table that can have many rows. The agent sends its changes in slices, between those of others. */
+  /** Set if the table can have many rows. The agent sends its changes in slices, between other tables. */
   readonly isLarge?: true
   /** The largest difference, per field, that is not a change. For timestamps computed from rounded ages. */
   readonly tolerances?: Readonly<Record<string, number>>

@@ -13,7 +13,7 @@ export const formatPathspaceLine = (pathspace: string) => `pathspace ${pathspace
 /** One JSON document from a daemon. FRR started with `-N NAME` runs in a pathspace, with its own daemons. */
 export interface FrrResponse {
   readonly value: unknown
-  /** Prefixes a VRF with the pathspace, whose network namespace and default VRF are usually not the host's. */
+  /** Prefixes a VRF with the pathspace, whose namespace and default VRF are usually not the host's. */
   qualifyVrf(vrf: string): string
   /** Prefixes a daemon name with the pathspace, e.g. `ns1/zebra`. */
   qualifyDaemon(daemon: string): string
