@@ -32,6 +32,10 @@ export const lenientEnum = <T extends string>(...values: readonly T[]) =>
 /** Requires a schema for every field of T. A field without one would be dropped silently. */
 export type SchemaShape<T> = Record<keyof T, z.ZodType>
 
+type DeepReadonly<T> = { readonly [K in keyof T]: DeepReadonly<T[K]> }
+/** The immutable type of the values that a schema produces. */
+export type Parsed<S extends z.ZodType> = DeepReadonly<z.infer<S>>
+
 /** Parses and validates untrusted JSON. An error has `description` and the first invalid field. */
 export function parseJsonWithSchema<T>(schema: z.ZodType<T>, text: string, description: string): T {
   let value: unknown

@@ -1,5 +1,4 @@
-import type { Log } from '../platform/log.ts'
-import { errorMessage } from '../platform/log.ts'
+import { errorMessage, type Log } from '../platform/log.ts'
 import { pluralize } from '../text/format/prose.ts'
 import type { SampleRange, StatsStore } from './store.ts'
 
@@ -12,7 +11,7 @@ const IDLE_INTERVAL_MS = 5000
 /** A sample's time may exceed that of its stream entry by this much, due to agent clock error. */
 const MAX_SAMPLE_SKEW_MS = MINUTE_MS
 
-export type MinuteCounts = readonly (readonly [minute: number, count: number])[]
+type MinuteCounts = readonly (readonly [minute: number, count: number])[]
 
 /** The sample counts that a server's InfluxDB has for a time range. */
 export interface SampleInventory {
@@ -60,20 +59,14 @@ export function findRangesToFetch(
  * peer has been queried, because any one of them may have been down as well.
  */
 export class StatsBackfill {
-  private readonly store: StatsStore
-  private readonly peers: StatsPeers
-  private readonly retentionDays: number
-  private readonly log: Log
+  private readonly deps: { store: StatsStore; peers: StatsPeers; retentionDays: number; log: Log }
   /** The completed fetches, as `<gap time> <server>`. */
   private readonly completed = new Set<string>()
   /** Incremented for each new gap, which invalidates the fetches that are in progress. */
   private generation = 0
 
-  constructor(deps: { store: StatsStore; peers: StatsPeers; retentionDays: number; log: Log }) {
-    this.store = deps.store
-    this.peers = deps.peers
-    this.retentionDays = deps.retentionDays
-    this.log = deps.log
+  constructor(deps: StatsBackfill['deps']) {
+    this.deps = deps
   }
 
   /**
@@ -87,18 +80,19 @@ export class StatsBackfill {
 
   /** @returns the delay until the next step in milliseconds; rejects if a peer could not be queried */
   async step(signal: AbortSignal): Promise<number> {
-    // There are no gaps until StatsWriter has created the database.
+    const { store, peers, log } = this.deps
     const { generation } = this
-    const gap = Math.max(0, ...(await this.store.listGaps().catch(() => [])))
+    // There are no gaps until StatsWriter has created the database.
+    const gap = Math.max(0, ...(await store.listGaps().catch(() => [])))
     if (gap === 0) return IDLE_INTERVAL_MS
     const failures: string[] = []
-    for (const server of await this.peers.list()) {
+    for (const server of await peers.list()) {
       if (this.completed.has(`${gap} ${server}`)) continue
       try {
         const points = await this.fillFrom(server, gap, signal)
         if (signal.aborted || generation !== this.generation) return 0
         this.completed.add(`${gap} ${server}`)
-        this.log.info(
+        log.info(
           `backfilled ${pluralize(points, 'sample')} from ${server} for the gap before ${new Date(gap).toISOString()}`,
         )
       } catch (error) {
@@ -108,23 +102,24 @@ export class StatsBackfill {
     if (failures.length > 0)
       throw new Error(`samples may be missing; backfill failed from ${failures.join('; ')}`)
     if (generation !== this.generation) return 0
-    await this.store.closeGap(gap)
+    await store.closeGap(gap)
     return 0
   }
 
   /** Fetches the newest day first, since recent samples are queried most. */
   private async fillFrom(server: string, before: number, signal: AbortSignal): Promise<number> {
+    const { store, peers, retentionDays } = this.deps
     // Skip the oldest hour, which InfluxDB may already be deleting.
-    const begin = Date.now() - this.retentionDays * DAY_MS + 60 * MINUTE_MS
+    const begin = Date.now() - retentionDays * DAY_MS + 60 * MINUTE_MS
     let written = 0
     for (let to = ceilToMinute(before + MAX_SAMPLE_SKEW_MS); to > begin; to -= DAY_MS) {
       const day = { from: Math.max(to - DAY_MS, begin - (begin % MINUTE_MS)), to }
-      const remote = await this.peers.fetchInventory(server, day)
+      const remote = await peers.fetchInventory(server, day)
       if (remote.upTo < before) throw new Error('the peer has not stored this time range yet')
-      for (const range of findRangesToFetch(await this.store.countByMinute(day), remote.counts)) {
+      for (const range of findRangesToFetch(await store.countByMinute(day), remote.counts)) {
         if (signal.aborted) return written
-        const points = await this.peers.fetchPoints(server, range)
-        if (points.length > 0) await this.store.write(points)
+        const points = await peers.fetchPoints(server, range)
+        if (points.length > 0) await store.write(points)
         written += points.length
       }
     }

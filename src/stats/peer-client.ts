@@ -21,13 +21,11 @@ const responseSchemas = {
   points: z.object({ points: z.array(z.string()) }),
 }
 
-export type StatsPeerRequest = SampleRange & { readonly what: 'holding' | 'points' }
+type StatsPeerRequest = SampleRange & { readonly what: 'holding' | 'points' }
 
 /** Serves a peer's backfill request from the local store. */
-export async function handleStatsPeerRequest(
-  store: StatsStore,
-  { what, from, to }: StatsPeerRequest,
-): Promise<object> {
+export async function handleStatsPeerRequest(store: StatsStore, request: StatsPeerRequest): Promise<object> {
+  const { what, from, to } = request
   if (!Number.isSafeInteger(from) || !Number.isSafeInteger(to) || to - from > MAX_RANGE_MS)
     throw new ApiError(
       apiErrors.create('malformed', { problem: 'the time range is invalid or longer than one day' }),
@@ -43,7 +41,7 @@ export function createStatsPeers(ctsAuthSocket: string): StatsPeers {
   const request = <T>(server: string, body: StatsPeerRequest, schema: z.ZodType<T>) =>
     callDaemon(ctsAuthSocket, '/v1/stats/ask', { server, ...body }, REQUEST_TIMEOUT_MS, {
       maxBytes: MAX_RESPONSE_BYTES,
-      schema: schema,
+      schema,
     })
   return {
     list: () => fetchPeerAddresses(ctsAuthSocket),

@@ -37,11 +37,10 @@ export function computeCounterIncrease(before: CounterValues, after: CounterValu
   const hasWrapped = (counter: InterfaceCounter) =>
     before[counter] < WRAP_32 && after[counter] + WRAP_32 - before[counter] < WRAP_32 / 2
   const restarted = decreased.length > 0 && !decreased.every(hasWrapped)
-  const growth = (counter: InterfaceCounter) => {
-    if (restarted) return after[counter]
-    return after[counter] - before[counter] + (decreased.includes(counter) ? WRAP_32 : 0)
-  }
-  return mapCounters(growth)
+  if (restarted) return mapCounters((counter) => after[counter])
+  return mapCounters(
+    (counter) => after[counter] - before[counter] + (decreased.includes(counter) ? WRAP_32 : 0),
+  )
 }
 
 /** Sums the increases between consecutive samples. */
@@ -56,8 +55,5 @@ export function sumCounterIncreases(samples: readonly CounterSample[]): CounterV
 }
 
 export function mapCounters(value: (counter: InterfaceCounter) => number): CounterValues {
-  return Object.fromEntries(INTERFACE_COUNTERS.map((counter) => [counter, value(counter)])) as Record<
-    InterfaceCounter,
-    number
-  >
+  return Object.fromEntries(INTERFACE_COUNTERS.map((counter) => [counter, value(counter)])) as CounterValues
 }

@@ -10,7 +10,7 @@ import type { StatsEntry } from './influx/line-protocol.ts'
 const MAX_ENTRIES_PER_READ = 50
 
 /** A page of the statistics stream. */
-export interface StatsPage extends Omit<RedisStreamPage, 'entries'> {
+interface StatsPage extends Omit<RedisStreamPage, 'entries'> {
   /** The entries after the requested ID, in order. */
   readonly entries: readonly StatsEntry[]
   readonly isLastPage: boolean
@@ -22,11 +22,8 @@ export class StatsStream {
   private readonly pageSize = new AdaptivePageSize(MAX_ENTRIES_PER_READ)
 
   constructor(paths: Paths) {
-    this.connection = createReaderConnection({
-      paths,
-      secrets: () => requireServiceSecrets(paths),
-      commandMs: 5000,
-    })
+    const secrets = () => requireServiceSecrets(paths)
+    this.connection = createReaderConnection({ paths, secrets, commandMs: 5000 })
   }
 
   /** Reads the next page after `id`. Rejects if Redis is unavailable. */

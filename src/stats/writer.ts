@@ -62,11 +62,8 @@ export class StatsWriter {
     this.ready = true
     const previous = (await store.readCheckpoint()) ?? INITIAL_CHECKPOINT
     const page = await stream.readAfter(previous.id)
-    const { replid, oldestRetainedId } = page
-    const gap =
-      oldestRetainedId !== undefined && isEntryBefore(previous.id, oldestRetainedId)
-        ? oldestRetainedId
-        : undefined
+    const { replid, oldestRetainedId: oldest } = page
+    const gap = oldest !== undefined && isEntryBefore(previous.id, oldest) ? oldest : undefined
     const masterChanged = previous.replid !== '' && previous.replid !== replid
     if (masterChanged) log.info('the master changed; rewriting the last ten minutes of the statistics stream')
     const { entries, isLastPage } = masterChanged ? await stream.readAfter(rewind(previous.id)) : page

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { listConfigFiles } from '../config/netq-yml.ts'
 import { parseYamlFile } from '../config/yml-file.ts'
 import { publishFile, readFileIfExists } from '../platform/files.ts'
-import { collectSupportFiles, type SupportContext, type SupportFile } from './collect.ts'
+import { collectSupportFiles, type SupportContext } from './collect.ts'
 import { Redactor } from './redact.ts'
 
 /**
@@ -27,8 +27,11 @@ export async function createSupportArchive(context: SupportContext, name: string
   mkdirSync(paths.support, { recursive: true, mode: 0o750 })
   const tempDir = mkdtempSync(join(paths.support, '.making-'))
   try {
-    for (const { path, text } of await collectSupportFiles(context))
-      writeEntry(tempDir, title, { path, text: redactor.redact(text) })
+    for (const { path, text } of await collectSupportFiles(context)) {
+      const target = join(tempDir, title, path)
+      mkdirSync(dirname(target), { recursive: true, mode: 0o750 })
+      writeFileSync(target, redactor.redact(text), { mode: 0o640 })
+    }
     const archive = join(paths.support, `${title}.tar.gz`)
     const tempArchive = join(tempDir, 'archive')
     execFileSync('tar', ['-czf', tempArchive, '-C', tempDir, title], { stdio: 'pipe' })
@@ -38,10 +41,4 @@ export async function createSupportArchive(context: SupportContext, name: string
   } finally {
     rmSync(tempDir, { recursive: true, force: true })
   }
-}
-
-function writeEntry(tempDir: string, title: string, { path, text }: SupportFile): void {
-  const target = join(tempDir, title, path)
-  mkdirSync(dirname(target), { recursive: true, mode: 0o750 })
-  writeFileSync(target, text, { mode: 0o640 })
 }

@@ -33,22 +33,18 @@ export interface SupportContext {
 /** Collects the diagnostics of this server. A failure is recorded in the affected file and never rejects. */
 export async function collectSupportFiles(context: SupportContext): Promise<SupportFile[]> {
   const { paths } = context
+  const readConfig = (path: string) =>
+    [paths.redisConfig, paths.sentinelConfig].includes(path) ? readTail(path) : readFileSync(path, 'utf8')
+  const captureFile = (directory: string, path: string, read: (path: string) => string) =>
+    capture(`${directory}/${relativeToRoot(paths, path)}`, () => read(path))
   return Promise.all([
-    ...listConfigFiles(paths).map((path) =>
-      capture(`configuration/${relativeToRoot(paths, path)}`, () =>
-        [paths.redisConfig, paths.sentinelConfig].includes(path)
-          ? readTail(path)
-          : readFileSync(path, 'utf8'),
-      ),
-    ),
-    ...listLogFiles(paths).map((path) =>
-      capture(`logs/${relativeToRoot(paths, path)}`, () => readTail(path)),
-    ),
+    ...listConfigFiles(paths).map((path) => captureFile('configuration', path, readConfig)),
+    ...listLogFiles(paths).map((path) => captureFile('logs', path, readTail)),
     ...queryDaemons(context),
     capture('services.txt', () => describeServices(paths)),
     capture('versions.txt', describeVersions),
     capture('files.txt', () =>
-      run('ls', '-lR', ...[paths.redisData, paths.archive, paths.backup, paths.olderBackups]),
+      run('ls', '-lR', paths.redisData, paths.archive, paths.backup, paths.olderBackups),
     ),
     capture('disk.txt', () =>
       run('df', '-h', '-i', paths.root).then(async (inodes) => (await run('df', '-h')) + inodes),
@@ -63,9 +59,12 @@ export async function collectSupportFiles(context: SupportContext): Promise<Supp
 }
 
 function queryDaemons(context: SupportContext): Promise<SupportFile>[] {
-  const cts = (path: string, body: object = {}) =>
-    callDaemon<unknown>(context.paths.ctsAuthSocket, path, body, REQUEST_TIMEOUT_MS).then(toJson)
-  const redis = (...argv: string[]) => callRedis(openReader(context), argv)
+  const { paths, secrets } = context
+  const call = (socket: string, path: string, body: object = {}) =>
+    callDaemon<unknown>(socket, path, body, REQUEST_TIMEOUT_MS).then(toJson)
+  const cts = (path: string, body?: object) => call(paths.ctsAuthSocket, path, body)
+  const redis = (...argv: string[]) =>
+    callRedis(connectAsReader({ paths, commandMs: REQUEST_TIMEOUT_MS }, secrets?.reader ?? ''), argv)
   const sentinel = (...argv: string[]) =>
     callRedis(connectAsAdmin(context, 'sentinel', { commandMs: REQUEST_TIMEOUT_MS }), argv)
   return [
@@ -74,11 +73,7 @@ function queryDaemons(context: SupportContext): Promise<SupportFile>[] {
     capture('cluster/history.json', () => cts('/v1/history', { json: true })),
     capture('cluster/view.json', () => cts('/v1/view')),
     capture('cluster/backups.json', () => cts('/v1/backups/show', { json: true })),
-    capture('past.json', () =>
-      callDaemon<unknown>(context.paths.historySocket, '/v1/past/figures', {}, REQUEST_TIMEOUT_MS).then(
-        toJson,
-      ),
-    ),
+    capture('past.json', () => call(paths.historySocket, '/v1/past/figures')),
     capture('redis/info.txt', () => redis('INFO', 'everything')),
     capture('redis/role.txt', () => redis('ROLE')),
     capture('sentinel/info.txt', () => sentinel('INFO')),
@@ -88,10 +83,6 @@ function queryDaemons(context: SupportContext): Promise<SupportFile>[] {
       ),
     ),
   ]
-}
-
-function openReader({ paths, secrets }: SupportContext): Promise<Redis> {
-  return connectAsReader({ paths, commandMs: REQUEST_TIMEOUT_MS }, secrets?.reader ?? '')
 }
 
 async function callRedis(connecting: Promise<Redis>, [command = '', ...args]: string[]): Promise<string> {

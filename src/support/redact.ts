@@ -55,10 +55,8 @@ export class Redactor {
     let redacted = text
     for (const secret of [...this.known].sort((a, b) => b.length - a.length))
       redacted = redacted.replaceAll(secret, PLACEHOLDER)
-    return SECRET_PATTERNS.reduce(
-      (text, [pattern, replacement]) => text.replace(pattern, replacement),
-      redacted,
-    )
+    for (const [pattern, replacement] of SECRET_PATTERNS) redacted = redacted.replace(pattern, replacement)
+    return redacted
   }
 
   private learn(secret: string): void {

@@ -4,7 +4,7 @@ import type { Event } from './notifications.ts'
 import { type KeyedChange, toAgentEvent, toClusterEvent } from './system-events.ts'
 
 /** A row change from the log. The rows are unvalidated JSON text from the network. */
-export interface LoggedChange {
+interface LoggedChange {
   readonly hostname: string
   readonly table: string
   readonly key: string
@@ -38,11 +38,8 @@ function toEventDraft(table: string, change: KeyedChange): EventDraft | undefine
 }
 
 /** @param time in epoch milliseconds */
-export function draftToEvent(
-  hostname: string,
-  time: number,
-  { type, severity, message, about, recovers }: EventDraft,
-): UnidentifiedEvent {
+export function draftToEvent(hostname: string, time: number, draft: EventDraft): UnidentifiedEvent {
+  const { type, severity, message, about, recovers } = draft
   const subject = `${type} ${hostname} ${about}`
   return { time, hostname, type, severity, message, subject, recovers: recovers === true }
 }

@@ -1,11 +1,22 @@
-import { createEventBuilder, fieldChange, fieldText } from '../../tables/core/event-builder.ts'
+import {
+  createEventBuilder,
+  type EventBuilder,
+  fieldChange,
+  fieldText,
+} from '../../tables/core/event-builder.ts'
 import type { EventDraft, Row, TableChange } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { formatWriteGap } from '../../text/format/write-gap.ts'
 import { parseMasterChangeCause } from '../messages/failover-causes.ts'
-import { decodeStatusCode, toStatusLevel } from '../messages/server-status.ts'
+import { decodeStatusCode, type ServerStatus, toStatusLevel } from '../messages/server-status.ts'
 import type { ValidationResult, ValidationStatus } from '../settings/validation.ts'
+
+/*
+ * Derives events from the `agent` and `cluster` tables, which the servers write themselves. Except for the
+ * master, the first value of a row produces no event. Rows may have missing or mistyped fields.
+ * Operators match on the start of each message, up to the new state, so only the text after it may change.
+ */
 
 /** The key prefix of the cluster rows that hold validation results. The validation name follows it. */
 export const VALIDATION_KEY_PREFIX = 'validation '
@@ -28,26 +39,15 @@ function toValidationEvent(key: string, { before, after }: TableChange): EventDr
   const [checked, failed] = ['judged', 'failed'].map((field) => fieldText(after, field) ?? '?')
   if (isNowAlerting) {
     const firstFailure = fieldText(after, 'what')
-    return buildEvent(
-      'ERROR',
-      `failed for ${failed} of ${checked}${firstFailure ? `, first ${firstFailure}` : ''}; for details: netq check ${check}`,
-    )
+    const text = `failed for ${failed} of ${checked}${firstFailure ? `, first ${firstFailure}` : ''}`
+    return buildEvent('ERROR', `${text}; for details: netq check ${check}`)
   }
-  const passed = fieldText(after, 'verdict') === 'passed'
-  return buildEvent(
-    'INFO',
-    passed ? `passed again: ${checked} checked` : 'is not scheduled any more; its last result was a failure',
-    true,
-  )
+  if (fieldText(after, 'verdict') === 'passed')
+    return buildEvent('INFO', `passed again: ${checked} checked`, true)
+  return buildEvent('INFO', 'is not scheduled any more; its last result was a failure', true)
 }
 
 const isAlerting = (row: Row | undefined) => typeof row?.since === 'number' && row.quiet !== true
-
-/*
- * Derives events from the `agent` and `cluster` tables, which the servers write themselves. Except for the
- * master, the first value of a row produces no event. Rows may have missing or mistyped fields.
- * Operators match on the start of each message, up to the new state, so only the text after it may change.
- */
 
 export interface KeyedChange extends TableChange {
   /** The row's key in the store, which the row itself may not contain. */
@@ -84,17 +84,12 @@ export function toAgentEvent(change: KeyedChange): EventDraft | undefined {
   if (change.key === LIMIT_REACHED_KEY) return toLimitEvent(change)
   const name = truncatePrintable(change.key)
   const buildEvent = createEventBuilder('Agent', `AGENT: ${name}`, name)
-  const previousStatus = fieldText(change.before, 'status')
-  if (previousStatus !== undefined && !change.after)
-    return buildEvent(
-      'INFO',
-      `is not watched any more; it was ${previousStatus}`,
-      previousStatus === 'Rotten',
-    )
+  const oldStatus = fieldText(change.before, 'status')
+  if (oldStatus !== undefined && !change.after)
+    return buildEvent('INFO', `is not watched any more; it was ${oldStatus}`, oldStatus === 'Rotten')
   const status = fieldChange(change, 'status')
   if (!status) return undefined
-  const reason = fieldText(change.after, 'reason')
-  const transition = `status changed from ${status.from} to ${status.to}${reason ? `: ${reason}` : ''}`
+  const transition = `status changed from ${status.from} to ${status.to}${formatDetail(change.after, 'reason')}`
   if (status.to === 'Fresh') return buildEvent('INFO', transition, true)
   if (status.to === 'Rotten')
     return buildEvent('ERROR', `${transition}; the data shown for this host is stale`)
@@ -108,11 +103,8 @@ function toLimitEvent({ hostname, before, after }: KeyedChange): EventDraft | un
   if (wasLimited === isLimited) return undefined
   if (!isLimited)
     return buildEvent('INFO', 'is below its limits again; the agent is sending its spooled changes', true)
-  const cause = fieldText(after, 'why')
-  return buildEvent(
-    'ERROR',
-    `nothing more is taken of it${cause ? `: ${cause}` : ''}; updates are rejected and spooled on the agent`,
-  )
+  const text = `nothing more is taken of it${formatDetail(after, 'why')}`
+  return buildEvent('ERROR', `${text}; updates are rejected and spooled on the agent`)
 }
 
 function toCollectionEvent({ hostname, key, before, after }: KeyedChange): EventDraft | undefined {
@@ -122,11 +114,8 @@ function toCollectionEvent({ hostname, key, before, after }: KeyedChange): Event
   const isUnreadable = fieldText(after, 'state') === 'unreadable'
   if (wasUnreadable === isUnreadable) return undefined
   if (isUnreadable) {
-    const cause = fieldText(after, 'why')
-    return buildEvent(
-      'ERROR',
-      `${table} cannot be read${cause ? `: ${cause}` : ''}; the data shown for this table is stale`,
-    )
+    const text = `${table} cannot be read${formatDetail(after, 'why')}`
+    return buildEvent('ERROR', `${text}; the data shown for this table is stale`)
   }
   if (!after) return buildEvent('INFO', `whether ${table} can be read is not watched any more`, true)
   return buildEvent('INFO', `${table} can be read again`, true)
@@ -149,43 +138,17 @@ export function toClusterEvent(change: KeyedChange): EventDraft | undefined {
   if (change.key.startsWith(VALIDATION_KEY_PREFIX)) return toValidationEvent(change.key, change)
   const key = truncatePrintable(change.key)
   const [kind = '', ip = ''] = key.split(' ')
-  const describe = () => {
-    switch (kind) {
-      case 'master':
-        return describeMasterChange(change)
-      case 'server':
-        return describeServerChange(ip, change)
-      case 'writes':
-        return describeWriteChange(change)
-      case 'memory':
-      case 'disk':
-        return describeFreeSpace(kind, ip, change)
-      case 'held':
-        return describeThrottling(ip, change)
-      case 'names':
-      case 'enrolment':
-        return describePendingAgents(kind, change)
-      default:
-        return undefined
-    }
-  }
-  const description = describe()
-  if (!description) return undefined
-  return createEventBuilder('Cluster', 'CLUSTER', key)(
-    description.severity,
-    description.text,
-    description.recovers,
-  )
+  const buildEvent = createEventBuilder('Cluster', 'CLUSTER', key)
+  if (kind === 'master') return toMasterEvent(buildEvent, change)
+  if (kind === 'server') return toServerEvent(buildEvent, ip, change)
+  if (kind === 'writes') return toWritesEvent(buildEvent, change)
+  if (kind === 'memory' || kind === 'disk') return toFreeSpaceEvent(buildEvent, kind, ip, change)
+  if (kind === 'held') return toThrottlingEvent(buildEvent, ip, change)
+  if (kind === 'names' || kind === 'enrolment') return toPendingAgentsEvent(buildEvent, kind, change)
+  return undefined
 }
 
-interface Description {
-  readonly severity: EventDraft['severity']
-  readonly text: string
-  readonly recovers?: boolean
-}
-
-function describeMasterChange(change: TableChange): Description | undefined {
-  const { before, after } = change
+function toMasterEvent(buildEvent: EventBuilder, { before, after }: TableChange) {
   const to = fieldText(after, 'master')
   if (to === undefined) return undefined
   const from = fieldText(before, 'master')
@@ -194,17 +157,13 @@ function describeMasterChange(change: TableChange): Description | undefined {
   if (from === to && (cause === undefined || cause === fieldText(before, 'why'))) return undefined
   const gapSuffix = formatGapSuffix(after)
   const causeSuffix = cause ? ` (${cause})` : ''
-  if (from === undefined) return { severity: 'INFO', text: `${to} is the master${causeSuffix}` }
+  if (from === undefined) return buildEvent('INFO', `${to} is the master${causeSuffix}`)
   if (parseMasterChangeCause(cause) === 'switchover')
-    return { severity: 'INFO', text: `switchover: the master changed from ${from} to ${to}${gapSuffix}` }
-  const resendNote = 'agents resend unacknowledged changes'
+    return buildEvent('INFO', `switchover: the master changed from ${from} to ${to}${gapSuffix}`)
+  const details = `${causeSuffix}${gapSuffix}; agents resend unacknowledged changes`
+  if (from === to) return buildEvent('WARNING', `${to} is the master again${details}`)
   const advice = parseMasterChangeCause(cause) === 'failover' ? `; investigate why ${from} failed` : ''
-  if (from === to)
-    return { severity: 'WARNING', text: `${to} is the master again${causeSuffix}${gapSuffix}; ${resendNote}` }
-  return {
-    severity: 'WARNING',
-    text: `the master changed from ${from} to ${to}${causeSuffix}${gapSuffix}; ${resendNote}${advice}`,
-  }
+  return buildEvent('WARNING', `the master changed from ${from} to ${to}${details}${advice}`)
 }
 
 function formatGapSuffix(after: Row | undefined): string {
@@ -217,45 +176,34 @@ function formatGapSuffix(after: Row | undefined): string {
     : `; writes were unavailable for ${text}`
 }
 
-function rowStatusLevel(row: Row | undefined): ReturnType<typeof toStatusLevel> {
+function readStatusCode(row: Row | undefined) {
   const status = fieldText(row, 'status')
-  return status === undefined ? undefined : toStatusLevel(decodeStatusCode({ status, code: row?.code }))
+  return status === undefined ? 'unknown' : decodeStatusCode({ status, code: row?.code })
 }
 
-function describeServerChange(ip: string, { before, after }: TableChange): Description | undefined {
+function toServerEvent(buildEvent: EventBuilder, ip: string, { before, after }: TableChange) {
   const from = fieldText(before, 'status')
-  const to = fieldText(after, 'status')
-  const [previousLevel, level] = [rowStatusLevel(before), rowStatusLevel(after)]
+  const code = readStatusCode(after)
+  const [previousLevel, level] = [toStatusLevel(readStatusCode(before)), toStatusLevel(code)]
   if (previousLevel === undefined) return undefined
   // Name a failing server by the role that it had, and a recovered server by the role that it has now.
   const role = fieldText(level === 0 ? after : before, 'role') ?? 'unknown'
   const server = `${role === 'unknown' ? 'server' : role} ${ip}`
-  if (!after)
-    return {
-      severity: 'INFO',
-      text: `${server} left the cluster; it was ${from}`,
-      recovers: previousLevel > 0,
-    }
-  if (level === 0) {
-    return previousLevel === 0
-      ? undefined
-      : { severity: 'INFO', text: `${server}: status changed from ${from} to ok`, recovers: true }
-  }
+  if (!after) return buildEvent('INFO', `${server} left the cluster; it was ${from}`, previousLevel > 0)
+  if (level === 0 && previousLevel > 0)
+    return buildEvent('INFO', `${server}: status changed from ${from} to ok`, true)
   // A bad status may change often, as a sync percentage does. Report it only when its level gets worse.
   if (level === undefined || level <= previousLevel) return undefined
-  const text = `${server}: status changed from ${from} to ${to}`
-  if (level === 1) return { severity: 'WARNING', text }
-  if (to !== undefined && decodeStatusCode({ status: to, code: after.code }) === 'no-quorum')
-    return {
-      severity: 'CRITICAL',
-      text: `${text}: its Sentinel cannot reach a majority, so automatic failover may not work`,
-    }
-  if (to !== undefined && decodeStatusCode({ status: to, code: after.code }) === 'no-writes-memory')
-    return {
-      severity: 'CRITICAL',
-      text: `${text}: agents are spooling their changes. To see the memory usage: netq config ts show server`,
-    }
-  return { severity: 'ERROR', text: `${text}; ${describeImpact(role, fieldText(after, 'role'))}` }
+  const text = `${server}: status changed from ${from} to ${fieldText(after, 'status')}`
+  if (level === 1) return buildEvent('WARNING', text)
+  if (CRITICAL_IMPACTS[code]) return buildEvent('CRITICAL', `${text}: ${CRITICAL_IMPACTS[code]}`)
+  return buildEvent('ERROR', `${text}; ${describeImpact(role, fieldText(after, 'role'))}`)
+}
+
+const CRITICAL_IMPACTS: Partial<Record<ServerStatus['code'], string>> = {
+  'no-quorum': 'its Sentinel cannot reach a majority, so automatic failover may not work',
+  'no-writes-memory':
+    'agents are spooling their changes. To see the memory usage: netq config ts show server',
 }
 
 /** Describes only the impact that follows from a failed server's previous and current roles. */
@@ -266,23 +214,16 @@ function describeImpact(role: string, currentRole: string | undefined): string {
   return 'redundancy is degraded, and writes continue only while at least one replica is connected'
 }
 
-function describeWriteChange({ before, after }: TableChange): Description | undefined {
+function toWritesEvent(buildEvent: EventBuilder, { before, after }: TableChange) {
   if (typeof before?.taken !== 'boolean' || typeof after?.taken !== 'boolean' || before.taken === after.taken)
     return undefined
-  const reason = fieldText(after, 'reason')
   if (!after.taken) {
-    const causeSuffix = reason ? `: ${reason}` : ''
-    return {
-      severity: 'CRITICAL',
-      text: `writes have stopped${causeSuffix}; agents spool their changes until writes resume`,
-    }
+    const text = `writes have stopped${formatDetail(after, 'reason')}`
+    return buildEvent('CRITICAL', `${text}; agents spool their changes until writes resume`)
   }
   const outage = formatOutageLength(before, after)
-  return {
-    severity: 'INFO',
-    text: `writes are taken again${outage ? ` after an outage of ${outage}` : ''}; agents are sending their spooled changes`,
-    recovers: true,
-  }
+  const text = `writes are taken again${outage ? ` after an outage of ${outage}` : ''}`
+  return buildEvent('INFO', `${text}; agents are sending their spooled changes`, true)
 }
 
 /** Formats the time between the starts of two states, such as `1m:5s`. */
@@ -292,38 +233,29 @@ function formatOutageLength(before: Row, after: Row): string | undefined {
   return end - begin < 1000 ? `${Math.round(end - begin)} ms` : formatAge(end - begin)
 }
 
-function describePendingAgents(kind: 'names' | 'enrolment', change: TableChange): Description | undefined {
+function toPendingAgentsEvent(buildEvent: EventBuilder, kind: 'names' | 'enrolment', change: TableChange) {
   const state = fieldChange(change, 'state')
   if (!state) return undefined
-  const isHostnameConflict = kind === 'names'
-  if (state.to !== 'asked')
-    return {
-      severity: 'INFO',
-      text: isHostnameConflict
-        ? 'no agent asks for the name of another any more'
-        : 'no new host waits any more',
-      recovers: true,
-    }
   const detail = fieldText(change.after, 'detail') ?? 'some'
   const hint = 'for details: netq config ts show enrollment'
-  if (isHostnameConflict)
-    return {
-      severity: 'WARNING',
-      text: `other agents ask for the names of hosts that are known: ${detail}; their data is rejected; ${hint}`,
-    }
-  return { severity: 'INFO', text: `new hosts wait to be let in: ${detail}; ${hint}` }
+  if (kind === 'enrolment') {
+    if (state.to !== 'asked') return buildEvent('INFO', 'no new host waits any more', true)
+    return buildEvent('INFO', `new hosts wait to be let in: ${detail}; ${hint}`)
+  }
+  if (state.to !== 'asked') return buildEvent('INFO', 'no agent asks for the name of another any more', true)
+  const text = `other agents ask for the names of hosts that are known: ${detail}`
+  return buildEvent('WARNING', `${text}; their data is rejected; ${hint}`)
 }
 
-function describeThrottling(ip: string, { before, after }: TableChange): Description | undefined {
+function toThrottlingEvent(buildEvent: EventBuilder, ip: string, { before, after }: TableChange) {
   const [wasThrottling, isThrottling] = [before, after].map((row) => fieldText(row, 'state') === 'held')
   if (wasThrottling === isThrottling) return undefined
-  if (!isThrottling)
-    return { severity: 'INFO', text: `server ${ip} holds no address back any more`, recovers: true }
-  const addresses = fieldText(after, 'detail') ?? 'some'
-  return {
-    severity: 'WARNING',
-    text: `server ${ip} holds back what sends too much: ${addresses}; these addresses are rate-limited, and other clients are not affected`,
-  }
+  if (!isThrottling) return buildEvent('INFO', `server ${ip} holds no address back any more`, true)
+  const text = `server ${ip} holds back what sends too much: ${fieldText(after, 'detail') ?? 'some'}`
+  return buildEvent(
+    'WARNING',
+    `${text}; these addresses are rate-limited, and other clients are not affected`,
+  )
 }
 
 const LOW_SPACE_ADVICE = {
@@ -331,15 +263,22 @@ const LOW_SPACE_ADVICE = {
   disk: 'writes stop once the disk is full, so free up or add space',
 }
 
-function describeFreeSpace(
+function toFreeSpaceEvent(
+  buildEvent: EventBuilder,
   kind: 'memory' | 'disk',
   ip: string,
   change: TableChange,
-): Description | undefined {
+) {
   const state = fieldChange(change, 'state')
   if (!state) return undefined
   const detail = fieldText(change.after, 'detail')
   const text = `server ${ip}: ${kind} changed from ${state.from} to ${state.to}${detail ? ` (${detail})` : ''}`
-  if (state.to === 'ok') return { severity: 'INFO', text, recovers: true }
-  return { severity: kind === 'disk' ? 'ERROR' : 'WARNING', text: `${text}; ${LOW_SPACE_ADVICE[kind]}` }
+  if (state.to === 'ok') return buildEvent('INFO', text, true)
+  return buildEvent(kind === 'disk' ? 'ERROR' : 'WARNING', `${text}; ${LOW_SPACE_ADVICE[kind]}`)
+}
+
+/** Returns `: <value>`, or '' if the field is missing or empty. */
+function formatDetail(row: Row | undefined, field: string): string {
+  const value = fieldText(row, field)
+  return value ? `: ${value}` : ''
 }

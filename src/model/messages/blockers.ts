@@ -1,5 +1,5 @@
 import { safeName, safeText } from '../schemas.ts'
-import { type CatalogValue, defineCatalog, fixedText, template } from './catalog.ts'
+import { type CatalogValue, defineCatalog, fixedText, serverText, template } from './catalog.ts'
 import { controllerReasons } from './controller-reasons.ts'
 import { unreachableReasons } from './unreachable.ts'
 
@@ -7,7 +7,7 @@ import { unreachableReasons } from './unreachable.ts'
 export const waitReasons = defineCatalog({
   'change-before': fixedText('waiting for the previous change'),
   'no-master': fixedText('waiting for a master to be elected'),
-  'not-looked': template({ server: safeName }, (f) => `${f.server} has not processed the change yet`),
+  'not-looked': serverText((f) => `${f.server} has not processed the change yet`),
   /** The latest decision of the master, which applies the changes. */
   doing: template(
     { server: safeName, reason: controllerReasons.schema },
@@ -34,14 +34,8 @@ export const changeBlockers = defineCatalog({
     { server: safeName, why: unreachableReasons.schema },
     (f) => `${f.server} cannot become the master: ${unreachableReasons.format(f.why)}`,
   ),
-  'never-asked': template(
-    { server: safeName },
-    (f) => `${f.server} cannot become the master: it has not been contacted yet`,
-  ),
-  'not-online': template(
-    { server: safeName },
-    (f) => `${f.server} cannot become the master: it is not an online replica`,
-  ),
+  'never-asked': serverText((f) => `${f.server} cannot become the master: it has not been contacted yet`),
+  'not-online': serverText((f) => `${f.server} cannot become the master: it is not an online replica`),
   'no-quorum': fixedText('Cannot switch the master: the Sentinels have no quorum'),
 })
 

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { safeName } from '../schemas.ts'
 
 /**
  * A catalog defines related messages as values: a stable code and its facts. Text is rendered only for
@@ -33,12 +34,11 @@ export interface Message {
   readonly sentence: string
 }
 
-export interface Catalog<K extends Templates> {
+interface Catalog<K extends Templates> {
   /** Returns the whole union, because narrower types cost ten CPU seconds of type checking in total. */
   create<C extends keyof K & string>(code: C, ...facts: FactsArgument<Facts<K, C>>): CodedValue<K>
   format(value: CodedValue<K>): string
   toMessage(value: CodedValue<K>): Message
-
   readonly codes: readonly (keyof K & string)[]
   /** Validates a value from the network. Codes that a newer version added are rejected. */
   readonly schema: z.ZodType<CodedValue<K>>
@@ -49,13 +49,17 @@ export function template<S extends z.ZodRawShape>(
   facts: S,
   format: (facts: z.infer<z.ZodObject<S>>) => string,
 ): Template<S> {
-  return { facts: z.object(facts), format: format }
+  return { facts: z.object(facts), format }
 }
 
 /** Defines a message without facts. */
-export function fixedText(format: string): Template<Record<never, never>> {
-  return template({}, () => format)
+export function fixedText(text: string): Template<Record<never, never>> {
+  return template({}, () => text)
 }
+
+/** Defines a message whose only fact is a server's address. */
+export const serverText = (format: (facts: { server: string }) => string) =>
+  template({ server: safeName }, format)
 
 export function defineCatalog<K extends Templates>(templates: K): Catalog<K> {
   const choices = Object.entries(templates).map(([code, { facts }]) =>

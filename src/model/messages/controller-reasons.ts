@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { pluralize, stripPeriod } from '../../text/format/prose.ts'
 import { nameList, numberFact, safeName, safeText } from '../schemas.ts'
-import { type CatalogValue, defineCatalog, fixedText, template } from './catalog.ts'
+import { type CatalogValue, defineCatalog, fixedText, serverText, template } from './catalog.ts'
 import { unreachableReasons } from './unreachable.ts'
 
 const server = { server: safeName }
@@ -31,8 +31,7 @@ export const controllerReasons = defineCatalog({
   'sentinel-slow': fixedText(
     'Sentinel was not started by cts-auth; setting its role polling interval to match the other Sentinels',
   ),
-  'former-let-in': template(
-    server,
+  'former-let-in': serverText(
     (f) =>
       `${f.server} runs build f0105f5 (protocol 1); enabling the legacy Redis login that it needs for a switchover`,
   ),
@@ -58,7 +57,7 @@ export const controllerReasons = defineCatalog({
     (f) =>
       `${f.server} has already formed a cluster with this server list, but ${f.self} has its own data: put ${f.server} first in the list`,
   ),
-  joining: template(server, (f) => `joining the cluster that ${f.server} already belongs to`),
+  joining: serverText((f) => `joining the cluster that ${f.server} already belongs to`),
   'waiting-for-server': template(
     { ...server, why: unreachableReasons.schema },
     (f) => `waiting for ${f.server}: ${unreachableReasons.format(f.why)}`,
@@ -76,29 +75,25 @@ export const controllerReasons = defineCatalog({
     (f) => `${f.server} holds data and ${f.self} is empty: put ${f.server} first in the list`,
   ),
   forming: fixedText('all three servers have the same server list; forming the cluster'),
-  'waiting-for-first': template(server, (f) => `waiting for ${f.server} to form the cluster`),
+  'waiting-for-first': serverText((f) => `waiting for ${f.server} to form the cluster`),
 
   // Cluster member.
   idle: fixedText('this server is the master'),
-  replica: template(server, (f) => `replicating from ${f.server}`),
-  'waiting-for-link': template(server, (f) => `waiting for the replication link to ${f.server}`),
-  following: template(server, (f) => `${f.server} is the master; starting replication from it`),
+  replica: serverText((f) => `replicating from ${f.server}`),
+  'waiting-for-link': serverText((f) => `waiting for the replication link to ${f.server}`),
+  following: serverText((f) => `${f.server} is the master; starting replication from it`),
   'next-master': fixedText('this server is the switchover candidate; raising its replica priority'),
   'equal-priority': fixedText('restoring the default replica priority'),
-  'rival-master': template(server, (f) => `${f.server} also claims to be the master; checking again`),
-  'giving-way': template(server, (f) => `${f.server} was elected master more recently; demoting this server`),
+  'rival-master': serverText((f) => `${f.server} also claims to be the master; checking again`),
+  'giving-way': serverText((f) => `${f.server} was elected master more recently; demoting this server`),
   'sentinels-learning': fixedText('waiting for the Sentinels to register the switchover'),
-  'took-over': template(
-    server,
+  'took-over': serverText(
     (f) => `switchover from ${f.server} to this server is complete; updating the Sentinels`,
   ),
   'watching-replicas': fixedText('replicas are connected to this master; starting Sentinel'),
-  'watching-master': template(server, (f) => `replicating from the master ${f.server}; starting Sentinel`),
+  'watching-master': serverText((f) => `replicating from the master ${f.server}; starting Sentinel`),
   'master-settings': fixedText('applying the master configuration to Redis'),
-  'ended-elsewhere': template(
-    server,
-    (f) => `HA was turned off; ${f.server} continues as a standalone server`,
-  ),
+  'ended-elsewhere': serverText((f) => `HA was turned off; ${f.server} continues as a standalone server`),
   'ended-here': fixedText('HA is turned off; this server continues as a standalone server'),
   ending: fixedText('turning HA off; waiting for a replica to acknowledge the change'),
   replaced: fixedText('this server was replaced and is no longer a cluster member'),
@@ -112,9 +107,8 @@ export const controllerReasons = defineCatalog({
     (f) =>
       `restarting Sentinel: it still tracks removed ${f.servers.length === 1 ? 'server' : 'servers'} ${f.servers.join(' and ')}`,
   ),
-  'stopped-replica': template(server, (f) => `Redis is not running; starting it as a replica of ${f.server}`),
-  'copy-damaged': template(
-    server,
+  'stopped-replica': serverText((f) => `Redis is not running; starting it as a replica of ${f.server}`),
+  'copy-damaged': serverText(
     (f) => `the local Redis data is corrupt; archiving it and resyncing from the master ${f.server}`,
   ),
   'stopped-leaderless': fixedText('Redis is not running, and no other server is the master; starting Redis'),
@@ -123,10 +117,7 @@ export const controllerReasons = defineCatalog({
 
   // Failover and election.
   'sentinels-choosing': fixedText('no master; the Sentinels are electing one'),
-  'former-master': template(
-    server,
-    (f) => `${f.server} is a stale master; the Sentinels are electing a new one`,
-  ),
+  'former-master': serverText((f) => `${f.server} is a stale master; the Sentinels are electing a new one`),
   leaderless: fixedText('no master found; checking again'),
   'waiting-for-majority': template(
     { present: numberFact, servers: numberFact },
@@ -142,8 +133,7 @@ export const controllerReasons = defineCatalog({
   'no-copy': fixedText(
     "no master, and no reachable server has the cluster's data; waiting for the other servers",
   ),
-  'newest-elsewhere': template(
-    server,
+  'newest-elsewhere': serverText(
     (f) => `${f.server} has the newest data; waiting for it to become the master`,
   ),
   'newest-here': fixedText(
@@ -157,18 +147,18 @@ export const controllerReasons = defineCatalog({
     { ...server, seenBy: nameList },
     (f) => `the master ${f.server} is unreachable from ${f.seenBy.join(' and ')}; starting a failover`,
   ),
-  promoted: template(server, (f) => `the Sentinels have promoted ${f.server}`),
+  promoted: serverText((f) => `the Sentinels have promoted ${f.server}`),
 
   // Progress and rejection of proposals.
   'waiting-for-confirmation': fixedText('waiting for a replica that can acknowledge the new server list'),
   committing: template({ order: nameList }, (f) => `changing the server list to ${f.order.join(' ')}`),
-  'waiting-for-cts-auth': template(server, (f) => `waiting for ${f.server}: its cts-auth is not responding`),
-  'waiting-for-replica': template(server, (f) => `waiting for ${f.server} to become an online replica`),
-  'waiting-for-lag': template(server, (f) => `waiting for ${f.server} to catch up`),
+  'waiting-for-cts-auth': serverText((f) => `waiting for ${f.server}: its cts-auth is not responding`),
+  'waiting-for-replica': serverText((f) => `waiting for ${f.server} to become an online replica`),
+  'waiting-for-lag': serverText((f) => `waiting for ${f.server} to catch up`),
   'waiting-for-calm': fixedText('waiting for the Sentinels to stabilize'),
   'waiting-for-quorum': fixedText('waiting for the Sentinels to reach a quorum'),
-  preparing: template(server, (f) => `${f.server} is preparing to become the master`),
-  'switching-over': template(server, (f) => `switching over to ${f.server}`),
+  preparing: serverText((f) => `${f.server} is preparing to become the master`),
+  'switching-over': serverText((f) => `switching over to ${f.server}`),
   'changed-before': template(
     { order: nameList },
     (f) =>
@@ -179,27 +169,23 @@ export const controllerReasons = defineCatalog({
     (f) => `The server list was changed in the meantime and is now ${f.order.join(' ')}`,
   ),
   'several-new': fixedText('Only one server can be replaced at a time. Nothing was changed'),
-  'new-first': template(
-    server,
+  'new-first': serverText(
     (f) =>
       `${f.server} is a new server and cannot be listed first. List it second or third, then change the order afterward. Nothing was changed`,
   ),
-  'taken-back': template(
-    server,
-    (f) => `The change was canceled on ${f.server}. The server list is unchanged`,
-  ),
+  'taken-back': serverText((f) => `The change was canceled on ${f.server}. The server list is unchanged`),
   'given-up': fixedText('The change could not be applied within an hour and was abandoned'),
 
   // Convergence after a change.
-  'not-here-yet': template(server, (f) => `${f.server} has not joined the cluster yet, or is not responding`),
-  'list-not-everywhere': template(server, (f) => `${f.server} has not received the server list yet`),
+  'not-here-yet': serverText((f) => `${f.server} has not joined the cluster yet, or is not responding`),
+  'list-not-everywhere': serverText((f) => `${f.server} has not received the server list yet`),
   'no-master-yet': fixedText('no master has been elected yet'),
   'not-following': template(
     { ...server, master: safeName },
     (f) => `${f.server} is not replicating from ${f.master} yet`,
   ),
-  'not-settled': template(server, (f) => `${f.server} has not applied the master configuration yet`),
-  'no-sentinel': template(server, (f) => `the Sentinel on ${f.server} is not responding yet`),
+  'not-settled': serverText((f) => `${f.server} has not applied the master configuration yet`),
+  'no-sentinel': serverText((f) => `the Sentinel on ${f.server} is not responding yet`),
   'sentinel-elsewhere': template(
     { ...server, watches: safeName },
     (f) => `the Sentinel on ${f.server} still monitors ${f.watches}`,
@@ -209,7 +195,7 @@ export const controllerReasons = defineCatalog({
     (f) =>
       `the Sentinel on ${f.server} sees ${pluralize(f.sentinels, 'other Sentinel')} and ${pluralize(f.replicas, 'replica')}${f.strangers.length > 0 ? `, and still tracks ${f.strangers.join(' and ')} (removed)` : ''}`,
   ),
-  'sentinel-quorum': template(server, (f) => `the Sentinel on ${f.server} has no quorum yet`),
+  'sentinel-quorum': serverText((f) => `the Sentinel on ${f.server} has no quorum yet`),
 
   // TLS mode.
   'refusing-clear-text': fixedText('clear text is refused; switching Redis to TLS only'),

@@ -8,11 +8,10 @@ export const MASTER_CHANGE_CAUSES = {
   address: 'this server was given its address',
 } as const
 
+type MasterChangeCause = keyof typeof MASTER_CHANGE_CAUSES
+
 /** Maps a stored cause to its key. Returns undefined for text from another version. */
-export function parseMasterChangeCause(
-  text: string | undefined,
-): keyof typeof MASTER_CHANGE_CAUSES | undefined {
-  return (Object.keys(MASTER_CHANGE_CAUSES) as (keyof typeof MASTER_CHANGE_CAUSES)[]).find(
-    (cause) => MASTER_CHANGE_CAUSES[cause] === text,
-  )
+export function parseMasterChangeCause(text: string | undefined): MasterChangeCause | undefined {
+  const causes = Object.keys(MASTER_CHANGE_CAUSES) as MasterChangeCause[]
+  return causes.find((cause) => MASTER_CHANGE_CAUSES[cause] === text)
 }

@@ -8,6 +8,8 @@ const formatSeconds = (seconds: number) => formatAge(Math.round(seconds * 1000))
 /** An absent `server` means the local server. */
 const server = { server: optional(safeName) }
 const serverLabel = (f: { readonly server?: string | undefined }) => f.server ?? 'this server'
+const rejectsWrites = (cause: string) =>
+  template(server, (f) => `${serverLabel(f)} is the master but rejects writes: ${cause}`)
 
 /** The reasons given by the health endpoints and `netq config ts check`. Messages have no final period. */
 export const healthReasons = defineCatalog({
@@ -57,18 +59,9 @@ export const healthReasons = defineCatalog({
 
   // Write availability.
   'takes-writes': template(server, (f) => `${serverLabel(f)} is the master and accepts writes`),
-  'disk-full': template(
-    server,
-    (f) => `${serverLabel(f)} is the master but rejects writes: its disk is full or failing`,
-  ),
-  'memory-full': template(
-    server,
-    (f) => `${serverLabel(f)} is the master but rejects writes: its memory is full`,
-  ),
-  'replicas-gone': template(
-    server,
-    (f) => `${serverLabel(f)} is the master but rejects writes: no replica is connected`,
-  ),
+  'disk-full': rejectsWrites('its disk is full or failing'),
+  'memory-full': rejectsWrites('its memory is full'),
+  'replicas-gone': rejectsWrites('no replica is connected'),
   'first-mark-due': template(
     server,
     (f) => `${serverLabel(f)} is the master but has not written its first heartbeat yet`,

@@ -4,7 +4,7 @@ import { formatSiUnits } from '../../text/format/units.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { booleanFact, nameList, numberFact, optional, safeName, safeText, textList } from '../schemas.ts'
 import { changeBlockers } from './blockers.ts'
-import { type CatalogValue, defineCatalog, fixedText, template } from './catalog.ts'
+import { type CatalogValue, defineCatalog, fixedText, serverText, template } from './catalog.ts'
 import { controllerReasons } from './controller-reasons.ts'
 import { apiErrors, noMasterMessage } from './errors.ts'
 import { unreachableReasons } from './unreachable.ts'
@@ -26,6 +26,8 @@ const formatHosts = ({ hosts, more }: HostSample) =>
   [...hosts, ...(more > 0 ? [`${more} more`] : [])].join(', ').replace(/, ([^,]+)$/, ' and $1')
 const inflect = ({ hosts, more }: HostSample, singular: string, plural: string) =>
   hosts.length + more === 1 ? singular : plural
+const unfinished = (summary: string) =>
+  template(reason, (f) => `${summary}: ${controllerReasons.format(f.reason)}.`)
 const addServerCommand = (order: readonly string[]) => `netq config ts add server ${order.join(' ')}`
 
 /** The output of long-running commands: the plan, the progress (indented) and the outcome. */
@@ -42,10 +44,7 @@ export const progressSteps = defineCatalog({
     (f) => `${changeBlockers.format(f.why)}. Nothing was changed.`,
   ),
   'not-made': template(reason, (f) => `${controllerReasons.format(f.reason)}.`),
-  'not-done-yet': template(
-    reason,
-    (f) => `The operation has not finished yet: ${controllerReasons.format(f.reason)}.`,
-  ),
+  'not-done-yet': unfinished('The operation has not finished yet'),
   'goes-on': fixedText('The operation continues in the background. To follow it: netq config ts show server'),
   'goes-on-or-back': fixedText(
     'The change continues in the background; follow it with netq config ts show server. To cancel it: netq config ts cancel',
@@ -86,15 +85,12 @@ export const progressSteps = defineCatalog({
   ),
   unformable: template(reason, (f) => `${controllerReasons.format(f.reason)}. Nothing was changed.`),
   follows: template({ ...server, master: safeName }, (f) => `  ${f.server} is replicating from ${f.master}`),
-  copies: template(server, (f) => `  ${f.server} is syncing`),
+  copies: serverText((f) => `  ${f.server} is syncing`),
   'ha-on': template(
     { master: safeName, replicas: nameList },
     (f) => `HA mode is on: ${f.master} is the master, ${joinAnd(f.replicas)} are its replicas.`,
   ),
-  'cluster-incomplete': template(
-    reason,
-    (f) => `The cluster is not fully formed yet: ${controllerReasons.format(f.reason)}.`,
-  ),
+  'cluster-incomplete': unfinished('The cluster is not fully formed yet'),
 
   // add server: reconfiguring a cluster.
   'list-kept': template(
@@ -115,8 +111,7 @@ export const progressSteps = defineCatalog({
       `${f.from === undefined ? 'There is no master' : `The current master is ${f.from}`}; the new master will be ${f.to}${f.lagSeconds === undefined ? '' : ` (replication lag: ${f.lagSeconds} s)`}.`,
   ),
   'takes-place': template({ ...server, of: safeName }, (f) => `${f.server} replaces ${f.of}.`),
-  'keeps-data': template(
-    server,
+  'keeps-data': serverText(
     (f) => `${f.server} has its own data, which will be archived in var/lib/cts/archive.`,
   ),
   'order-only': template(
@@ -138,10 +133,7 @@ export const progressSteps = defineCatalog({
     (f) =>
       `${f.master} is the master, ${joinAnd(f.replicas)} is its replica, and both agree. ${joinAnd(f.absent)} is unreachable and will apply the change when it returns.`,
   ),
-  incomplete: template(
-    reason,
-    (f) => `The change is not complete yet: ${controllerReasons.format(f.reason)}.`,
-  ),
+  incomplete: unfinished('The change is not complete yet'),
 
   // Decommissioning hosts.
   'no-such-host': template(
@@ -204,8 +196,8 @@ export const progressSteps = defineCatalog({
     (f) =>
       `Fingerprint mismatch: ${f.server} presents ${f.shown}, which does not start with ${f.typed}. Nothing was changed.`,
   ),
-  'certificate-known': template(server, (f) => `The certificate of ${f.server} is already trusted.`),
-  'certificate-believed': template(server, (f) => `The new certificate of ${f.server} is now trusted.`),
+  'certificate-known': serverText((f) => `The certificate of ${f.server} is already trusted.`),
+  'certificate-believed': serverText((f) => `The new certificate of ${f.server} is now trusted.`),
   'believed-there': template({ ...server, on: nameList }, (f) => `It is also trusted on ${joinAnd(f.on)}.`),
   'untold-there': template(
     { on: safeName, problem: safeText },
@@ -218,10 +210,7 @@ export const progressSteps = defineCatalog({
     { why: changeBlockers.schema },
     (f) => `The change could not start now: ${changeBlockers.format(f.why)}.`,
   ),
-  'not-askable': template(
-    server,
-    (f) => `Cannot contact ${f.server}: this server has no address configured yet.`,
-  ),
+  'not-askable': serverText((f) => `Cannot contact ${f.server}: this server has no address configured yet.`),
   unreachable: template(
     { ...server, why: unreachableReasons.schema },
     (f) => `Cannot contact ${f.server}: ${unreachableReasons.format(f.why)}.`,
@@ -257,16 +246,13 @@ export const progressSteps = defineCatalog({
       `HA is already off on this server. ${f.waited ? 'It is no longer waiting to form a cluster.' : 'Nothing was changed.'}`,
   ),
   'none-to-go-on': noMasterMessage('turn HA off'),
-  'goes-on-alone': template(server, (f) => `${f.server} continues as a standalone server with all the data.`),
+  'goes-on-alone': serverText((f) => `${f.server} continues as a standalone server with all the data.`),
   'become-single': template(
     { servers: nameList },
     (f) =>
       `${joinAnd(f.servers)} become empty standalone servers; their data is archived in var/lib/cts/archive.`,
   ),
-  'learns-later': template(
-    server,
-    (f) => `${f.server} is unreachable and will apply the change when it returns.`,
-  ),
+  'learns-later': serverText((f) => `${f.server} is unreachable and will apply the change when it returns.`),
   'ha-off': fixedText('HA mode is off.'),
 
   // Canceling a change.
@@ -298,8 +284,7 @@ export const progressSteps = defineCatalog({
       `Too late to cancel: ${f.change} has already been applied. To undo it, apply the previous configuration.`,
   ),
   'taken-back': template({ change: safeText }, (f) => `Canceled: ${f.change}.`),
-  'master-changed': template(
-    server,
+  'master-changed': serverText(
     (f) => `${f.server} has already become the master and remains so; the server list is unchanged.`,
   ),
   'taken-back-unconfirmed': fixedText(
@@ -308,7 +293,7 @@ export const progressSteps = defineCatalog({
 
   // Stepping down.
   'nobody-to-hand-over-to': fixedText('Cannot step down: HA is off on this server. Nothing was changed.'),
-  'not-the-master': template(server, (f) => `${f.server} is not the master, so no switchover is needed.`),
+  'not-the-master': serverText((f) => `${f.server} is not the master, so no switchover is needed.`),
   'none-in-step': fixedText('Cannot step down: no replica is in sync with this server. Nothing was changed.'),
   'no-quorum': fixedText('Cannot step down: the Sentinels have no quorum. Nothing was changed.'),
   'hands-over': template({ ...server, to: safeName }, (f) => `Switching over from ${f.server} to ${f.to}.`),
@@ -328,11 +313,11 @@ export const progressSteps = defineCatalog({
 
   // Resetting the Sentinels (reset-cluster).
   'no-cluster': fixedText('Cannot reset the cluster: HA is off on this server. Nothing was changed.'),
-  'left-out': template(server, (f) => `${f.server}: unreachable, skipped`),
+  'left-out': serverText((f) => `${f.server}: unreachable, skipped`),
   'redis-ill': template({ ...server, problem: safeText }, (f) => `${f.server}: ${f.problem}`),
-  'redis-stopped': template(server, (f) => `${f.server}: Redis is not running`),
+  'redis-stopped': serverText((f) => `${f.server}: Redis is not running`),
   'sentinel-ill': template({ ...server, problem: safeText }, (f) => `${f.server}: ${f.problem}`),
-  'sentinel-stopped': template(server, (f) => `${f.server}: Sentinel is not running`),
+  'sentinel-stopped': serverText((f) => `${f.server}: Sentinel is not running`),
   'knows-strangers': template(
     { ...server, strangers: nameList },
     (f) => `${f.server}: Sentinel tracks servers that are not cluster members: ${f.strangers.join(', ')}`,
@@ -341,8 +326,8 @@ export const progressSteps = defineCatalog({
     { ...server, watches: safeName },
     (f) => `${f.server}: Sentinel monitors ${f.watches}`,
   ),
-  'sentinel-alone': template(server, (f) => `${f.server}: Sentinel has no quorum`),
-  'rival-master': template(server, (f) => `${f.server}: also claims to be the master`),
+  'sentinel-alone': serverText((f) => `${f.server}: Sentinel has no quorum`),
+  'rival-master': serverText((f) => `${f.server}: also claims to be the master`),
   'several-masters': template(
     { servers: nameList },
     (f) =>
@@ -351,7 +336,7 @@ export const progressSteps = defineCatalog({
   leaderless: fixedText(
     'The cluster has no master. The server with the newest data is elected automatically once two servers are up. Nothing was changed.',
   ),
-  'master-stays': template(server, (f) => `${f.server} remains the master; no data is modified.`),
+  'master-stays': serverText((f) => `${f.server} remains the master; no data is modified.`),
   renewing: template(
     { servers: nameList, planned: booleanFact, epoch: numberFact },
     (f) =>
@@ -422,17 +407,14 @@ export const progressSteps = defineCatalog({
     { problem: safeText },
     (f) => `Warning: skipping an incomplete history backup: ${ensurePeriod(f.problem)}`,
   ),
-  'history-imported': template(
-    server,
+  'history-imported': serverText(
     (f) => `  ${f.server} has imported the history; any other servers copy it from there`,
   ),
-  'history-importing': template(
-    server,
+  'history-importing': serverText(
     (f) =>
       `  netq-history on ${f.server} is importing the history in the background. To follow it: netq show storage`,
   ),
-  'history-not-imported': template(
-    server,
+  'history-not-imported': serverText(
     (f) =>
       `The history was not imported on ${f.server}. The log of netq-history has the reason; fix it and restore again.`,
   ),

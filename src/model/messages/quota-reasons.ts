@@ -2,44 +2,28 @@ import { pluralize } from '../../text/format/prose.ts'
 import { numberFact } from '../schemas.ts'
 import { type CatalogValue, defineCatalog, template } from './catalog.ts'
 
+const quota = (format: (limit: number) => string) => template({ limit: numberFact }, (f) => format(f.limit))
+
 /**
  * The reasons that the store rejects a host's updates, keyed by the codes in lua/limits.lua. The agent keeps
  * rejected updates in its spool and retries.
  */
 export const quotaReasons = defineCatalog({
-  rows: template(
-    { limit: numberFact },
-    (f) => `it has reached the per-host limit of ${pluralize(f.limit, 'row')}`,
+  rows: quota((limit) => `it has reached the per-host limit of ${pluralize(limit, 'row')}`),
+  tables: quota((limit) => `it has reached the per-host limit of ${pluralize(limit, 'table')}`),
+  bytes: quota(
+    (limit) => `its rows have reached the per-host memory limit of ${Math.round(limit / 2 ** 20)} MiB`,
   ),
-  tables: template(
-    { limit: numberFact },
-    (f) => `it has reached the per-host limit of ${pluralize(f.limit, 'table')}`,
+  changes: quota(
+    (limit) => `it exceeds the sustained per-host rate of ${pluralize(limit, 'change')} per second`,
   ),
-  bytes: template(
-    { limit: numberFact },
-    (f) => `its rows have reached the per-host memory limit of ${Math.round(f.limit / 2 ** 20)} MiB`,
+  pace: quota(
+    (limit) =>
+      `the change log is low on space, so each host is limited to a sustained ${pluralize(limit, 'byte')} per second`,
   ),
-  changes: template(
-    { limit: numberFact },
-    (f) => `it exceeds the sustained per-host rate of ${pluralize(f.limit, 'change')} per second`,
-  ),
-  pace: template(
-    { limit: numberFact },
-    (f) =>
-      `the change log is low on space, so each host is limited to a sustained ${pluralize(f.limit, 'byte')} per second`,
-  ),
-  readings: template(
-    { limit: numberFact },
-    (f) => `full syncs of more than ${pluralize(f.limit, 'row')} are accepted one at a time`,
-  ),
-  hosts: template(
-    { limit: numberFact },
-    (f) => `the limit of ${pluralize(f.limit, 'host')} has been reached`,
-  ),
-  arrivals: template(
-    { limit: numberFact },
-    (f) => `the limit of ${pluralize(f.limit, 'new host')} per minute has been reached`,
-  ),
+  readings: quota((limit) => `full syncs of more than ${pluralize(limit, 'row')} are accepted one at a time`),
+  hosts: quota((limit) => `the limit of ${pluralize(limit, 'host')} has been reached`),
+  arrivals: quota((limit) => `the limit of ${pluralize(limit, 'new host')} per minute has been reached`),
 })
 
 /** A limit counts as reached for this long after the last rejection. */
@@ -58,7 +42,7 @@ export interface DeferredHellos {
   readonly last: number
 }
 
-export type QuotaReason = CatalogValue<typeof quotaReasons>
+type QuotaReason = CatalogValue<typeof quotaReasons>
 
 /** Returns undefined for a code that this version does not know. */
 export function parseQuotaReason(code: string, limit: number): QuotaReason | undefined {

@@ -90,7 +90,7 @@ export function toStatusLevel(code: StatusCode): 0 | 1 | 2 | undefined {
 }
 
 /** A status as sent between daemons: `status` is the text for older versions, and `state` is the value. */
-export interface EncodedStatus {
+interface EncodedStatus {
   readonly status: string
   readonly state?: unknown
 }
@@ -106,14 +106,8 @@ export function decodeStatus({ status, state }: EncodedStatus): ServerStatus {
 }
 
 /** Returns the status code of a stored row. Rows from build f0105f5 have only the text. */
-export function decodeStatusCode({
-  status,
-  code,
-}: {
-  readonly status: string
-  readonly code?: unknown
-}): StatusCode {
-  return serverStatuses.codes.find((candidate) => candidate === code) ?? parseLegacyStatus(status).code
+export function decodeStatusCode(row: { readonly status: string; readonly code?: unknown }): StatusCode {
+  return serverStatuses.codes.find((code) => code === row.code) ?? parseLegacyStatus(row.status).code
 }
 
 /** Parses the text of a status from a version that had no status codes. */

@@ -1,6 +1,6 @@
 import { shortenFingerprint } from '../../text/net/fingerprint.ts'
 import { nameList, numberFact, safeName, safeText } from '../schemas.ts'
-import { type CatalogValue, defineCatalog, fixedText, template } from './catalog.ts'
+import { type CatalogValue, defineCatalog, fixedText, serverText, template } from './catalog.ts'
 
 /** The reasons that a peer's report could not be fetched. */
 export const unreachableReasons = defineCatalog({
@@ -9,13 +9,10 @@ export const unreachableReasons = defineCatalog({
     { server: safeName, ms: numberFact },
     (f) => `cts-auth on ${f.server} did not respond within ${f.ms} ms`,
   ),
-  'not-running': template({ server: safeName }, (f) => `cts-auth on ${f.server} is not running`),
-  'hung-up': template(
-    { server: safeName },
-    (f) => `cts-auth on ${f.server} closed the connection; it is stopping or restarting`,
-  ),
-  'no-route': template({ server: safeName }, (f) => `no route to ${f.server}`),
-  'no-certificate': template({ server: safeName }, (f) => `${f.server} presented no certificate`),
+  'not-running': serverText((f) => `cts-auth on ${f.server} is not running`),
+  'hung-up': serverText((f) => `cts-auth on ${f.server} closed the connection; it is stopping or restarting`),
+  'no-route': serverText((f) => `no route to ${f.server}`),
+  'no-certificate': serverText((f) => `${f.server} presented no certificate`),
   'other-certificate': template(
     { server: safeName, pinned: safeName, shown: safeName },
     (f) =>
@@ -26,13 +23,11 @@ export const unreachableReasons = defineCatalog({
     (f) =>
       `${f.server} is not a member of the cluster ${f.order.join(' ')}; to add it, run netq config ts add server with its address there too`,
   ),
-  'cluster-ended': template(
-    { server: safeName },
+  'cluster-ended': serverText(
     (f) =>
       `${f.server} belonged to a cluster that was dissolved; to form a new one, run netq config ts add server there too`,
   ),
-  'not-told': template(
-    { server: safeName },
+  'not-told': serverText(
     (f) => `its server list does not include ${f.server} yet; run netq config ts add server there too`,
   ),
   /** A system or library error, verbatim. */

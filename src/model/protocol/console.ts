@@ -32,7 +32,8 @@ export type ConsoleOutput = { readonly out: string } | { readonly err: string } 
  * response streams one ConsoleActionEvent per line and ends with the result.
  */
 export interface ConsoleActionRequest extends ConsoleCommand {
-  /** True only reports the plan, and fails if the command has no preview. False confirms the command. */ readonly preview: boolean
+  /** If true, only reports the plan, and fails if the command has none. If false, confirms the command. */
+  readonly preview: boolean
 }
 
 /** A progress step or an error, with a code from the message catalogs. */

@@ -24,7 +24,7 @@ const LEGACY_TABLE_QUERIES: Readonly<Record<string, readonly string[]>> = {
   names: ['names'],
 }
 
-export interface LegacyShowRequest {
+interface LegacyShowRequest {
   readonly table: string
   readonly show: number
 }

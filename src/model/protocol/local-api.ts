@@ -6,9 +6,8 @@
  * end with a hidden line, `\u0000exit N`, that carries the exit status.
  */
 
-import type { WriteGap } from '../../text/format/write-gap.ts'
-import type { BackupStatus } from '../cluster/report.ts'
-import type { ServerStatus } from '../messages/server-status.ts'
+import type { clusterViewSchema } from '../cluster/view.ts'
+import type { Parsed } from '../schemas.ts'
 
 /** The HTTPS port on which a server's netqd accepts the same queries from nodes as on its socket. */
 export const SHOW_PORT = 9002
@@ -49,19 +48,13 @@ export interface TrustRequest extends JsonRequest {
   readonly fingerprint: string
 }
 
-/**
- * POST /v1/decommission on cts-auth: `netq decommission <hostname> [yes]`. Streams. Without `yes` it only
- * prints the plan.
- */
+/** POST /v1/decommission on cts-auth: `netq decommission <hostname> [yes]`. */
 export interface DecommissionRequest extends ConfirmRequest {
   /** A hostname or glob. */
   readonly hostname: string
 }
 
-/**
- * POST /v1/enrolment/accept on cts-auth: `netq config ts accept agent <hostname> [fingerprint <f>] [yes]`.
- * Streams. Without `yes` it only prints the plan.
- */
+/** POST /v1/enrolment/accept on cts-auth: `netq config ts accept agent <host> [fingerprint <f>] [yes]`. */
 export interface AcceptAgentRequest extends ConfirmRequest {
   /** A hostname or glob. */
   readonly hostname?: string
@@ -70,8 +63,8 @@ export interface AcceptAgentRequest extends ConfirmRequest {
 }
 
 /**
- * POST /v1/servers/delete (`netq config ts del server`) and /v1/reset (`netq config ts reset-cluster`) on
- * cts-auth. Both stream. Without `yes` they only print the plan.
+ * A streaming command that only prints its plan unless `yes` is set. This is the whole request of POST
+ * /v1/servers/delete (`netq config ts del server`) and /v1/reset (`... reset-cluster`) on cts-auth.
  */
 export interface ConfirmRequest extends JsonRequest {
   readonly yes?: boolean
@@ -93,20 +86,15 @@ export interface BlueprintRequest extends JsonRequest {
   readonly text: string
 }
 
-/**
- * POST /v1/restore on cts-auth: `netq config ts restore <file> [yes]`. Streams. Without `yes` it only prints
- * the plan.
- */
-export interface RestoreRequest extends JsonRequest {
+/** POST /v1/restore on cts-auth: `netq config ts restore <file> [yes]`. */
+export interface RestoreRequest extends ConfirmRequest {
   /** A path, or the name of a backup that `show backups` lists. */
   readonly file: string
-  readonly yes?: boolean
 }
 
 /** POST /v1/servers/show on cts-auth: `netq config ts show server [<ip>] [json]`. */
-export interface ShowServersRequest {
+export interface ShowServersRequest extends JsonRequest {
   readonly address?: string
-  readonly json?: boolean
 }
 
 /** The contents of the agent's status file, `run/netq/netq-agent.json`. Times are in epoch milliseconds. */
@@ -135,9 +123,7 @@ export interface AgentStatus {
   readonly fingerprint?: string
   /** True if the agent reports to a cluster, not a standalone server. */
   readonly inCluster: boolean
-  /**
-   * Spooled batches that no master has acknowledged. Acknowledged ones also stay in the spool for a while.
-   */
+  /** Batches that no master has acknowledged. Acknowledged ones also stay in the spool for a while. */
   readonly waitingBatches: number
   readonly spooledBatches: number
   readonly spooledBytes: number
@@ -158,39 +144,7 @@ export const EXIT_HEADER = 'x-netq-exit'
 export const EXIT_LINE_PREFIX = '\u0000exit '
 
 /** The cluster state that cts-auth provides to the other local daemons. */
-export interface ClusterView {
-  /** This server's address. */
-  readonly self: string
-  /** True if this server is a cluster member. */
-  readonly formed: boolean
-  readonly servers: readonly {
-    readonly server: string
-    readonly role: string
-    readonly status: ServerStatus
-    /** See ServerReport. */
-    readonly notifierSilentSeconds?: number
-    /** Memory and disk usage in bytes. Absent while the server is unreachable. */
-    readonly room?: {
-      readonly memoryUsed: number
-      readonly memoryMax: number
-      readonly diskFree: number
-      readonly diskTotal: number
-    }
-    /** The server's clock in epoch milliseconds. All servers are polled at the same time. */
-    readonly clock?: number
-    /** The expiry of its certificate, in epoch milliseconds. */
-    readonly certificateEnd?: number
-    readonly backups?: BackupStatus
-    /** The addresses that it is throttling. */
-    readonly held?: readonly string[]
-  }[]
-  /** The latest change of master, with its time in epoch milliseconds and its write gap if known. */
-  readonly lastChange?: Partial<WriteGap> & {
-    readonly time: number
-    readonly to: string
-    readonly why: string
-  }
-}
+export type ClusterView = Parsed<typeof clusterViewSchema>
 
 /** POST /v1/notifier/edit on cts-auth: `netq config ts add|del notifier ...`. */
 export type NotifierEdit =

@@ -1,14 +1,7 @@
 import { z } from 'zod'
 import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import { type DeliveryRecord, type Event, SEVERITIES } from '../events/notifications.ts'
-import {
-  counterSchema,
-  idSchema,
-  ipv4Schema,
-  type SchemaShape,
-  safeName,
-  safeText as sentence,
-} from '../schemas.ts'
+import { counterSchema, idSchema, ipv4Schema, type SchemaShape, safeName, safeText } from '../schemas.ts'
 import { serverReportSchema } from './peer-report.ts'
 import { STAGE_STEPS, STAGE_WRITE_COMMANDS } from './restore-stage.ts'
 
@@ -63,20 +56,30 @@ export const MAX_PEER_RESPONSE_BYTES = 256_000
 /** One minute of samples from 1,000 agents with 48 interfaces each is 40 MB. */
 export const MAX_SAMPLES_BODY_BYTES = 128_000_000
 
+/** Limits one staging request. A log entry can be 1 MiB plus its previous rows, and larger as JSON. */
+export const MAX_STAGE_BODY_BYTES = 64_000_000
+
 /** A page of history is about 1.5 MB, and larger only if a host has very many rows. */
 export const MAX_HISTORY_BODY_BYTES = 64_000_000
 const MAX_CHUNKS_PER_RESPONSE = 20_000
+
+const readonlyList = <T extends z.ZodType>(item: T, maxItems: number) =>
+  z.array(item).max(maxItems).readonly()
 
 /** In epoch milliseconds. */
 const timestamp = z.int().min(0)
 /** Identifies one host's table. In a cursor, an absent `ms` means the end of that table. */
 const hostTable = z.object({ host: z.string().max(253), table: z.string().max(100) })
-const corruptRanges = z
-  .array(hostTable.extend({ from: timestamp, until: timestamp }))
-  .max(1000)
-  .readonly()
+const corruptRanges = readonlyList(hostTable.extend({ from: timestamp, until: timestamp }), 1000)
 const historyCursor = hostTable.extend({ ms: z.exactOptional(timestamp) })
-
+const base64Chunk = z
+  .string()
+  .max(MAX_HISTORY_BODY_BYTES)
+  .regex(/^[\w+/=]*$/)
+const samplePoint = z
+  .string()
+  .max(4096)
+  .regex(/^[^\r\n]*$/)
 const hostNames = z.array(z.string().max(253)).max(MAX_HOSTS_PER_REQUEST)
 
 export const peerResponseSchemas = {
@@ -87,22 +90,13 @@ export const peerResponseSchemas = {
   /** The current settings, a version conflict, or an acknowledgment. */
   notifier: z.union([
     z.object({ version: counterSchema, text: z.string().max(MAX_NOTIFIER_SETTINGS_CHARS) }),
-    z.object({ stale: sentence }),
+    z.object({ stale: safeText }),
     z.object({ recorded: z.literal(true) }),
   ]),
   /** `gone` were removed; `heard` were kept because their agents reported in the meantime. */
   decommission: z.object({ gone: hostNames, heard: hostNames }),
   stats: z.union([
-    z.object({
-      points: z
-        .array(
-          z
-            .string()
-            .max(4096)
-            .regex(/^[^\r\n]*$/),
-        )
-        .max(1_000_000),
-    }),
+    z.object({ points: z.array(samplePoint).max(1_000_000) }),
     z.object({ counts: z.array(z.tuple([z.int(), z.int()])).max(100_000), upTo: z.number() }),
   ]),
   /** The time range that a server has history for, or a page of stored chunks in base64. */
@@ -111,31 +105,13 @@ export const peerResponseSchemas = {
       begin: timestamp,
       settled: z.int(),
       restoredUntil: z.exactOptional(timestamp),
-      gaps: z
-        .array(z.object({ from: timestamp, until: timestamp }))
-        .max(1000)
-        .readonly(),
-      shortened: z
-        .array(z.object({ host: z.string().max(253), since: timestamp }))
-        .max(100_000)
-        .readonly(),
-      tables: z
-        .array(z.object({ table: safeName, since: timestamp }))
-        .max(100)
-        .readonly(),
+      gaps: readonlyList(z.object({ from: timestamp, until: timestamp }), 1000),
+      shortened: readonlyList(z.object({ host: z.string().max(253), since: timestamp }), 100_000),
+      tables: readonlyList(z.object({ table: safeName, since: timestamp }), 100),
       damages: corruptRanges,
     }),
     z.object({
-      parts: z
-        .array(
-          historyCursor.required().extend({
-            bytes: z
-              .string()
-              .max(MAX_HISTORY_BODY_BYTES)
-              .regex(/^[\w+/=]*$/),
-          }),
-        )
-        .max(MAX_CHUNKS_PER_RESPONSE),
+      parts: z.array(historyCursor.required().extend({ bytes: base64Chunk })).max(MAX_CHUNKS_PER_RESPONSE),
       damages: corruptRanges,
       next: z.exactOptional(historyCursor),
     }),
@@ -191,7 +167,3 @@ export type NotifierPeerResponse = z.infer<typeof peerResponseSchemas.notifier>
 export type HistoryPeerRequest = z.infer<typeof peerRequestSchemas.past>
 export type HistoryPeerResponse = z.infer<typeof peerResponseSchemas.past>
 export type StagePeerRequest = z.infer<typeof peerRequestSchemas.stage>
-/**
- * The size limit of one staging request. A log entry can be 1 MiB plus its previous rows, and larger as JSON.
- */
-export const MAX_STAGE_BODY_BYTES = 64_000_000

@@ -12,104 +12,93 @@ const eventTypes = EVENT_TYPES.map((type) => type.toLowerCase())
  * The syntax and help text of the queries that do not belong to one table. Their handlers are in
  * query/service/registry.ts, which the CLI must not import.
  */
-export const builtinQueries = {
+export const builtinQueries = withNames({
   agents: {
-    name: 'agents',
     usage: 'show agents [around <text-time>] [count] [json]',
     summary: 'Show agents and their heartbeat status',
   },
   changes: {
-    name: 'changes',
     usage: `show changes [between <text-time> and <text-endtime>] [${visibleTableTitles.join('|')}] [count] [json]`,
     summary: 'Show changes to one or all tables, newest first (default: last hour)',
     queryClass: 'past',
   },
   events: {
-    name: 'events',
     usage: `show events [level (${levels.join('|')})] [type (${eventTypes.join('|')})] [between <text-time> and <text-endtime>] [count] [json]`,
     summary: 'Show events at or above a severity level (default: last hour)',
     queryClass: 'past',
   },
   'mac-history': {
-    name: 'mac-history',
     usage: 'show mac-history <mac> [vlan <1-4096>] [between <text-time> and <text-endtime>] [json]',
     summary: 'Show where and when a MAC address was learned, moved or removed (default: last day)',
     queryClass: 'past',
   },
   'address-history': {
-    name: 'address-history',
     usage: 'show address-history <ip> [between <text-time> and <text-endtime>] [json]',
     summary: 'Show which hosts had an IP address and which MACs it resolved to (default: last day)',
     queryClass: 'past',
   },
   notifications: {
-    name: 'notifications',
     usage: 'show notifications [count] [json]',
     summary: 'Show the notification delivery log',
   },
   validation: {
-    name: 'validation',
     usage: 'show validation [<name>] [around <text-time>] [count] [json]',
     summary: 'Show the latest results of the scheduled checks',
   },
   'validation-history': {
-    name: 'validation-history',
     usage: 'show validation-history [<name>] [between <text-time> and <text-endtime>] [count] [json]',
     summary: 'Show the result of each scheduled check run, newest first (default: last day)',
     queryClass: 'past',
   },
   'interface-stats': {
-    name: 'interface-stats',
     usage: 'show interface-stats [<interface>] [errors] [between <text-time> and <text-endtime>] [json]',
     summary: 'Show interface counters and rates (default: last 5 minutes)',
   },
   diff: {
-    name: 'diff',
     usage: `diff <text-time> <text-endtime> [<hostname>] [${visibleTableTitles.join('|')}] [json]`,
     summary: 'Compare the network state at two times; exits with 1 if they differ',
     queryClass: 'past',
   },
   past: {
-    name: 'past',
     usage: 'show past [json]',
     summary: 'Show how far back the history on this server goes, and its size per host',
     queryClass: 'past',
   },
   retention: {
-    name: 'retention',
     usage: 'show retention [json]',
     summary: 'Show history retention, size and growth per table',
     queryClass: 'past',
   },
   trace: {
-    name: 'trace',
     usage:
       'trace (<mac> vlan <1-4096>|<ip>) from <source> [vrf <vrf>] [around <text-time>] [bidir] [json|detail|pretty]',
     summary: 'Trace the paths from a host to an address and locate drops; bidir adds the return paths',
     queryClass: 'compared',
   },
   resolve: {
-    name: 'resolve',
     usage: 'resolve <addresses> [vrf <vrf>|vlan <1-4096>] [around <text-time>] [json]',
     summary: 'Resolve addresses to hosts and interfaces',
   },
   query: {
-    name: 'query',
     usage: 'query <sql> [around <text-time>|between <text-time> and <text-endtime>] [json|csv]',
     summary: 'Run SQL on current or historical tables, or on changes (default: last hour)',
     queryClass: 'queried',
   },
   'query-tables': {
-    name: 'query-tables',
     usage: 'query show tables [json]',
     summary: 'List the tables available to SQL queries',
   },
   'query-fields': {
-    name: 'query-fields',
     usage: 'query show fields <table> [json]',
     summary: 'List the columns of a SQL table',
   },
-} as const satisfies Readonly<Record<string, QuerySpec>>
+})
+
+/** Names each query after its key. */
+function withNames<K extends string>(specs: Record<K, Omit<QuerySpec, 'name'>>): Record<K, QuerySpec> {
+  const entries = Object.entries<object>(specs).map(([name, spec]) => [name, { name, ...spec }])
+  return Object.fromEntries(entries)
+}
 
 /** Lists all queries that can be typed, in help order. */
 export function listQuerySpecs(tables: readonly Table[]): readonly QuerySpec[] {
@@ -125,12 +114,8 @@ export function listQuerySpecs(tables: readonly Table[]): readonly QuerySpec[] {
   ]
 }
 
-const queryClasses = new Map(
-  [...Object.values<QuerySpec>(builtinQueries), ...Object.values(checkSpecs)].map(({ name, queryClass }) => [
-    name,
-    queryClass,
-  ]),
-)
+const allSpecs = [...Object.values(builtinQueries), ...Object.values(checkSpecs)]
+const queryClasses = new Map(allSpecs.map(({ name, queryClass }) => [name, queryClass]))
 
 /** Returns the class of a query, which selects its queue. */
 export function classifyQuery({ question, args }: ShowRequest): QueryClass {

@@ -8,10 +8,7 @@ export const ENROLLMENT_MODE_DESCRIPTIONS: Readonly<Record<EnrollmentMode, strin
   approve: 'New hosts need operator approval.',
 }
 
-/**
- * An agent that is waiting for approval to use a hostname. Times are in epoch milliseconds by the master's
- * clock.
- */
+/** An agent that awaits approval to use a hostname. Times are in epoch ms by the master's clock. */
 export interface PendingAgent {
   readonly hostname: string
   readonly since: number

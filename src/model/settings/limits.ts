@@ -60,9 +60,7 @@ export interface LimitEdit {
 export const toLimitField = ({ name, table }: Pick<LimitEdit, 'name' | 'table'>) =>
   table === undefined ? name : `${name}:${table}`
 
-export function parseTableLimits(
-  overrides: LimitOverrides,
-): { name: LimitName; table: string; amount: number }[] {
+export function parseTableLimits(overrides: LimitOverrides): Required<LimitEdit>[] {
   return Object.entries(overrides).flatMap(([field, amount]) => {
     const [, name, table] = /^([\w-]+):(.+)$/.exec(field) ?? []
     const limit = limitNames.find((candidate) => candidate === name)

@@ -23,20 +23,17 @@ export interface NamedSettingEdit {
   readonly [property: string]: unknown
 }
 
-export const buildAddEdit = <T extends NamedRecord>(
+export function buildAddEdit<T extends NamedRecord>(
   { peer }: NamedSetting<T>,
   record: T,
   digest?: string,
-): NamedSettingEdit => ({
-  do: peer.add,
-  ...(digest === undefined ? {} : { digest }),
-  [peer.property]: record,
-})
+): NamedSettingEdit {
+  return { do: peer.add, ...(digest === undefined ? {} : { digest }), [peer.property]: record }
+}
 
-export const buildDeleteEdit = ({ peer }: NamedSetting, name: string): NamedSettingEdit => ({
-  do: peer.delete,
-  name,
-})
+export function buildDeleteEdit({ peer }: NamedSetting, name: string): NamedSettingEdit {
+  return { do: peer.delete, name }
+}
 
 export const namedSettingEditSchema = z.union(
   NAMED_SETTINGS.flatMap(({ peer, schema, hasToken }) => [

@@ -22,9 +22,7 @@ export interface Suppression extends NamedRecord {
   readonly tests?: string
   /** A hostname or glob. Absent means all hosts. */
   readonly hostname?: string
-  /**
-   * A pattern for the failing object or the reason (see compileFailureMatcher). Absent means all failures.
-   */
+  /** A pattern for the failing object or the reason (see compileFailureMatcher). Absent matches all. */
   readonly about?: string
   /** The expiry in epoch milliseconds. If absent, the suppression lasts until the failure changes. */
   readonly until?: number
@@ -96,12 +94,10 @@ export const suppressionSetting: NamedSetting<Suppression> = {
       ...(forMs === undefined ? {} : { until: base.created + forMs }),
     }
   },
-  describeAdded: (rule) =>
-    commandResults.create('suppression-added', {
-      name: rule.name,
-      check: rule.check,
-      end: formatExpiry(rule),
-    }),
+  describeAdded(rule) {
+    const { name, check } = rule
+    return commandResults.create('suppression-added', { name, check, end: formatExpiry(rule) })
+  },
   compare: (a, b) => a.created - b.created,
   toJson: ({ name, check, tests = null, hostname = null, about = null, by, created, until }) => ({
     ...{ name, check, tests, hostname, about, by, created: created / 1000 },

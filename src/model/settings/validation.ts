@@ -45,11 +45,11 @@ export interface ValidationStatus extends Pick<Validation, 'name' | 'check' | 'e
 /** A check of 1,000 nodes takes seconds of CPU time, so it must not run more often than this. */
 const MIN_VALIDATION_INTERVAL_MS = 60_000
 
-const BUILTIN_DEFAULTS = { created: 0, by: 'netq', every: 3_600_000 } as const
+const BUILTIN = { created: 0, by: 'netq', every: 3_600_000 } as const
 
 /** Covers the cluster tests that have no events of their own: certificates, backups and clocks. */
 const upkeep: Validation = {
-  ...BUILTIN_DEFAULTS,
+  ...BUILTIN,
   name: 'upkeep',
   check: 'cluster',
   args: { include: true, tests: '2-4' },
@@ -57,17 +57,11 @@ const upkeep: Validation = {
 
 /** True for the built-in validations that produce no events, which is all of them but `upkeep`. */
 export const isQuietValidation = ({ by, name }: Pick<Validation, 'by' | 'name'>) =>
-  by === BUILTIN_DEFAULTS.by && name !== upkeep.name
+  by === BUILTIN.by && name !== upkeep.name
 
-/**
- * Adds the built-in validations to the user-defined ones. A user-defined validation overrides a built-in one
- * of the same name.
- */
+/** Adds the built-in validations, except those that a user-defined one of the same name overrides. */
 export function withBuiltinValidations(custom: readonly Validation[]): Validation[] {
-  const builtIn = [
-    ...checkNames.map((name) => ({ ...BUILTIN_DEFAULTS, name, check: name, args: {} })),
-    upkeep,
-  ]
+  const builtIn = [...checkNames.map((name) => ({ ...BUILTIN, name, check: name, args: {} })), upkeep]
   return [...custom, ...builtIn.filter(({ name }) => custom.every((validation) => validation.name !== name))]
 }
 
@@ -76,11 +70,8 @@ export function withBuiltinValidations(custom: readonly Validation[]): Validatio
  * runs twice across a failover.
  * @param last the time of the last run in epoch milliseconds, if any
  */
-export function isValidationDue(
-  { created, every }: Validation,
-  last: number | undefined,
-  now: number,
-): boolean {
+export function isValidationDue(validation: Validation, last: number | undefined, now: number): boolean {
+  const { created, every } = validation
   const slot = (time: number) => Math.floor((time - created) / every)
   // A last run in the future means that the clock was ahead. Do not wait for it.
   return last === undefined || slot(now) > slot(last) || last - now > every

@@ -45,6 +45,12 @@ export class InfluxClient {
     })
   }
 
+  /** Returns the rows of a statement that yields at most one series. */
+  async queryRows(statement: string): Promise<InfluxSeries['values']> {
+    const [[series] = []] = await this.query(statement)
+    return series?.values ?? []
+  }
+
   /** Returns the result of one statement as CSV, because parsing JSON would round integers above 2^53. */
   queryCsv(statement: string): Promise<string> {
     return this.postQuery(statement, 'application/csv')
@@ -61,13 +67,11 @@ export class InfluxClient {
     const password = readInfluxPassword(passwordFile)
     const authorization =
       password === undefined ? {} : { authorization: formatBasicAuth(INFLUX_ADMIN_USER, password) }
-    let response: InfluxResponse
-    try {
-      response = await postToInflux(socket, path, body, { ...headers, ...authorization })
-    } catch (error) {
-      throw new Error(`InfluxDB (${socket}) ${describeConnectionError(error)}`)
-    }
-    const { status, text } = response
+    const { status, text } = await postToInflux(socket, path, body, { ...headers, ...authorization }).catch(
+      (error: unknown) => {
+        throw new Error(`InfluxDB (${socket}) ${describeConnectionError(error)}`)
+      },
+    )
     if (status >= 200 && status < 300) return text
     if (status === 401)
       throw new Error(

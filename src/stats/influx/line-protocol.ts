@@ -24,12 +24,8 @@ export function entryToPoints({ host, time, lines }: StatsEntry): string[] {
   return lines.split('\n').map((line) => {
     const [name = '', counters = ''] = line.split('\t')
     const values = new Map([...counters.matchAll(/"(\w+)":(\d+)/g)].map(([, key, digits]) => [key, digits!]))
-    return formatPoint(
-      host,
-      name,
-      INTERFACE_COUNTERS.map((counter) => clampToInt64(values.get(counter) ?? '0')),
-      time,
-    )
+    const fields = INTERFACE_COUNTERS.map((counter) => clampToInt64(values.get(counter) ?? '0'))
+    return formatPoint(host, name, fields, time)
   })
 }
 

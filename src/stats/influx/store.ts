@@ -17,6 +17,9 @@ import { formatTimeCondition, queryInterfaceUsage } from './usage.ts'
 /** InfluxDB rejects requests over 25 MB, and a point with long names and numbers takes 700 bytes. */
 const MAX_POINTS_PER_WRITE = 5000
 
+const PROGRESS_SOURCE = `"${INFLUX_DATABASE}"."${STATE_POLICY}"."progress"`
+const GAP_SOURCE = `"${INFLUX_DATABASE}"."${STATE_POLICY}"."gap"`
+
 /**
  * Stores the samples in the local InfluxDB, together with the writer's state, so that the two stay consistent
  * if the database is lost or restored.
@@ -73,10 +76,8 @@ export class InfluxStore implements StatsStore {
   }
 
   async readCheckpoint(): Promise<StatsCheckpoint | undefined> {
-    const [[series] = []] = await this.influx.query(
-      `SELECT id, replid, formatVersion FROM ${stateSource('progress')}`,
-    )
-    const [, id, replid, version] = series?.values[0] ?? []
+    const rows = await this.influx.queryRows(`SELECT id, replid, formatVersion FROM ${PROGRESS_SOURCE}`)
+    const [, id, replid, version] = rows[0] ?? []
     requireSupportedVersion('statistics', `the InfluxDB database ${INFLUX_DATABASE}`, Number(version ?? 1))
     return typeof id === 'string' && typeof replid === 'string' ? { id, replid } : undefined
   }
@@ -90,10 +91,8 @@ export class InfluxStore implements StatsStore {
   async listGaps(): Promise<number[]> {
     // Rejects for a newer format, whose gaps must not be filled.
     await this.readCheckpoint()
-    const [[series] = []] = await this.influx.query(
-      `SELECT "open" FROM ${stateSource('gap')} WHERE "open" = true`,
-    )
-    return (series?.values ?? []).map(([time]) => Number(time))
+    const rows = await this.influx.queryRows(`SELECT "open" FROM ${GAP_SOURCE} WHERE "open" = true`)
+    return rows.map(([time]) => Number(time))
   }
 
   async closeGap(gap: number): Promise<void> {
@@ -101,24 +100,19 @@ export class InfluxStore implements StatsStore {
   }
 
   async countByMinute(range: SampleRange): Promise<[minute: number, count: number][]> {
-    const [[series] = []] = await this.influx.query(
+    const rows = await this.influx.queryRows(
       `SELECT count(rx_bytes) FROM ${SAMPLES_SOURCE} WHERE ${formatTimeCondition(range)} GROUP BY time(1m) fill(none)`,
     )
-    return (series?.values ?? []).map(([time, count]) => [Number(time), Number(count)])
+    return rows.map(([time, count]) => [Number(time), Number(count)])
   }
 
   async readPoints(range: SampleRange): Promise<string[]> {
-    const columns = ['hostname::tag', 'interface::tag', ...INTERFACE_COUNTERS]
-    return csvToPoints(
-      await this.influx.queryCsv(
-        `SELECT ${columns.join(', ')} FROM ${SAMPLES_SOURCE} WHERE ${formatTimeCondition(range)}`,
-      ),
-    )
+    const columns = ['hostname::tag', 'interface::tag', ...INTERFACE_COUNTERS].join(', ')
+    const statement = `SELECT ${columns} FROM ${SAMPLES_SOURCE} WHERE ${formatTimeCondition(range)}`
+    return csvToPoints(await this.influx.queryCsv(statement))
   }
 
   readUsage(range: SampleRange, filter: InterfaceFilter): Promise<InterfaceUsage[]> {
     return queryInterfaceUsage(this.influx, range, filter)
   }
 }
-
-const stateSource = (measurement: string) => `"${INFLUX_DATABASE}"."${STATE_POLICY}"."${measurement}"`

@@ -25,10 +25,9 @@ export async function queryInterfaceUsage(
   const tags = Object.entries(filter).map(([tag, value]) => `"${tag}" = ${quoteString(value)}`)
   // SHOW SERIES CARDINALITY, exact or not, is no use here: InfluxDB 1.x counts a series once per shard, which
   // is thirty times by default.
-  const [[series] = []] = await client.query(
+  const { length: interfaces } = await client.queryRows(
     `SHOW SERIES ON "${INFLUX_DATABASE}" FROM "${SAMPLES_MEASUREMENT}"${tags.length > 0 ? ` WHERE ${tags.join(' AND ')}` : ''}`,
   )
-  const interfaces = series?.values.length ?? 0
   const samples = Math.round((interfaces * (range.to - range.from)) / SAMPLE_INTERVAL_MS)
   if (samples > MAX_SAMPLES) throw new ApiError(apiErrors.create('many-samples', { samples, interfaces }))
   const where = `FROM ${SAMPLES_SOURCE} WHERE ${[formatTimeCondition(range), ...tags].join(' AND ')}`
@@ -71,12 +70,8 @@ async function readDownsampled(client: InfluxClient, where: string, step: number
 
 const BY_INTERFACE = 'GROUP BY hostname, interface'
 
-function toUsage(
-  { tags = {} }: InfluxSeries,
-  examined: readonly CounterSample[],
-  samples: number,
-): InterfaceUsage {
-  const { hostname = '', interface: name = '' } = tags
+function toUsage(series: InfluxSeries, examined: readonly CounterSample[], samples: number): InterfaceUsage {
+  const { hostname = '', interface: name = '' } = series.tags ?? {}
   const [from, to] = [examined[0]!.time, examined.at(-1)!.time]
   return { hostname, interface: name, from, to, samples, totals: sumCounterIncreases(examined) }
 }
