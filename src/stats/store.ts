@@ -38,7 +38,7 @@ export interface StatsStore {
   ensureUsers(admin: string, reader: string): Promise<void>
   /** Creates the database if necessary, and sets its retention. */
   ensureDatabase(retentionDays: number): Promise<void>
-  /** Returns the error if some samples were rejected permanently, such as expired ones. The rest are written. */
+  /** Returns the error if some samples, such as expired ones, are rejected for good. Writes the rest. */
   write(points: readonly string[]): Promise<string | undefined>
   /** Returns undefined before the first write. Rejects if the database is missing or has a newer format. */
   readCheckpoint(): Promise<StatsCheckpoint | undefined>

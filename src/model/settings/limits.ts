@@ -29,7 +29,7 @@ export const MAX_LIMIT_VALUE = 1_000_000_000
 const SCOPE_LABELS = { 'a host': 'per host', all: 'cluster-wide' } as const
 export const formatLimitScope = (name: LimitName) => SCOPE_LABELS[LIMITS[name].of]
 
-/** The CLI spelling of a limit: `past-days` is stored and sent under that name, and typed as `history-days`. */
+/** The CLI spelling of a limit: `past-days`, the stored and sent name, is typed as `history-days`. */
 export const toLimitLabel = (name: string) => name.replace(/^past-/, 'history-')
 
 /** Returns the unit with a leading space, or '' if the limit has none. */

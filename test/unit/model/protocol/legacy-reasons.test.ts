@@ -26,7 +26,7 @@ describe('a reason from build f0105f5', () => {
   })
 })
 
-// The patterns are those of src/cluster/follow.ts and src/cluster/restore.ts in that build.
+// The patterns are those with which that build follows a cluster change and a restore.
 describe('the text that build f0105f5 matches', () => {
   const encode = (doing: ControllerReason) =>
     (encodeServerReport(member(A, { doing })) as { doing: string }).doing
