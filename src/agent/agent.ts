@@ -67,11 +67,9 @@ export class Agent implements HeartbeatSource {
     this.pusher.start()
     this.source.start()
     if (!sample) return
-    writer.writeSample(sample)
-    this.sampleTimer = setInterval(
-      () => writer.writeSample(sample),
-      sample.everyMs ?? COUNTER_SAMPLE_INTERVAL_MS,
-    )
+    const writeSample = () => writer.writeSample(sample)
+    writeSample()
+    this.sampleTimer = setInterval(writeSample, sample.everyMs ?? COUNTER_SAMPLE_INTERVAL_MS)
   }
 
   async stop(): Promise<void> {

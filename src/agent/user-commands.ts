@@ -67,18 +67,16 @@ export class UserCommandRunner {
     const isActive =
       command.always ||
       (await exec({ argv: ['systemctl', 'is-active', '--quiet', command.service] })).kind === 'output'
-    const result = isActive
-      ? await exec(scriptSource(name, `exec >/dev/null\n${command.command}`))
-      : undefined
+    const script = scriptSource(name, `exec >/dev/null\n${command.command}`)
+    const result = isActive ? await exec(script) : undefined
     if (this.abortController.signal.aborted) return
     const previous = this.results.get(name)
     const status = result?.kind === 'output' ? 'ok' : 'error'
     if (result === undefined) this.results.delete(name)
-    else if (previous?.status !== status)
+    else if (previous?.status !== status) {
       this.results.set(name, { status, since: Math.floor(Date.now() / 1000) })
-    if (status === 'error' && result && previous?.status !== status) {
       const reason = result.kind === 'failed' ? result.message : 'a program that it needs is not installed'
-      this.options.log.warning(`user command ${name} failed: ${reason}`)
+      if (status === 'error') this.options.log.warning(`user command ${name} failed: ${reason}`)
     }
     this.writeStatusFile()
   }
@@ -105,18 +103,11 @@ const toCommandName = ({ service, key }: Pick<UserCommand, 'service' | 'key'>) =
 
 function readPreviousResults(file: string): Map<string, CommandStatus> {
   try {
-    const { commands } = JSON.parse(readFileIfExists(file) ?? '{"commands":[]}') as {
-      commands: (UserCommand & Partial<CommandStatus>)[]
-    }
-    return new Map(
-      commands.flatMap((entry) =>
-        entry.status && entry.since
-          ? [[toCommandName(entry), { status: entry.status, since: entry.since }] as const]
-          : [],
-      ),
-    )
+    const entries: (UserCommand & CommandStatus)[] = JSON.parse(readFileIfExists(file) ?? '').commands
+    const known = entries.filter(({ status, since }) => status && since)
+    return new Map(known.map(({ status, since, ...command }) => [toCommandName(command), { status, since }]))
   } catch {
-    // A corrupt file is ignored and rewritten.
+    // A missing or corrupt file is ignored and rewritten.
     return new Map()
   }
 }

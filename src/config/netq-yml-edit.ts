@@ -34,28 +34,23 @@ export function writeAgentLogLevel(paths: Paths, level: LogLevel | undefined): P
  * @throws ConfigError for invalid YAML, or a file system error; the file is then unchanged
  */
 async function writeAgentKeys(paths: Paths, values: Readonly<Record<string, unknown>>): Promise<boolean> {
-  const text = readFileIfExists(paths.netqConfig)
-  const { document } = await parseYamlFile(paths.netqConfig, text ?? '')
+  const path = paths.netqConfig
+  const text = readFileIfExists(path)
+  const { document } = await parseYamlFile(path, text ?? '')
   const { isMap } = await import('yaml')
   const existing = document.get(AGENT_SECTION)
   if (existing === undefined || existing === null) {
     if (Object.values(values).every((value) => value === undefined)) return false
     document.set(AGENT_SECTION, document.createNode({}))
-  } else if (!isMap(existing)) {
-    throw new ConfigError([
-      { path: paths.netqConfig, message: `\`${AGENT_SECTION}\` must be a mapping of keys to values` },
-    ])
-  }
+  } else if (!isMap(existing))
+    throw new ConfigError([{ path, message: `\`${AGENT_SECTION}\` must be a mapping of keys to values` }])
   for (const [key, value] of Object.entries(values)) {
     if (value !== undefined) document.setIn([AGENT_SECTION, key], document.createNode(value))
     else document.deleteIn([AGENT_SECTION, key])
   }
   const updated = document.toString({ lineWidth: 0 })
   if (updated === text) return false
-  if (text === undefined) replaceFile(paths.netqConfig, updated)
-  else {
-    const target = realpathSync(paths.netqConfig)
-    replaceFile(target, updated, statSync(target).mode & 0o777)
-  }
+  if (text === undefined) replaceFile(path, updated)
+  else replaceFile(realpathSync(path), updated, statSync(path).mode & 0o777)
   return true
 }

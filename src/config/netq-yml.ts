@@ -19,7 +19,7 @@ import {
   toConfigIssues,
 } from './yml-file.ts'
 
-/** netq.yml and config.d/*.yml, merged, with defaults. */
+/** The merged settings of netq.yml and config.d, with defaults applied. */
 export interface NetqConfig {
   readonly agent: {
     /** One IPv4 address, or the three addresses of a cluster. */
@@ -35,11 +35,8 @@ export interface NetqConfig {
     /** Maximum number of rows collected per table. */
     readonly rowsPerTable: number
   }
-  /** Interface statistics on a telemetry server. */
-  readonly stats: {
-    /** Retention in the server's InfluxDB. */
-    readonly retentionDays: number
-  }
+  /** Retention of interface statistics in a telemetry server's InfluxDB. */
+  readonly stats: { readonly retentionDays: number }
   readonly backup: BackupSettings
   /** Operator-defined commands that the agent runs and reports as services. */
   readonly userCommands: readonly UserCommand[]
@@ -110,28 +107,20 @@ export async function readNetqConfig(paths: Paths): Promise<NetqConfig> {
 }
 
 /** Lists the config files in order of increasing precedence. */
-export function listConfigFiles(paths: Paths): string[] {
-  const { netqConfig, netqConfigDir } = paths
-  return [netqConfig, ...listYamlFiles(netqConfigDir).map((name) => join(netqConfigDir, name))]
-}
-
-function listYamlFiles(directory: string): string[] {
+export function listConfigFiles({ netqConfig, netqConfigDir }: Paths): string[] {
   try {
-    return readdirSync(directory)
-      .filter((name) => name.endsWith('.yml') && !name.startsWith('.'))
-      .sort()
+    const names = readdirSync(netqConfigDir).filter((name) => name.endsWith('.yml') && !name.startsWith('.'))
+    return [netqConfig, ...names.sort().map((name) => join(netqConfigDir, name))]
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return []
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [netqConfig]
     throw error
   }
 }
 
 function findMisplacedSections(file: ParsedYamlFile, netqConfig: string): ConfigIssue[] {
-  return Object.keys(file.value)
-    .filter(isNotifierSection)
-    .map((key) =>
-      createConfigIssue(file, [key], `\`${key}\` is only allowed in ${netqConfig}: move it there`),
-    )
+  const describe = (key: string) => `\`${key}\` is only allowed in ${netqConfig}: move it there`
+  const sections = Object.keys(file.value).filter(isNotifierSection)
+  return sections.map((key) => createConfigIssue(file, [key], describe(key)))
 }
 
 const DAY_MS = 86_400_000

@@ -115,10 +115,8 @@ export function writeSecrets(paths: Paths, key: string, warn?: Warn): void {
 
 function parseServiceSecrets(text: string | undefined): ServiceSecrets | undefined {
   const prefix = parseField(text, 'prefix', PREFIX_PATTERN)
-  const [reader, notifier] = [
-    parseField(text, 'reader', PASSWORD_PATTERN),
-    parseField(text, 'notifier', PASSWORD_PATTERN),
-  ]
+  const reader = parseField(text, 'reader', PASSWORD_PATTERN)
+  const notifier = parseField(text, 'notifier', PASSWORD_PATTERN)
   return prefix && reader && notifier ? { prefix, reader, notifier } : undefined
 }
 
@@ -142,12 +140,8 @@ export function requireServiceSecrets(paths: Paths): ServiceSecrets {
 function writeServiceSecrets(paths: Paths, secrets: ClusterSecrets, warn: Warn = () => {}): void {
   const gid = readServiceAccount(paths)?.gid
   quarantineIfDirectory(paths.serviceSecrets, warn)
-  replaceFile(
-    paths.serviceSecrets,
-    formatServiceSecrets(secrets),
-    0o640,
-    gid === undefined ? undefined : { uid: 0, gid },
-  )
+  const owner = gid === undefined ? undefined : { uid: 0, gid }
+  replaceFile(paths.serviceSecrets, formatServiceSecrets(secrets), 0o640, owner)
 }
 
 const formatServiceSecrets = ({ prefix, reader, notifier }: ServiceSecrets) =>

@@ -1,4 +1,4 @@
-import type { Document, LineCounter, Node } from 'yaml'
+import type { Document, LineCounter } from 'yaml'
 import type { z } from 'zod'
 
 const NOTIFIER_SECTIONS = [
@@ -16,12 +16,8 @@ export const isNotifierSection = (name: string): name is NotifierSection =>
 
 /** Schema of a config file that validates the given sections and accepts the other known ones unchecked. */
 export function configFileSchema<Shape extends z.core.$ZodLooseShape>(zod: typeof z, validated: Shape) {
-  const known = Object.fromEntries(
-    ['netq-agent', ...NOTIFIER_SECTIONS, 'netq-stats', 'netq-backup', 'user-commands'].map((name) => [
-      name,
-      zod.unknown().optional(),
-    ]),
-  )
+  const names = ['netq-agent', ...NOTIFIER_SECTIONS, 'netq-stats', 'netq-backup', 'user-commands']
+  const known = Object.fromEntries(names.map((name) => [name, zod.unknown().optional()]))
   return sectionSchema(zod, { ...known, ...validated } as Shape, 'expected sections such as `netq-agent:`')
 }
 
@@ -66,24 +62,16 @@ export async function parseYamlFile(path: string, text: string): Promise<ParsedY
   const { isMap, LineCounter, parseDocument } = await import('yaml')
   const lines = new LineCounter()
   const document = parseDocument(text, { lineCounter: lines, prettyErrors: false })
-  if (document.errors.length > 0) {
-    throw new ConfigError(
-      document.errors.map((error) =>
-        createIssueAtOffset(path, lines, error.pos[0], `not valid YAML (${error.message})`),
-      ),
-    )
-  }
-  if (document.contents !== null && !isMap(document.contents)) {
-    throw new ConfigError([
-      createIssueAtOffset(path, lines, document.range[0], 'expected a section such as `netq-agent:`'),
-    ])
-  }
+  const issueAt = (offset: number, message: string) => createIssueAtOffset(path, lines, offset, message)
+  const issues = document.errors.map(({ pos, message }) => issueAt(pos[0], `not valid YAML (${message})`))
+  if (issues.length > 0) throw new ConfigError(issues)
+  if (document.contents !== null && !isMap(document.contents))
+    throw new ConfigError([issueAt(document.range[0], 'expected a section such as `netq-agent:`')])
   try {
     return { path, document, lines, value: document.toJS() ?? {} }
   } catch (error) {
     // An unresolved alias, or alias expansion beyond the library's limit.
-    const issue = createIssueAtOffset(path, lines, 0, `not valid YAML (${(error as Error).message})`)
-    throw new ConfigError([issue], { cause: error })
+    throw new ConfigError([issueAt(0, `not valid YAML (${(error as Error).message})`)], { cause: error })
   }
 }
 
@@ -114,23 +102,18 @@ export function sectionSchema<Shape extends z.core.$ZodLooseShape>(
   return strictObject(shape, { error: ({ code }) => (code === 'unrecognized_keys' ? known : typeMessage) })
 }
 
+/** The parts of a YAML node or mapping entry that locate a key. */
+type YamlNode = { range?: number[]; items?: YamlNode[]; key?: YamlNode; value?: unknown }
+
 /** Returns the source offset of a key or list entry. A missing key is located at its parent. */
 function findKeyOffset(document: Document.Parsed, path: readonly PropertyKey[]): number {
-  let node = document.contents as Node | null
+  let node = document.contents as YamlNode | null | undefined
   let offset = node?.range?.[0] ?? 0
   for (const key of path) {
-    const collection = node as {
-      items?: { key?: { value?: unknown; range?: number[] }; value?: unknown }[]
-    } | null
-    const items = collection?.items ?? []
-    if (typeof key === 'number') {
-      node = (items[key] as unknown as Node) ?? null
-      offset = node?.range?.[0] ?? offset
-      continue
-    }
-    const pair = items.find((item) => String(item.key?.value) === key)
-    offset = pair?.key?.range?.[0] ?? offset
-    node = (pair?.value ?? null) as Node | null
+    const isIndex = typeof key === 'number'
+    const item = isIndex ? node?.items?.[key] : node?.items?.find((pair) => String(pair.key?.value) === key)
+    offset = (isIndex ? item : item?.key)?.range?.[0] ?? offset
+    node = isIndex ? item : (item?.value as YamlNode | undefined)
   }
   return offset
 }

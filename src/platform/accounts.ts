@@ -1,16 +1,7 @@
 import { spawnSync } from 'node:child_process'
-import {
-  closeSync,
-  fchownSync,
-  lstatSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  rmdirSync,
-  unlinkSync,
-} from 'node:fs'
+import { fchownSync, lstatSync, mkdirSync, openSync, readdirSync, rmdirSync, unlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { type FileOwner, readFileIfExists } from './files.ts'
+import { type FileOwner, readFileIfExists, useAndClose } from './files.ts'
 import type { Paths } from './paths.ts'
 
 /** Members of this group have the same administrative rights as root. The packages create it. */
@@ -48,12 +39,7 @@ export function ensureServiceLogFile(paths: Paths, path: string): void {
   mkdirSync(dirname(path), { recursive: true })
   const account = readServiceAccount(paths)
   if (!account || lstatSync(path, { throwIfNoEntry: false })) return
-  const fd = openSync(path, 'ax', 0o640)
-  try {
-    fchownSync(fd, account.uid, account.gid)
-  } finally {
-    closeSync(fd)
-  }
+  useAndClose(openSync(path, 'ax', 0o640), (fd) => fchownSync(fd, account.uid, account.gid))
 }
 
 /**
@@ -74,18 +60,16 @@ export function removeAsServiceUser(paths: Paths, directory: string): void {
 
 /** Falls back to `uid 1000` if the passwd file has no entry. */
 export function readUserName(uid: number, paths: Paths): string {
-  const lines = readFileIfExists(paths.users)?.split('\n') ?? []
-  const line = lines.find((entry) => entry.split(':')[2] === String(uid))
+  const line = readLines(paths.users).find((entry) => entry.split(':')[2] === String(uid))
   return line?.split(':')[0] ?? `uid ${uid}`
 }
 
 const isRoot = () => process.getuid?.() === 0
+const readLines = (file: string) => readFileIfExists(file)?.split('\n') ?? []
 
 /** Reads the IDs from a passwd or group line: `<name>:x:<id>[:<id>]:...`. */
 function readAccountIds(name: string, file: string): number[] | undefined {
-  const line = readFileIfExists(file)
-    ?.split('\n')
-    .find((entry) => entry.startsWith(`${name}:`))
+  const line = readLines(file).find((entry) => entry.startsWith(`${name}:`))
   const [, first, second] = /^[^:]*:[^:]*:(\d+):(\d*)/.exec(line ?? '') ?? []
   return first === undefined ? undefined : [first, second].filter(Boolean).map(Number)
 }

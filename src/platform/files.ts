@@ -42,15 +42,13 @@ export function replaceFile(path: string, text: string | Uint8Array, mode = 0o64
   const newOwner = isRoot ? (owner ?? existing) : undefined
   const fd = openSync(tempPath, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW, 0o600)
   try {
-    try {
+    useAndClose(fd, () => {
       // writeSync could write only part of the data on a full disk without throwing.
       writeFileSync(fd, text)
       if (newOwner) fchownSync(fd, newOwner.uid, newOwner.gid)
       fchmodSync(fd, mode)
       fsyncSync(fd)
-    } finally {
-      closeSync(fd)
-    }
+    })
     renameSync(tempPath, path)
   } catch (error) {
     rmSync(tempPath, { force: true })
@@ -88,20 +86,20 @@ export function listDirectory(directory: string): string[] {
 
 /** Durably renames a complete temp file. If it cannot be synced or renamed, both paths are unchanged. */
 export function publishFile(tempPath: string, path: string): void {
-  fsyncPath(tempPath)
+  useAndClose(openSync(tempPath, 'r'), fsyncSync)
   renameSync(tempPath, path)
   syncDirectory(dirname(path))
 }
 
 /** Persists directory entries. Without it, a power loss can undo a rename. */
 export function syncDirectory(directory: string): void {
-  fsyncPath(directory)
+  useAndClose(openSync(directory, 'r'), fsyncSync)
 }
 
-function fsyncPath(path: string): void {
-  const fd = openSync(path, 'r')
+/** Passes a file descriptor to `use` and then closes it, even if `use` throws. */
+export function useAndClose<T>(fd: number, use: (fd: number) => T): T {
   try {
-    fsyncSync(fd)
+    return use(fd)
   } finally {
     closeSync(fd)
   }
@@ -121,25 +119,16 @@ class NotAFileError extends DamagedFileError {
 
 /** Returns undefined if the file does not exist. Throws on other errors. */
 export function readFileIfExists(path: string): string | undefined {
-  let fd: number
   try {
     // Without O_NONBLOCK, a FIFO at this path would block forever.
-    fd = openSync(path, O_RDONLY | O_NONBLOCK)
+    return useAndClose(openSync(path, O_RDONLY | O_NONBLOCK), (fd) => {
+      if (!fstatSync(fd).isFile()) throw new NotAFileError(path)
+      return readFileSync(fd, 'utf8')
+    })
   } catch (error) {
-    return ignoreNotFound(error)
+    if (NOT_FOUND_CODES.includes((error as NodeJS.ErrnoException).code)) return undefined
+    throw error
   }
-  try {
-    if (!fstatSync(fd).isFile()) throw new NotAFileError(path)
-    return readFileSync(fd, 'utf8')
-  } catch (error) {
-    return ignoreNotFound(error)
-  } finally {
-    closeSync(fd)
-  }
-}
-
-function ignoreNotFound(error: unknown): undefined {
-  if (!NOT_FOUND_CODES.includes((error as NodeJS.ErrnoException).code)) throw error
 }
 
 /** Like readFileIfExists, but treats a non-regular file as missing. For files that get regenerated. */
@@ -184,12 +173,10 @@ export function quarantineFile(path: string): string {
  */
 export function openUntrustedFile(path: string, isDirectoryUntrusted = false): number {
   const directoryFd = openSync(dirname(path), O_DIRECTORY | (isDirectoryUntrusted ? O_NOFOLLOW : 0))
-  try {
+  return useAndClose(directoryFd, () => {
     const fd = openSync(`/proc/self/fd/${directoryFd}/${basename(path)}`, O_RDONLY | O_NOFOLLOW | O_NONBLOCK)
     if (fstatSync(fd).isFile()) return fd
     closeSync(fd)
     throw new NotAFileError(path)
-  } finally {
-    closeSync(directoryFd)
-  }
+  })
 }

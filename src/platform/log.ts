@@ -1,23 +1,13 @@
 import { fstatSync } from 'node:fs'
 import { toPrintable } from '../text/format/table.ts'
 
-export type LogLevel = 'debug' | 'info' | 'warning' | 'error'
-const LEVELS: readonly LogLevel[] = ['debug', 'info', 'warning', 'error']
+const LEVELS = ['debug', 'info', 'warning', 'error'] as const
+export type LogLevel = (typeof LEVELS)[number]
 
-export interface Log {
-  debug(message: string): void
-  info(message: string): void
-  warning(message: string): void
-  error(message: string): void
-}
+export type Log = Record<LogLevel, (message: string) => void>
 
 /** Level prefixes from sd-daemon(3). The journal strips them, so they do not reach the log file. */
-const JOURNAL_PRIORITIES: Readonly<Record<LogLevel, string>> = {
-  debug: '<7>',
-  info: '<6>',
-  warning: '<4>',
-  error: '<3>',
-}
+const JOURNAL_PRIORITIES = { debug: '<7>', info: '<6>', warning: '<4>', error: '<3>' }
 
 /**
  * Creates a logger that writes one line per message to stderr, in the format that operators grep:
@@ -32,19 +22,14 @@ export function createLog(
   onLine: (line: string) => void = () => {},
 ): Log {
   const useJournal = isStderrJournal()
-  const createWriter = (level: LogLevel) => (message: string) => {
+  const writer = (level: LogLevel) => (message: string) => {
     const minLevel = typeof threshold === 'string' ? threshold : threshold()
     if (LEVELS.indexOf(level) < LEVELS.indexOf(minLevel)) return
     const line = `${new Date().toISOString()} ${program}[${process.pid}]: ${level.toUpperCase()}: ${toPrintable(message)}\n`
     process.stderr.write(useJournal ? JOURNAL_PRIORITIES[level] + line : line)
     onLine(line)
   }
-  return {
-    debug: createWriter('debug'),
-    info: createWriter('info'),
-    warning: createWriter('warning'),
-    error: createWriter('error'),
-  }
+  return { debug: writer('debug'), info: writer('info'), warning: writer('warning'), error: writer('error') }
 }
 
 /** Compares stderr with the socket that systemd named, because a shell may have redirected it. */

@@ -25,15 +25,8 @@ export function readUsableMemoryBytes(root = '/', physicalBytes = totalmem()): n
 function readAncestorLimits(root: string, mount: string, path: string): number[] {
   const names = path.split('/').filter((name) => name !== '' && name !== '..')
   const directories = names.map((_, last) => names.slice(0, last + 1).join('/'))
-  return ['', ...directories].flatMap((directory) =>
-    CGROUP_LIMIT_FILES.flatMap((file) =>
-      parseLimit(readFileIfExists(join(root, 'sys/fs/cgroup', mount, directory, file))),
-    ),
-  )
-}
-
-/** `max` means no limit. cgroup v1 uses a huge number instead, which exceeds the physical memory. */
-function parseLimit(text: string | undefined): number[] {
-  const bytes = /^\d+$/.test(text?.trim() ?? '') ? Number(text) : 0
-  return bytes > 0 ? [bytes] : []
+  const files = ['', ...directories].flatMap((dir) => CGROUP_LIMIT_FILES.map((file) => join(dir, file)))
+  const texts = files.map((file) => readFileIfExists(join(root, 'sys/fs/cgroup', mount, file))?.trim() ?? '')
+  // `max` means no limit. cgroup v1 uses a huge number instead, which exceeds the physical memory.
+  return texts.flatMap((text) => (/^\d+$/.test(text) && Number(text) > 0 ? Number(text) : []))
 }

@@ -21,6 +21,10 @@ export function readLiveProcess(pid: number): ProcessIdentity | undefined {
   }
 }
 
+export function isProcessAlive({ pid, started }: ProcessIdentity): boolean {
+  return readLiveProcess(pid)?.started === started
+}
+
 /** Parses /proc/<pid>/stat; returns undefined if the text is malformed. */
 export function parseProcStat(text: string | undefined): ProcessIdentity | undefined {
   // The command name may contain spaces and parentheses, so fields are counted from the last ')'.

@@ -9,10 +9,7 @@ interface ServiceDeclaration {
   /** cts-auth starts and restarts the service. */
   readonly supervisedByCtsAuth?: true
   /** Command line of a third-party program (one not in src/cmd). `file` is a key of Paths. */
-  readonly command?: readonly (
-    | string
-    | { readonly file: 'redisConfig' | 'sentinelConfig' | 'influxConfig' }
-  )[]
+  readonly command?: readonly (string | { readonly file: `${'redis' | 'sentinel' | 'influx'}Config` })[]
   /** A telemetry server works without this service. */
   readonly optional?: true
   /** As in NetQ, `netq-appliance` neither starts nor stops this service. */
@@ -81,17 +78,14 @@ export const getServiceDeclaration = (name: ServiceName): ServiceDeclaration => 
 
 /** Returns the names of the matching services, in start order. */
 export function filterServices(predicate: (declaration: ServiceDeclaration) => boolean): ServiceName[] {
-  return (Object.keys(SERVICE_CATALOG) as ServiceName[]).filter((name) =>
-    predicate(getServiceDeclaration(name)),
-  )
+  const names = Object.keys(SERVICE_CATALOG) as ServiceName[]
+  return names.filter((name) => predicate(SERVICE_CATALOG[name]))
 }
 
 /** Lists a telemetry server's services with supervisors first, and clients before their dependencies. */
 export function listServicesInStopOrder(): ServiceName[] {
-  const [supervised, optional] = [
-    filterServices(({ supervisedByCtsAuth }) => supervisedByCtsAuth === true),
-    filterServices((declaration) => declaration.optional === true),
-  ]
+  const supervised = filterServices((declaration) => declaration.supervisedByCtsAuth === true)
+  const optional = filterServices((declaration) => declaration.optional === true)
   const rest = filterServices((declaration) => !declaration.supervisedByCtsAuth && !declaration.optional)
   return [...rest.filter((name) => name !== 'netq-agent'), ...optional.reverse(), ...supervised.reverse()]
 }

@@ -62,11 +62,8 @@ export class CollectionHealth {
 
   /** Number of rows over the row limit, per table. */
   get leftOut(): Readonly<Record<string, number>> {
-    return Object.fromEntries(
-      [...this.tables].flatMap(([name, { droppedRows }]) =>
-        droppedRows ? [[getTableTitle(name), droppedRows]] : [],
-      ),
-    )
+    const overLimit = [...this.tables].filter(([, { droppedRows }]) => droppedRows)
+    return Object.fromEntries(overLimit.map(([name, { droppedRows }]) => [getTableTitle(name), droppedRows!]))
   }
 
   /**
@@ -103,12 +100,9 @@ export function truncateToFitHeartbeat(
   unreadable: Readonly<Record<string, CollectionFailure>>,
 ): Readonly<Record<string, CollectionFailure>> {
   for (const length of REASON_LENGTHS) {
-    const truncated = Object.fromEntries(
-      Object.entries(unreadable).map(([name, entry]) => [
-        name,
-        { ...entry, why: truncatePrintable(entry.why, length) },
-      ]),
-    )
+    const truncated = { ...unreadable }
+    for (const [name, entry] of Object.entries(unreadable))
+      truncated[name] = { ...entry, why: truncatePrintable(entry.why, length) }
     if (Buffer.byteLength(JSON.stringify(truncated)) <= MAX_HEARTBEAT_BYTES) return truncated
   }
   return {}

@@ -4,7 +4,7 @@ import type { KernelEvent, TableSource } from '../../tables/core/source.ts'
 import type { LinuxTable } from '../../tables/linux/core/linux-table.ts'
 import type { RowSink, RowSource } from '../pipeline.ts'
 import { type ChangeWatch, createChangeWatch, toWatchKey } from '../sources/change-watch.ts'
-import { listTriggers, NetlinkMonitor, type NetlinkMonitorListener } from '../sources/netlink-monitor.ts'
+import { type KernelListener, listTriggers, NetlinkMonitor } from '../sources/netlink-monitor.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 import { CollectionHealth } from './collection-health.ts'
 import { PollGroup } from './poll-group.ts'
@@ -31,7 +31,7 @@ export interface CollectorOptions {
  * TableOrdering, or through an IncrementalTable for large tables, to the sink. If a source fails, hangs or
  * disappears, its tables keep their rows and become unreadable. A source that was never installed has no rows.
  */
-export class Collector implements RowSource, NetlinkMonitorListener, PollScheduler {
+export class Collector implements RowSource, KernelListener, PollScheduler {
   private readonly options: CollectorOptions
   private readonly health: CollectionHealth
   private groups: readonly PollGroup[] = []
@@ -46,20 +46,13 @@ export class Collector implements RowSource, NetlinkMonitorListener, PollSchedul
 
   /** Throws, without starting anything, if a table declares an unknown trigger. */
   start(): void {
-    const { tables, sink, log, periodMs = 15_000, timeoutMs = 10_000, maxRows = 100_000 } = this.options
+    const { options, health } = this
+    const { tables, sink, log, periodMs = 15_000, timeoutMs = 10_000, maxRows = 100_000 } = options
     const sources = tables.flatMap((table) => table.sources)
     const triggers = listTriggers(sources)
-    const netlink = new NetlinkMonitor(triggers, this, log, this.options.netlinkBufferBytes)
+    const netlink = new NetlinkMonitor(triggers, this, log, options.netlinkBufferBytes)
     const ordering = new TableOrdering(tables, { scheduler: this, netlink, sink })
-    const shared = {
-      timeoutMs,
-      maxRows,
-      netlink,
-      ordering,
-      sink,
-      health: this.health,
-      log: new ThrottledLog(log),
-    }
+    const shared = { timeoutMs, maxRows, netlink, ordering, sink, health, log: new ThrottledLog(log) }
     this.netlink = netlink
     this.groups = groupBySharedSources(tables).map((group) => new PollGroup(group, shared))
     this.watches = this.createWatches(sources)

@@ -25,9 +25,9 @@ export class IncrementalTable {
   private toRows: ((name: string, items: readonly JsonObject[]) => Row[]) | undefined
 
   /** @param maxNames limit on stored object names; the host's own objects are exempt */
-  constructor(table: LinuxTable, rowSink: RowSink, maxNames: number) {
+  constructor(table: LinuxTable, sink: RowSink, maxNames: number) {
     this.table = table
-    this.sink = rowSink
+    this.sink = sink
     this.maxNames = maxNames
   }
 
@@ -127,10 +127,8 @@ export class IncrementalTable {
     if (!after) return false
     if (after.length > 0) objects.set(name, JSON.stringify(after))
     else objects.delete(name)
-    return (
-      this.droppedCount === 0 ||
-      this.countNames(objects.size, kind) > (1 - REDUMP_FREE_FRACTION) * this.maxNames
-    )
+    const redumpThreshold = (1 - REDUMP_FREE_FRACTION) * this.maxNames
+    return this.droppedCount === 0 || this.countNames(objects.size, kind) > redumpThreshold
   }
 
   private hasCapacity(size: number, kind: KernelObjectKind, item: JsonObject): boolean {

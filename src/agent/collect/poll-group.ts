@@ -94,10 +94,7 @@ export class PollGroup implements PollScheduler {
   }
 
   hasPendingChanges(table: LinuxTable): boolean {
-    return (
-      this.tables.includes(table) &&
-      table.sources.some((source) => this.sources.get(toSourceKey(source))!.hasPendingChanges)
-    )
+    return this.tables.includes(table) && this.getStates(table).some((state) => state.hasPendingChanges)
   }
 
   pollDependents(table: string): void {
@@ -110,11 +107,8 @@ export class PollGroup implements PollScheduler {
 
   /** Like trigger(), but also dumps the objects again, because their events were lost or not understood. */
   resync(triggers: ReadonlySet<string>): void {
-    this.markDue(
-      (source) =>
-        source.triggers.some((name) => triggers.has(name)) ||
-        (source.kind === 'netlink' && triggers.has(TRIGGER_BY_KIND[source.objectKind])),
-    )
+    this.trigger(triggers)
+    this.markDue((source) => source.kind === 'netlink' && triggers.has(TRIGGER_BY_KIND[source.objectKind]))
   }
 
   /** Queues netlink events for the incremental table, in kernel order. */
@@ -133,6 +127,10 @@ export class PollGroup implements PollScheduler {
     this.abortController.abort()
     clearTimeout(this.timer)
     await this.running
+  }
+
+  private getStates(table: LinuxTable): SourceState[] {
+    return table.sources.map((source) => this.sources.get(toSourceKey(source))!)
   }
 
   private schedule(): void {
@@ -204,7 +202,7 @@ export class PollGroup implements PollScheduler {
     }
     const runs = new Map(selected.map((state) => [state, run(state)]))
     const emitTable = async (table: LinuxTable) => {
-      const states = table.sources.map((source) => this.sources.get(toSourceKey(source))!)
+      const states = this.getStates(table)
       const polled = states.filter((state) => runs.has(state))
       await Promise.all(polled.map((state) => runs.get(state)))
       if (this.incremental) await this.options.ordering.waitForDependency(table)
@@ -227,17 +225,10 @@ export class PollGroup implements PollScheduler {
     return this.incremental.dump(source, (sink) => execCommand(source, timeoutMs, signal, sink))
   }
 
-  private async parseAndEmit(
-    table: LinuxTable,
-    states: readonly SourceState[],
-    startedAt: number,
-  ): Promise<void> {
+  private async parseAndEmit(table: LinuxTable, states: SourceState[], startedAt: number): Promise<void> {
     const { ordering, health, maxRows } = this.options
     const problem = states.find((state) => state.problem !== undefined)?.problem
-    if (problem !== undefined) {
-      health.recordFailure(table, startedAt, problem)
-      return
-    }
+    if (problem !== undefined) return health.recordFailure(table, startedAt, problem)
     if (states.some((state) => state.status === 'unread')) return
     try {
       const outputs = states.map((state) => state.output)
@@ -294,11 +285,8 @@ export class PollGroup implements PollScheduler {
 
   /** Frees cached outputs. Only tables with several sources are ever parsed from an earlier output. */
   private releaseOutputs(): void {
-    const shared = new Set(
-      this.tables
-        .filter((table) => table.sources.length > 1)
-        .flatMap((table) => table.sources.map((source) => toSourceKey(source))),
-    )
+    const multiSource = this.tables.filter((table) => table.sources.length > 1)
+    const shared = new Set(multiSource.flatMap((table) => table.sources.map(toSourceKey)))
     for (const [name, state] of this.sources) if (!shared.has(name)) state.output = undefined
   }
 }

@@ -44,9 +44,8 @@ export class SourceState {
   /** Earliest start of a triggered poll; infinity if none is due. */
   get earliestStart(): number {
     const { due, notBefore } = this
-    return due
-      ? Math.max(Math.min(due.first + MAX_DEBOUNCE_MS, due.last + DEBOUNCE_MS), notBefore)
-      : Number.POSITIVE_INFINITY
+    if (!due) return Number.POSITIVE_INFINITY
+    return Math.max(Math.min(due.first + MAX_DEBOUNCE_MS, due.last + DEBOUNCE_MS), notBefore)
   }
 
   /** Returns N, where the source runs every Nth cycle. `netlinkMode` is false without a subscription. */

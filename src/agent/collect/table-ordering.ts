@@ -78,10 +78,7 @@ export class TableOrdering {
 
   /** Polls the dependents of a table if it changed or if any snapshot was deferred. */
   private recordEmitted({ name }: LinuxTable, rows: readonly Row[]): void {
-    const hasDependents = this.tables.some(({ sources }) =>
-      sources.some(({ dependsOn }) => dependsOn?.table === name),
-    )
-    if (!hasDependents) return
+    if (!this.tables.some(({ sources }) => sources.some(({ dependsOn }) => dependsOn?.table === name))) return
     const [previous, current] = [this.lastRowsJson.get(name), JSON.stringify(rows)]
     this.lastRowsJson.set(name, current)
     if (this.deferredSince.size > 0 || (previous !== undefined && previous !== current))

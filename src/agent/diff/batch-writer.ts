@@ -109,15 +109,12 @@ export class BatchWriter implements RowSink, DeliveryListener {
     const { spool } = this.outbox
     const { isSynchronized } = this.ntp
     const { unreadable, leftOut = {} } = this.source ?? {}
-    const recovering = [...this.recovering].map(
-      ([name, { failure }]) => [getTableTitle(name), failure] as const,
-    )
+    const recovering: Record<string, CollectionFailure> = {}
+    for (const [name, { failure }] of this.recovering) recovering[getTableTitle(name)] = failure
     return {
       spooledBatches: spool.count + this.backlog.count,
       spooledBytes: spool.bytes + this.backlog.size,
-      ...(unreadable === undefined
-        ? {}
-        : { unreadable: truncateToFitHeartbeat({ ...Object.fromEntries(recovering), ...unreadable }) }),
+      ...(unreadable && { unreadable: truncateToFitHeartbeat({ ...recovering, ...unreadable }) }),
       ...(Object.keys(leftOut).length === 0 ? {} : { leftOut }),
       ...(isSynchronized === undefined ? {} : { ntpSync: isSynchronized }),
     }

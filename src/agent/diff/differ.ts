@@ -102,12 +102,13 @@ function isWithinTolerance({ tolerances }: Table, previousText: string, text: st
   })
 }
 
+const invalidRowError = (table: Table, problem: string) =>
+  new Error(`a row of table ${table.name} has ${problem}; the table was not updated`)
+
 function toValidKey(table: Table, row: Row): string {
   const key = formatRowKey(table, row)
   if (key === '' || Buffer.byteLength(key) > MAX_KEY_BYTES)
-    throw new Error(
-      `a row of table ${table.name} has a key of ${key.length} characters, which the store would reject; the table was not updated`,
-    )
+    throw invalidRowError(table, `a key of ${key.length} characters, which the store would reject`)
   return key
 }
 
@@ -116,19 +117,14 @@ function serializeRow(table: Table, row: Row): string {
   for (const field of fields) {
     const value = row[field]
     if (value === undefined || (typeof value === 'number' && !Number.isFinite(value)))
-      throw new Error(
-        `a row of table ${table.name} has a missing or invalid ${field}: ${JSON.stringify(row)}; the table was not updated`,
-      )
+      throw invalidRowError(table, `a missing or invalid ${field}: ${JSON.stringify(row)}`)
   }
   let index = 0
   let isInFieldOrder = true
   for (const field in row) {
     if (field === fields[index++]) continue
     isInFieldOrder = false
-    if (!fields.includes(field))
-      throw new Error(
-        `a row of table ${table.name} has the undeclared field ${field}; the table was not updated`,
-      )
+    if (!fields.includes(field)) throw invalidRowError(table, `the undeclared field ${field}`)
   }
   // The result is safe in a batch line, because JSON escapes tabs and newlines.
   return JSON.stringify(isInFieldOrder ? row : Object.fromEntries(fields.map((field) => [field, row[field]])))

@@ -34,11 +34,9 @@ export function deriveAgentId(netqRoot: string, machineId: string, root = '/'): 
 function readFirstPermanentMac(directory: string): string {
   const read = (name: string, file: string) => readFileIfExists(join(directory, name, file))?.trim()
   const nics = listDirectory(directory).flatMap((name) => {
-    const [index, assignType, address] = ['ifindex', 'addr_assign_type', 'address'].map((file) =>
-      read(name, file),
-    )
+    const [assignType, address] = [read(name, 'addr_assign_type'), read(name, 'address')]
     const isPermanent = assignType === '0' && address !== undefined && !/^(00:)*00$/.test(address)
-    return isPermanent ? [{ index: Number(index), address }] : []
+    return isPermanent ? [{ index: Number(read(name, 'ifindex')), address }] : []
   })
   return nics.sort((a, b) => a.index - b.index)[0]?.address ?? ''
 }

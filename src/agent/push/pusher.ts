@@ -132,12 +132,8 @@ export class Pusher {
   private reportSessionError(ip: string, error: unknown): number {
     const [message, tried] = [errorMessage(error), toFailedAttempt(ip, error)]
     if (error instanceof HostnameConflictError) {
-      this.status.report(
-        'refused',
-        message,
-        tried,
-        error instanceof ApprovalRequiredError ? { asks: true } : {},
-      )
+      const details = error instanceof ApprovalRequiredError ? { asks: true as const } : {}
+      this.status.report('refused', message, tried, details)
       return HOSTNAME_CONFLICT_RETRY_MS
     }
     if (error instanceof RetryLaterError) {
@@ -276,11 +272,7 @@ export class Pusher {
     }
   }
 
-  private async push(
-    session: IngestSession,
-    master: MasterConnection,
-    batches: readonly Batch[],
-  ): Promise<void> {
+  private async push(session: IngestSession, master: MasterConnection, batches: Batch[]): Promise<void> {
     const { outbox, state, listener } = this.deps
     const resentUpTo = this.highestSentSeq
     const resentCount = batches.filter((batch) => batch.seq <= resentUpTo).length

@@ -7,15 +7,15 @@ import { execCommand } from './exec.ts'
 export interface ChangeWatch {
   /** Subscribes if the daemon is running. Call it periodically, because the daemon may restart. */
   ensureStarted(): void
+  /** Resolves once any subprocess has exited. */
   stop(): void | Promise<void>
 }
 
 /** Returns undefined if the source's daemon does not announce its changes. */
 export function createChangeWatch(source: TableSource, onChange: () => void): ChangeWatch | undefined {
   const endpoint = getEventsEndpoint(source)
-  return endpoint
-    ? new SocketWatch(endpoint, onChange)
-    : source.watch && new ProcessWatch(source.watch, onChange)
+  if (endpoint) return watchSocket(endpoint, onChange)
+  return source.watch && watchProcess(source.watch, onChange)
 }
 
 /** Sources with the same key share one watch. */
@@ -31,64 +31,43 @@ function getEventsEndpoint(source: TableSource): SocketEndpoint | undefined {
 const MAX_TIMEOUT_MS = 2 ** 31 - 1
 
 /** Runs a long-lived program that prints whenever something changes. */
-class ProcessWatch implements ChangeWatch {
-  private readonly watch: WatchCommand
-  private readonly onChange: () => void
-  private readonly abortController = new AbortController()
-  private running: Promise<void> | undefined
-
-  constructor(watch: WatchCommand, onChange: () => void) {
-    this.watch = watch
-    this.onChange = onChange
-  }
-
-  ensureStarted(): void {
-    const { socket } = this.watch
-    if (this.running || !existsSync(socket)) return
-    const sink = { write: this.onChange, end: () => {} }
-    this.running = execCommand(this.watch, MAX_TIMEOUT_MS, this.abortController.signal, sink).then(() => {
-      this.running = undefined
-    })
-  }
-
-  /** Resolves once the program has exited. */
-  async stop(): Promise<void> {
-    this.abortController.abort()
-    await this.running
+function watchProcess(command: WatchCommand, onChange: () => void): ChangeWatch {
+  const abortController = new AbortController()
+  let running: Promise<void> | undefined
+  return {
+    ensureStarted() {
+      if (running || !existsSync(command.socket)) return
+      const sink = { write: onChange, end: () => {} }
+      running = execCommand(command, MAX_TIMEOUT_MS, abortController.signal, sink).then(() => {
+        running = undefined
+      })
+    },
+    async stop() {
+      abortController.abort()
+      await running
+    },
   }
 }
 
 /** Reads a daemon's streaming HTTP endpoint. Errors are ignored, because the daemon's sources report them. */
-class SocketWatch implements ChangeWatch {
-  private readonly daemon: SocketEndpoint
-  private readonly onChange: () => void
+function watchSocket({ name, path, socket, pidFile }: SocketEndpoint, onChange: () => void): ChangeWatch {
   /** Aborted unless a subscription is open or being opened. */
-  private subscription: AbortController | undefined
-
-  /** @param onChange also called on connect, because earlier changes may have been missed */
-  constructor(daemon: SocketEndpoint, onChange: () => void) {
-    this.daemon = daemon
-    this.onChange = onChange
-  }
-
-  ensureStarted(): void {
-    const { socket, pidFile } = this.daemon
-    if (this.subscription?.signal.aborted === false || !existsSync(socket) || !existsSync(pidFile)) return
-    const subscription = new AbortController()
-    this.subscription = subscription
-    const close = () => subscription.abort()
-    this.listen(subscription.signal).then(close, close)
-  }
-
-  stop(): void {
-    this.subscription?.abort()
-  }
-
-  private async listen(signal: AbortSignal): Promise<void> {
-    const { name, path, socket } = this.daemon
+  let current: AbortController | undefined
+  const listen = async (signal: AbortSignal) => {
     const { status, body } = await requestUnixSocket(socket, { path, headers: { host: name }, signal })
     if (status !== 200) return
-    this.onChange()
-    for await (const _ of body) if (!signal.aborted) this.onChange()
+    // Changes from before the connection may have been missed.
+    onChange()
+    for await (const _ of body) if (!signal.aborted) onChange()
+  }
+  return {
+    ensureStarted() {
+      if (current?.signal.aborted === false || !existsSync(socket) || !existsSync(pidFile)) return
+      const subscription = new AbortController()
+      current = subscription
+      const close = () => subscription.abort()
+      listen(subscription.signal).then(close, close)
+    },
+    stop: () => current?.abort(),
   }
 }

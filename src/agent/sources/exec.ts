@@ -43,16 +43,17 @@ export async function execCommand(
   sink?: OutputSink,
 ): Promise<SourceResult> {
   if (stuckCommands.has(command.argv.join(' ')))
-    return { kind: 'failed', message: `${formatExecCommand(command)} was killed but is stuck in the kernel` }
+    return toFailure(command, 'was killed but is stuck in the kernel')
   try {
     const child = await spawnProcess(command.argv, commandEnvironment())
     return child ? await collectResult(child, command, timeoutMs, signal, sink) : { kind: 'absent' }
   } catch (error) {
-    return {
-      kind: 'failed',
-      message: `${formatExecCommand(command)} could not be started: ${errorMessage(error)}`,
-    }
+    return toFailure(command, `could not be started: ${errorMessage(error)}`)
   }
+}
+
+function toFailure(command: ExecCommand, problem: string): SourceResult {
+  return { kind: 'failed', message: `${formatExecCommand(command)} ${problem}` }
 }
 
 async function collectResult(
@@ -117,15 +118,10 @@ async function collectResult(
   if (killReason === undefined && status === EXIT_NOT_FOUND && command.scriptName !== undefined)
     return { kind: 'absent' }
   // Strip the timestamp that lldpcli prints, so that repeated errors are recognized as identical.
-  const firstErrorLine = stderrText
-    .trim()
-    .split('\n')[0]!
-    .replace(/^\d{4}-\d\d-\d\dT\S+\s+/, '')
+  const [firstLine = ''] = stderrText.trim().split('\n')
+  const detail = firstLine.replace(/^\d{4}-\d\d-\d\dT\S+\s+/, '')
   const failure = killReason ?? (killedBy ? `was terminated by ${killedBy}` : `exited with status ${status}`)
-  return {
-    kind: 'failed',
-    message: `${formatExecCommand(command)} ${failure}${firstErrorLine ? `: ${firstErrorLine}` : ''}`,
-  }
+  return toFailure(command, detail ? `${failure}: ${detail}` : failure)
 }
 
 function killGroup(leader: number): void {

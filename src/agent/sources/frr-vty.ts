@@ -26,7 +26,7 @@ export async function readVtySource(
 ): Promise<SourceResult> {
   try {
     const sockets = await findVtySockets(source.daemon, runDir)
-    if (!sockets) return await readViaVtyshScript(source, timeoutMs, signal)
+    if (!sockets) return await readViaVtysh(source, timeoutMs, signal)
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
     const responses = await Promise.all(
       sockets.map(async ({ path, pathspace }) => {
@@ -46,7 +46,7 @@ export async function readVtySource(
 const VTYSH_CACHE_MS = 40_000
 const vtyshCache = new Map<string, { readonly at: number; readonly result: SourceResult }>()
 
-async function readViaVtyshScript(
+async function readViaVtysh(
   source: VtySource,
   timeoutMs: number,
   signal: AbortSignal,
@@ -77,7 +77,8 @@ async function findScript(name: string): Promise<string | undefined> {
 
 interface VtySocket {
   readonly path: string
-  readonly pathspace?: string
+  /** '' for the default instance. */
+  readonly pathspace: string
 }
 
 /**
@@ -92,18 +93,12 @@ async function findVtySockets(daemon: string, runDir: string): Promise<VtySocket
   if (!entries) return undefined
   const isDaemonSocket = (name: string) =>
     name.startsWith(daemon) && /^(-\d+)?\.vty$/.test(name.slice(daemon.length))
-  const defaultSockets = entries
-    .filter(({ name }) => isDaemonSocket(name))
-    .map(({ name }) => ({ path: join(runDir, name) }))
-  const pathspaces = entries.filter((entry) => entry.isDirectory()).map(({ name }) => name)
-  const pathspaceSockets = await Promise.all(
-    pathspaces.map(async (pathspace) =>
-      (await readdir(join(runDir, pathspace)))
-        .filter(isDaemonSocket)
-        .map((name) => ({ path: join(runDir, pathspace, name), pathspace })),
-    ),
-  )
-  return [...defaultSockets, ...pathspaceSockets.flat()]
+  const toSockets = (names: readonly string[], pathspace = ''): VtySocket[] =>
+    names.filter(isDaemonSocket).map((name) => ({ path: join(runDir, pathspace, name), pathspace }))
+  const sockets = toSockets(entries.map(({ name }) => name))
+  for (const { name } of entries.filter((entry) => entry.isDirectory()))
+    sockets.push(...toSockets(await readdir(join(runDir, name)), name))
+  return sockets
 }
 
 /**

@@ -35,10 +35,8 @@ export function listTriggers(sources: readonly TableSource[]): ReadonlySet<strin
     throw new Error(
       `a table declares the unknown trigger '${unknown}'; valid triggers: ${TRIGGER_NAMES.join(', ')}`,
     )
-  const implied = sources.flatMap((source) =>
-    source.kind === 'netlink' ? TRIGGER_BY_KIND[source.objectKind] : [],
-  )
-  return new Set([...declared, ...implied])
+  const kinds = sources.filter((source) => source.kind === 'netlink').map(({ objectKind }) => objectKind)
+  return new Set([...declared, ...kinds.map((kind) => TRIGGER_BY_KIND[kind])])
 }
 
 /** The part of NetlinkMonitor that its consumers use. */
@@ -48,7 +46,7 @@ export interface NetlinkEventQueue {
   drain(): void
 }
 
-export interface NetlinkMonitorListener {
+export interface KernelListener {
   /** Reports the triggers that fired, and the per-object events in kernel order. */
   onEvents(triggers: ReadonlySet<string>, events: readonly KernelEvent[]): void
   /** Events for these triggers were lost or not understood, so the affected tables need a poll. */
@@ -61,22 +59,17 @@ export interface NetlinkMonitorListener {
  */
 export class NetlinkMonitor implements NetlinkEventQueue {
   private readonly triggers: ReadonlySet<string>
-  private readonly listener: NetlinkMonitorListener
+  private readonly listener: KernelListener
   private readonly log: Log
-  private readonly receiveBufferBytes: number | undefined
+  private readonly bufferBytes: number | undefined
   private sockets: NetlinkSocket[] = []
   private stopped = false
 
-  constructor(
-    triggers: ReadonlySet<string>,
-    listener: NetlinkMonitorListener,
-    log: Log,
-    receiveBufferBytes?: number,
-  ) {
+  constructor(triggers: ReadonlySet<string>, listener: KernelListener, log: Log, bufferBytes?: number) {
     this.triggers = triggers
     this.listener = listener
     this.log = log
-    this.receiveBufferBytes = receiveBufferBytes
+    this.bufferBytes = bufferBytes
   }
 
   get isListening(): boolean {
@@ -115,13 +108,12 @@ export class NetlinkMonitor implements NetlinkEventQueue {
     groups: readonly number[],
     interfaces: InterfaceNameCache,
   ): Promise<NetlinkSocket> {
-    const iprouteNames = readIprouteNames()
+    const { protocols, tables } = readIprouteNames()
     const resolver = {
       interface: (index: number) => interfaces.lookUp(index),
       // `ip` has two names for protocol 0.
-      protocol: (number: number) =>
-        number === 0 ? undefined : (iprouteNames.protocols.get(number) ?? String(number)),
-      table: (number: number) => iprouteNames.tables.get(number) ?? String(number),
+      protocol: (id: number) => (id === 0 ? undefined : (protocols.get(id) ?? String(id))),
+      table: (id: number) => tables.get(id) ?? String(id),
     }
     let changed = new Set<string>()
     let missed = new Set<string>()
@@ -152,6 +144,6 @@ export class NetlinkMonitor implements NetlinkEventQueue {
         if (lost.size > 0) this.listener.onMissed(lost)
       },
     }
-    return openNetlinkSocket(groups, listener, this.receiveBufferBytes)
+    return openNetlinkSocket(groups, listener, this.bufferBytes)
   }
 }

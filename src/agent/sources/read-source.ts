@@ -9,13 +9,7 @@ export function readTableSource(
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<SourceResult> {
-  switch (source.kind) {
-    case 'exec':
-    case 'netlink':
-      return execCommand(source, timeoutMs, signal)
-    case 'vty':
-      return readVtySource(source, timeoutMs, signal)
-    case 'socket':
-      return fetchFromSocket(source, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))
-  }
+  if (source.kind === 'vty') return readVtySource(source, timeoutMs, signal)
+  if (source.kind !== 'socket') return execCommand(source, timeoutMs, signal)
+  return fetchFromSocket(source, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))
 }

@@ -5,15 +5,10 @@ import { FORMAT_VERSIONS } from '../../platform/storage-format.ts'
  * A record in a segment file: `length u32 | crc32 u32 | kind u8 | a f64 | b f64 | c f64 | text utf8`, little
  * endian. The length and CRC cover everything after them. Numbers are doubles, exact up to 2^53.
  */
-export type SpoolRecord =
-  | { readonly kind: 'batch'; readonly seq: number; readonly time: number; readonly text: string }
-  | {
-      readonly kind: 'lost'
-      readonly from: number
-      readonly to: number
-      readonly time: number
-      readonly text: string
-    }
+export type SpoolRecord = { readonly time: number; readonly text: string } & (
+  | { readonly kind: 'batch'; readonly seq: number }
+  | { readonly kind: 'lost'; readonly from: number; readonly to: number }
+)
 
 const PREFIX_BYTES = 8
 const FIXED_BYTES = 25

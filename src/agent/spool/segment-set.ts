@@ -55,8 +55,9 @@ export class SegmentSet {
   get all(): readonly Segment[] {
     return this.segments
   }
-  get bytes(): number {
-    return this.segments.reduce((sum, segment) => sum + segment.bytes, 0)
+
+  sum(measure: (segment: Segment) => number): number {
+    return this.segments.reduce((total, segment) => total + measure(segment), 0)
   }
 
   findSegment(seq: number): Segment | undefined {

@@ -10,6 +10,7 @@ import {
   writeSync,
 } from 'node:fs'
 import type { Batch } from '../../model/protocol/batch.ts'
+import { useAndClose } from '../../platform/files.ts'
 import { requireSupportedVersion } from '../../platform/storage-format.ts'
 import type { LostRange } from './lost-ranges.ts'
 import type { SegmentHeader, SpoolRecord } from './record.ts'
@@ -60,12 +61,7 @@ export class Segment {
   /** Throws NewerFormatError if a later release wrote the file. */
   static requireSupportedFormat(path: string): void {
     const header = Buffer.alloc(SEGMENT_HEADER_BYTES)
-    const fd = openSync(path, 'r')
-    try {
-      readSync(fd, header)
-    } finally {
-      closeSync(fd)
-    }
+    useAndClose(openSync(path, 'r'), (fd) => readSync(fd, header))
     requireSupportedVersion('spool', path, decodeFormatVersion(header) ?? 1)
   }
 
@@ -89,12 +85,10 @@ export class Segment {
       end = next.end
     }
     const truncatedBytes = bytes.length - end
-    if (truncatedBytes > 0) {
-      try {
-        truncateSync(path, end)
-      } catch {
-        // Read-only file system: the bad tail is skipped again on the next load.
-      }
+    try {
+      if (truncatedBytes > 0) truncateSync(path, end)
+    } catch {
+      // Read-only file system: the bad tail is skipped again on the next load.
     }
     return { segment: new Segment(path, header, offsets, end), lost, truncatedBytes }
   }
@@ -110,7 +104,7 @@ export class Segment {
     return this.end
   }
 
-  /** Bytes from batch `seq` (or the first after it) to the end of the file. */
+  /** Returns the size of the records from batch `seq`, or the first later one, to the end of the file. */
   bytesFrom(seq: number): number {
     const start = this.offsets[Math.max(0, seq - this.first)]
     return start === undefined ? 0 : this.end - start
@@ -142,15 +136,11 @@ export class Segment {
     const offsetAt = (i: number) => this.offsets[i] ?? this.end
     while (to < this.offsets.length && to - from < maxBatches && offsetAt(to + 1) - start <= maxBytes) to++
     const bytes = Buffer.allocUnsafe(offsetAt(to) - start)
-    const fd = openSync(this.path, 'r')
     let bytesRead = 0
-    try {
-      for (let n = -1; n !== 0 && bytesRead < bytes.length; bytesRead += n) {
+    useAndClose(openSync(this.path, 'r'), (fd) => {
+      for (let n = -1; n !== 0 && bytesRead < bytes.length; bytesRead += n)
         n = readSync(fd, bytes, bytesRead, bytes.length - bytesRead, start + bytesRead)
-      }
-    } finally {
-      closeSync(fd)
-    }
+    })
     const batches: Batch[] = []
     for (let i = from; i < to; i++) {
       const record = decodeRecord(bytes.subarray(0, bytesRead), offsetAt(i) - start)?.record
@@ -169,13 +159,10 @@ export class Segment {
    */
   finalize(shift: number): void {
     const header: SegmentHeader = { ...this.header, shift, finalized: true }
-    const fd = openSync(this.path, 'r+')
-    try {
+    useAndClose(openSync(this.path, 'r+'), (fd) => {
       writeFully(fd, encodeSegmentHeader(header), 0)
       fsyncSync(fd)
-    } finally {
-      closeSync(fd)
-    }
+    })
     this.header = header
     this.isFinalizedOnDisk = true
   }

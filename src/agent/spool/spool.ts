@@ -33,6 +33,7 @@ export interface ReconcileResult {
 
 const DEFAULT_SEGMENT_BYTES = 1 << 20
 const MAX_CACHE_BYTES = 4 << 20
+const MEMORY_ONLY = 'changes are kept in memory only, up to 4 MB'
 
 /**
  * Ordered on-disk queue of numbered batches, held until the store has them.
@@ -124,14 +125,10 @@ export class Spool {
   }
   /** Sequence number of the oldest retained batch; last + 1 if there is none. */
   get first(): number {
-    const threshold = this.trimmedSeq
-    const onDisk = this.segments.all.find(
-      (segment) => segment.last > threshold && segment.last >= segment.first,
-    )
-    return Math.min(
-      onDisk ? Math.max(onDisk.first, threshold + 1) : this.lastSeq + 1,
-      this.cache.after(threshold)?.seq ?? this.lastSeq + 1,
-    )
+    const { trimmedSeq, lastSeq } = this
+    const onDisk = this.segments.all.find(({ first, last }) => last > trimmedSeq && last >= first)
+    const firstOnDisk = onDisk ? Math.max(onDisk.first, trimmedSeq + 1) : lastSeq + 1
+    return Math.min(firstOnDisk, this.cache.after(trimmedSeq)?.seq ?? lastSeq + 1)
   }
   /** Number of retained batches. */
   get count(): number {
@@ -140,19 +137,13 @@ export class Spool {
   /** Number of retained batches above `seq`. */
   countAfter(seq: number): number {
     const threshold = Math.max(seq, this.trimmedSeq)
-    const onDisk = this.segments.all.map((segment) =>
-      Math.max(0, segment.last - Math.max(segment.first - 1, threshold)),
-    )
-    return onDisk.reduce((sum, n) => sum + n, 0) + this.cache.countAfter(Math.max(this.writtenSeq, threshold))
+    const onDisk = this.segments.sum(({ first, last }) => Math.max(0, last - Math.max(first - 1, threshold)))
+    return onDisk + this.cache.countAfter(Math.max(this.writtenSeq, threshold))
   }
   /** Size of the retained batches on disk (including framing) and of those in memory only. */
   get bytes(): number {
-    const threshold = this.trimmedSeq + 1
-    const onDisk = this.segments.all.map((segment) => segment.bytesFrom(threshold))
-    return (
-      onDisk.reduce((sum, n) => sum + n, 0) +
-      this.cache.bytesAfter(Math.max(this.writtenSeq, this.trimmedSeq))
-    )
+    const onDisk = this.segments.sum((segment) => segment.bytesFrom(this.trimmedSeq + 1))
+    return onDisk + this.cache.bytesAfter(Math.max(this.writtenSeq, this.trimmedSeq))
   }
 
   get capBytes(): number {
@@ -161,9 +152,7 @@ export class Spool {
 
   /** Explains why batches are held in memory only. Undefined while the disk is writable. */
   get problem(): string | undefined {
-    return this.isDiskFailing
-      ? 'the disk is not writable; changes are kept in memory only, up to 4 MB'
-      : undefined
+    return this.isDiskFailing ? `the disk is not writable; ${MEMORY_ONLY}` : undefined
   }
 
   /** `time` is in milliseconds since the Unix epoch. Never throws on disk errors (see WRITING above). */
@@ -183,12 +172,10 @@ export class Spool {
 
   /** Aligns the spool with the store's last applied batch. Call it on each connection before sending. */
   reconcile(appliedSeq: number): ReconcileResult {
-    if (!Number.isSafeInteger(appliedSeq) || appliedSeq < 0)
-      return {
-        ready: false,
-        needsFullSync: false,
-        message: `the store reported an invalid sequence number: ${appliedSeq}`,
-      }
+    if (!Number.isSafeInteger(appliedSeq) || appliedSeq < 0) {
+      const message = `the store reported an invalid sequence number: ${appliedSeq}`
+      return { ready: false, needsFullSync: false, message }
+    }
     if (!this.finalized) return this.finalize(appliedSeq)
     if (appliedSeq > this.lastSeq) {
       const message =
@@ -199,11 +186,9 @@ export class Spool {
       this.restartAfter(appliedSeq)
       if (droppedCount > 0) {
         this.lastSeq = this.writtenSeq = appliedSeq + 1
-        this.reportLoss(
-          appliedSeq + 1,
-          appliedSeq + 1,
-          `dropped ${pluralize(droppedCount, 'batch', 'batches')} that may not have been delivered: ${message}`,
-        )
+        const dropped = pluralize(droppedCount, 'batch', 'batches')
+        const reason = `dropped ${dropped} that may not have been delivered: ${message}`
+        this.reportLoss(appliedSeq + 1, appliedSeq + 1, reason)
       }
       return { ready: true, needsFullSync: true, message }
     }
@@ -345,7 +330,7 @@ export class Spool {
   }
 
   private enforceSizeLimit(bytes: number): void {
-    while (this.segments.bytes + bytes > this.options.capBytes) {
+    while (this.segments.sum((segment) => segment.bytes) + bytes > this.options.capBytes) {
       const dropped = this.segments.removeOldest()
       if (!dropped) return
       const from = Math.max(dropped.first, this.trimmedSeq + 1)
@@ -383,9 +368,7 @@ export class Spool {
 
   private handleWriteError(error: unknown): void {
     if (!this.isDiskFailing)
-      this.log.error(
-        `cannot write to the spool (${errorMessage(error)}): changes are kept in memory only, up to 4 MB; free up disk space`,
-      )
+      this.log.error(`cannot write to the spool (${errorMessage(error)}): ${MEMORY_ONLY}; free up disk space`)
     this.isDiskFailing = true
   }
 
@@ -427,10 +410,8 @@ export class Spool {
     }
     const ends = [this.segments.nextAfter(next), this.losses.nextAfter(next), cached?.seq, this.lastSeq + 1]
     const to = Math.min(...ends.filter((end) => end !== undefined)) - 1
-    const reason =
-      to <= this.trimmedSeq
-        ? 'acknowledged earlier, but the store no longer has them'
-        : 'missing from the spool'
+    let reason = 'missing from the spool'
+    if (to <= this.trimmedSeq) reason = 'acknowledged earlier, but the store no longer has them'
     return [createGapBatch(next, to, Date.now(), reason)]
   }
 
@@ -451,10 +432,8 @@ function lockSpoolDirectory(directory: string, log: Log): () => void {
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 })
   } catch (error) {
-    throw new Error(
-      `cannot create the spool directory ${directory}: ${errorMessage(error)}; the agent needs it to start`,
-      { cause: error },
-    )
+    const problem = `cannot create the spool directory ${directory}: ${errorMessage(error)}`
+    throw new Error(`${problem}; the agent needs it to start`, { cause: error })
   }
   return lockDirectory(directory, log, {
     label: 'the spool directory',

@@ -14,10 +14,6 @@ export class TailCache {
   get bytes(): number {
     return this.totalBytes
   }
-  /** Sequence number of the oldest batch, if any. */
-  get first(): number | undefined {
-    return this.items[this.head]?.seq
-  }
 
   push(batch: Batch): void {
     this.items.push(batch)
@@ -37,7 +33,7 @@ export class TailCache {
   }
 
   dropThrough(seq: number): void {
-    for (let first = this.first; first !== undefined && first <= seq; first = this.first) this.shift()
+    while (this.head < this.items.length && this.items[this.head]!.seq <= seq) this.shift()
   }
 
   /** Returns the oldest batch above `seq`. */

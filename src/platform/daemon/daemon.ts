@@ -4,13 +4,6 @@ import { BackgroundLoop } from './loop.ts'
 import { createSystemdNotifier, type SystemdNotifier } from './sd-notify.ts'
 import { onStopSignal, ShutdownHooks } from './shutdown-hooks.ts'
 
-/** Node's own crash output has no journal priority, so the exception is also logged as an error. */
-function logUncaughtExceptions(log: Log): void {
-  process.on('uncaughtExceptionMonitor', (error) => {
-    log.error(`exiting on an uncaught exception: ${describeUnexpectedError(error)}`)
-  })
-}
-
 /** Dependencies that every daemon receives. */
 export interface DaemonDeps {
   readonly paths: Paths
@@ -35,8 +28,7 @@ export abstract class Daemon<Deps extends Pick<DaemonDeps, 'log' | 'shutdownHook
 
   /** Releases all resources. Never rejects. */
   stop(): Promise<void> {
-    const { shutdownHooks, log } = this.deps
-    return shutdownHooks.runAll(log)
+    return this.deps.shutdownHooks.runAll(this.deps.log)
   }
 }
 
@@ -52,20 +44,15 @@ export function startLoop(
 }
 
 /** Runs a daemon until SIGTERM or SIGINT. If it fails to start, logs the reason and exits with status 1. */
-export function runDaemon(
-  log: Log,
-  createDaemon: (deps: DaemonDeps) => Pick<Daemon, 'start' | 'stop'>,
-): void {
+export function runDaemon(log: Log, create: (deps: DaemonDeps) => Pick<Daemon, 'start' | 'stop'>): void {
   const { NETQ_ROOT = '/', NETQ_ADDRESS: address } = process.env
   const systemd = createSystemdNotifier()
-  const daemon = createDaemon({
-    paths: resolvePaths(NETQ_ROOT),
-    address,
-    log,
-    systemd,
-    shutdownHooks: new ShutdownHooks(),
+  const paths = resolvePaths(NETQ_ROOT)
+  const daemon = create({ paths, address, log, systemd, shutdownHooks: new ShutdownHooks() })
+  // Node's own crash output has no journal priority, so the exception is also logged as an error.
+  process.on('uncaughtExceptionMonitor', (error) => {
+    log.error(`exiting on an uncaught exception: ${describeUnexpectedError(error)}`)
   })
-  logUncaughtExceptions(log)
   onStopSignal(() => {
     systemd.stopping()
     return daemon.stop()

@@ -1,8 +1,6 @@
 import { describeError, type Log } from '../log.ts'
 
-/**
- * Cleanup callbacks, run in reverse order under one deadline. A failed or hung hook is logged and skipped.
- */
+/** Cleanup callbacks, run in reverse order under one deadline. Failures and hangs are only logged. */
 export class ShutdownHooks {
   private readonly hooks: { name: string; release: () => unknown }[] = []
 

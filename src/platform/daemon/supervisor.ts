@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import { listDirectory, readFileIfExists } from '../files.ts'
 import { BUNDLE_DIR } from '../installation.ts'
 import type { Paths } from '../paths.ts'
-import { type ProcessIdentity, parseProcStat, readLiveProcess } from '../process.ts'
+import { isProcessAlive, type ProcessIdentity, parseProcStat } from '../process.ts'
 import { getServiceDeclaration, type ServiceName, type ServiceSupervisor } from '../service-catalog.ts'
 import { createSystemdSupervisor, hasSystemd } from './systemd.ts'
 
@@ -58,24 +58,24 @@ export function createChildProcessSupervisor(
 
   async function findRunning(name: ServiceName): Promise<ProcessIdentity | undefined> {
     const target = parseProcStat(readFileIfExists(toPidFile(name)))
-    return target && readLiveProcess(target.pid)?.started === target.started ? target : undefined
+    return target && isProcessAlive(target) ? target : undefined
   }
 
   async function terminate(name: ServiceName, signal: 'SIGTERM' | 'SIGKILL', graceMs: number): Promise<void> {
     const target = await findRunning(name)
     if (!target) return
     const deadline = performance.now() + graceMs
-    for (let nextSignal = signal; ; ) {
-      signalProcess(target, nextSignal)
-      while (performance.now() < deadline || nextSignal === 'SIGKILL') {
-        if (readLiveProcess(target.pid)?.started !== target.started) {
-          await removePidFile(toPidFile(name), target)
-          return
-        }
-        await new Promise((resolve) => setTimeout(resolve, 10))
+    let isKilled = signal === 'SIGKILL'
+    signalProcess(target, signal)
+    while (isProcessAlive(target)) {
+      if (!isKilled && performance.now() >= deadline) {
+        signalProcess(target, 'SIGKILL')
+        isKilled = true
       }
-      nextSignal = 'SIGKILL'
+      await new Promise((resolve) => setTimeout(resolve, 10))
     }
+    const args = ['-c', REMOVE_PID_FILE_SCRIPT, toPidFile(name), String(target.pid)]
+    await once(spawn('sh', args, { stdio: 'ignore' }), 'exit')
   }
 
   async function start(name: ServiceName): Promise<void> {
@@ -140,14 +140,9 @@ export function listStartedServices(paths: Paths): ServiceName[] {
   return listDirectory(paths.pids) as ServiceName[]
 }
 
-async function removePidFile(pidFile: string, { pid }: ProcessIdentity): Promise<void> {
-  await once(spawn('sh', ['-c', REMOVE_PID_FILE_SCRIPT, pidFile, String(pid)], { stdio: 'ignore' }), 'exit')
-}
-
 function signalProcess(target: ProcessIdentity, signal: NodeJS.Signals): void {
-  if (readLiveProcess(target.pid)?.started !== target.started) return
   try {
-    process.kill(target.pid, signal)
+    if (isProcessAlive(target)) process.kill(target.pid, signal)
   } catch {
     // The process exited after the check.
   }

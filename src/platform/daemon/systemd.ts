@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { type ProcessIdentity, readLiveProcess } from '../process.ts'
+import { isProcessAlive, type ProcessIdentity, readLiveProcess } from '../process.ts'
 import { getServiceDeclaration, type ServiceName, type ServiceSupervisor } from '../service-catalog.ts'
 
 /** netq ships its own units for Redis and Sentinel; Debian's are not used. */
@@ -21,7 +21,7 @@ export function createSystemdSupervisor(): ServiceSupervisor {
   async function findRunning(name: ServiceName): Promise<ProcessIdentity | undefined> {
     // The control loop polls twice a second, so systemctl (8 ms) runs only when the process has changed.
     const cached = processCache.get(name)
-    if (cached && readLiveProcess(cached.pid)?.started === cached.started) return cached
+    if (cached && isProcessAlive(cached)) return cached
     processCache.delete(name)
     if (!mayHaveProcesses(toUnitName(name))) return undefined
     const { pid } = await readUnitStatus(toUnitName(name))
@@ -32,8 +32,7 @@ export function createSystemdSupervisor(): ServiceSupervisor {
 
   async function start(name: ServiceName): Promise<void> {
     const unit = toUnitName(name)
-    // Do not wait for readiness: Redis may load its data for minutes, and cts-auth must report that
-    // meanwhile.
+    // Do not wait for readiness: Redis may load its data for minutes, which cts-auth must be able to report.
     await systemctl('start', '--no-block', unit)
     for (const deadline = performance.now() + START_TIMEOUT_MS; !(await findRunning(name)); ) {
       const { active, result } = await readUnitStatus(unit)
@@ -52,10 +51,10 @@ export function createSystemdSupervisor(): ServiceSupervisor {
     start,
     running: findRunning,
     stop: async (name) => {
-      await systemctl('stop', toUnitName(name))
+      const unit = toUnitName(name)
+      await systemctl('stop', unit)
       // A unit that was killed before the stop stays in the failed state until it is reset.
-      if ((await readUnitStatus(toUnitName(name))).active === 'failed')
-        await systemctl('reset-failed', toUnitName(name))
+      if ((await readUnitStatus(unit)).active === 'failed') await systemctl('reset-failed', unit)
     },
     restart: async (name) => {
       await systemctl('restart', toUnitName(name))
@@ -71,15 +70,8 @@ export function createSystemdSupervisor(): ServiceSupervisor {
   }
 }
 
-interface UnitStatus {
-  /** 0 while there is no process. */
-  readonly pid: number
-  readonly active: string
-  /** Result of the last run, e.g. `exit-code`. */
-  readonly result: string
-}
-
-async function readUnitStatus(unit: string): Promise<UnitStatus> {
+/** `pid` is 0 while there is no process. `result` is that of the last run, e.g. `exit-code`. */
+async function readUnitStatus(unit: string): Promise<{ pid: number; active: string; result: string }> {
   const output = await systemctl('show', '--property=MainPID,ActiveState,Result', unit)
   const field = (name: string) => new RegExp(`^${name}=(.*)$`, 'm').exec(output)?.[1] ?? ''
   return { pid: Number(field('MainPID')), active: field('ActiveState'), result: field('Result') }

@@ -36,9 +36,7 @@ const SOCK_NONBLOCK_CLOEXEC = 0o4000 | 0o2000000
 export async function loadSocketCalls() {
   const [ffi, libc] = await Promise.all([loadKoffi(), loadLibc()])
   const socket = libc.func('int socket(int domain, int type, int protocol)')
-  const setsockopt = libc.func(
-    'int setsockopt(int fd, int level, int name, const void *value, uint32_t size)',
-  )
+  const setsockopt = libc.func('int setsockopt(int fd, int level, int name, const void *val, uint32_t size)')
   const open = (domain: number, type: number): number => socket(domain, type | SOCK_NONBLOCK_CLOEXEC, 0)
   const setOption = (fd: number, name: number, value: ArrayBufferView): boolean =>
     setsockopt(fd, SOL_SOCKET, name, value, value.byteLength) === 0
@@ -50,9 +48,8 @@ export async function loadSocketCalls() {
  * is synchronous because the descriptor of a closed connection may be reused.
  */
 export async function loadPeerCredentialsReader(): Promise<(socket: Socket) => PeerCredentials | undefined> {
-  const getsockopt = (await loadLibc()).func(
-    'int getsockopt(int fd, int level, int option, void *value, void *length)',
-  )
+  const libc = await loadLibc()
+  const getsockopt = libc.func('int getsockopt(int fd, int level, int name, void *value, void *size)')
   return (socket) => {
     const fd = (socket as unknown as { _handle: { fd: number } | null })._handle?.fd ?? -1
     const value = new Int32Array(3)
@@ -73,14 +70,13 @@ export interface UnixAccount {
 
 /** Looks up a user through NSS. The call blocks, so use it only in helper processes. */
 export async function lookUpUnixAccount(user: string): Promise<UnixAccount | undefined> {
-  const c = await loadLibc()
-  const ffi = await loadKoffi()
-  const entry = c.func('void *getpwnam(const char *name)')(user)
+  const [ffi, libc] = await Promise.all([loadKoffi(), loadLibc()])
+  const entry = libc.func('void *getpwnam(const char *name)')(user)
   if (entry === null) return undefined
   // On all 64-bit Linux, struct passwd starts with two pointers (name, password), then uid and gid.
   const uid = ffi.decode(entry, 16, 'uint32_t') as number
   const gid = ffi.decode(entry, 20, 'uint32_t') as number
-  const getgrouplist = c.func('int getgrouplist(const char *user, uint32_t group, void *groups, void *count)')
+  const getgrouplist = libc.func('int getgrouplist(const char *user, uint32_t gid, void *list, void *count)')
   const groups = new Uint32Array(NGROUPS_MAX)
   const count = new Int32Array([groups.length])
   if (getgrouplist(user, gid, groups, count) < 0) throw new Error(`${user} is in too many groups`)
@@ -90,7 +86,5 @@ export async function lookUpUnixAccount(user: string): Promise<UnixAccount | und
 /** Loads sd_notify(3) from libsystemd. */
 export async function loadSdNotify(): Promise<(state: string) => void> {
   const notify = (await loadLibrary('libsystemd.so.0')).func('int sd_notify(int unset, const char *state)')
-  return (state) => {
-    notify(0, state)
-  }
+  return (state) => notify(0, state)
 }

@@ -1,4 +1,4 @@
-import { loadKoffi, loadLibrary } from './ffi.ts'
+import { loadKoffi, loadLibc, loadLibrary } from './ffi.ts'
 
 /** Configured in /etc/pam.d/netq. */
 const PAM_SERVICE = 'netq'
@@ -6,12 +6,6 @@ const PAM_SERVICE = 'netq'
 /** From security/_pam_types.h. */
 const PAM_SUCCESS = 0
 const PAM_BUF_ERR = 5
-const PAM_PERM_DENIED = 6
-const PAM_AUTH_ERR = 7
-const PAM_USER_UNKNOWN = 10
-const PAM_MAXTRIES = 11
-const PAM_NEW_AUTHTOK_REQD = 12
-const PAM_ACCT_EXPIRED = 13
 const PAM_CONV_ERR = 19
 const PAM_DISALLOW_NULL_AUTHTOK = 1
 /** Message styles that expect a response. The other styles are error and info messages. */
@@ -20,6 +14,15 @@ const PAM_PROMPT_ECHO_ON = 2
 
 /** Shared by unknown users, wrong passwords and locked accounts, so user names cannot be enumerated. */
 export const INVALID_CREDENTIALS_MESSAGE = 'incorrect user name or password, or the account is locked'
+
+const REASON_BY_STATUS: Readonly<Record<number, string>> = {
+  6: INVALID_CREDENTIALS_MESSAGE, // PAM_PERM_DENIED
+  7: INVALID_CREDENTIALS_MESSAGE, // PAM_AUTH_ERR
+  10: INVALID_CREDENTIALS_MESSAGE, // PAM_USER_UNKNOWN
+  11: 'too many attempts: try again later', // PAM_MAXTRIES
+  12: 'the password has expired: log in on the server and change it', // PAM_NEW_AUTHTOK_REQD
+  13: 'the account has expired', // PAM_ACCT_EXPIRED
+}
 
 /**
  * Checks a password and the account status with the PAM service `netq`. The call blocks, for seconds after a
@@ -33,7 +36,7 @@ export async function checkPamLogin(
   configDir: string,
 ): Promise<string | undefined> {
   const ffi = await loadKoffi()
-  const libc = await loadLibrary('libc.so.6')
+  const libc = await loadLibc()
   const pam = await loadLibrary('libpam.so.0')
   const calloc = libc.func('void *calloc(size_t count, size_t size)')
   const strdup = libc.func('void *strdup(const char *text)')
@@ -76,24 +79,6 @@ export async function checkPamLogin(
     end(handle[0], status)
     ffi.unregister(respond)
   }
-  return describePamStatus(status)
-}
-
-function describePamStatus(status: number): string | undefined {
-  switch (status) {
-    case PAM_SUCCESS:
-      return undefined
-    case PAM_PERM_DENIED:
-    case PAM_AUTH_ERR:
-    case PAM_USER_UNKNOWN:
-      return INVALID_CREDENTIALS_MESSAGE
-    case PAM_MAXTRIES:
-      return 'too many attempts: try again later'
-    case PAM_NEW_AUTHTOK_REQD:
-      return 'the password has expired: log in on the server and change it'
-    case PAM_ACCT_EXPIRED:
-      return 'the account has expired'
-    default:
-      return `PAM rejected the login (error ${status}): see the system log`
-  }
+  if (status === PAM_SUCCESS) return undefined
+  return REASON_BY_STATUS[status] ?? `PAM rejected the login (error ${status}): see the system log`
 }

@@ -83,14 +83,10 @@ async function loadSpawner(): Promise<Spawner> {
   const attributes = Buffer.alloc(STRUCT_BYTES)
   libc.func('int posix_spawnattr_init(void *attributes)')(attributes)
   // Reset signal dispositions: Node ignores SIGPIPE, and the child would inherit that.
-  libc.func('int posix_spawnattr_setsigdefault(void *attributes, const void *signals)')(
-    attributes,
-    Buffer.alloc(STRUCT_BYTES, 0xff),
-  )
-  libc.func('int posix_spawnattr_setflags(void *attributes, short flags)')(
-    attributes,
-    POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID,
-  )
+  const allSignals = Buffer.alloc(STRUCT_BYTES, 0xff)
+  libc.func('int posix_spawnattr_setsigdefault(void *attr, const void *signals)')(attributes, allSignals)
+  const flags = POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID
+  libc.func('int posix_spawnattr_setflags(void *attr, short flags)')(attributes, flags)
 
   /** Keyed by pid. */
   const exitListeners = new Map<number, (exit: ExitStatus) => void>()

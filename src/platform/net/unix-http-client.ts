@@ -41,20 +41,16 @@ export class TruncatedResponseError extends Error {}
  * Rejects with an errno error: the system's own, ETIMEDOUT for a timeout, or ECONNRESET if the connection
  * closes before the response head.
  */
-export async function requestUnixSocket(
-  socketPath: string,
-  request: UnixHttpRequest,
-): Promise<UnixHttpResponse> {
+export async function requestUnixSocket(path: string, request: UnixHttpRequest): Promise<UnixHttpResponse> {
   const { firstByteTimeoutMs, processingTimeoutMs, idleTimeoutMs, signal } = request
   const message = serializeRequest(request)
   signal?.throwIfAborted()
-  const socket = connect({ path: socketPath })
+  const socket = connect({ path })
   const reader = new SocketReader(socket)
   const abort = () => socket.destroy(signal?.reason)
   signal?.addEventListener('abort', abort)
   socket.once('close', () => signal?.removeEventListener('abort', abort))
-  const timeOut = (ms: number) =>
-    socket.destroy(createErrnoError('ETIMEDOUT', `no response within ${ms / 1000} s`))
+  const timeOut = (ms: number) => socket.destroy(errnoError('ETIMEDOUT', `no response within ${ms / 1000} s`))
   const startTimer = (ms?: number) => (ms === undefined ? undefined : setTimeout(timeOut, ms, ms))
   if (idleTimeoutMs !== undefined) socket.setTimeout(idleTimeoutMs, () => timeOut(idleTimeoutMs))
   let timer = startTimer(firstByteTimeoutMs)
@@ -69,15 +65,14 @@ export async function requestUnixSocket(
     return toResponse(head, socket, reader)
   } catch (error) {
     socket.destroy()
-    throw error instanceof TruncatedResponseError
-      ? createErrnoError('ECONNRESET', 'connection closed without a response')
-      : error
+    if (!(error instanceof TruncatedResponseError)) throw error
+    throw errnoError('ECONNRESET', 'connection closed without a response')
   } finally {
     clearTimeout(timer)
   }
 }
 
-const createErrnoError = (code: string, message: string) => Object.assign(new Error(message), { code })
+const errnoError = (code: string, message: string) => Object.assign(new Error(message), { code })
 
 function serializeRequest({ path, headers, body }: UnixHttpRequest): Buffer {
   const content = Buffer.from(body ?? '')
@@ -114,9 +109,10 @@ async function* readBodyAndClose(socket: Socket, chunks: AsyncIterable<Buffer>):
   try {
     yield* chunks
   } catch (error) {
-    throw error instanceof TruncatedResponseError
-      ? error
-      : new TruncatedResponseError(`the response was interrupted (${errorMessage(error)})`, { cause: error })
+    if (error instanceof TruncatedResponseError) throw error
+    throw new TruncatedResponseError(`the response was interrupted (${errorMessage(error)})`, {
+      cause: error,
+    })
   } finally {
     socket.destroy()
   }
@@ -178,10 +174,7 @@ class SocketReader {
     }
   }
 
-  /**
-   * Buffers more data; returns false at the end of the stream. The socket's async iterator would add a tenth
-   * to the startup time.
-   */
+  /** Buffers more data; false at the end. The socket's async iterator would add 10% to the startup time. */
   private async fill(): Promise<boolean> {
     for (;;) {
       const next = this.socket.read() as Buffer | null

@@ -4,14 +4,10 @@ import type { Server } from 'node:net'
 import { dirname } from 'node:path'
 
 /** A listening socket from systemd socket activation, whose unit sets the permissions. */
-type ActivationSocket = { readonly fd: number } | undefined
+type SystemdSocket = { readonly fd: number } | undefined
 
 /** Listens on a unix socket open to all users: systemd's, or else a new one that replaces any old file. */
-export function listenOnPublicSocket(
-  server: Server,
-  path: string,
-  activated?: ActivationSocket,
-): Promise<void> {
+export function listenOnPublicSocket(server: Server, path: string, activated?: SystemdSocket): Promise<void> {
   return listen(server, path, activated, () => chmodSync(path, 0o666))
 }
 
@@ -20,7 +16,7 @@ export function listenOnGroupSocket(
   server: Server,
   path: string,
   gid: number | undefined,
-  activated?: ActivationSocket,
+  activated?: SystemdSocket,
 ): Promise<void> {
   return listen(server, path, activated, () => {
     if (gid === undefined) return
@@ -32,7 +28,7 @@ export function listenOnGroupSocket(
 async function listen(
   server: Server,
   path: string,
-  activated: ActivationSocket,
+  activated: SystemdSocket,
   setPermissions: () => void,
 ): Promise<void> {
   if (activated) server.listen(activated)
