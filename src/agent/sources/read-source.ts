@@ -1,7 +1,28 @@
-import type { TableSource } from '../../tables/core/source.ts'
-import { execCommand, type SourceResult } from './exec.ts'
+import { existsSync } from 'node:fs'
+import { errorMessage } from '../../platform/log.ts'
+import { readBodyText } from '../../platform/net/body.ts'
+import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
+import type { SocketEndpoint, TableSource } from '../../tables/core/source.ts'
+import { execCommand, MAX_OUTPUT_BYTES, type SourceResult } from './exec.ts'
 import { readVtySource } from './frr-vty.ts'
-import { fetchFromSocket } from './unix-http.ts'
+
+/**
+ * Returns the body of a GET request whatever the status, because errors are JSON too. Never rejects. The
+ * output is empty if the daemon is stopped (which may remove its socket) or not installed.
+ */
+export async function fetchFromSocket(endpoint: SocketEndpoint, signal: AbortSignal): Promise<SourceResult> {
+  const { name, path, socket, pidFile } = endpoint
+  if (!existsSync(socket) || !existsSync(pidFile)) return { kind: 'output', text: '' }
+  try {
+    const { body } = await requestUnixSocket(socket, { path, headers: { host: name }, signal })
+    const text = await readBodyText(body, MAX_OUTPUT_BYTES)
+    if (text !== undefined) return { kind: 'output', text }
+    return { kind: 'failed', message: `${name} sent a response larger than ${MAX_OUTPUT_BYTES >> 20} MB` }
+  } catch (error) {
+    const reason = signal.aborted ? 'the request timed out' : errorMessage(error)
+    return { kind: 'failed', message: `cannot query ${name} on ${socket}: ${reason}` }
+  }
+}
 
 /** Reads the whole output of a source once. Never rejects. */
 export function readTableSource(

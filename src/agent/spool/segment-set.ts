@@ -2,8 +2,7 @@ import { readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Log } from '../../platform/log.ts'
 import type { LostRanges } from './lost-ranges.ts'
-import { SEGMENT_HEADER_BYTES, type SegmentHeader } from './record.ts'
-import { Segment } from './segment.ts'
+import { SEGMENT_HEADER_BYTES, Segment, type SegmentHeader } from './segment.ts'
 
 const SEGMENT_FILE_NAME = /^(\d{10})\.seg$/
 
