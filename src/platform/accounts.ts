@@ -44,7 +44,7 @@ export function ensureServiceLogFile(paths: Paths, path: string): void {
 
 /**
  * Removes a directory whose parent is owned by root and whose contents belong to the service user. That user
- * deletes the contents, because it could plant a symlink for root to follow. Leftovers go with the next call.
+ * deletes the contents, because it could plant a symlink for root to follow. The next call retries leftovers.
  */
 export function removeAsServiceUser(paths: Paths, directory: string): void {
   const [command = '', ...args] = [...serviceUserCommandPrefix(paths), 'rm', '-rf', '--', directory]

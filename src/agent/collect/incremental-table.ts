@@ -6,7 +6,7 @@ import type { LinuxTable } from '../../tables/linux/core/linux-table.ts'
 import type { RowSink } from '../pipeline.ts'
 import type { OutputSink, SourceResult } from '../sources/exec.ts'
 
-/** A slice takes about 10 ms, after which the event loop gets a turn. */
+/** A slice takes about 10 ms. Snapshots yield to the event loop between slices. */
 const NAMES_PER_SLICE = 1000
 /** Dump again to pick up dropped objects once this fraction of the limit is free. */
 const REDUMP_FREE_FRACTION = 0.1

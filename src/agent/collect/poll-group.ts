@@ -23,11 +23,11 @@ interface PollGroupOptions {
 }
 
 /**
- * After a triggered poll that took T, the next one waits this many T, which limits CPU use to a fifth of a
- * core. Periodic polls have no cooldown, because it would delay link events by 4 s on a busy machine.
+ * Cooldown after a triggered poll, as a multiple of its duration. This limits CPU use to 20% of a core.
+ * Periodic polls have no cooldown, because it would delay link events by 4 s on a busy machine.
  */
 const COOLDOWN_FACTOR = 4
-/** Beyond this, the queued events are dropped and the table is dumped again. */
+/** When the queue exceeds this size, its events are dropped and the table is dumped again. */
 const MAX_QUEUED_EVENTS = 50_000
 
 const getObjectKind = (source: TableSource) => (source.kind === 'netlink' ? source.objectKind : undefined)

@@ -103,7 +103,7 @@ export function toSourceKey(source: TableSource): string {
   return JSON.stringify([source.kind, source.kind === 'socket' ? [source.socket, source.path] : source.argv])
 }
 
-/** Names a source in "not installed" messages: the program, the daemon, or the subject of a script. */
+/** Names a source in "not installed" messages: its program, daemon or script name. */
 function getProgramName(source: TableSource): string {
   if (source.kind === 'vty') return 'vtysh'
   return source.kind === 'socket' ? source.name : (source.scriptName ?? source.argv[0] ?? '')

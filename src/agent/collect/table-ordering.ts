@@ -9,7 +9,7 @@ const MAX_DEFER_MS = 5000
 /** Incremental tables wait less, because their events pile up meanwhile. */
 const INCREMENTAL_WAIT = { maxMs: 1000, pollMs: 20 }
 
-/** The view of poll scheduling that ordering needs. */
+/** The scheduling operations that TableOrdering uses. */
 export interface PollScheduler {
   /** Returns true if the table was triggered and has not been emitted since. */
   hasPendingChanges(table: LinuxTable): boolean
@@ -31,7 +31,7 @@ interface TableOrderingDeps {
 export class TableOrdering {
   private readonly tables: readonly LinuxTable[]
   private readonly deps: TableOrderingDeps
-  /** Only for tables that have dependents. */
+  /** The last emitted rows of each table that has dependents. */
   private readonly lastRowsJson = new Map<string, string>()
   /** Time of the first discarded snapshot, per table. */
   private readonly deferredSince = new Map<string, number>()

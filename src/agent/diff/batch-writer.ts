@@ -93,7 +93,7 @@ export class BatchWriter implements RowSink, DeliveryListener {
   }
 
   onCaughtUp(): void {
-    // Not earlier: while nothing could be sent, a full sync would have evicted more data from the full spool.
+    // The full sync waits until now, because it would evict more data from a full spool that cannot drain.
     if (this.outbox.hasLostBatches) this.requestFullSync()
     this.outbox.hasLostBatches = false
     this.completeRecoveries(this.outbox.spool.last)

@@ -13,7 +13,7 @@ import { AgentSecret } from './secret.ts'
 /** The state file. Keys added by a later release are preserved. */
 const stateSchema = z.looseObject({
   id: z.string(),
-  /** The configured servers at the time. A different configuration invalidates `learned` and `cluster`. */
+  /** The servers configured when this was saved. Changing them invalidates `learned` and `cluster`. */
   configured: z.array(z.string()),
   learned: z.array(z.string()),
   /** Cluster ID; '' while the agent reports to a standalone server. */
@@ -78,12 +78,12 @@ export class AgentState {
     return this.stored.cluster !== ''
   }
 
-  /** Empty for a default hostname, or the first unnamed ZTP switch would lock out all later ones. */
+  /** Returns none for a default hostname: the first unnamed ZTP switch would lock out all later ones. */
   credentials(): AgentCredentials {
     return isDefaultHostname(this.options.host) ? {} : this.secret.credentials()
   }
 
-  /** Adopts the server list and certificates that a store reports. Throws if it is of another cluster. */
+  /** Adopts the server list and certificates that a store reports. Throws for a foreign cluster. */
   update(info: ClusterInfo): void {
     this.requireOwnCluster(info)
     const { servers, clusterId, certificates } = info
@@ -116,7 +116,7 @@ export class AgentState {
     try {
       replaceFile(this.options.paths.agentState, `${JSON.stringify(this.stored)}\n`)
     } catch (error) {
-      // A full disk must not stop the agent from pushing.
+      // The in-memory state stays valid, so the agent keeps pushing even if the disk is full.
       this.options.log.debug(errorMessage(error))
     }
   }

@@ -23,7 +23,7 @@ export class NtpSyncState {
 }
 
 /** The last read of /proc/uptime, with the monotonic time and wall-clock offset at that moment. */
-let lastRead = { uptime: 0, elapsed: 0, zero: Number.NEGATIVE_INFINITY }
+let lastRead = { uptime: 0, elapsed: 0, wallClockOffset: Number.NEGATIVE_INFINITY }
 /** /proc/uptime is read again when the wall clock and the monotonic clock diverge by more than this. */
 const MAX_DRIFT_MS = 100
 
@@ -35,9 +35,9 @@ const MAX_DRIFT_MS = 100
 export function readUptimeMs(): number {
   const elapsed = performance.now()
   const wallClockOffset = Date.now() - elapsed
-  if (Math.abs(wallClockOffset - lastRead.zero) > MAX_DRIFT_MS) {
+  if (Math.abs(wallClockOffset - lastRead.wallClockOffset) > MAX_DRIFT_MS) {
     const uptime = Number(readFileSync('/proc/uptime', 'utf8').split(' ')[0]) * 1000
-    lastRead = { uptime, elapsed, zero: wallClockOffset }
+    lastRead = { uptime, elapsed, wallClockOffset }
   }
   return lastRead.uptime + (elapsed - lastRead.elapsed)
 }

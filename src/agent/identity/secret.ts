@@ -28,7 +28,7 @@ export class AgentSecret {
     this.isDiscarded = true
   }
 
-  /** Returns no secret unless it is persisted, or a restart would lose the ownership of the hostname. */
+  /** Omits a secret that cannot be persisted, because the agent would lose its hostname on restart. */
   credentials(): AgentCredentials {
     try {
       if (!this.isDiscarded) this.secret ??= this.load()

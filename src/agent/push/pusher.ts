@@ -26,8 +26,8 @@ import { refreshCertificatePins } from './pin-refresh.ts'
 import { PushStatusReporter } from './status.ts'
 
 /**
- * Enough to fill a round trip, yet small enough for a master that many agents flood to respond in time. With
- * 1 MiB on two cores, agents time out and search for another master.
+ * A push is large enough to fill a round trip, and small enough for a heavily loaded master to respond in
+ * time. With 1 MiB on two cores, agents time out and search for another master.
  */
 const MAX_BATCHES_PER_PUSH = 64
 const MAX_BYTES_PER_PUSH = 256 * 1024

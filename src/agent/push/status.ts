@@ -88,7 +88,7 @@ export class PushStatusReporter {
     try {
       replaceFile(statusFile, `${JSON.stringify(status)}\n`)
     } catch (error) {
-      // A full disk must not stop the agent from pushing.
+      // The status file is informational, so the agent keeps pushing even if the disk is full.
       log.debug(errorMessage(error))
     }
   }

@@ -5,7 +5,7 @@ import { type ExecCommand, formatExecCommand } from '../../tables/core/source.ts
 /** Result of reading a source once. */
 export type SourceResult =
   | { readonly kind: 'output'; readonly text: string }
-  /** The program is not installed. A script reports this for its subject with exit status 127. */
+  /** The program is not installed. A script reports a missing program with exit status 127. */
   | { readonly kind: 'absent' }
   | { readonly kind: 'failed'; readonly message: string }
 

@@ -42,7 +42,7 @@ export async function readVtySource(
   }
 }
 
-/** A wrapper such as `docker exec` starts several processes per call, so a result serves three polls. */
+/** A wrapper such as `docker exec` starts several processes per call, so a result is cached for 3 polls. */
 const VTYSH_CACHE_MS = 40_000
 const vtyshCache = new Map<string, { readonly at: number; readonly result: SourceResult }>()
 

@@ -10,7 +10,7 @@ import { readVtySource } from './frr-vty.ts'
  * Returns the body of a GET request whatever the status, because errors are JSON too. Never rejects. The
  * output is empty if the daemon is stopped (which may remove its socket) or not installed.
  */
-export async function fetchFromSocket(endpoint: SocketEndpoint, signal: AbortSignal): Promise<SourceResult> {
+async function fetchFromSocket(endpoint: SocketEndpoint, signal: AbortSignal): Promise<SourceResult> {
   const { name, path, socket, pidFile } = endpoint
   if (!existsSync(socket) || !existsSync(pidFile)) return { kind: 'output', text: '' }
   try {

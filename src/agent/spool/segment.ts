@@ -19,7 +19,7 @@ import type { LostRange } from './lost-ranges.ts'
  * A record in a segment file: `length u32 | crc32 u32 | kind u8 | a f64 | b f64 | c f64 | text utf8`, little
  * endian. The length and CRC cover everything after them. Numbers are doubles, exact up to 2^53.
  */
-export type SpoolRecord = { readonly time: number; readonly text: string } & (
+type SpoolRecord = { readonly time: number; readonly text: string } & (
   | { readonly kind: 'batch'; readonly seq: number }
   | { readonly kind: 'lost'; readonly from: number; readonly to: number }
 )
@@ -47,10 +47,7 @@ export function encodeRecord(record: SpoolRecord): Buffer {
  * Decodes the record at `offset`; `end` is the start of the next one. Returns undefined if the record is
  * torn, corrupt or missing. A zero-filled tail, which a power loss can leave, fails the length check.
  */
-export function decodeRecord(
-  bytes: Buffer,
-  offset: number,
-): { record: SpoolRecord; end: number } | undefined {
+function decodeRecord(bytes: Buffer, offset: number): { record: SpoolRecord; end: number } | undefined {
   if (offset + PREFIX_BYTES + FIXED_BYTES > bytes.length) return undefined
   const length = bytes.readUInt32LE(offset)
   const end = offset + PREFIX_BYTES + length
@@ -84,7 +81,7 @@ export const SEGMENT_HEADER_BYTES = 52
 /** The last character is the format version. */
 const MAGIC = Buffer.from(`NETQSPL${FORMAT_VERSIONS.spool}`)
 
-export function encodeSegmentHeader(header: SegmentHeader): Buffer {
+function encodeSegmentHeader(header: SegmentHeader): Buffer {
   const bytes = Buffer.alloc(SEGMENT_HEADER_BYTES)
   MAGIC.copy(bytes)
   const numbers = [header.generation, header.base, header.first, header.shift, header.finalized ? 1 : 0]
@@ -94,7 +91,7 @@ export function encodeSegmentHeader(header: SegmentHeader): Buffer {
 }
 
 /** Returns the format version that a segment file declares, or undefined if its header is corrupt. */
-export function decodeFormatVersion(bytes: Buffer): number | undefined {
+function decodeFormatVersion(bytes: Buffer): number | undefined {
   const [, digit] = /^NETQSPL(\d)/.exec(bytes.toString('latin1', 0, MAGIC.length)) ?? []
   if (digit === undefined) return undefined
   // The checksum covers the digit. If it matches the current version instead, that byte is corrupt.
@@ -103,7 +100,7 @@ export function decodeFormatVersion(bytes: Buffer): number | undefined {
 }
 
 /** Returns undefined if the bytes do not start with a valid header. */
-export function decodeSegmentHeader(bytes: Buffer): SegmentHeader | undefined {
+function decodeSegmentHeader(bytes: Buffer): SegmentHeader | undefined {
   if (bytes.length < SEGMENT_HEADER_BYTES || !bytes.subarray(0, 8).equals(MAGIC)) return undefined
   if (crc32(bytes.subarray(0, SEGMENT_HEADER_BYTES - 4)) !== bytes.readUInt32LE(SEGMENT_HEADER_BYTES - 4))
     return undefined
