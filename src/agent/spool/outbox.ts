@@ -4,7 +4,9 @@ import { formatAge } from '../../text/format/duration.ts'
 import { BatchClock } from '../identity/clock.ts'
 import { Spool } from './spool.ts'
 
-/** The handoff between the diff and push stages: the spool, its timestamps, and the signals for the pusher. */
+/**
+ * The handoff between the diff and push stages: the spool, its timestamps, and the signals for the pusher.
+ */
 export class Outbox {
   readonly spool: Spool
   readonly clock: BatchClock

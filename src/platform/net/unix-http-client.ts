@@ -26,7 +26,9 @@ export interface UnixHttpResponse {
   getHeader(name: string): string | undefined
   /** False if only the end of the connection marks the end of the body, so truncation cannot be detected. */
   readonly delimited: boolean
-  /** Throws TruncatedResponseError if it ends early. To close the connection, iterate it or abort the signal. */
+  /**
+   * Throws TruncatedResponseError if it ends early. To close the connection, iterate it or abort the signal.
+   */
   readonly body: AsyncIterable<Buffer>
 }
 
@@ -34,9 +36,9 @@ export interface UnixHttpResponse {
 export class TruncatedResponseError extends Error {}
 
 /**
- * Sends one HTTP request to a unix socket. HTTP is implemented by hand, because loading node:http would double
- * the startup time of the CLI and add 8 MB to the agent. Every request uses a new connection: a pooled one
- * could close mid-request, and would not show whether the daemon still accepts connections.
+ * Sends one HTTP request to a unix socket. HTTP is implemented by hand, because loading node:http would
+ * double the startup time of the CLI and add 8 MB to the agent. Every request uses a new connection: a pooled
+ * one could close mid-request, and would not show whether the daemon still accepts connections.
  *
  * Rejects with an errno error: the system's own, ETIMEDOUT for a timeout, or ECONNRESET if the connection
  * closes before the response head.
