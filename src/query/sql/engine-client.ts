@@ -63,8 +63,9 @@ export async function runSqlInSandbox(
   }
   const receive = async (): Promise<SqlEngineMessage> => {
     const { value, done } = await lines.next()
-    if (done) throw await explainExit()
-    const message = JSON.parse(value) as SqlEngineMessage
+    // A child that is killed while it writes leaves a partial last line.
+    const message = done ? undefined : parseMessage(value)
+    if (!message) throw await explainExit()
     const { problem, lacks } = message
     if (problem === undefined) return message
     if (lacks === 'memory') throw createLimitError()
@@ -98,5 +99,13 @@ export async function runSqlInSandbox(
     clearTimeout(timer)
     child.kill('SIGKILL')
     await closed
+  }
+}
+
+function parseMessage(line: string): SqlEngineMessage | undefined {
+  try {
+    return JSON.parse(line) as SqlEngineMessage
+  } catch {
+    return undefined
   }
 }

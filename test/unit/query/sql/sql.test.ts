@@ -283,3 +283,11 @@ it('truncates an oversized result and flags it', async () => {
   expect(isTruncated).toBe(true)
   expect(rows.length).toBeGreaterThan(300)
 })
+
+it('reports the time limit when the engine is killed in the middle of a result line', async () => {
+  // Blocking this thread past the limit leaves the engine stuck on a full pipe.
+  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1500)
+  const query = { sql: 'select hex(zeroblob(5000000))', views: {} }
+  const pending = runSqlInSandbox(query, async () => void setImmediate(block), { seconds: 1, memory: 512 })
+  await expect(pending).rejects.toMatchObject({ reason: { code: 'takes-long', facts: { limit: '1 s' } } })
+})
