@@ -97,7 +97,7 @@ export function limitConnections(server: Server, limits: ConnectionLimits): void
   })
 }
 
-const THROTTLED_EVENT = 'crowded'
+const THROTTLED_EVENT = 'throttled'
 
 /**
  * Logs clients that exceed the limits of `limitConnections`, at most once a minute so as not to fill the

@@ -134,5 +134,5 @@ function listDerivedColumns(table: Table, spec: ColumnSpec): (readonly [string, 
 
 function toCamelCase(header: string): string {
   const [first = '', ...rest] = header.toLowerCase().replace('#', '').split(' ')
-  return first + rest.map((keyword) => keyword.charAt(0).toUpperCase() + keyword.slice(1)).join('')
+  return first + rest.map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join('')
 }

@@ -150,9 +150,9 @@ function createCachedRowParser(): typeof parseStoredRow {
   return (hostname, stored) => {
     const cached = cache.get(stored.row)
     if (cached || cache.has(stored.row)) return cached
-    const parseRow = parseStoredRow(hostname, stored)
-    cache.set(stored.row, parseRow)
-    return parseRow
+    const parsed = parseStoredRow(hostname, stored)
+    cache.set(stored.row, parsed)
+    return parsed
   }
 }
 
