@@ -2,6 +2,7 @@ import { formatAge } from '../../src/text/format/duration.ts'
 import { formatIsoSeconds } from '../../src/text/parse/time.ts'
 import type { StatusLevel } from '../components/common.tsx'
 import type { LazyRow, TableCell } from '../components/table.tsx'
+import { getDisplayValue } from './display-value.ts'
 import { type FieldSchemas, isTimestampField } from './openapi.ts'
 
 export type ApiRow = Readonly<Record<string, unknown>>
@@ -113,7 +114,7 @@ export function toLazyRows(
   return rows.map(
     (row): LazyRow =>
       (column) =>
-        toCell(headers[column]!, row[headers[column]!]),
+        toCell(headers[column]!, getDisplayValue(row, headers[column]!)),
   )
 }
 

@@ -250,7 +250,8 @@ export const queryWarnings = defineCatalog({
       f.instead.length === 0
         ? ''
         : `; known values: ${f.instead.map((value) => truncatePrintable(value)).join(', ')}${more}`
-    return `UNKNOWN: ${f.what} ${truncatePrintable(f.value)} was not found on the selected hosts${alternatives}.`
+    const noun = f.what === 'kind of interfaces' ? 'interface kind' : f.what
+    return `UNKNOWN: ${noun} ${truncatePrintable(f.value)} was not found on the selected hosts${alternatives}.`
   }),
 
   'no-validation': template(

@@ -41,12 +41,14 @@ export const changesHandler = defineQuery(
 
 /** Limit on the text that describes an added or removed row. */
 const MAX_ROW_TEXT_LENGTH = 50
-const [ADDED, REMOVED] = ['added', 'removed']
+const TEXT_ACTIONS = { added: 'added', removed: 'removed' }
+/** Scripts match these prefixes of the JSON key `change`. */
+const JSON_ACTIONS = { added: 'new', removed: 'gone' }
 
 /** Describes a change to any table in one self-contained line. */
-function summarizeChange({ table, before, after }: Pick<ParsedChange, 'table' | 'before' | 'after'>): string {
+function summarizeChange({ table, before, after }: ParsedChange, actions = TEXT_ACTIONS): string {
   if (before && after) return formatFieldChanges(before.row, after.row, table.fields).join(', ')
-  const action = after ? ADDED : REMOVED
+  const action = after ? actions.added : actions.removed
   const rowText = summarizeRow(table, (after ?? before)!.row)
   return rowText === '' ? action : `${action}: ${rowText}`
 }
@@ -92,7 +94,7 @@ export function groupSimilarChanges(
     return {
       first,
       subject: `${subject} and ${extraCount} more`,
-      summary: before && after ? summarizeChange(first) : before ? REMOVED : ADDED,
+      summary: before && after ? summarizeChange(first) : TEXT_ACTIONS[before ? 'removed' : 'added'],
     }
   })
 }
@@ -127,7 +129,7 @@ export function toChangeSummaryJson(change: ParsedChange): Record<string, unknow
     table: getTableTitle(table.name),
     what: formatRowName(change),
     dbState: toDbState(change),
-    change: summarizeChange(change),
+    change: summarizeChange(change, JSON_ACTIONS),
     before,
     after,
     lastChanged,

@@ -24,7 +24,7 @@ export function createNameFilter(args: QueryArguments, argument: string): (name:
     name === pattern || (typeof name === 'string' && name.length <= MAX_MATCHED_NAME_CHARS && matches(name))
 }
 
-/** `label` is the noun used in messages. `fields` are candidates, because names differ between tables. */
+/** Scripts see `label` in a warning's JSON facts. `fields` are candidates: names differ between tables. */
 type ArgumentTarget = { readonly label: string; readonly fields: readonly string[] }
 type ArgumentField = { label: string; field: string }
 const INTERFACE_TARGET: ArgumentTarget = { label: 'interface', fields: ['interface'] }
@@ -38,7 +38,7 @@ const ARGUMENT_TARGETS: Readonly<Record<string, ArgumentTarget>> = {
   state: { label: 'state', fields: ['state'] },
   'text-vni': { label: 'VNI', fields: ['vni'] },
   'egress-port': { label: 'egress port', fields: ['egressPort'] },
-  kind: { label: 'interface kind', fields: ['kind'] },
+  kind: { label: 'kind of interfaces', fields: ['kind'] },
   vrf: { label: 'VRF', fields: ['vrf'] },
   name: { label: 'name', fields: ['service', 'name'] },
   mac: { label: 'MAC address', fields: ['macAddress'] },

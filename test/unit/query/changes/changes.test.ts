@@ -291,6 +291,19 @@ bgp      leaf02      swp51(spine01)  removed: spine01, 65011, 65020, established
     })
   })
 
+  it('starts `change` with `new` or `gone` in JSON, and with `added` or `removed` in text', async () => {
+    const history = createFixture()
+    history.add(NOW - MINUTE, 'leaf02', { bgp: [{ ...established, peerName: 'swp52' }] })
+    const query = (args: object) =>
+      history.query({ ...diff('1h', 'now', { bgp: true, ...args }), hostname: 'leaf02' })
+    const { differences } = JSON.parse((await query({ json: true })).body)
+    const values = 'spine01, 65011, 65020, established'
+    expect(differences.map(({ change }: Row) => change).sort()).toEqual([`gone: ${values}`, `new: ${values}`])
+    const { body } = await query({})
+    expect(body).toContain(`added: ${values}`)
+    expect(body).toContain(`removed: ${values}`)
+  })
+
   it('includes each row before and after in JSON', async () => {
     const { body } = await createFixture().query({
       ...diff('now', '1h', { bgp: true, json: true }),
